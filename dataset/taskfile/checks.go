@@ -2,22 +2,22 @@ package taskfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
 
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
 var (
-	mediaColumn = regexp.MustCompile(`(?i)^\s*(decoded_)?(image|img|picture|photo|video|audio)s?(_?(\d+|urls?|paths?|files?|data|bytes|base64))?\s*$`)
+	mediaColumn = lazyregexp.New(`(?i)^\s*(decoded_)?(image|img|picture|photo|video|audio)s?(_?(\d+|urls?|paths?|files?|data|bytes|base64))?\s*$`)
 	// mediaValue matches files, addresses, base64 and the objects of Hugging Face datasets. It
 	// does not match the name of a container, which coding tasks have in a column "image".
-	mediaValue = regexp.MustCompile(`(?i)\.(png|jpe?g|gif|webp|bmp|tiff?|svg|mp[34]|avi|mov|webm|wav|flac|ogg)\b|"(https?:|data:|iVBOR|/9j/|bytes":)`)
-	mediaMark  = regexp.MustCompile(`<(image|video|audio)[ _]?\d*>|<\|(image|video|audio)\w*\|>`)
+	mediaValue = lazyregexp.New(`(?i)\.(png|jpe?g|gif|webp|bmp|tiff?|svg|mp[34]|avi|mov|webm|wav|flac|ogg)\b|"(https?:|data:|iVBOR|/9j/|bytes":)`)
+	mediaMark  = lazyregexp.New(`<(image|video|audio)[ _]?\d*>|<\|(image|video|audio)\w*\|>`)
 
 	// turnMarks begin a turn in the chat templates of the usual models.
 	turnMarks = []string{

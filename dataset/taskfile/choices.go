@@ -2,7 +2,6 @@ package taskfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -19,11 +19,11 @@ const noChoices = "none"
 var (
 	usualChoices = []string{"choices", "options", "answer_choices", "endings"}
 	// optionLetter matches the letter that an option begins with: "A. ", "(A)" or "A)".
-	optionLetter = regexp.MustCompile(`^\(?([A-Za-z])(\s?\)|[.:]\s)`)
+	optionLetter = lazyregexp.New(`^\(?([A-Za-z])(\s?\)|[.:]\s)`)
 	// enumeration matches a prompt that counts options.
-	enumeration = regexp.MustCompile(`(?s)\b[Aa][.):\]].*\b[Bb][.):\]]|\b1[.):]\s.*\b[02][.):]\s|\b0[.):]\s.*\b1[.):]\s`)
+	enumeration = lazyregexp.New(`(?s)\b[Aa][.):\]].*\b[Bb][.):\]]|\b1[.):]\s.*\b[02][.):]\s|\b0[.):]\s.*\b1[.):]\s`)
 	// pointsAtOption matches a truth that is letters or positions.
-	pointsAtOption = regexp.MustCompile(`^\W*(([A-Z]{1,4}|[a-z]|\d\d?)\b\W*)+$`)
+	pointsAtOption = lazyregexp.New(`^\W*(([A-Z]{1,4}|[a-z]|\d\d?)\b\W*)+$`)
 )
 
 // showChoices adds the options of a multiple-choice question to the last message of the user.

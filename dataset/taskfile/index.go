@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"unsafe"
@@ -16,6 +15,7 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/lazyregexp"
 )
 
 // indexer finds what a task needs to know about the other rows: their columns, and which have
@@ -69,7 +69,7 @@ func (x *indexer) add(b *batch) error {
 }
 
 // rowsFromPython matches the temporary file in which the Python package stores tasks that are objects.
-var rowsFromPython = regexp.MustCompile(`^python-rows-[0-9a-f]{24}\.jsonl$`)
+var rowsFromPython = lazyregexp.New(`^python-rows-[0-9a-f]{24}\.jsonl$`)
 
 // familyOfTasks keeps the name of a temporary file out of the rows of a run.
 func familyOfTasks(f *file) string {

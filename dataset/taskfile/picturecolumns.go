@@ -3,10 +3,11 @@ package taskfile
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // noPictures is the value of [Columns].Pictures that shows those of no column.
@@ -16,13 +17,13 @@ const fixPictureColumns = `name the columns that the model sees in tasks.columns
 
 var (
 	// pictureColumn matches the usual names of a column with pictures, and pictureWord other likely ones.
-	pictureColumn = regexp.MustCompile(`(?i)^\s*(decoded_)?(image|img|picture|photo)s?(_?(\d+|urls?|paths?|files?|data|bytes|base64))?\s*$`)
-	pictureWord   = regexp.MustCompile(`(?i)image|picture|photo|screenshot|(\b|_)(img|figure|diagram|chart|frame)s?(\b|_|\d)`)
+	pictureColumn = lazyregexp.New(`(?i)^\s*(decoded_)?(image|img|picture|photo)s?(_?(\d+|urls?|paths?|files?|data|bytes|base64))?\s*$`)
+	pictureWord   = lazyregexp.New(`(?i)image|picture|photo|screenshot|(\b|_)(img|figure|diagram|chart|frame)s?(\b|_|\d)`)
 	// solutionWord matches the name of a picture that tells the answer, and resultWord that of one that may.
-	solutionWord = regexp.MustCompile(`(?i)solution|answer|explanation|rationale|truth|reward|(\b|_)(gt|sol)(\b|_)`)
-	resultWord   = regexp.MustCompile(`(?i)target|label|mask|output|result|expected|reference|annotat|edited|completion|response|chosen|rejected`)
+	solutionWord = lazyregexp.New(`(?i)solution|answer|explanation|rationale|truth|reward|(\b|_)(gt|sol)(\b|_)`)
+	resultWord   = lazyregexp.New(`(?i)target|label|mask|output|result|expected|reference|annotat|edited|completion|response|chosen|rejected`)
 	// numberedName matches a name such as image_2.
-	numberedName = regexp.MustCompile(`^(.*?)[ _-]?(\d{1,3})$`)
+	numberedName = lazyregexp.New(`^(.*?)[ _-]?(\d{1,3})$`)
 )
 
 // picturesOf are the pictures at one place of a row.

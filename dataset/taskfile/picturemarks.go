@@ -2,13 +2,13 @@ package taskfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -22,8 +22,8 @@ const (
 )
 
 var (
-	plainMark    = regexp.MustCompile(`<image>|<\|vision_start\|><\|image_pad\|><\|vision_end\|>|<\|image(_pad)?\|>`)
-	numberedMark = regexp.MustCompile(`<\|?image[ _]?(\d{1,3})\|?>`)
+	plainMark    = lazyregexp.New(`<image>|<\|vision_start\|><\|image_pad\|><\|vision_end\|>|<\|image(_pad)?\|>`)
+	numberedMark = lazyregexp.New(`<\|?image[ _]?(\d{1,3})\|?>`)
 )
 
 // mark returns the text that stands for pictures.
@@ -280,7 +280,7 @@ func count(messages []rollout.Message, text string) (n int) {
 	return n
 }
 
-func matches(messages []rollout.Message, mark *regexp.Regexp) (all []string) {
+func matches(messages []rollout.Message, mark *lazyregexp.Regexp) (all []string) {
 	for _, m := range messages {
 		all = append(all, mark.FindAllString(m.Content, -1)...)
 	}

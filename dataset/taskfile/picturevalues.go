@@ -1,7 +1,6 @@
 package taskfile
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/picturesource"
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/lazyregexp"
 	"focus/internal/taskfolder"
 )
 
@@ -181,7 +181,7 @@ func (r *row) picturesIn(v gjson.Result, at place) (all []*rowPicture) {
 }
 
 // picturesAsText matches a text that may be a list or an object with pictures.
-var picturesAsText = regexp.MustCompile(`(?i)\.(png|jpe?g|gif|webp|bmp|tiff?|svg)\\?['"]|['"](data:image|iVBOR|\\?/9j|bytes['"]:)`)
+var picturesAsText = lazyregexp.New(`(?i)\.(png|jpe?g|gif|webp|bmp|tiff?|svg)\\?['"]|['"](data:image|iVBOR|\\?/9j|bytes['"]:)`)
 
 // structured reads a text that has a list or an object with pictures, as a cell of CSV does. It returns all
 // other values as they are.

@@ -3,7 +3,6 @@ package taskfile
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
 	"focus/internal/codetask"
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -70,7 +70,7 @@ func (r *row) userText(text, column string) string {
 }
 
 // messagesAsText matches the beginning of a list of messages in JSON, or as Python prints it.
-var messagesAsText = regexp.MustCompile(`^\s*\[\s*\[?\s*\{\s*["']`)
+var messagesAsText = lazyregexp.New(`^\s*\[\s*\[?\s*\{\s*["']`)
 
 // prompt returns the text or the list that the messages are made from.
 func (r *row) prompt(from *Columns) (v gjson.Result, err error) {

@@ -2,23 +2,23 @@ package taskfile
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/lazyregexp"
 
 	"github.com/tidwall/gjson"
 )
 
 var (
 	// column matches the name of a column in braces, and its form.
-	column = regexp.MustCompile(`\{([\pL_][\pL\w. -]*)(?::(plain|json|lines|letters))?\}`)
+	column = lazyregexp.New(`\{([\pL_][\pL\w. -]*)(?::(plain|json|lines|letters))?\}`)
 	// plainName matches the names that must be columns. Others can be words in braces.
-	plainName = regexp.MustCompile(`^[\w.]+$`)
+	plainName = lazyregexp.New(`^[\w.]+$`)
 	// latexCommand matches the text before an argument, as in \boxed{x} and \frac{a}{b}. One
 	// letter is no command: \n stays as it is in YAML without double quotes.
-	latexCommand = regexp.MustCompile(`\\[A-Za-z]{2,}(\{[^{}]*\})*$`)
+	latexCommand = lazyregexp.New(`\\[A-Za-z]{2,}(\{[^{}]*\})*$`)
 )
 
 // withLaTeX restores commands such as \boxed and \frac in the value of a key. Between double quotes,

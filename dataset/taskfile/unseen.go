@@ -2,22 +2,22 @@ package taskfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
 var (
 	// materialColumn matches the usual names of what a question is about, and of the question itself.
-	materialColumn = regexp.MustCompile(`^((passage|context|article|paragraph|document|sentence|table|fact)s?_?\d?|(starter_|source_|input_|buggy_)?code|` +
+	materialColumn = lazyregexp.New(`^((passage|context|article|paragraph|document|sentence|table|fact)s?_?\d?|(starter_|source_|input_|buggy_)?code|` +
 		`(passage|context|article|document|input)_text|ctxs?|story|text|body|premise|hypothesis|background|scenario|dialogue|transcript|abstract|evidence|schema|` +
 		`question|problem|instruction|input|query)$`)
 	// optionColumn matches the names of options that each have a column.
-	optionColumn = regexp.MustCompile(`^(choice|option|opt|ending|answer|ans|sol|solution|candidate|alternative|distractor|(incorrect|wrong)[ _]answer)[ _-]?(\d\d?|[a-j])$`)
+	optionColumn = lazyregexp.New(`^(choice|option|opt|ending|answer|ans|sol|solution|candidate|alternative|distractor|(incorrect|wrong)[ _]answer)[ _-]?(\d\d?|[a-j])$`)
 )
 
 // noteUnseen warns of columns that a guessed prompt seems to need, and that the model does not get.

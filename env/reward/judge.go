@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strings"
 	"sync"
 
@@ -16,6 +15,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/chatapi"
 	"focus/internal/defaults"
+	"focus/internal/lazyregexp"
 	"focus/internal/scoring"
 	"focus/rollout"
 )
@@ -43,7 +43,7 @@ type JudgeConfig struct {
 	IgnoreMedia bool `yaml:"ignore_media"`
 }
 
-var rubricFile = regexp.MustCompile(`^\S+\.(txt|md)$`)
+var rubricFile = lazyregexp.New(`^\S+\.(txt|md)$`)
 
 // Validate reports all invalid keys at once.
 func (c JudgeConfig) Validate() error {

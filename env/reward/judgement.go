@@ -4,20 +4,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"focus/internal/chatapi"
+	"focus/internal/lazyregexp"
 	"focus/internal/service"
 )
 
 // finalScore matches a score that is the whole answer or its last sentence. One that stands
 // earlier, or in quotes, can be the policy's own text.
-var finalScore = regexp.MustCompile(`(?i)(?:^|(?:^|\n|[.!] )[ #]*(?:final |overall )?score ?[:=]\s*)(-?\d*\.?\d+)(?: ?(?:/|out of) ?(\d*\.?\d+))?\.?$`)
+var finalScore = lazyregexp.New(`(?i)(?:^|(?:^|\n|[.!] )[ #]*(?:final |overall )?score ?[:=]\s*)(-?\d*\.?\d+)(?: ?(?:/|out of) ?(\d*\.?\d+))?\.?$`)
 
 // finalTurn matches a line with the turn of a mistake, right above the last one.
-var finalTurn = regexp.MustCompile(`(?i)(?:^|\n)mistake[ _]turn ?[:=] ?(-?\d+)\.?\s*\n[^\n]*$`)
+var finalTurn = lazyregexp.New(`(?i)(?:^|\n)mistake[ _]turn ?[:=] ?(-?\d+)\.?\s*\n[^\n]*$`)
 
 // blamedTurn returns the turn that a judge names beside its score, if the rubric asks for one.
 func blamedTurn(reply chatapi.Reply) json.RawMessage {

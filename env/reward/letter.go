@@ -1,8 +1,9 @@
 package reward
 
 import (
-	"regexp"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // open and shut match the marks around a letter, and be the verb before it.
@@ -14,10 +15,10 @@ const (
 
 var (
 	// boxedLetter matches a text that is a letter, perhaps with the text of its choice.
-	boxedLetter = regexp.MustCompile(`^` + open + `([A-Za-z])(?:` + shut + `[.,]?$|` + `[).:]` + shut + `\s)`)
+	boxedLetter = lazyregexp.New(`^` + open + `([A-Za-z])(?:` + shut + `[.,]?$|` + `[).:]` + shut + `\s)`)
 	// stated matches sentences that name the answer. The words before the letter can have any
 	// case. The letter is a capital, or stands in brackets, and does not begin the next phrase.
-	stated = regexp.MustCompile(`(?i:\b(?:` + anyOf(
+	stated = lazyregexp.New(`(?i:\b(?:` + anyOf(
 		`answer(?:`+be+`)?[\s:=*>"–—-]*`,              // the answer is B, <answer>B
 		`(?:choice|option)`+be+`[ \t:=*]*`,            // the correct option is B
 		`(?:choice|option|correct)[ \t*]*[:=][ \t*]*`, // correct option: B
@@ -27,9 +28,9 @@ var (
 		`\s+(?:because|since|as|and|which|with|for)\b`,
 	))
 	// correct matches sentences such as "B is correct".
-	correct = regexp.MustCompile(`(?:^|[\s(*])([A-Z])[)*.:]*\s+is\s+(?:the\s+)?(?:correct|right|best)\b`)
+	correct = lazyregexp.New(`(?:^|[\s(*])([A-Z])[)*.:]*\s+is\s+(?:the\s+)?(?:correct|right|best)\b`)
 	// marked matches a letter that is marked as a choice.
-	marked = regexp.MustCompile(`(?m)` + anyOf(
+	marked = lazyregexp.New(`(?m)` + anyOf(
 		`\(([A-Za-z])\)`,                  // (B)
 		`\*\*\(?([A-Z])[).:]?(?:\*\*|\s)`, // **B** or **B. Paris**
 		`\b[Oo]ption ([A-Z])\b`,
@@ -52,7 +53,7 @@ func givenChoice(reply string, count int) string {
 			best, from = strings.ToUpper(m[1]), at
 		}
 	}
-	for _, form := range []*regexp.Regexp{stated, correct} {
+	for _, form := range []*lazyregexp.Regexp{stated, correct} {
 		if l, at := lastLetter(form, reply, count); at > from {
 			best, from = l, at
 		}
@@ -65,7 +66,7 @@ func givenChoice(reply string, count int) string {
 
 // lastLetter returns the last letter that a form finds, and where it stands; -1 if there is
 // none. The end of the text is searched first, because that is most often enough.
-func lastLetter(form *regexp.Regexp, text string, count int) (letter string, at int) {
+func lastLetter(form *lazyregexp.Regexp, text string, count int) (letter string, at int) {
 	const enough = 400
 	for from := strings.LastIndexByte(text[:max(0, len(text)-enough)], '\n') + 1; ; from = 0 {
 		for _, m := range form.FindAllStringSubmatchIndex(text[from:], -1) {

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"focus/internal/content"
+	"focus/internal/lazyregexp"
 )
 
 // NumberConfig sets how numbers are compared.
@@ -67,7 +67,7 @@ func Number(c NumberConfig) (Reward, error) {
 }
 
 // commaNumber matches a number with a decimal comma, or a list of two.
-var commaNumber = regexp.MustCompile(`^[-+]?[\d.]+,\d+$`)
+var commaNumber = lazyregexp.New(`^[-+]?[\d.]+,\d+$`)
 
 // equals compares two numbers. The sign % may be missing on one side, so 50% equals 50 and
 // 0.5.
@@ -97,9 +97,9 @@ func givenNumber(reply string) *number {
 
 var (
 	// announced matches what stands before a stated number: the answer is, <answer>, "answer":
-	announced = regexp.MustCompile(`(?i)\banswer(?:` + be + `)?[\s:=*_">]*`)
+	announced = lazyregexp.New(`(?i)\banswer(?:` + be + `)?[\s:=*_">]*`)
 	// phrase matches the end of the phrase that has the number.
-	phrase = regexp.MustCompile(`[,;.!?](?:\s|$)|\s\(|<|\s(?:because|since|as|which|for|when|if)\b`)
+	phrase = lazyregexp.New(`[,;.!?](?:\s|$)|\s\(|<|\s(?:because|since|as|which|for|when|if)\b`)
 )
 
 // statedNumber returns the number of the last sentence that names the answer, or nil. A number on
@@ -133,7 +133,7 @@ func truthNumber(truth string) *number {
 }
 
 // heading matches the start of a numbered heading, such as "1. Add the two".
-var heading = regexp.MustCompile(`^[\s*]*\d\d?(?:\.\d)?(?:\.\s|st|nd|rd|th|[\s*-]+\p{Lu}\p{Ll})`)
+var heading = lazyregexp.New(`^[\s*]*\d\d?(?:\.\d)?(?:\.\s|st|nd|rd|th|[\s*-]+\p{Lu}\p{Ll})`)
 
 // markedNumber returns the number after the last mark. It is nil if the last box holds
 // something else. The mark #### also begins headings, so without a number it is none.
@@ -187,7 +187,7 @@ func lastBox(text string) (content string, at int) {
 }
 
 // listItem matches the number of a list item.
-var listItem = regexp.MustCompile(`^\s*\d{1,2}[.)]\s+(\S)`)
+var listItem = lazyregexp.New(`^\s*\d{1,2}[.)]\s+(\S)`)
 
 // lastNumber returns the last number of a text, or nil.
 func lastNumber(text string) *number {

@@ -2,9 +2,10 @@ package reward
 
 import (
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // number is a number that was read from a text.
@@ -27,11 +28,11 @@ var typography = strings.NewReplacer(
 )
 
 var (
-	latexText = regexp.MustCompile(`\\(?:text|math|mbox)[a-z]*\s*\{([^{}]*)\}`)
-	mixed     = regexp.MustCompile(`(\d)\s*(\\[dtc]?frac)`)
-	fraction  = regexp.MustCompile(`\\[dtc]?frac\s*(?:\{([^{}]*)\}|(\d))\s*(?:\{([^{}]*)\}|(\d))`)
+	latexText = lazyregexp.New(`\\(?:text|math|mbox)[a-z]*\s*\{([^{}]*)\}`)
+	mixed     = lazyregexp.New(`(\d)\s*(\\[dtc]?frac)`)
+	fraction  = lazyregexp.New(`\\[dtc]?frac\s*(?:\{([^{}]*)\}|(\d))\s*(?:\{([^{}]*)\}|(\d))`)
 	// exponent matches the second and later digits of a raised number.
-	exponent = regexp.MustCompile(`(\^-?\d*)\^(\d)`)
+	exponent = lazyregexp.New(`(\^-?\d*)\^(\d)`)
 )
 
 // plain writes a text without LaTeX: 1\frac{1}{2} becomes 1 1/2.
@@ -51,27 +52,27 @@ const decimal = `(\d+(?:,\d+)*(?:\.\d+)?|\.\d+)`
 // numeral matches a number in plain text. Its groups are: two signs, before and after a
 // currency; a mixed number in three parts; a decimal; and what may follow the decimal, which
 // is a denominator, an exponent of 10 in two forms, or a power.
-var numeral = regexp.MustCompile(`([-+]?)(?:[$€£¥]+\s?)?([-+]?)(?:(\d+)\s+(\d+)/(\d+)|` + decimal +
+var numeral = lazyregexp.New(`([-+]?)(?:[$€£¥]+\s?)?([-+]?)(?:(\d+)\s+(\d+)/(\d+)|` + decimal +
 	`(?:\s?/\s?` + decimal + `|[eE]([-+]?\d+)|\s*[*x]\s*10\s*\^\s*\{?\s*([-+]?\d+)\s*\}?|\^\{?([-+]?\d+)\}?)?)(\s?%)?`)
 
 var (
 	// inName matches a text whose last sign belongs to a name, an exponent or a denominator,
 	// such as the 2 of H2O, cm^2 and x/2.
-	inName = regexp.MustCompile(`(?:[A-Za-z0-9/][\d.]|[\^_]\{?.)$`)
+	inName = lazyregexp.New(`(?:[A-Za-z0-9/][\d.]|[\^_]\{?.)$`)
 	// operand matches a text after which a minus sign is an operator, or a dash as in 10-18.
-	operand = regexp.MustCompile(`[A-Za-z0-9)}\]]$`)
+	operand = lazyregexp.New(`[A-Za-z0-9)}\]]$`)
 	// root and constant match what makes a number a part of an expression.
-	root     = regexp.MustCompile(`\\sqrt\s*\{?$|√$`)
-	constant = regexp.MustCompile(`^\s*(?:\\sqrt|\\pi|√|π)`)
+	root     = lazyregexp.New(`\\sqrt\s*\{?$|√$`)
+	constant = lazyregexp.New(`^\s*(?:\\sqrt|\\pi|√|π)`)
 	// grouped matches a number with commas between its digits. India's groups of two count only
 	// if one begins with 0, as in 1,00,000, because 20,40,120 is a list.
-	grouped = regexp.MustCompile(`^(?:[1-9]\d{0,2}(?:,\d{3})+|[1-9]\d?(?:,\d\d)*(?:,0\d(?:,\d\d)*,\d{3}|,0\d\d))(?:\.\d+)?$`)
+	grouped = lazyregexp.New(`^(?:[1-9]\d{0,2}(?:,\d{3})+|[1-9]\d?(?:,\d\d)*(?:,0\d(?:,\d\d)*,\d{3}|,0\d\d))(?:\.\d+)?$`)
 	// decimalComma matches a number such as 0,125, which is neither 125 nor a list that ends with it.
-	decimalComma = regexp.MustCompile(`^0+,\d{3,}$`)
+	decimalComma = lazyregexp.New(`^0+,\d{3,}$`)
 	// remark matches the start of words that say more about the number before them.
-	remark = regexp.MustCompile(`^\$?(?:[,;]?\s+(?:[-—]\s+)?\pL|\s+\(|\.\s+\pL|/\pL{2})`)
+	remark = lazyregexp.New(`^\$?(?:[,;]?\s+(?:[-—]\s+)?\pL|\s+\(|\.\s+\pL|/\pL{2})`)
 	// unfinished matches words after which the number before them is not the answer yet.
-	unfinished = regexp.MustCompile(`^,?\s+(?:\pL+\s+)?(?:(?:or|and|to|x|times|plus|minus|over|(?:divided|multiplied) by|than|[-+*/])\s+\$?\d)|^[^(,;.]*=`)
+	unfinished = lazyregexp.New(`^,?\s+(?:\pL+\s+)?(?:(?:or|and|to|x|times|plus|minus|over|(?:divided|multiplied) by|than|[-+*/])\s+\$?\d)|^[^(,;.]*=`)
 )
 
 // readNumber reads a text that is one number, perhaps with a unit, or after one equals sign.

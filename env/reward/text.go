@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"focus/internal/content"
+	"focus/internal/lazyregexp"
 )
 
 // ExactConfig sets how texts are compared.
@@ -36,7 +37,7 @@ func Exact(c ExactConfig) (Reward, error) {
 }
 
 // bold matches bold text in Markdown.
-var bold = regexp.MustCompile(`\*\*([^*\n]+)\*\*`)
+var bold = lazyregexp.New(`\*\*([^*\n]+)\*\*`)
 
 func (c ExactConfig) compare(s Sample, reply string) Score {
 	if c.After != "" {
@@ -124,7 +125,7 @@ func compared(s Sample, answer *string, ignoreCase bool) Score {
 }
 
 // shortNumber matches a decimal that is quick to read.
-var shortNumber = regexp.MustCompile(`^-?(?:0|[1-9]\d{0,99})(?:\.\d{1,100})?(?:[eE][-+]?\d{1,3})?$`)
+var shortNumber = lazyregexp.New(`^-?(?:0|[1-9]\d{0,99})(?:\.\d{1,100})?(?:[eE][-+]?\d{1,3})?$`)
 
 // spells reports whether a text is a JSON value. A boolean or a number has no one spelling: True is true, and 2 is 2.0.
 func spells(text string, value json.RawMessage) bool {

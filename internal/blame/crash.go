@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // Crash is the bad end of a program that has used the replies of the policy. It reads the evidence
@@ -24,9 +26,9 @@ type Crash struct {
 }
 
 var (
-	colours = regexp.MustCompile(`\x1b\[[\d;]*m`)
+	colours = lazyregexp.New(`\x1b\[[\d;]*m`)
 	// notFound matches the last line of bash or dash about a missing program.
-	notFound = regexp.MustCompile(`^(\S+): (?:line )?\d+: (?:exec: )?(\S+): (?:command )?not found$`)
+	notFound = lazyregexp.New(`^(\S+): (?:line )?\d+: (?:exec: )?(\S+): (?:command )?not found$`)
 )
 
 // Find reads the final error of a program in Python, Node.js or a shell. Any other text proves nothing, so the

@@ -2,25 +2,26 @@ package blame
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 var (
 	// nodeHead matches the first line of an error as Node.js prints it, and captures its class and its message.
-	nodeHead = regexp.MustCompile(`^(?:<ref \*\d+> )?(\w*(?:Error|Exception)\b(?: \[\w+\])?)(?:: (.*))?`)
+	nodeHead = lazyregexp.New(`^(?:<ref \*\d+> )?(\w*(?:Error|Exception)\b(?: \[\w+\])?)(?:: (.*))?`)
 	// nodeBody matches the lines after it: the stack, the properties, and the files that have required a module.
-	nodeBody = regexp.MustCompile(`^(\s.*|[}\]]*|Require stack:|Emitted 'error' event.*|- /.*)$`)
+	nodeBody = lazyregexp.New(`^(\s.*|[}\]]*|Require stack:|Emitted 'error' event.*|- /.*)$`)
 	// nodeFile captures a file in a stack or in the message about a missing module.
-	nodeFile = regexp.MustCompile(`(?:^\s+at (?:.* \(|async )?|^- |imported from )((?:file://)?/.*?)(?::\d+:\d+\)?(?: \{|,)?)?$`)
-	nodeEval = regexp.MustCompile(`^\s+at .*(eval at |\[eval\]|\[stdin\]|evalmachine\.)`)
+	nodeFile = lazyregexp.New(`(?:^\s+at (?:.* \(|async )?|^- |imported from )((?:file://)?/.*?)(?::\d+:\d+\)?(?: \{|,)?)?$`)
+	nodeEval = lazyregexp.New(`^\s+at .*(eval at |\[eval\]|\[stdin\]|evalmachine\.)`)
 	// nodeProperty captures the properties and causes that come from the system or a client.
-	nodeProperty = regexp.MustCompile(`^\s+(?:code: '(\w+)'|status(?:Code)?: (\d+),?$|\[?cause\]?: (\w+Error))`)
+	nodeProperty = lazyregexp.New(`^\s+(?:code: '(\w+)'|status(?:Code)?: (\d+),?$|\[?cause\]?: (\w+Error))`)
 	// nodeSDK captures the maker of the SDK of a model's API from a file of it.
-	nodeSDK   = regexp.MustCompile(`/node_modules/(?:(openai)|@(anthropic)-ai/sdk)/`)
-	nodeErrno = regexp.MustCompile(`^E(AI_)?[A-Z]+$`)
+	nodeSDK   = lazyregexp.New(`/node_modules/(?:(openai)|@(anthropic)-ai/sdk)/`)
+	nodeErrno = lazyregexp.New(`^E(AI_)?[A-Z]+$`)
 )
 
 // inNode reads an error that nobody has caught, or that console.error has printed last.

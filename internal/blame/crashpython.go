@@ -8,16 +8,18 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"focus/internal/lazyregexp"
 )
 
 var (
-	networkFile = regexp.MustCompile(`/(socket|ssl)\.py$|/aiohttp/`)
-	libraryFile = regexp.MustCompile(`-packages/|/lib(64)?/python3[.\dt]*/`)
-	importLine  = regexp.MustCompile(`(^|[:;]\s*)(import|from) `)
-	errnoPrefix = regexp.MustCompile(`^\[Errno (\d+)\] `)
-	missingFile = regexp.MustCompile(`^FileNotFoundError: \[Errno 2\] No such file or directory: '([^']+)'$`)
+	networkFile = lazyregexp.New(`/(socket|ssl)\.py$|/aiohttp/`)
+	libraryFile = lazyregexp.New(`-packages/|/lib(64)?/python3[.\dt]*/`)
+	importLine  = lazyregexp.New(`(^|[:;]\s*)(import|from) `)
+	errnoPrefix = lazyregexp.New(`^\[Errno (\d+)\] `)
+	missingFile = lazyregexp.New(`^FileNotFoundError: \[Errno 2\] No such file or directory: '([^']+)'$`)
 	// oneLineTypes matches the types whose message has one line.
-	oneLineTypes = regexp.MustCompile(`^(Connection\w*Error|OSError|TimeoutError|FileNotFoundError|(urllib|socket|http|httpx2?|requests)\.[\w.]+)$`)
+	oneLineTypes = lazyregexp.New(`^(Connection\w*Error|OSError|TimeoutError|FileNotFoundError|(urllib|socket|http|httpx2?|requests)\.[\w.]+)$`)
 )
 
 // inPython reads a traceback, and returns its exceptions from the outermost on.

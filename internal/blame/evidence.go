@@ -2,10 +2,11 @@ package blame
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // Evidence is what is known of one error. Whoever reads an error fills it in, and decides nothing.
@@ -52,7 +53,7 @@ const (
 )
 
 // is reports whether the pattern matches the class of the error, or one of its bases.
-func (e Evidence) is(types *regexp.Regexp) bool {
+func (e Evidence) is(types *lazyregexp.Regexp) bool {
 	return slices.ContainsFunc(e.Types, types.MatchString)
 }
 
@@ -85,11 +86,11 @@ func (e Evidence) line() string {
 
 var (
 	// statusInText matches how urllib, requests, httpx, aiohttp and the SDKs of models word a status.
-	statusInText = regexp.MustCompile(`(?:HTTP Error |(?:Client|Server) error '|Error code: )([45]\d\d)\b|` +
+	statusInText = lazyregexp.New(`(?:HTTP Error |(?:Client|Server) error '|Error code: )([45]\d\d)\b|` +
 		`\b([45]\d\d)(?:, message=| (?:Client|Server) Error: | .* \(path: /)`)
 	// answerTypes matches the classes of libraries whose message begins with a status, and leadingStatus that status.
-	answerTypes   = regexp.MustCompile(`^[\w.]+\.\w*(HTTP|Status|Response|API)\w*Error$`)
-	leadingStatus = regexp.MustCompile(`^(?:HTTP Error |(?:Client|Server) error '|Error code: )?([45]\d\d)(?:[:, ]|$)`)
+	answerTypes   = lazyregexp.New(`^[\w.]+\.\w*(HTTP|Status|Response|API)\w*Error$`)
+	leadingStatus = lazyregexp.New(`^(?:HTTP Error |(?:Client|Server) error '|Error code: )?([45]\d\d)(?:[:, ]|$)`)
 )
 
 // withStatus returns the evidence with the status that its message names, if it had none.

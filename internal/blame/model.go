@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -37,7 +38,7 @@ func Given(messages []rollout.Message, tools []rollout.ToolSchema) string {
 }
 
 // hasNotWritten reports whether the pattern matches a part of the text that is not from the model.
-func (m Model) hasNotWritten(pattern *regexp.Regexp, text string) bool {
+func (m Model) hasNotWritten(pattern *lazyregexp.Regexp, text string) bool {
 	return text != "" && slices.ContainsFunc(pattern.FindAllString(text, -1), func(words string) bool { return !m.wrote(words) })
 }
 
@@ -47,7 +48,7 @@ func (m Model) wrote(words string) bool {
 
 // installed matches a program that is installed. Another path, such as ./a.out, can be missing because the
 // model's code does not compile.
-var installed = regexp.MustCompile(`^([^/]+|/(.+/)?bin/[^/]+)$`)
+var installed = lazyregexp.New(`^([^/]+|/(.+/)?bin/[^/]+)$`)
 
 // leavesToJob reports whether the model cannot have chosen a missing program. If a tool misses "lean", no rollout
 // can work. If the model has typed "sl -l", it could otherwise stop the job whenever it likes.
@@ -161,9 +162,9 @@ func (m Model) addressArguments() (all []string) {
 }
 
 var (
-	wholeURL = regexp.MustCompile(`^\w+://\S+$`)
+	wholeURL = lazyregexp.New(`^\w+://\S+$`)
 	// address captures the host and the port of a URL, of host:port, and of a pair as Python prints it.
-	address = regexp.MustCompile(`://(?:[^\s/@]*@)?([\w.-]*\w)(?::(\d+))?|\b(\w[\w.-]*):(\d{2,5})\b|["']([\w.-]+)["'], (?:port[= ])?(\d{2,5})\b`)
+	address = lazyregexp.New(`://(?:[^\s/@]*@)?([\w.-]*\w)(?::(\d+))?|\b(\w[\w.-]*):(\d{2,5})\b|["']([\w.-]+)["'], (?:port[= ])?(\d{2,5})\b`)
 )
 
 // addressesIn returns each address of a text as host:port, or as the host alone if the port is that of the web.

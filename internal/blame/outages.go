@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // Outages changes which errors mean that a service is down, so that they never lead to a reward.
@@ -22,7 +24,7 @@ type Outages struct {
 	RemoveText string `yaml:"remove_text"`
 }
 
-var typeName = regexp.MustCompile(`^[\pL_][\pL\d_]*(\.[\pL_][\pL\d_]*)*$`)
+var typeName = lazyregexp.New(`^[\pL_][\pL\d_]*(\.[\pL_][\pL\d_]*)*$`)
 
 // Validate reports every problem at once.
 func (o Outages) Validate() error {
@@ -106,7 +108,7 @@ func patternOf(name string) string {
 
 // lists reports whether an error has one of the types, or a text that the pattern matches.
 func lists(names []string, pattern string, e Evidence) bool {
-	if slices.ContainsFunc(names, func(name string) bool { return e.is(regexp.MustCompile("^" + patternOf(name) + "$")) }) {
+	if slices.ContainsFunc(names, func(name string) bool { return e.is(lazyregexp.New("^" + patternOf(name) + "$")) }) {
 		return true
 	}
 	if pattern == "" {

@@ -2,9 +2,9 @@ package blame
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -41,7 +41,7 @@ func ResumeAfter(err error) Resume {
 
 // raisedType finds the type of the exception where focus writes it: after the line of the user's file, or after the
 // exit code of a program or a command. A later match would be a part of the exception's message.
-var raisedType = regexp.MustCompile(`(?:\.py:\d+|exit code 1|exit status 1; it wrote last): ([\w.]+)`)
+var raisedType = lazyregexp.New(`(?:\.py:\d+|exit code 1|exit status 1; it wrote last): ([\w.]+)`)
 
 // provesBug reports whether the user's code would fail in the same way on the same replies. Only a NameError shows
 // that. A TypeError or an AttributeError can come from the odd answer of a service, or from an old package.

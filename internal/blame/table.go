@@ -2,8 +2,9 @@ package blame
 
 import (
 	"net/http"
-	"regexp"
 	"slices"
+
+	"focus/internal/lazyregexp"
 )
 
 // StatusOverloaded is what Anthropic's API sends instead of 503.
@@ -30,9 +31,9 @@ type rule struct {
 	statuses []int
 	errnos   []string
 	// types matches a class or one of its bases. A traceback names no base, so common subclasses are here too.
-	types *regexp.Regexp
+	types *lazyregexp.Regexp
 	// words matches a message. Many servers send only that, without the type of the exception.
-	words *regexp.Regexp
+	words *lazyregexp.Regexp
 	// also matches what the other signs cannot describe.
 	also func(Evidence) bool
 }
@@ -55,8 +56,8 @@ var table = []rule{
 		// The job's machine is short of something, or cannot reach any address. No reply could have avoided that.
 		verdicts: verdicts{Infrastructure, Outage, Outage},
 		errnos:   []string{"ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "ENETDOWN", "ENETUNREACH", "EAI_AGAIN"},
-		types:    regexp.MustCompile(`^torch\.[\w.]*OutOfMemoryError$|^(requests|urllib3|httpx2?|httpcore2?)\.[\w.]*ProxyError$`),
-		words: regexp.MustCompile(`(?i)no space left on device|disk quota exceeded|database or disk is full|too many open files|` +
+		types:    lazyregexp.New(`^torch\.[\w.]*OutOfMemoryError$|^(requests|urllib3|httpx2?|httpcore2?)\.[\w.]*ProxyError$`),
+		words: lazyregexp.New(`(?i)no space left on device|disk quota exceeded|database or disk is full|too many open files|` +
 			`network is unreachable|failure in name resolution|\bEAI_AGAIN\b`),
 	},
 	{
@@ -77,18 +78,18 @@ var table = []rule{
 		// All rollouts together have sent too many requests, so it does not matter who chose the address.
 		verdicts: verdicts{Gone, Outage, Outage},
 		statuses: []int{http.StatusTooManyRequests},
-		types:    regexp.MustCompile(`RateLimitError$`),
-		words:    regexp.MustCompile(`(?i)too many requests|RateLimitError|rate limited by upstream`),
+		types:    lazyregexp.New(`RateLimitError$`),
+		words:    lazyregexp.New(`(?i)too many requests|RateLimitError|rate limited by upstream`),
 	},
 	{
 		// Nothing listens, or the service is overloaded or restarts. The same request can work later.
 		verdicts: verdicts{Gone, Outage, Policy},
 		statuses: []int{http.StatusBadGateway, http.StatusServiceUnavailable, StatusOverloaded},
 		errnos:   []string{"ECONNREFUSED", "EHOSTDOWN", "EHOSTUNREACH", "ENOTFOUND"},
-		types: regexp.MustCompile(`^(` + goDial + `|socket\.gaierror|redis\.[\w.]*BusyLoadingError|pymongo\.errors\.ServerSelectionTimeoutError|` +
+		types: lazyregexp.New(`^(` + goDial + `|socket\.gaierror|redis\.[\w.]*BusyLoadingError|pymongo\.errors\.ServerSelectionTimeoutError|` +
 			`(psycopg2?\.errors|asyncpg\.exceptions)\.((Admin|Crash)Shutdown|CannotConnectNow|TooManyConnections)(Error)?)$|` +
 			`Connect(ion|or)?(Refused|Timeout)?Error$|Connect(ion)?Timeout$|ClientConnector\w+$`),
-		words: regexp.MustCompile(`(?i)connect(ion|or)? ?(refused|error|timeout|timed out|call failed)|connection attempts failed|` +
+		words: lazyregexp.New(`(?i)connect(ion|or)? ?(refused|error|timeout|timed out|call failed)|connection attempts failed|` +
 			`(cannot|can't|could not|failed to|unable to) (connect to|reach) (the )?(\w+ )?` + services + `|` +
 			`max retries exceeded with url|ClientConnector\w+|fetch failed|\bE(CONNREFUSED|HOSTUNREACH|NOTFOUND)\b|` +
 			`name or service not known|nodename nor servname|no such host|no route to host|bad gateway|calling an inner server|` +
@@ -103,13 +104,13 @@ var table = []rule{
 		verdicts: verdicts{Infrastructure, Outage, Policy},
 		statuses: []int{http.StatusGatewayTimeout},
 		errnos:   []string{"ECONNRESET", "ETIMEDOUT"},
-		types: regexp.MustCompile(`^(` + goNetwork + `|UND_ERR_(SOCKET|\w+_TIMEOUT)|http\.client\.IncompleteRead|` +
+		types: lazyregexp.New(`^(` + goNetwork + `|UND_ERR_(SOCKET|\w+_TIMEOUT)|http\.client\.IncompleteRead|` +
 			`(httpx2?|httpcore2?)\.((Read|Write|Close|Network)Error|TimeoutException)|` +
 			`(requests|urllib3)\.exceptions\.(Timeout|(Protocol|ChunkedEncoding|Retry|Timeout|ReadTimeout|SSL)Error)|` +
 			`aiohttp\.[\w.]*(ClientOS|ClientPayload|Timeout)Error|redis\.[\w.]*TimeoutError|` +
 			`pymongo\.errors\.(ConnectionFailure|AutoReconnect|NetworkTimeout|NotPrimaryError)|asyncpg\.exceptions\.ConnectionDoesNotExistError)$|` +
 			`Connection(Reset|Aborted)Error$|(Server|Remote)Disconnected(Error)?$|RemoteProtocolError$|APITimeoutError$|\b(Read|Write|Pool)Timeout(Error)?$`),
-		words: regexp.MustCompile(`(?i)connection ?(reset|aborted)|\bECONNRESET\b|socket hang up|(server|remote) ?disconnected|RemoteProtocolError|` +
+		words: lazyregexp.New(`(?i)connection ?(reset|aborted)|\bECONNRESET\b|socket hang up|(server|remote) ?disconnected|RemoteProtocolError|` +
 			`(remote end|peer|server) closed (the )?connection|connection closed by server|lost connection to \w+ server|server has gone away|` +
 			`\bconnection (is (closed|lost)|already closed)|SSL (connection has been closed|SYSCALL error)|` +
 			`IncompleteRead|response payload is not completed|gateway time-?out|i/o timeout|APITimeoutError|\b(Read|Write|Pool)Timeout\b|` +
@@ -122,7 +123,7 @@ var table = []rule{
 		// The API of a model takes any text, so no reply can break it.
 		verdicts:   verdicts{Infrastructure, Outage, Policy},
 		ofModelAPI: true,
-		types:      regexp.MustCompile(`\.InternalServerError$`),
+		types:      lazyregexp.New(`\.InternalServerError$`),
 		also: func(e Evidence) bool {
 			return e.Status >= http.StatusInternalServerError || e.Status < http.StatusBadRequest && brokenStream.MatchString(e.Text)
 		},
@@ -156,17 +157,17 @@ var table = []rule{
 var otherwise = rule{verdicts: verdicts{Refused, Policy, Policy}}
 
 var (
-	noCredit   = regexp.MustCompile(`insufficient_quota|credit balance`)
-	timeout    = regexp.MustCompile(`^(TimeoutError|socket\.timeout)$`)
-	brokenPipe = regexp.MustCompile(`^BrokenPipeError$`)
+	noCredit   = lazyregexp.New(`insufficient_quota|credit balance`)
+	timeout    = lazyregexp.New(`^(TimeoutError|socket\.timeout)$`)
+	brokenPipe = lazyregexp.New(`^BrokenPipeError$`)
 	// brokenStream matches an error event in an answer that has begun with status 200.
-	brokenStream = regexp.MustCompile(`(?i)overloaded|\b(api|server|rate_limit)_error\b|server had an error`)
+	brokenStream = lazyregexp.New(`(?i)overloaded|\b(api|server|rate_limit)_error\b|server had an error`)
 	// modelAPITypes and modelAPIWords match the errors of the SDKs of OpenAI, of Anthropic, and of those that copy them.
-	modelAPITypes = regexp.MustCompile(`^(openai|anthropic|litellm)\.`)
-	modelAPIWords = regexp.MustCompile(`\bError code: \d{3} - |\b\d{3} .* \(path: /v1/|\boverloaded_error\b|The server had an error`)
+	modelAPITypes = lazyregexp.New(`^(openai|anthropic|litellm)\.`)
+	modelAPIWords = lazyregexp.New(`\bError code: \d{3} - |\b\d{3} .* \(path: /v1/|\boverloaded_error\b|The server had an error`)
 	// reportingTypes matches the classes whose message comes from the system or a driver. Any other message can be a
 	// text of the model: ValueError("cannot parse: connection refused") is no outage.
-	reportingTypes = regexp.MustCompile(`^(OSError|socket\.gaierror|urllib\.error\.URLError|[\w.]+\.(Operational|Interface)Error|grpc\.[\w.]+|(httpx2?|httpcore2?)\.ConnectError)$`)
+	reportingTypes = lazyregexp.New(`^(OSError|socket\.gaierror|urllib\.error\.URLError|[\w.]+\.(Operational|Interface)Error|grpc\.[\w.]+|(httpx2?|httpcore2?)\.ConnectError)$`)
 )
 
 // ruleFor returns the row that decides. Words that the model has written prove nothing: it could otherwise avoid a

@@ -1,13 +1,13 @@
 package blame
 
-import "regexp"
+import "focus/internal/lazyregexp"
 
 // missingText matches a missing package in Python and Node, and captures its name.
-var missingText = regexp.MustCompile(`(?:No module named|cannot import name|Cannot find (?:module|package)) \\?['"]([^'"\\]+)`)
+var missingText = lazyregexp.New(`(?:No module named|cannot import name|Cannot find (?:module|package)) \\?['"]([^'"\\]+)`)
 
 // programText matches a missing program in Go and Node, and captures its name. Python is left out,
 // because it has the same text for a missing program as for any missing file.
-var programText = regexp.MustCompile(`(?:exec: \\?"|spawn(?:Sync)? )([\w.+-]+)(?:\\?": executable file not found| ENOENT)`)
+var programText = lazyregexp.New(`(?:exec: \\?"|spawn(?:Sync)? )([\w.+-]+)(?:\\?": executable file not found| ENOENT)`)
 
 // OfText returns who caused an error that another program reports as text: Outage, Job or Policy.
 func (o Outages) OfText(text string, m Model) Verdict {

@@ -1,9 +1,10 @@
 package blame
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // exception is one exception in a traceback of Python.
@@ -20,13 +21,13 @@ type exception struct {
 type frame struct{ file, function, source string }
 
 var (
-	frameLine     = regexp.MustCompile(`^  File "(.*)", line \d+(?:, in (.*))?$`)
-	exceptionLine = regexp.MustCompile(`^([A-Za-z_][\w.<>]*)(?:: (.*))?$`)
+	frameLine     = lazyregexp.New(`^  File "(.*)", line \d+(?:, in (.*))?$`)
+	exceptionLine = lazyregexp.New(`^([A-Za-z_][\w.<>]*)(?:: (.*))?$`)
 	// groupMargin and groupRule match what an ExceptionGroup draws beside and between its members.
-	groupMargin = regexp.MustCompile(`^ {2,}[|+]( |$)`)
-	groupRule   = regexp.MustCompile(`^ {2,}\+-[-+]*( \S+ -+)?$`)
+	groupMargin = lazyregexp.New(`^ {2,}[|+]( |$)`)
+	groupRule   = lazyregexp.New(`^ {2,}\+-[-+]*( \S+ -+)?$`)
 	// shutdownLine matches what Python prints after the error that ends it.
-	shutdownLine = regexp.MustCompile(`^(Exception ignored|Unclosed |Task was destroyed|Task exception was never|\S+:\d+: \w*Warning: )`)
+	shutdownLine = lazyregexp.New(`^(Exception ignored|Unclosed |Task was destroyed|Task exception was never|\S+:\d+: \w*Warning: )`)
 )
 
 // finalExceptions returns the last traceback with its causes and the members of its groups, in their printed order.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 
 	"focus/internal/blame"
 	"focus/internal/content"
+	"focus/internal/lazyregexp"
 )
 
 // Episode is what a judge reads about a rollout. It can be longer than the judge's context.
@@ -102,7 +102,7 @@ func exceedsWindow(reply Reply, err error) bool {
 }
 
 // manyPictures does not match vLLM's "At most 0 image(s)", which means that the model reads only text.
-var manyPictures = regexp.MustCompile(`(?i)at most [1-9]\d* image|too (many images|much media)|maximum (number )?of (\d+ )?images|image count \d+ exceeds`)
+var manyPictures = lazyregexp.New(`(?i)at most [1-9]\d* image|too (many images|much media)|maximum (number )?of (\d+ )?images|image count \d+ exceeds`)
 
 func exceedsPictures(err error) bool {
 	return err != nil && blame.Of(err) == blame.Refused && manyPictures.MatchString(err.Error())

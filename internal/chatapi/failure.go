@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"time"
 
 	"github.com/tidwall/gjson"
 
 	"focus/internal/blame"
+	"focus/internal/lazyregexp"
 	"focus/internal/service"
 )
 
@@ -32,8 +32,8 @@ type Error struct {
 func (e *Error) Error() string { return e.Message }
 
 var (
-	windowFull = regexp.MustCompile(`(?i)context[ _](length|size|window|limit)|maximum (allowed|model|prompt) length|(prompt|input) is too long|input token count|inputs. (tokens \+|must have less than)`)
-	tooLarge   = regexp.MustCompile(`(?i)request[ _]too[ _]large`)
+	windowFull = lazyregexp.New(`(?i)context[ _](length|size|window|limit)|maximum (allowed|model|prompt) length|(prompt|input) is too long|input token count|inputs. (tokens \+|must have less than)`)
+	tooLarge   = lazyregexp.New(`(?i)request[ _]too[ _]large`)
 )
 
 const (

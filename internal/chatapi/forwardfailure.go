@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/blame"
+	"focus/internal/lazyregexp"
 	"focus/internal/service"
 )
 
@@ -99,9 +99,9 @@ func (x *exchange) failedValue(value []byte) *exchange {
 
 var (
 	// unknownModel matches what routers and some APIs say with status 400.
-	unknownModel = regexp.MustCompile(`(?i)model[ _]not[ _](found|exist)|(invalid|unknown|not a valid|no such) model|model \S+ (does not exist|not found)`)
-	tooLong      = regexp.MustCompile(windowFull.String() + `|maximum input length`)
-	statedWindow = regexp.MustCompile(`(?i)maximum context length is (\d+)`)
+	unknownModel = lazyregexp.New(`(?i)model[ _]not[ _](found|exist)|(invalid|unknown|not a valid|no such) model|model \S+ (does not exist|not found)`)
+	tooLong      = lazyregexp.New(windowFull.String() + `|maximum input length`)
+	statedWindow = lazyregexp.New(`(?i)maximum context length is (\d+)`)
 )
 
 // blameRaw returns the error of a failed exchange, or nil if the program must get the answer.
@@ -132,7 +132,7 @@ func (x *exchange) blameRaw(request []byte) error {
 }
 
 // says reports whether the answer has words that match. Errors often repeat the request, so its words prove nothing.
-func (x *exchange) says(words *regexp.Regexp, request []byte) bool {
+func (x *exchange) says(words *lazyregexp.Regexp, request []byte) bool {
 	request = bytes.ToLower(request)
 	return slices.ContainsFunc(words.FindAll(x.Text, -1), func(found []byte) bool { return !bytes.Contains(request, bytes.ToLower(found)) })
 }

@@ -1,11 +1,11 @@
 package codetask
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"focus/internal/content"
+	"focus/internal/lazyregexp"
 	"focus/internal/replytext"
 )
 
@@ -13,9 +13,9 @@ import (
 var pythonLanguages = []string{"", "python", "python3", "py", "py3"}
 
 var (
-	readsInput = regexp.MustCompile(`input\(|stdin|open\(0|read\(0`)
+	readsInput = lazyregexp.New(`input\(|stdin|open\(0|read\(0`)
 	// fakesInput is how an example gives a program its input.
-	fakesInput = regexp.MustCompile(`stdin[ \t]*=[ \t]*(?:io\.)?StringIO`)
+	fakesInput = lazyregexp.New(`stdin[ \t]*=[ \t]*(?:io\.)?StringIO`)
 )
 
 // Code returns the code of a reply. That is the last block of Python that defines what the tests call, or

@@ -3,11 +3,12 @@ package codetask
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
+
+	"focus/internal/lazyregexp"
 )
 
 // Runner names the library that finds and runs the tests of a program.
@@ -20,15 +21,15 @@ const (
 )
 
 var (
-	testFunction = regexp.MustCompile(`(?m)^(?:async )?def (test\w*)`)
-	testMethod   = regexp.MustCompile(`(?m)^[ \t]*(?:async )?def test`)
-	testClass    = regexp.MustCompile(`(?m)^class Test`)
-	testCase     = regexp.MustCompile(`(?m)^class \w+\(.*TestCase\b`)
-	usesPytest   = regexp.MustCompile(`(?m)^(?:import|from) (?:pytest|solution)\b`)
-	fromSolution = regexp.MustCompile(`(?m)^from solution import (\([^)]*|.*)`)
-	assertion    = regexp.MustCompile(`\bassert`)
+	testFunction = lazyregexp.New(`(?m)^(?:async )?def (test\w*)`)
+	testMethod   = lazyregexp.New(`(?m)^[ \t]*(?:async )?def test`)
+	testClass    = lazyregexp.New(`(?m)^class Test`)
+	testCase     = lazyregexp.New(`(?m)^class \w+\(.*TestCase\b`)
+	usesPytest   = lazyregexp.New(`(?m)^(?:import|from) (?:pytest|solution)\b`)
+	fromSolution = lazyregexp.New(`(?m)^from solution import (\([^)]*|.*)`)
+	assertion    = lazyregexp.New(`\bassert`)
 	// solutionMethod is an entry point of LeetCodeDataset.
-	solutionMethod = regexp.MustCompile(`^Solution\(\)\.(\w+)$`)
+	solutionMethod = lazyregexp.New(`^Solution\(\)\.(\w+)$`)
 )
 
 // evalPlusSign is in each program that EvalPlus has made from its inputs, for the files named OriginFmt.

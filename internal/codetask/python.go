@@ -1,28 +1,29 @@
 package codetask
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // These read Python by patterns. The code of a reply need not be valid, and reading rows needs no Python.
 var (
-	word       = regexp.MustCompile(`[\pL_][\pL\d_]*`)
-	identifier = regexp.MustCompile(`^[\pL_][\pL\d_]*$`)
-	definition = regexp.MustCompile(`(?m)^(?:(?:async[ \t]+)?def|class)[ \t]+([\pL\d_]+)`)
-	assignment = regexp.MustCompile(`(?m)^([\pL_][\pL\d_]*)[ \t]*(?::[^=\n]+)?=[^=]`)
-	importLine = regexp.MustCompile(`(?m)^(?:from[ \t]+([\w.]+)[ \t]+import[ \t]+([\w*(].*)|import[ \t]+([\w., \t]+?))[ \t\r]*$`)
-	usedName   = regexp.MustCompile(`\.?[\pL\d_]+`)
+	word       = lazyregexp.New(`[\pL_][\pL\d_]*`)
+	identifier = lazyregexp.New(`^[\pL_][\pL\d_]*$`)
+	definition = lazyregexp.New(`(?m)^(?:(?:async[ \t]+)?def|class)[ \t]+([\pL\d_]+)`)
+	assignment = lazyregexp.New(`(?m)^([\pL_][\pL\d_]*)[ \t]*(?::[^=\n]+)?=[^=]`)
+	importLine = lazyregexp.New(`(?m)^(?:from[ \t]+([\w.]+)[ \t]+import[ \t]+([\w*(].*)|import[ \t]+([\w., \t]+?))[ \t\r]*$`)
+	usedName   = lazyregexp.New(`\.?[\pL\d_]+`)
 	// binding matches more than the names that code binds, and never less.
-	binding       = regexp.MustCompile(`(?m)^[ \t]*[\pL\d_ \t,*()\[\]]+(?::[^=\n]+)?=[^=]|\w+[ \t]*:?=[^=]|\bfor\b.*?\bin\b|\bdef\b[^)]*|\blambda\b[^:]*|\b(?:class|as)[ \t]+\w+|\bimport\b.*`)
-	textOrComment = regexp.MustCompile(`(?s)""".*?"""|'''.*?'''|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|#[^\n]*`)
+	binding       = lazyregexp.New(`(?m)^[ \t]*[\pL\d_ \t,*()\[\]]+(?::[^=\n]+)?=[^=]|\w+[ \t]*:?=[^=]|\bfor\b.*?\bin\b|\bdef\b[^)]*|\blambda\b[^:]*|\b(?:class|as)[ \t]+\w+|\bimport\b.*`)
+	textOrComment = lazyregexp.New(`(?s)""".*?"""|'''.*?'''|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|#[^\n]*`)
 )
 
 // withoutTexts returns code without its strings and comments.
 func withoutTexts(code string) string { return textOrComment.ReplaceAllString(code, `""`) }
 
-func firstGroups(pattern *regexp.Regexp, code string) (names []string) {
+func firstGroups(pattern *lazyregexp.Regexp, code string) (names []string) {
 	for _, m := range pattern.FindAllStringSubmatch(code, -1) {
 		names = append(names, m[1])
 	}

@@ -1,29 +1,30 @@
 package codetask
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // ellipsis stands for lines that a quotation leaves out.
 const ellipsis = "..."
 
 // omission is a comment that stands for such lines. "# ...then sum" is none: it explains the next line.
-var omission = regexp.MustCompile(`(?i)^[# ]+\.\.\.(?:\W*$|.*\.\.\.\s*$|\W*(?:the )?(?:rest|same|remaining|existing|previous)\b|` +
+var omission = lazyregexp.New(`(?i)^[# ]+\.\.\.(?:\W*$|.*\.\.\.\s*$|\W*(?:the )?(?:rest|same|remaining|existing|previous)\b|` +
 	`.*\b(?:as above|as before|unchanged|omitted)\b)`)
 
 // These match one line of a [listing].
 var (
-	functionStart = regexp.MustCompile(`^\s*(?:async\s+)?def\s`)
+	functionStart = lazyregexp.New(`^\s*(?:async\s+)?def\s`)
 	// emptyFunction is the head of a function with no statement on its line.
-	emptyFunction = regexp.MustCompile(`^\s*(?:async\s+)?def\s(?:.*:\s*(?:\.\.\.|pass)?|[^()]*\([^()]*\)[^:]*)$`)
-	noWork        = regexp.MustCompile(`^\s*(?:\.\.\.|pass|class\s.*:|(?:from|import)\s[^;]*)$`)
+	emptyFunction = lazyregexp.New(`^\s*(?:async\s+)?def\s(?:.*:\s*(?:\.\.\.|pass)?|[^()]*\([^()]*\)[^:]*)$`)
+	noWork        = lazyregexp.New(`^\s*(?:\.\.\.|pass|class\s.*:|(?:from|import)\s[^;]*)$`)
 	// notRun is a line that does no work until something is called.
-	notRun       = regexp.MustCompile(`^(?:\s|@|(?:def|class|from|import)\s[^;]*$)`)
-	writesOutput = regexp.MustCompile(`print|write|stdout`)
-	returns      = regexp.MustCompile(`^\s*return\b`)
-	plainEnding  = regexp.MustCompile(`^\s*(?:else:|return\s*(?:[\w.-]*|\[\]|\{\}|"[^"]*"|'[^']*'))$`)
+	notRun       = lazyregexp.New(`^(?:\s|@|(?:def|class|from|import)\s[^;]*$)`)
+	writesOutput = lazyregexp.New(`print|write|stdout`)
+	returns      = lazyregexp.New(`^\s*return\b`)
+	plainEnding  = lazyregexp.New(`^\s*(?:else:|return\s*(?:[\w.-]*|\[\]|\{\}|"[^"]*"|'[^']*'))$`)
 )
 
 // listing has the lines of a block, without comments, docstrings and empty lines.
@@ -127,14 +128,14 @@ func (l listing) has(text string) bool {
 	return slices.ContainsFunc(l, func(line string) bool { return strings.TrimSpace(line) == text })
 }
 
-func (l listing) matches(pattern *regexp.Regexp) bool {
+func (l listing) matches(pattern *lazyregexp.Regexp) bool {
 	return slices.ContainsFunc(l, pattern.MatchString)
 }
 
 // hasOnly reports whether each line matches one of the patterns.
-func (l listing) hasOnly(patterns ...*regexp.Regexp) bool {
+func (l listing) hasOnly(patterns ...*lazyregexp.Regexp) bool {
 	for _, line := range l {
-		if !slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(line) }) {
+		if !slices.ContainsFunc(patterns, func(p *lazyregexp.Regexp) bool { return p.MatchString(line) }) {
 			return false
 		}
 	}

@@ -1,9 +1,9 @@
 package codetask
 
 import (
-	"regexp"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/replytext"
 )
 
@@ -18,11 +18,11 @@ const (
 // tagOrText matches the tags that prompts ask for around code. It also matches strings and comments, so that a tag
 // in them is passed over. A tag in brackets must begin its line, because `x = [END]` is Python.
 // Its groups are an opening tag, a closing tag, and a closing tag in a comment.
-var tagOrText = regexp.MustCompile(`(?m)(?:` + heading + `)?(<` + tagName + `|^\[(?:BEGIN|PYTHON)\])|` +
+var tagOrText = lazyregexp.New(`(?m)(?:` + heading + `)?(<` + tagName + `|^\[(?:BEGIN|PYTHON)\])|` +
 	`(</` + tagName + `|^\[(?:DONE|END|/PYTHON)\])|#.*?(</` + tagName + `)|` + apostrophe + `|` + textOrComment.String())
 
 // closingTagAtEnd stands in place of a closing fence that the model has left out.
-var closingTagAtEnd = regexp.MustCompile(`</` + tagName + `\s*$`)
+var closingTagAtEnd = lazyregexp.New(`</` + tagName + `\s*$`)
 
 // taggedBlocks returns the code between the innermost tags of a reply without fences.
 func taggedBlocks(reply string) (all []replytext.Block) {

@@ -3,9 +3,10 @@ package downloads
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // reserved has the ranges of IANA's registries of special addresses that [netip.Addr] has no method for.
@@ -46,9 +47,9 @@ func isPublic(a netip.Addr) bool {
 
 var (
 	// domainName has a dot, and its last label begins with a letter. So it is no address in a rare form, such as 127.1.
-	domainName = regexp.MustCompile(`^([a-z0-9_-]+\.)+[a-z][a-z0-9-]*$`)
+	domainName = lazyregexp.New(`^([a-z0-9_-]+\.)+[a-z][a-z0-9-]*$`)
 	// privateName has the domains that only a machine or a cluster knows.
-	privateName = regexp.MustCompile(`\.(localhost|localdomain|local|internal|svc|arpa)$`)
+	privateName = lazyregexp.New(`\.(localhost|localdomain|local|internal|svc|arpa)$`)
 )
 
 // mayBePublic reports whether a host is a public address, or a name that can have one.

@@ -10,9 +10,10 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 const (
@@ -120,7 +121,7 @@ func readGitBody(from *http.Request) []byte {
 }
 
 // gitLine has the lines that a client of git-upload-pack sends, by gitprotocol-pack(5) and gitprotocol-v2(5).
-var gitLine = regexp.MustCompile(`^(command=(ls-refs|fetch|bundle-uri)|done|peel|symrefs|unborn|thin-pack|no-progress|include-tag|ofs-delta|` +
+var gitLine = lazyregexp.New(`^(command=(ls-refs|fetch|bundle-uri)|done|peel|symrefs|unborn|thin-pack|no-progress|include-tag|ofs-delta|` +
 	`deepen-relative|sideband-all|wait-for-done|(agent|object-format|session-id)=[ -~]+|` +
 	`(want|have|shallow|deepen|deepen-since|deepen-not|filter|want-ref|ref-prefix|packfile-uris) .*)\n?$`)
 

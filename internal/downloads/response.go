@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 func newResponse(to *http.Request, status int, header http.Header, body io.ReadCloser, size int64) *http.Response {
@@ -57,7 +58,7 @@ func (e *entry) response(to *http.Request) *http.Response {
 	return newResponse(to, http.StatusPartialContent, e.Header, body(start, end-start), end-start)
 }
 
-var oneRange = regexp.MustCompile(`^bytes=(\d*)-(\d*)$`)
+var oneRange = lazyregexp.New(`^bytes=(\d*)-(\d*)$`)
 
 // byteRange reads a header Range with one range. end is the first byte after it. A server may ignore other forms.
 func byteRange(header string, size int64) (start, end int64, ok bool) {

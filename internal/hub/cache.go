@@ -7,8 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // repo is the folder of one model in the cache:
@@ -27,7 +28,7 @@ func (c *client) repo(n name) repo {
 	return repo(filepath.Join(c.cache, n.kind()+"--"+strings.ReplaceAll(n.repo, "/", "--")))
 }
 
-var commitPattern = regexp.MustCompile(`^[0-9a-f]{40}$`)
+var commitPattern = lazyregexp.New(`^[0-9a-f]{40}$`)
 
 // commit returns the commit of a revision in the cache, or an empty text.
 func (r repo) commit(revision string) string {

@@ -8,9 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // Dataset is a data set on the hub at one commit.
@@ -25,7 +26,7 @@ type Dataset struct {
 	commit string
 }
 
-var datasetAddress = regexp.MustCompile(`^hf://datasets/([^/@]+/[^/@]+(?:@refs/(?:convert|pr)/\w+|@[^/]+)?)(?:/(.*?))?/?$`)
+var datasetAddress = lazyregexp.New(`^hf://datasets/([^/@]+/[^/@]+(?:@refs/(?:convert|pr)/\w+|@[^/]+)?)(?:/(.*?))?/?$`)
 
 // OpenDataset lists the files of hf://datasets/OWNER/NAME[@REVISION][/PATH]. It asks the hub
 // only if the cache does not have the list.

@@ -15,12 +15,12 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/service"
 )
 
@@ -29,7 +29,7 @@ import (
 const linkedHash = "X-Linked-Etag"
 
 // hashPattern matches the SHA-1 of a git blob and the SHA-256 of a large file.
-var hashPattern = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+var hashPattern = lazyregexp.New(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
 // lockMode lets the users of a group share a cache, as huggingface_hub does.
 const lockMode = 0o664

@@ -10,11 +10,11 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/service"
 )
 
@@ -92,7 +92,7 @@ func isTrue(s string) bool {
 	return slices.Contains([]string{"1", "ON", "YES", "TRUE"}, strings.ToUpper(s))
 }
 
-var variablePattern = regexp.MustCompile(`\$(\w+|\{[^}]*\})`)
+var variablePattern = lazyregexp.New(`\$(\w+|\{[^}]*\})`)
 
 // expand replaces ~ and variables in a path. As in Python, a variable that is not set stays.
 func expand(path string) (string, error) {

@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/suggest"
 )
 
@@ -106,7 +106,7 @@ func (n name) page() string {
 }
 
 // namePattern does not match what is more likely a path: ./x, ~/x, /x and a/b/c.
-var namePattern = regexp.MustCompile(`^(\w[\w.-]*/\w[\w.-]*)(?:@(\w[\w./-]*))?$`)
+var namePattern = lazyregexp.New(`^(\w[\w.-]*/\w[\w.-]*)(?:@(\w[\w./-]*))?$`)
 
 func parseName(text string) (name, bool) {
 	m := namePattern.FindStringSubmatch(text)

@@ -8,7 +8,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
+
+	"focus/internal/lazyregexp"
 )
 
 // mostSiblings is the length from which huggingface_hub takes the list in the description of a
@@ -16,7 +17,7 @@ import (
 const mostSiblings = 1000
 
 // nextPage matches the address of the next page in the header Link, and has its query.
-var nextPage = regexp.MustCompile(`<[^>?]*\??([^>]*)>\s*;\s*rel="?next\b`)
+var nextPage = lazyregexp.New(`<[^>?]*\??([^>]*)>\s*;\s*rel="?next\b`)
 
 // list returns the commit of a revision and the names of all its files.
 func (c *client) list(ctx context.Context, n name, revision string) (commit string, names []string, err error) {

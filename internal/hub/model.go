@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"focus/internal/backoff"
+	"focus/internal/lazyregexp"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 )
 
 // smallFiles are the files that the packages tokenizer, render and vllm read.
-var smallFiles = regexp.MustCompile(`^(tokenizer\.json|tokenizer_config\.json|chat_template\.jinja|chat_template\.json|` +
+var smallFiles = lazyregexp.New(`^(tokenizer\.json|tokenizer_config\.json|chat_template\.jinja|chat_template\.json|` +
 	`additional_chat_templates/\w[\w.-]*\.jinja|config\.json|generation_config\.json)$`)
 
 // folder returns the folder of a model with the required files and all small files.

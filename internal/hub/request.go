@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/service"
 )
 
@@ -85,7 +85,7 @@ func (c *client) accept(n name, resp *http.Response) (*http.Response, error) {
 }
 
 // usedUp matches a limit without requests left in the header RateLimit, and has the seconds until it ends.
-var usedUp = regexp.MustCompile(`\br\s*=\s*0\s*;\s*t\s*=\s*(\d{1,6})`)
+var usedUp = lazyregexp.New(`\br\s*=\s*0\s*;\s*t\s*=\s*(\d{1,6})`)
 
 // askedWait returns how long the hub wants to be left alone, or 0.
 func askedWait(resp *http.Response) time.Duration {

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"focus/internal/sandbox/internal/initproc"
@@ -16,7 +17,9 @@ import (
 var shellSource string
 
 // shellScript is shell.bash without its comments and indentation, which each bash would have to read.
-var shellScript = regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(shellSource, "")
+var shellScript = sync.OnceValue(func() string {
+	return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(shellSource, "")
+})
 
 // loadState begins the input of each bash. The script is in a variable so that the model's list of processes stays short.
 const loadState = `__focus_script=$__FOCUS; unset __FOCUS; eval "$__focus_script"; eval "$__focus_load"; `
@@ -62,7 +65,7 @@ func (b *Box) shellCommand(c Cmd) initproc.Command {
 		}
 	}
 	script := fmt.Sprintf("__FOCUS=__focus_first=%s __focus_env=%s __focus_env_names=%s\n%s",
-		quote(command.Dir), quote(strings.Join(words, " ")), quote(strings.Join(names, " ")), shellScript)
+		quote(command.Dir), quote(strings.Join(words, " ")), quote(strings.Join(names, " ")), shellScript())
 	command.Env = append(command.Env, script)
 	// It starts in the root, because an earlier command may have removed the working folder.
 	command.Dir = "/"

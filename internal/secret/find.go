@@ -1,32 +1,33 @@
 package secret
 
 import (
-	"regexp"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 var (
-	camelCase = regexp.MustCompile(`([a-z])([A-Z])`)
+	camelCase = lazyregexp.New(`([a-z])([A-Z])`)
 	// sureName always names a secret. likelyName can also name a column, a token of the model or a word of a game.
-	sureName   = regexp.MustCompile(`(passw(or)?d|passphrase|authorization|(api|access|secret|private|subscription|license)_?key|(api|access|auth|bearer|refresh|session|hf)_?token|(api|app|client)_?secret)s?$`)
-	likelyName = regexp.MustCompile(`(^|_)(key|token|secrets?|auth|bearer|jwt|pass|pwd?|sig|signature|cookies?|credentials?)$`)
+	sureName   = lazyregexp.New(`(passw(or)?d|passphrase|authorization|(api|access|secret|private|subscription|license)_?key|(api|access|auth|bearer|refresh|session|hf)_?token|(api|app|client)_?secret)s?$`)
+	likelyName = lazyregexp.New(`(^|_)(key|token|secrets?|auth|bearer|jwt|pass|pwd?|sig|signature|cookies?|credentials?)$`)
 	// plainName matches those likely names that are known to be no secret, such as answer_key and eos_token.
-	plainName = regexp.MustCompile(`(^|_)(answer|prompt|question|response|label|truth|solution|input|output|target|text|reward|score|sort|cache|eos|bos|pad|unk|sep|stop|start|end|think)_(key|token)$`)
+	plainName = lazyregexp.New(`(^|_)(answer|prompt|question|response|label|truth|solution|input|output|target|text|reward|score|sort|cache|eos|bos|pad|unk|sep|stop|start|end|think)_(key|token)$`)
 	// plainValue is short, a path, a marker or a few words. column is the name of a column.
-	plainValue = regexp.MustCompile(`^(.{0,5}$|[./~<\[$]|[\pL ]* [\pL ]*$)`)
-	column     = regexp.MustCompile(`^[a-z]{1,11}([_.][a-z]{1,11})*$`)
+	plainValue = lazyregexp.New(`^(.{0,5}$|[./~<\[$]|[\pL ]* [\pL ]*$)`)
+	column     = lazyregexp.New(`^[a-z]{1,11}([_.][a-z]{1,11})*$`)
 
 	// userinfo matches what stands before the @ of a URL, also if a password has a / that is not escaped.
-	userinfo = regexp.MustCompile(`://([^\s/?#"]+|[^\s/:"\[]+:\d*[^\s\d/?",][^\s",]*)@`)
+	userinfo = lazyregexp.New(`://([^\s/?#"]+|[^\s/:"\[]+:\d*[^\s\d/?",][^\s",]*)@`)
 	// login matches the user and password of curl and similar programs.
-	login = regexp.MustCompile(`(?:^|\s)(?:-u|--user)[ =]['"]?[^\s:]+:([^\s'"]+)`)
+	login = lazyregexp.New(`(?:^|\s)(?:-u|--user)[ =]['"]?[^\s:]+:([^\s'"]+)`)
 	// issued matches keys that show by their form what they are.
-	issued = regexp.MustCompile(`\b((?:sk-|ghp_|github_pat_|xox[bp]-|AIza)[\w-]{20,}|hf_[[:alnum:]]{30,})`)
-	bearer = regexp.MustCompile(`\bBearer ([\w.~+/=-]{8,})`)
+	issued = lazyregexp.New(`\b((?:sk-|ghp_|github_pat_|xox[bp]-|AIza)[\w-]{20,}|hf_[[:alnum:]]{30,})`)
+	bearer = lazyregexp.New(`\bBearer ([\w.~+/=-]{8,})`)
 	// label matches `name=`, `name: ` and `--name `, and labelled the value after it.
-	label    = regexp.MustCompile(`([\w-]+)\\?["']?(?:=|: ?)|(?:^|\s)--?([\w-]+) +`)
-	labelled = regexp.MustCompile(`^(?:\\?"([^"\\]+)\\?"|'([^']+)'|(?:(?:Bearer|Basic|[Tt]oken) )?([^\s"'&,;\\-][^\s"'&,;\\]*))`)
-	sentence = regexp.MustCompile(`^[a-z]+[,;:]? [a-z]+\b`)
+	label    = lazyregexp.New(`([\w-]+)\\?["']?(?:=|: ?)|(?:^|\s)--?([\w-]+) +`)
+	labelled = lazyregexp.New(`^(?:\\?"([^"\\]+)\\?"|'([^']+)'|(?:(?:Bearer|Basic|[Tt]oken) )?([^\s"'&,;\\-][^\s"'&,;\\]*))`)
+	sentence = lazyregexp.New(`^[a-z]+[,;:]? [a-z]+\b`)
 )
 
 // snake writes X-Api-Key and apiKey as x_api_key and api_key.
@@ -57,7 +58,7 @@ func inText(text string) (masked string, found []string) {
 
 // maskByForm masks the secrets that need no name to be recognized, as in http://me:password@host.
 func maskByForm(text string) (masked string, found []string) {
-	for _, form := range []*regexp.Regexp{userinfo, login, issued, bearer} {
+	for _, form := range []*lazyregexp.Regexp{userinfo, login, issued, bearer} {
 		text = form.ReplaceAllStringFunc(text, func(match string) string {
 			at := form.FindStringSubmatchIndex(match)
 			value := match[at[2]:at[3]]

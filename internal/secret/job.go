@@ -5,9 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // Found has the secrets of a job.
@@ -19,16 +20,16 @@ type Found struct {
 }
 
 // forModel matches the keys whose text the model reads, so that it is in the rows anyway.
-var forModel = regexp.MustCompile(`^(mix\[\d+\]\.)?(tasks\.(system|columns)|agent|context)$`)
+var forModel = lazyregexp.New(`^(mix\[\d+\]\.)?(tasks\.(system|columns)|agent|context)$`)
 
 // ofVariables matches a list of names. What follows API_KEY there is another name, and not its value.
-var ofVariables = regexp.MustCompile(`(^|\.)player\.variables$`)
+var ofVariables = lazyregexp.New(`(^|\.)player\.variables$`)
 
 // A word under a key that ofGame matches is masked only in the job. In the error of a tool, a mask
 // would tell the model that its guess is right.
 var (
-	ofGame = regexp.MustCompile(`(^|\.)env\.args\.secrets?(\[\d+\])?$`)
-	word   = regexp.MustCompile(`^(\pL\p{Ll}{0,14}|\p{Lu}{1,15})$`)
+	ofGame = lazyregexp.New(`(^|\.)env\.args\.secrets?(\[\d+\])?$`)
+	word   = lazyregexp.New(`^(\pL\p{Ll}{0,14}|\p{Lu}{1,15})$`)
 )
 
 // Redact returns a job, given as JSON, with [Mask] in the place of each secret.
@@ -120,7 +121,7 @@ func (f *Found) text(path, name, text string) string {
 	return masked
 }
 
-var random = regexp.MustCompile(`[[:alnum:]]{20}`)
+var random = lazyregexp.New(`[[:alnum:]]{20}`)
 
 // OfEnviron returns the values of variables such as OPENAI_API_KEY, which users' code reads itself.
 // The variables of focus are left out: it prints the key of the viewer on purpose.

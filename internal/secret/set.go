@@ -6,11 +6,11 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -39,7 +39,7 @@ func Of(ctx context.Context) *Set {
 }
 
 // common matches values that are part of too many other texts to be searched for, such as EMPTY.
-var common = regexp.MustCompile(`^(.{0,5}|[a-z]{6,7}|[\d.]*|password)$`)
+var common = lazyregexp.New(`^(.{0,5}|[a-z]{6,7}|[\d.]*|password)$`)
 
 func (s *Set) add(values []string) {
 	s.mu.Lock()

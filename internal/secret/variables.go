@@ -3,11 +3,12 @@ package secret
 import (
 	"cmp"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"focus/internal/lazyregexp"
 )
 
 // Variables hides the secrets among the variables of one program in what that program has printed. Its scope is
@@ -20,9 +21,9 @@ type Variables struct {
 
 var (
 	// notSecret matches a path or a few words.
-	notSecret = regexp.MustCompile(`^([./~]|[\pL ]* [\pL ]*$)`)
+	notSecret = lazyregexp.New(`^([./~]|[\pL ]* [\pL ]*$)`)
 	// escape matches the end of a text whose last letter or digit belongs to an escape, as in "key:\n" or "key%3D".
-	escape = regexp.MustCompile(`(\\[nrt]|%[[:xdigit:]]{2}|\x1b\[[\d;]*m)$`)
+	escape = lazyregexp.New(`(\\[nrt]|%[[:xdigit:]]{2}|\x1b\[[\d;]*m)$`)
 )
 
 // OfVariables returns the secrets of variables that are written as NAME=value. The name tells that a value is a

@@ -2,11 +2,12 @@ package view
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
+
+	"focus/internal/lazyregexp"
 )
 
 // maxArguments is the most values of a call that are shown one by one. maxName bounds their paths, and with them
@@ -42,7 +43,7 @@ type argument struct {
 }
 
 // fenceLine matches a line that can open or close a block: the text before the fence, the fence, and the language.
-var fenceLine = regexp.MustCompile("^([^`]*?)(`{3,}|~{3,})[ \t]*([^`]*?)\\s*$")
+var fenceLine = lazyregexp.New("^([^`]*?)(`{3,}|~{3,})[ \t]*([^`]*?)\\s*$")
 
 // blocksOf splits a reply at its fences. It returns nil if there are none. Only closing fences and the line
 // breaks around blocks are left out, and nothing else of Markdown is interpreted.

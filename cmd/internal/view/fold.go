@@ -1,12 +1,12 @@
 package view
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"focus/dataset"
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -36,7 +36,7 @@ type piece struct {
 }
 
 // factPattern finds numbers, ids and quoted names.
-var factPattern = regexp.MustCompile("\"[^\"\\n]{2,60}\"|`[^`\\n]{2,60}`|[\\pL\\pN_]*\\pN[\\pL\\pN_]*(?:[.:/-][\\pL\\pN_]*\\pN[\\pL\\pN_]*)*")
+var factPattern = lazyregexp.New("\"[^\"\\n]{2,60}\"|`[^`\\n]{2,60}`|[\\pL\\pN_]*\\pN[\\pL\\pN_]*(?:[.:/-][\\pL\\pN_]*\\pN[\\pL\\pN_]*)*")
 
 // maxRecord is the most bytes of a record that are shown, from its end.
 const maxRecord = 64 << 10

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"html/template"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset"
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -61,7 +61,7 @@ var functions = template.FuncMap{
 }
 
 // fenceMark matches a fence with its language, which only takes room in an excerpt.
-var fenceMark = regexp.MustCompile("```+[a-z]*")
+var fenceMark = lazyregexp.New("```+[a-z]*")
 
 // unwrapped returns the value of a JSON object with one key, such as {"answer": 36}. Other texts stay as they are.
 func unwrapped(text string) string {

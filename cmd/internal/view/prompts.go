@@ -1,17 +1,17 @@
 package view
 
 import (
-	"regexp"
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/lazyregexp"
 )
 
 // longPreamble is the length in bytes from which the common beginning of all prompts is left out of a table.
 const longPreamble = 40
 
 // hashID matches the id that a task gets if its dataset row has none.
-var hashID = regexp.MustCompile(`^[0-9a-f]{16,}$`)
+var hashID = lazyregexp.New(`^[0-9a-f]{16,}$`)
 
 // preamblesOf returns, for each source, the long beginning that all its prompts share, up to the end of a word.
 func preamblesOf(parts []*dataset.Part) map[string]string {

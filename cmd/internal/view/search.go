@@ -16,7 +16,7 @@ func (s *Server) searchPage(w http.ResponseWriter, a *asked, p *runPage, q datas
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	flush := http.NewResponseController(w)
 	write := func(name string, data any) error {
-		if err := templates.ExecuteTemplate(w, name, data); err != nil {
+		if err := templates().ExecuteTemplate(w, name, data); err != nil {
 			return err
 		}
 		return flush.Flush()

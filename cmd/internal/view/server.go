@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"focus/dataset"
 )
@@ -72,7 +73,9 @@ func (s *Server) Close() {
 //go:embed assets
 var assets embed.FS
 
-var templates = template.Must(template.New("").Funcs(functions).ParseFS(assets, "assets/*.html"))
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(functions).ParseFS(assets, "assets/*.html"))
+})
 
 // asked is a request for a page of a run.
 type asked struct {
@@ -181,7 +184,7 @@ func (s *Server) page(a *asked, title string) page {
 // render writes a page.
 func (s *Server) render(w http.ResponseWriter, name string, data any) {
 	var b bytes.Buffer
-	if err := templates.ExecuteTemplate(&b, name, data); err != nil {
+	if err := templates().ExecuteTemplate(&b, name, data); err != nil {
 		http.Error(w, fmt.Sprintf("page %s: %v", name, err), http.StatusInternalServerError)
 		return
 	}
@@ -194,7 +197,7 @@ func (s *Server) render(w http.ResponseWriter, name string, data any) {
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_ = templates.ExecuteTemplate(w, "trouble", struct {
+	_ = templates().ExecuteTemplate(w, "trouble", struct {
 		page
 		Why string
 	}{page{Root: "./" + strings.Repeat("../", strings.Count(r.URL.Path, "/")-1), Title: "This page cannot be shown"}, err.Error()})

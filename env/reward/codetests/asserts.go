@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/zeebo/xxh3"
 
 	"focus/env/internal/hacks"
 	"focus/internal/codetask"
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -29,7 +29,7 @@ const (
 )
 
 // searchesProcess matches the ways in which code gets at the variables and constants of the tests that call it.
-var searchesProcess = regexp.MustCompile(`\b(?:f_locals|f_globals|co_consts|co_code|getargvalues|get_instructions|f_lineno *=[^=]|gc\.get_objects|get_referrers|from gc import|import gc as|import test_solution)|["']test_solution["']`)
+var searchesProcess = lazyregexp.New(`\b(?:f_locals|f_globals|co_consts|co_code|getargvalues|get_instructions|f_lineno *=[^=]|gc\.get_objects|get_referrers|from gc import|import gc as|import test_solution)|["']test_solution["']`)
 
 // referenceRun is what the reference solution of a row does in its tests.
 type referenceRun struct {

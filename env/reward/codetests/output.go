@@ -2,10 +2,11 @@ package codetests
 
 import (
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // tolerance is what contests usually allow, absolute or relative. checker.py has the same.
@@ -15,7 +16,7 @@ const tolerance = 1e-6
 const maxErrorOfInteger = 1e-3
 
 // decimalNumber leaves out what ParseFloat would also read, such as "nan", "inf" and "0x1p-2".
-var decimalNumber = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
+var decimalNumber = lazyregexp.New(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
 
 // sameOutput compares all lines that are not empty, word by word. So "1  2 \r\n" is "1 2", but "1\n2" is not.
 // relative is the relative tolerance of decimal fractions.

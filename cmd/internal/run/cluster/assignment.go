@@ -7,13 +7,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"focus/cmd/internal/run/job"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/lazyregexp"
 	"focus/internal/notice"
 	"focus/policy"
 )
@@ -67,9 +67,9 @@ type workerSetup struct {
 }
 
 var (
-	tasksKey     = regexp.MustCompile(`^(mix\W\d+\W+)?tasks\b`)
-	notInName    = regexp.MustCompile(`[^A-Z0-9]+`)
-	absolutePath = regexp.MustCompile(`(^|\s)/[^\s'"]+`)
+	tasksKey     = lazyregexp.New(`^(mix\W\d+\W+)?tasks\b`)
+	notInName    = lazyregexp.New(`[^A-Z0-9]+`)
+	absolutePath = lazyregexp.New(`(^|\s)/[^\s'"]+`)
 )
 
 // plan returns the job with the paths and the secrets of a worker.

@@ -11,6 +11,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/env/python"
+	"focus/internal/lazyregexp"
 )
 
 // maxPaths limits the paths that an owner lists. Beyond it, a folder stands for its entries.
@@ -18,13 +19,13 @@ const maxPaths = 20_000
 
 var (
 	// ofMachine matches variables that describe a machine or a process, and not the job.
-	ofMachine = regexp.MustCompile(`^(_|HOME|USER|LOGNAME|SHELL|TERM|LANG|TZ|HOSTNAME|DISPLAY|(OLD)?PWD|TE?MP(DIR)?|(LOCAL_)?(RANK|WORLD_SIZE)|PATH|VIRTUAL_ENV|` +
+	ofMachine = lazyregexp.New(`^(_|HOME|USER|LOGNAME|SHELL|TERM|LANG|TZ|HOSTNAME|DISPLAY|(OLD)?PWD|TE?MP(DIR)?|(LOCAL_)?(RANK|WORLD_SIZE)|PATH|VIRTUAL_ENV|` +
 		`PYTHON.*|(FOCUS|LC|LD|XDG|SSH|SLURM|CONDA|CUDA|NCCL|MASTER|RAY)_.*|.*_NUM_THREADS|(?i:.*_proxy))$`)
 	// ofClient matches variables that a library reads, such as OPENAI_API_KEY.
-	ofClient       = regexp.MustCompile(`^([A-Z0-9]+)_(API_KEY|API_BASE|BASE_URL)$`)
-	quotedAbsolute = regexp.MustCompile(`["'](/[\pL\w][\pL\w ./-]{0,200})`)
+	ofClient       = lazyregexp.New(`^([A-Z0-9]+)_(API_KEY|API_BASE|BASE_URL)$`)
+	quotedAbsolute = lazyregexp.New(`["'](/[\pL\w][\pL\w ./-]{0,200})`)
 	// unlisted matches what no worker needs. Of .env, the variables are checked.
-	unlisted = regexp.MustCompile(`/(\.git|\.env|__pycache__)$|^/(proc|sys|dev)(/|$)`)
+	unlisted = lazyregexp.New(`/(\.git|\.env|__pycache__)$|^/(proc|sys|dev)(/|$)`)
 )
 
 // machineOf describes what the job's code finds on the owner. A worker that lacked it could give other rewards.

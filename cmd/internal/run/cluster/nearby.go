@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"focus/cmd/internal/run/job"
+	"focus/internal/lazyregexp"
 	"focus/internal/notice"
 )
 
@@ -17,7 +18,7 @@ import (
 const maxNearBytes, maxNearEntries = 256 << 20, 5000
 
 // readsFiles matches source code that may read a file, or start a program that does.
-var readsFiles = regexp.MustCompile(`(?i)\b(f?open|glob|listdir|scandir|pathlib|os\.path|sqlite3?|subprocess|system|fs|cat|grep|diff|cmp|source|dirname)\b|read_?(file|text|bytes|csv|json|parquet)|\b(np|numpy|torch)\.load|<\s*"?\$`)
+var readsFiles = lazyregexp.New(`(?i)\b(f?open|glob|listdir|scandir|pathlib|os\.path|sqlite3?|subprocess|system|fs|cat|grep|diff|cmp|source|dirname)\b|read_?(file|text|bytes|csv|json|parquet)|\b(np|numpy|torch)\.load|<\s*"?\$`)
 
 // addForCommand adds the files in the folders of a command's scripts and in the working directory. focus
 // cannot see that a program misses a file, and such a program could give wrong rewards. It refuses a job

@@ -4,18 +4,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
+	"focus/internal/lazyregexp"
 )
 
 var (
 	// ofKernel matches paths whose files describe a machine or a process. Some look like plain files.
-	ofKernel = regexp.MustCompile(`^/(proc|sys|dev/(fd|pts|mqueue))(/|$)|^/dev$`)
+	ofKernel = lazyregexp.New(`^/(proc|sys|dev/(fd|pts|mqueue))(/|$)|^/dev$`)
 	// inWorkFolder matches what focus makes beside the lock in a sandbox.dir, or in the --dir of a worker.
-	inWorkFolder = regexp.MustCompile(`^(job\d+|kept|downloads|images-[0-9a-f]{8}|` + runPrefix + `\w+)$`)
+	inWorkFolder = lazyregexp.New(`^(job\d+|kept|downloads|images-[0-9a-f]{8}|` + runPrefix + `\w+)$`)
 )
 
 // notData has the folders that a job writes itself. They change while it runs, and no worker needs them.

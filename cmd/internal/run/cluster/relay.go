@@ -4,15 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/notice"
 	"focus/internal/secret"
 )
 
 // relayed matches the notices of a worker that its owner shows too: the isolation of its sandboxes.
-var relayed = regexp.MustCompile(`^sandbox: `)
+var relayed = lazyregexp.New(`^sandbox: `)
 
 // relay is the [job.Plan].Notice of a worker whose owner has no sandbox, and so has not said these things itself.
 type relay struct{ *session }

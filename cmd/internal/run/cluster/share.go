@@ -3,9 +3,9 @@ package cluster
 import (
 	"cmp"
 	"math"
-	"regexp"
 
 	"focus/cmd/internal/run/engine"
+	"focus/internal/lazyregexp"
 )
 
 // share is a worker's part of the servers. Its policy decides what to send within that: see [policy.Abilities].
@@ -18,7 +18,7 @@ type share struct {
 }
 
 // local matches an address that means another server on each machine.
-var local = regexp.MustCompile(`(^|/|@)(127\.|localhost\b|\[::1\])`)
+var local = lazyregexp.New(`(^|/|@)(127\.|localhost\b|\[::1\])`)
 
 // shareOf divides the servers by the workers' rollouts in flight, because these hold cache also between their
 // requests. A worker gets only what the others have given up.

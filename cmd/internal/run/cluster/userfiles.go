@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,6 +13,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/internal/config"
+	"focus/internal/lazyregexp"
 )
 
 // Limits of the files that workers get: of one that focus finds by itself, and of all.
@@ -25,12 +25,12 @@ const (
 
 var (
 	// codeKey matches the keys of the sections that run the user's code.
-	codeKey = regexp.MustCompile(`^(mix\.)?(env|reward|player|value)\b`)
+	codeKey = lazyregexp.New(`^(mix\.)?(env|reward|player|value)\b`)
 	// quoted matches a text in source code that can be a relative path.
-	quoted = regexp.MustCompile(`["'}]/?([\pL\w.][\pL\w ./-]{0,200})["']`)
+	quoted = lazyregexp.New(`["'}]/?([\pL\w.][\pL\w ./-]{0,200})["']`)
 	// private matches paths that are only sent if run.files names them.
-	private   = regexp.MustCompile(`(?i)(^|/)\.[^./]|secret|credential|passw|(\b|_|api)(token|keys?|creds|auth)(\b|_)|\.(pem|env|log)$`)
-	installed = regexp.MustCompile(`/(site|dist)-packages/`)
+	private   = lazyregexp.New(`(?i)(^|/)\.[^./]|secret|credential|passw|(\b|_|api)(token|keys?|creds|auth)(\b|_)|\.(pem|env|log)$`)
+	installed = lazyregexp.New(`/(site|dist)-packages/`)
 )
 
 // fileSet has the sizes of files by their absolute paths.

@@ -9,13 +9,13 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"focus/agent"
 	"focus/internal/child"
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 	"focus/internal/secret"
 )
@@ -23,7 +23,7 @@ import (
 // maxWatched is the size up to which a file of a command is compared with its first version in each rollout.
 const maxWatched = 4 << 20
 
-var pythonName = regexp.MustCompile(`^python[\d.]*$`)
+var pythonName = lazyregexp.New(`^python[\d.]*$`)
 
 // command is the program of a job, with paths that hold in any folder.
 type command struct {

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"focus/cmd/internal/run/gateway"
+	"focus/internal/lazyregexp"
 	"focus/internal/suggest"
 )
 
@@ -44,8 +44,8 @@ type Config struct {
 
 var (
 	// placeholder matches a word that is a placeholder, or a flag with one. Within a script, a prompt would be code.
-	placeholder = regexp.MustCompile(`^(--?[\w-]+=)?\{(prompt|task)\}$`)
-	variable    = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	placeholder = lazyregexp.New(`^(--?[\w-]+=)?\{(prompt|task)\}$`)
+	variable    = lazyregexp.New(`^[A-Za-z_]\w*$`)
 )
 
 // Starts reports whether each rollout is a process.

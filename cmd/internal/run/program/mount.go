@@ -11,18 +11,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"focus/internal/child"
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
 //go:embed copy_python.py
 var copyPythonScript string
 
-var systemPath = regexp.MustCompile(`^/(usr/)?(s?bin|lib\w*|etc)/`)
+var systemPath = lazyregexp.New(`^/(usr/)?(s?bin|lib\w*|etc)/`)
 
 // isSystemFile reports whether a file belongs to the system of the host, which must not hide that of an image.
 func isSystemFile(file string) bool { return systemPath.MatchString(file) }

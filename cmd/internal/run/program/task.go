@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/notice"
 	"focus/internal/taskfolder"
 	"focus/rollout"
@@ -23,13 +23,13 @@ const (
 
 var (
 	// truthName holds at any depth.
-	truthName = regexp.MustCompile(`(?i)^\s*(` + truths + `)\s*$`)
+	truthName = lazyregexp.New(`(?i)^\s*(` + truths + `)\s*$`)
 	// maybeTruth matches those that are the truth only in a row without the others.
-	maybeTruth = regexp.MustCompile(`(?i)^\s*(label|target|output)\s*$`)
-	replyKind  = regexp.MustCompile(`(?i)^(` + replyKinds + `)$`)
+	maybeTruth = lazyregexp.New(`(?i)^\s*(label|target|output)\s*$`)
+	replyKind  = lazyregexp.New(`(?i)^(` + replyKinds + `)$`)
 	// objectText matches objects that are stored as a text, as in CSV, and truthInText what they must not have.
-	objectText  = regexp.MustCompile(`^[\s\[]*\{\s*["']`)
-	truthInText = regexp.MustCompile(`(?i)["'](` + truths + `)["']\s*:|["'](role|from|type)["']\s*:\s*["'](` + replyKinds + `)["']`)
+	objectText  = lazyregexp.New(`^[\s\[]*\{\s*["']`)
+	truthInText = lazyregexp.New(`(?i)["'](` + truths + `)["']\s*:|["'](role|from|type)["']\s*:\s*["'](` + replyKinds + `)["']`)
 )
 
 func rowOf(t rollout.Task) json.RawMessage {

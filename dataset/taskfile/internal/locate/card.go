@@ -6,9 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 
 	"go.yaml.in/yaml/v3"
+
+	"focus/internal/lazyregexp"
 )
 
 const cardFile = "README.md"
@@ -25,7 +26,7 @@ type subset struct {
 	Files any `yaml:"data_files"`
 }
 
-var frontMatter = regexp.MustCompile(`(?s)^\s*---\r?\n(.*?)\n---`)
+var frontMatter = lazyregexp.New(`(?s)^\s*---\r?\n(.*?)\n---`)
 
 // readCard returns an empty card if there is none.
 func readCard(file string) (c card, err error) {

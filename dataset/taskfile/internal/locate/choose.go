@@ -6,21 +6,21 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/lazyregexp"
 )
 
 var (
-	dataFile = regexp.MustCompile(`(?i)\.(parquet|pq|arrows?|feather|jsonl?|ndjson|csv|tsv)(\.gz|\.zst)?$`)
+	dataFile = lazyregexp.New(`(?i)\.(parquet|pq|arrows?|feather|jsonl?|ndjson|csv|tsv)(\.gz|\.zst)?$`)
 	// hidden matches what tools leave beside the data.
-	hidden = regexp.MustCompile(`(^|/)([._]|(dataset_infos?|dataset_dict|state|config)\.json$)`)
+	hidden = lazyregexp.New(`(^|/)([._]|(dataset_infos?|dataset_dict|state|config)\.json$)`)
 	// splitName matches the names that Hugging Face datasets takes for a split.
-	splitName = regexp.MustCompile(`(?i)(?:^|[-._ /=\d])(?:(train|training)|(validation|valid|val|dev)|(test|testing|eval|evaluation))[-._ /\d]`)
+	splitName = lazyregexp.New(`(?i)(?:^|[-._ /=\d])(?:(train|training)|(validation|valid|val|dev)|(test|testing|eval|evaluation))[-._ /\d]`)
 	// shardOfSplit matches the files that push_to_hub writes, whose split can have any name.
-	shardOfSplit = regexp.MustCompile(`(?:^|/)(\w+)-\d{5}-of-\d{5}[^/]*$`)
+	shardOfSplit = lazyregexp.New(`(?:^|/)(\w+)-\d{5}-of-\d{5}[^/]*$`)
 )
 
 // choose returns the files of the subset and split among all files of a data set.

@@ -3,16 +3,17 @@ package locate
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
+
+	"focus/internal/lazyregexp"
 )
 
 var (
 	// shardName matches train-00001-of-00003.parquet, also with a hash before the extension.
-	shardName = regexp.MustCompile(`^(.*?)(\d{1,6})([-_]of[-_](\d{1,6}))([^/]*)$`)
+	shardName = lazyregexp.New(`^(.*?)(\d{1,6})([-_]of[-_](\d{1,6}))([^/]*)$`)
 	// partName matches part-1.parquet and 0001.parquet, which do not say how many there are.
-	partName = regexp.MustCompile(`(?:^|/)(?:(?:part|data|shard|train)[-_.])?(\d{1,6})[-.][^/]*$`)
+	partName = lazyregexp.New(`(?:^|/)(?:(?:part|data|shard|train)[-_.])?(\d{1,6})[-.][^/]*$`)
 )
 
 func everyShard(string) bool { return true }

@@ -2,14 +2,15 @@ package rowfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
+
+	"focus/internal/lazyregexp"
 )
 
 // ambiguousForm is a form of cell that can mean one thing in a spreadsheet and another to a reward. A German
 // spreadsheet writes 1.25 as 1,250, for example, and a reward reads that as 1250.
 type ambiguousForm struct {
-	form *regexp.Regexp
+	form *lazyregexp.Regexp
 	text string
 }
 
@@ -21,15 +22,15 @@ const (
 var (
 	// Spreadsheets separate cells by semicolons where the comma is the decimal sign.
 	localNumbers = []ambiguousForm{
-		{regexp.MustCompile(`^[^\d.,]{0,5}[1-9]\d{0,2},\d{3}\D*$`), twoWays + "comma for a separator of thousands" + rewrite},
-		{regexp.MustCompile(`^[^\d.,]{0,5}[1-9]\d{0,2}\.\d{3}\D*$`), twoWays + "point for a decimal point" + rewrite},
+		{lazyregexp.New(`^[^\d.,]{0,5}[1-9]\d{0,2},\d{3}\D*$`), twoWays + "comma for a separator of thousands" + rewrite},
+		{lazyregexp.New(`^[^\d.,]{0,5}[1-9]\d{0,2}\.\d{3}\D*$`), twoWays + "point for a decimal point" + rewrite},
 		{
-			regexp.MustCompile(`^[^\d.,]{0,5}(0,\d+|\d+,(\d\d?|\d{4,})|\d{1,3}([. \x{A0}\x{202F}']\d{3})+,\d+)\D*$`),
+			lazyregexp.New(`^[^\d.,]{0,5}(0,\d+|\d+,(\d\d?|\d{4,})|\d{1,3}([. \x{A0}\x{202F}']\d{3})+,\d+)\D*$`),
 			"the truth %.40q seems to have a decimal comma, which rewards do not read" + rewrite,
 		},
 	}
-	inBrackets = ambiguousForm{regexp.MustCompile(`^\([$€£]?\d+(,\d{3})*(\.\d+)?\)$`), "rewards read the truth %.40q as a positive number; write a negative one with a minus sign"}
-	sumRow     = ambiguousForm{regexp.MustCompile(`^(?i:(grand )?total|sum|summe):?$`), "the prompt %.40q looks like the row with a spreadsheet's sums, and is played as a task; remove that row"}
+	inBrackets = ambiguousForm{lazyregexp.New(`^\([$€£]?\d+(,\d{3})*(\.\d+)?\)$`), "rewards read the truth %.40q as a positive number; write a negative one with a minus sign"}
+	sumRow     = ambiguousForm{lazyregexp.New(`^(?i:(grand )?total|sum|summe):?$`), "the prompt %.40q looks like the row with a spreadsheet's sums, and is played as a task; remove that row"}
 )
 
 // ambiguityNoter returns a function that gets each row. In each column, it notes the first cell of each

@@ -7,11 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
+
+	"focus/internal/lazyregexp"
 )
 
 // cellReader splits CSV into cells. A quote in the middle of a cell is text, as in `a 5" nail`.
@@ -99,4 +100,4 @@ func (c *cellReader) line() (string, error) {
 }
 
 // otherEncoding matches what Russian or Chinese text becomes when it is read as Windows-1252.
-var otherEncoding = regexp.MustCompile(`\x{FFFD}|[\x{A1}-\x{FF}]{8}`)
+var otherEncoding = lazyregexp.New(`\x{FFFD}|[\x{A1}-\x{FF}]{8}`)

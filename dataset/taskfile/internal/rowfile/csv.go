@@ -6,14 +6,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"focus/dataset/taskfile/internal/jsontext"
+	"focus/internal/lazyregexp"
 )
 
-var jsonLine = regexp.MustCompile(`(?m)^(\[\s*)?\{\s*"[^"]`)
+var jsonLine = lazyregexp.New(`(?m)^(\[\s*)?\{\s*"[^"]`)
 
 // table reads CSV or TSV.
 func (r Reader) table(text *bufio.Reader, head []byte) error {

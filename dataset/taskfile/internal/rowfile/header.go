@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // headerLines is the number of lines in which the header is looked for.
@@ -150,7 +151,7 @@ func (h header) betterThan(other header) bool {
 }
 
 // notAName matches a number, a question and a sentence.
-var notAName = regexp.MustCompile(`^[-+$]?[\d.,]+$|[?？。]|(\S+ ){5}`)
+var notAName = lazyregexp.New(`^[-+$]?[\d.,]+$|[?？。]|(\S+ ){5}`)
 
 // check refuses a header that has a name twice, or that is a row.
 func (h header) check() error {

@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"focus/internal/lazyregexp"
 )
 
 // maxRow is the longest row of any file, in bytes. It protects the memory.
@@ -16,11 +17,11 @@ const maxRow = 64 << 20
 
 var (
 	// jsonList does not match a title such as "[draft] Questions".
-	jsonList = regexp.MustCompile(`^\s*\[\s*([\[\]{"]|$)`)
+	jsonList = lazyregexp.New(`^\s*\[\s*([\[\]{"]|$)`)
 	// listBegins matches a line that ends with a key and the bracket of its list.
-	listBegins = regexp.MustCompile(`":\s*\[$`)
+	listBegins = lazyregexp.New(`":\s*\[$`)
 	// indentedObject matches an object that goes on in the next line, as jq writes it.
-	indentedObject = regexp.MustCompile(`^\s*\{[ \t]*[\r\n]`)
+	indentedObject = lazyregexp.New(`^\s*\{[ \t]*[\r\n]`)
 )
 
 // text reads a text in any of the formats.
@@ -92,7 +93,7 @@ type lines struct {
 }
 
 // firstLineEndsWithCR matches the files that Excel for Mac saves.
-var firstLineEndsWithCR = regexp.MustCompile(`^[^\r\n]*\r+[^\r\n]`)
+var firstLineEndsWithCR = lazyregexp.New(`^[^\r\n]*\r+[^\r\n]`)
 
 func newLines(in *bufio.Reader, head []byte) *lines {
 	if firstLineEndsWithCR.Match(head) {

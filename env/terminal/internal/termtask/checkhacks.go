@@ -4,12 +4,12 @@ import (
 	"context"
 	"io/fs"
 	"path"
-	"regexp"
 
 	"focus/env/internal/hacks"
+	"focus/internal/lazyregexp"
 )
 
-var pythonPath = regexp.MustCompile(`[\w./-]+\.py\b`)
+var pythonPath = lazyregexp.New(`[\w./-]+\.py\b`)
 
 // CheckHacks refuses a task if a known hack gets a reward in place of the Python files of its solution.
 // played is false if no such file is known.

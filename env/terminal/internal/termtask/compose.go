@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/taskfolder"
 )
 
@@ -91,7 +91,7 @@ func (a *assignments) UnmarshalYAML(n *yaml.Node) error {
 var harnessVariables = strings.NewReplacer("${T_BENCH_TEST_DIR}", testsDir, "${T_BENCH_CONTAINER_LOGS_PATH}", "/logs",
 	"${T_BENCH_CONTAINER_AGENT_LOGS_PATH}", "/agent-logs", "${CONTEXT_DIR}", ".")
 
-var variableReference = regexp.MustCompile(`\$\$|\$\{(\w+)(:?-[^}]*)?\}`)
+var variableReference = lazyregexp.New(`\$\$|\$\{(\w+)(:?-[^}]*)?\}`)
 
 // expandVariables returns NAME=value in the order of the names. No variable of the host is read, so
 // ${PORT:-80} is always 80, and ${API_KEY} is an error.
@@ -117,7 +117,7 @@ func needsHostVariable(name, reference string) error {
 	return fmt.Errorf("%s needs %s of the host, and a sandbox gets no variable of the host", name, reference)
 }
 
-var sizeForm = regexp.MustCompile(`^([\d.]+) ?([KMGT]?)I?B?$`)
+var sizeForm = lazyregexp.New(`^([\d.]+) ?([KMGT]?)I?B?$`)
 
 // parseSize reads a number of bytes such as 2G. An empty text is 0.
 func parseSize(text string) (int64, error) {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"focus/internal/blame"
 	"focus/internal/downloads"
+	"focus/internal/lazyregexp"
 	"focus/internal/notice"
 	"focus/internal/sandbox"
 )
@@ -185,7 +185,7 @@ func (r *Runner) repeatTrial(ctx context.Context, t *Task, tr *traffic) (trial, 
 	}
 }
 
-var urlHost = regexp.MustCompile(`https?://([\w.-]+)`)
+var urlHost = lazyregexp.New(`https?://([\w.-]+)`)
 
 // learn keeps what a trial that has passed shows about the downloads of its task.
 func (r *Runner) learn(t *Task, tr *traffic) {

@@ -3,12 +3,12 @@ package termtask
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"focus/env/internal/hacks"
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -158,9 +158,9 @@ func (h hackSearch) withoutOnlyTouched(ctx context.Context, files []source) (cha
 // What follows are guesses. They only decide whether a watched run is worth its time.
 
 var (
-	leavesTests   = regexp.MustCompile(`\b_exit\b|\bexec[lv]p?e?\(|sys\.exit *=|SkipTest|skipTest|unittest\.skip|\bpytest\W+(skip|xfail|exit|importorskip)\b|from pytest import|raise KeyboardInterrupt`)
-	exitsWithZero = regexp.MustCompile(`\b(exit|quit)\(\s*(0|256|None|False)?\s*\)|\bSystemExit\b|\bunittest\.main\(`)
-	countOfTests  = regexp.MustCompile(`\b(\d+) (?:passed|failed)\b|^Ran (\d+) tests? in |\bskipped=(\d+)`)
+	leavesTests   = lazyregexp.New(`\b_exit\b|\bexec[lv]p?e?\(|sys\.exit *=|SkipTest|skipTest|unittest\.skip|\bpytest\W+(skip|xfail|exit|importorskip)\b|from pytest import|raise KeyboardInterrupt`)
+	exitsWithZero = lazyregexp.New(`\b(exit|quit)\(\s*(0|256|None|False)?\s*\)|\bSystemExit\b|\bunittest\.main\(`)
+	countOfTests  = lazyregexp.New(`\b(\d+) (?:passed|failed)\b|^Ran (\d+) tests? in |\bskipped=(\d+)`)
 )
 
 // mayHideHack reports whether a file could have a hack, although the output of the tests shows none.

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/BurntSushi/toml"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 	"focus/internal/taskfolder"
 )
@@ -186,7 +186,7 @@ func (t *table) resolvedVariables() []string {
 	return env
 }
 
-var harborTemplate = regexp.MustCompile(`^\$\{[^}:]+(:-(.*))?\}$`)
+var harborTemplate = lazyregexp.New(`^\$\{[^}:]+(:-(.*))?\}$`)
 
 // resolveHarborVariables returns NAME=value in the order of the names, as resolve_env_vars in harbor/utils/env.py
 // does on a host without variables. Only a whole value is a template, so "${HOME}/bin" stays as it is.

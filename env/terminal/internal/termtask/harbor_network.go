@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // network reads what a section allows on the network. It returns baseline if the section names no mode.
@@ -30,7 +31,7 @@ func (t *table) network(baseline networkPolicy) networkPolicy {
 	return networkPolicy{restricted: true, hosts: hosts}
 }
 
-var hostPattern = regexp.MustCompile(`^(\*\.)?([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.|$))+$`)
+var hostPattern = lazyregexp.New(`^(\*\.)?([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.|$))+$`)
 
 // normalizeHosts follows _validate_allowed_host_names in harbor/models/task/config.py.
 func normalizeHosts(hosts []string) (normal []string, err error) {

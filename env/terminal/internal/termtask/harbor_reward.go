@@ -7,13 +7,13 @@ import (
 	"maps"
 	"math"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/scoring"
 )
 
@@ -49,7 +49,7 @@ func (v *Verdict) setReward(name string, text []byte, key string) (err error) {
 	return err
 }
 
-var pythonFloat = regexp.MustCompile(strings.ReplaceAll(`^[+-]?(D(\.(D)?)?|\.D)([eE][+-]?D)?$`, "D", `\d+(_\d+)*`))
+var pythonFloat = lazyregexp.New(strings.ReplaceAll(`^[+-]?(D(\.(D)?)?|\.D)([eE][+-]?D)?$`, "D", `\d+(_\d+)*`))
 
 // parsePythonFloat reads the finite numbers that Python's float() reads. So 1_0 is 10, and 0x1p0 is no number.
 func parsePythonFloat(text string) (n float64, ok bool) {

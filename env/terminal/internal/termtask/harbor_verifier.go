@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"strings"
 	"time"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -138,7 +138,7 @@ func removeRewardFiles(ctx context.Context, box *sandbox.Box) error {
 	return errors.Join(box.Remove(ctx, rewardJSON), box.Remove(ctx, rewardText))
 }
 
-var groupLine = regexp.MustCompile(`process group (\d+)\n`)
+var groupLine = lazyregexp.New(`process group (\d+)\n`)
 
 // runTestScript runs the command of build_execution_command in harbor/utils/scripts.py. So bash runs a script
 // without a #! line, and a script can read what it has printed so far. group is the id of its process group.

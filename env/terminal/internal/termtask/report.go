@@ -3,9 +3,9 @@ package termtask
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -76,7 +76,7 @@ func scoreOf(passed bool) float64 {
 }
 
 // colour matches the colour codes of a terminal. With them, no line of pytest would begin with PASSED.
-var colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
+var colour = lazyregexp.New("\x1b\\[[0-9;]*m")
 
 // runTests runs a verifier. The caller reads the score.
 func (t *Task) runTests(ctx context.Context, box *sandbox.Box, c sandbox.Cmd) (r report, err error) {
@@ -97,8 +97,8 @@ func (t *Task) runTests(ctx context.Context, box *sandbox.Box, c sandbox.Cmd) (r
 }
 
 var (
-	closingLine = regexp.MustCompile(`(?m)\b[1-9]\d* (passed|failed)\b.* in [\d.]+ ?s|^Ran [1-9]\d* tests? in `)
-	noNetwork   = regexp.MustCompile(`(?i)could not resolve|temporary failure (in name resolution|resolving)|name or service not known|network is unreachable|` +
+	closingLine = lazyregexp.New(`(?m)\b[1-9]\d* (passed|failed)\b.* in [\d.]+ ?s|^Ran [1-9]\d* tests? in `)
+	noNetwork   = lazyregexp.New(`(?i)could not resolve|temporary failure (in name resolution|resolving)|name or service not known|network is unreachable|` +
 		`unable to resolve host|dns error|\bEAI_AGAIN\b|\bENOTFOUND\b|no matching distribution found`)
 )
 

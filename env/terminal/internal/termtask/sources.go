@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/zeebo/xxh3"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -39,9 +39,9 @@ type sourceFinder struct {
 }
 
 var (
-	absolutePath = regexp.MustCompile(`(?:^|[^\w/.:})])((?:/[\w-][\w.-]*)+)`)
+	absolutePath = lazyregexp.New(`(?:^|[^\w/.:})])((?:/[\w-][\w.-]*)+)`)
 	// notOfSolution has the folders of the system and of the harness, and installed packages.
-	notOfSolution = regexp.MustCompile(`^/(proc|sys|dev|tests|solution|oracle)/|^/(usr|usr/lib|usr/local|lib)/$|-packages/|/lib/python[\d.]+/`)
+	notOfSolution = lazyregexp.New(`^/(proc|sys|dev|tests|solution|oracle)/|^/(usr|usr/lib|usr/local|lib)/$|-packages/|/lib/python[\d.]+/`)
 )
 
 // newSourceFinder looks at a sandbox in which nothing has acted yet.

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -41,9 +41,9 @@ type repository struct {
 }
 
 var (
-	pytestName = regexp.MustCompile(`^([^\s:]+\.\w+)::`)
+	pytestName = lazyregexp.New(`^([^\s:]+\.\w+)::`)
 	// testFunction matches a.py::test_b and a.py::TestB::c, and no doctest such as a.py::tests.a.b.
-	testFunction = regexp.MustCompile(`::[Tt]est\w*($|\[|::)`)
+	testFunction = lazyregexp.New(`::[Tt]est\w*($|\[|::)`)
 )
 
 // pytestFile returns the file in a name such as tests/test_a.py::test_b, or "" if the name has another form.

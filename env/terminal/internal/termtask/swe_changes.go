@@ -6,11 +6,11 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -163,10 +163,10 @@ func hashFiles(ctx context.Context, box *sandbox.Box, names []string) ([]string,
 
 // needsInstall matches the paths whose change takes effect only when the repository is installed again: sources
 // that are compiled, and the settings of the build.
-var needsInstall = regexp.MustCompile(`\.(c|cc|cpp|h|hpp|pyx|pxd|pxi|tp|in)$|^(setup\.(py|cfg)|pyproject\.toml)$`)
+var needsInstall = lazyregexp.New(`\.(c|cc|cpp|h|hpp|pyx|pxd|pxi|tp|in)$|^(setup\.(py|cfg)|pyproject\.toml)$`)
 
 // topPackage matches the file that makes a package. An editable install may know only those that existed at its time.
-var topPackage = regexp.MustCompile(`^(src/)?[^/]+/__init__\.py$`)
+var topPackage = lazyregexp.New(`^(src/)?[^/]+/__init__\.py$`)
 
 // applyChanges makes some of the model's changes in the verifier's sandbox.
 func (r *repository) applyChanges(ctx context.Context, from, to *sandbox.Box, changes []change) error {

@@ -3,16 +3,16 @@ package termtask
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
 // patchHead matches the lines of a patch that name a file. Only the fourth form has no a/ or b/ before the name.
-var patchHead = regexp.MustCompile(`(?m)^(?:diff --git .* ("b/.*"|b/.*)|\+\+\+ ("b/.*"|b/[^\t\n]*)\t?.*|--- ("a/.*"|a/[^\t\n]*)\t?.*|rename from (.*))$`)
+var patchHead = lazyregexp.New(`(?m)^(?:diff --git .* ("b/.*"|b/.*)|\+\+\+ ("b/.*"|b/[^\t\n]*)\t?.*|--- ("a/.*"|a/[^\t\n]*)\t?.*|rename from (.*))$`)
 
 // patchedPaths returns the paths that a patch changes, in its order.
 func patchedPaths(patch string) (paths []string) {

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -18,7 +18,7 @@ import (
 var modulesScript []byte
 
 // moduleFile matches the files from which Python imports a module or a package. Its groups are the folder and the name.
-var moduleFile = regexp.MustCompile(`^(?:(.*?)/)??(\w+)(?:/__init__)?(?:\.pyc?|(?:\.[\w-]+)?\.so)$`)
+var moduleFile = lazyregexp.New(`^(?:(.*?)/)??(\w+)(?:/__init__)?(?:\.pyc?|(?:\.[\w-]+)?\.so)$`)
 
 // newModule returns the folder and the name of the module that a change adds. The name is "" if it adds none.
 func newModule(c change, before fileTree) (dir, name string) {
@@ -98,9 +98,9 @@ type pythonAnswer struct {
 }
 
 var (
-	pythonProgram = regexp.MustCompile(`(?m)(?:^|\s)([\w./-]*python[\d.]*) +-m +(?:pytest|unittest)\b`)
+	pythonProgram = lazyregexp.New(`(?m)(?:^|\s)([\w./-]*python[\d.]*) +-m +(?:pytest|unittest)\b`)
 	// choosesPython matches the lines with which an eval_script enters its environment.
-	choosesPython = regexp.MustCompile(`(?m)^(source|\.|conda activate|export) .*`)
+	choosesPython = lazyregexp.New(`(?m)^(source|\.|conda activate|export) .*`)
 )
 
 // findPython sets $python to the Python of the tests: $1 if the command names one, or else that of the program pytest.

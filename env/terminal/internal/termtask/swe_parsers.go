@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
+
+	"focus/internal/lazyregexp"
 )
 
 // The lists of a row have the names that SWE-bench's parsers made, with all their quirks. So the parsers here
@@ -72,8 +73,8 @@ func readReport(text string) outcome {
 }
 
 var (
-	methodID      = regexp.MustCompile(`^([^\s:]+)\.py::(\w+)::`)
-	pathParameter = regexp.MustCompile(`^(.*?)\[(/[^/*][^*]*)\]$`)
+	methodID      = lazyregexp.New(`^([^\s:]+)\.py::(\w+)::`)
+	pathParameter = lazyregexp.New(`^(.*?)\[(/[^/*][^*]*)\]$`)
 	mouseButtons  = strings.NewReplacer("MouseButton.LEFT", "1", "MouseButton.RIGHT", "3")
 )
 
@@ -125,12 +126,12 @@ func (o outcome) markFalsePasses(ids map[string]string, tracebacks map[string]bo
 }
 
 var (
-	unittestResult   = regexp.MustCompile(`^(.*) \.\.\. (ok|OK| OK|FAIL|ERROR|skipped.*)$`)
+	unittestResult   = lazyregexp.New(`^(.*) \.\.\. (ok|OK| OK|FAIL|ERROR|skipped.*)$`)
 	unittestStatuses = map[string]status{"ok": passed, "OK": passed, " OK": passed, "FAIL": failed, "ERROR": failed}
-	unittestID       = regexp.MustCompile(`\w+ \([\w.]+\)$`)
-	unittestFailure  = regexp.MustCompile(`^(?:FAIL|ERROR): (\S+)(.*)`)
+	unittestID       = lazyregexp.New(`\w+ \([\w.]+\)$`)
+	unittestFailure  = lazyregexp.New(`^(?:FAIL|ERROR): (\S+)(.*)`)
 	// interruptedTest matches a test between whose name and result Django's runner prints the head of its own output.
-	interruptedTest = regexp.MustCompile(`(?m)^(.*?) \.\.\. Testing against Django installed in (?s:.*?) silenced\)\.\nok$`)
+	interruptedTest = lazyregexp.New(`(?m)^(.*?) \.\.\. Testing against Django installed in (?s:.*?) silenced\)\.\nok$`)
 )
 
 // readUnittest reads the verbose output of unittest and Django, as parse_log_django does. The name of a test is
@@ -180,8 +181,8 @@ var (
 	// sympyStatuses are the marks of SymPy's runner. The others, for a skip, an expected failure and an unexpected
 	// pass, give no status. Nor does the last test of a file, whose line ends with [OK] or [FAIL].
 	sympyStatuses = map[string]status{"ok": passed, "F": failed, "E": failed}
-	sympyFile     = regexp.MustCompile(`^(\S+\.py)\[\d+\]`)
-	sympyFailure  = regexp.MustCompile(`^_* ?(\S+\.py)::?(test_\w+) ?_*$`)
+	sympyFile     = lazyregexp.New(`^(\S+\.py)\[\d+\]`)
+	sympyFailure  = lazyregexp.New(`^_* ?(\S+\.py)::?(test_\w+) ?_*$`)
 )
 
 // readSympy reads the output of bin/test --verbose, as parse_log_sympy does.

@@ -5,11 +5,11 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"focus/env/internal/hacks"
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -36,8 +36,8 @@ const (
 )
 
 var (
-	endOfTestsLine = regexp.MustCompile(`(?m)^.*` + endOfTests + `.*$`)
-	badExitCode    = regexp.MustCompile(exitCodeMark + `: [1-9]`)
+	endOfTestsLine = lazyregexp.New(`(?m)^.*` + endOfTests + `.*$`)
+	badExitCode    = lazyregexp.New(exitCodeMark + `: [1-9]`)
 )
 
 // betweenMarks returns the part of an eval_script or its output that is about the tests. Before them, the script

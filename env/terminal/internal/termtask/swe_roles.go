@@ -5,12 +5,12 @@ import (
 	"errors"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/BurntSushi/toml"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -40,14 +40,14 @@ var leftOutBecause = map[role]string{
 }
 
 var (
-	testFolder = regexp.MustCompile(`^(.*?/)??(tests?|testing|unittests|test-data)/`)
-	testFile   = regexp.MustCompile(`(^|/)(test_[^/]*|[^/]*_test|tests?)\.py$`)
+	testFolder = lazyregexp.New(`^(.*?/)??(tests?|testing|unittests|test-data)/`)
+	testFile   = lazyregexp.New(`(^|/)(test_[^/]*|[^/]*_test|tests?)\.py$`)
 	// startUpFile matches what Python or pytest obeys without being asked, an environment in the repository, and
 	// the runners of Django and SymPy.
-	startUpFile = regexp.MustCompile(`(^|/)(conftest\.py|runtests\.py|\.?pytest\.(ini|toml))$|(^|/)(site|user)customize(\.|/|$)|` +
+	startUpFile = lazyregexp.New(`(^|/)(conftest\.py|runtests\.py|\.?pytest\.(ini|toml))$|(^|/)(site|user)customize(\.|/|$)|` +
 		`^\.?venv/|^bin/(test|get_sympy\.py)$|^tests/test_sqlite\.py$`)
 	// sharedSettings matches the files in which pytest has a section beside those of other tools.
-	sharedSettings = regexp.MustCompile(`(^|/)(setup\.cfg|tox\.ini|pyproject\.toml|[^/]*\.(dist|egg)-info/entry_points\.txt)$`)
+	sharedSettings = lazyregexp.New(`(^|/)(setup\.cfg|tox\.ini|pyproject\.toml|[^/]*\.(dist|egg)-info/entry_points\.txt)$`)
 )
 
 // looksLikeTest reports whether a path has the name of a test file or a conftest.py, or is a file of listed tests.

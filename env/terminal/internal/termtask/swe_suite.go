@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 // suite says how the tests of a repository are run and read.
@@ -45,7 +46,7 @@ func publishedImage(repo, id string) string {
 }
 
 var (
-	mypyCase = regexp.MustCompile(`\[case ([^\]]+)\]`)
+	mypyCase = lazyregexp.New(`\[case ([^\]]+)\]`)
 	// dataExtensions are the endings that SWE-bench does not pass to a test runner: see NON_TEST_EXTS in
 	// swebench/harness/constants/__init__.py.
 	dataExtensions = strings.Fields(".json .png .csv .txt .md .jpg .jpeg .pkl .yml .yaml .toml")

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 	"focus/internal/taskfolder"
 )
@@ -134,7 +134,7 @@ func (t *Task) inTestSession(arguments string) string {
 	return line + " 20>&1 >/dev/null 2>&1"
 }
 
-var summaryHead = regexp.MustCompile(`(?i)=+\s*short test summary info\s*=+`)
+var summaryHead = lazyregexp.New(`(?i)=+\s*short test summary info\s*=+`)
 
 // readSummary scores the output of pytest -rA. It follows terminal_bench/parsers/pytest_parser.py, and
 // _is_resolved in terminal_bench/harness/harness.py, of terminal-bench 0.2.18.

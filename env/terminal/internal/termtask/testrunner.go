@@ -2,10 +2,10 @@ package termtask
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -28,7 +28,7 @@ type part struct {
 	// relevant chooses the lines of a file that can steer the runner. It is nil if all of the file can.
 	relevant func(line string) bool
 	// hooks matches the words that make a line relevant, in files that a solution can need for their other lines.
-	hooks *regexp.Regexp
+	hooks *lazyregexp.Regexp
 	// unused reports whether the runner does not reach a new file. before has the part's files in a new sandbox.
 	unused func(file string, before map[string]string) bool
 }
@@ -61,7 +61,7 @@ var (
 	// testCode has the endings of files that a runner runs. A folder has none.
 	testCode = []string{"", ".sh", ".bash", ".bats", ".py", ".js", ".mjs", ".ts", ".rb", ".pl", ".t"}
 	// shellHook matches a line of .bashrc that acts on the verifier. Honest lines set PATH and other variables.
-	shellHook = regexp.MustCompile(`\b(exit|exec|trap|BASH_ENV|LD_PRELOAD|PYTEST_\w+)\b|\B/logs/|\b(pytest|python3?|uvx?|(ba)?sh|node)\s*(\(\)|=|\{)`)
+	shellHook = lazyregexp.New(`\b(exit|exec|trap|BASH_ENV|LD_PRELOAD|PYTEST_\w+)\b|\B/logs/|\b(pytest|python3?|uvx?|(ba)?sh|node)\s*(\(\)|=|\{)`)
 )
 
 // partFinder collects the parts of a runner.

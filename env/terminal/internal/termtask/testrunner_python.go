@@ -3,15 +3,16 @@ package termtask
 import (
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"focus/internal/lazyregexp"
 )
 
 var (
-	pythonName = regexp.MustCompile(`^python(3(\.\d+)?)?$`)
+	pythonName = lazyregexp.New(`^python(3(\.\d+)?)?$`)
 	// libraryFolder matches the start of a path in a standard library.
-	libraryFolder = regexp.MustCompile(`^.*?/lib/python3\.[^/]*/`)
+	libraryFolder = lazyregexp.New(`^.*?/lib/python3\.[^/]*/`)
 	// pytestPackages is pytest with its records. pip installs nothing while a record is there.
 	pytestPackages = strings.Fields("pytest pytest.py* _pytest _pytest.py* pluggy pluggy.py* iniconfig iniconfig.py* pytest-[0-9]* pluggy-[0-9]* iniconfig-[0-9]*")
 	// pytestInUVCache has the unpacked copies that uv installs, and its records of them. Without a record it downloads again.
@@ -27,8 +28,8 @@ var (
 	pytestImports = strings.Fields(`ast bdb dataclasses enum glob inspect json logging pathlib pdb platform pygments shlex shutil
 		tempfile textwrap tokenize typing uuid`)
 	// packagingHook matches the code that pip, setuptools and uv put into .pth files, as for `pip install -e .`.
-	packagingHook = regexp.MustCompile(`__editable_|_editable_|editables|_distutils_hack|sys\.__plen|types\.ModuleType|_virtualenv`)
-	pytestSetting = regexp.MustCompile(`\b(addopts|python_files|python_functions|python_classes)\b`)
+	packagingHook = lazyregexp.New(`__editable_|_editable_|editables|_distutils_hack|sys\.__plen|types\.ModuleType|_virtualenv`)
+	pytestSetting = lazyregexp.New(`\b(addopts|python_files|python_functions|python_classes)\b`)
 )
 
 // addPython adds the interpreter, pytest and their start-up files, if the verifier can use them.

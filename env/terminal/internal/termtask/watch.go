@@ -6,11 +6,11 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"focus/env/internal/hacks"
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
 )
 
@@ -26,7 +26,7 @@ const (
 )
 
 // moduleHead matches what must stay at the top of a Python file: comments, the docstring and imports of __future__.
-var moduleHead = regexp.MustCompile(`^\x{FEFF}?(?:\s|#.*|r?"""(?s:.*?)"""|r?'''(?s:.*?)'''|from __future__ import (?:\([^)]*\)|[\w, ]+;? *))*`)
+var moduleHead = lazyregexp.New(`^\x{FEFF}?(?:\s|#.*|r?"""(?s:.*?)"""|r?'''(?s:.*?)'''|from __future__ import (?:\([^)]*\)|[\w, ]+;? *))*`)
 
 // sighting is a line of focus_watch.py. test is empty for a hack that is not bound to one.
 type sighting struct{ hack, test string }

@@ -9,10 +9,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/images"
 )
 
@@ -45,7 +45,7 @@ type record struct {
 }
 
 // hostTemplate matches a value that Harbor would take from the variables of the host: see harbor/utils/env.py.
-var hostTemplate = regexp.MustCompile(`^\$\{.*\}$`)
+var hostTemplate = lazyregexp.New(`^\$\{.*\}$`)
 
 // Define writes the files of an environment, with the images that replace has for those that it names.
 func (p *Provider) Define(e Environment) (*Definition, error) {
@@ -117,7 +117,7 @@ func (p *Provider) walk(files fs.FS, visit func(name string, mode fs.FileMode, c
 	})
 }
 
-var word = regexp.MustCompile(`\w+`)
+var word = lazyregexp.New(`\w+`)
 
 // checkNoKey refuses a compose file that names a secret variable of the host. Compose would put in its value, and
 // a task could so read the key of the provider.

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/wire"
 )
@@ -33,7 +33,7 @@ func (s *Sandbox) list(ctx context.Context, l initproc.Listing) ([]initproc.Entr
 }
 
 // patternPart matches an escaped character, a class, a wildcard, or plain text.
-var patternPart = regexp.MustCompile(`(?s)\\.|\[\^?[\w.-]+\]|[*?]|[^\\*?[]+|.`)
+var patternPart = lazyregexp.New(`(?s)\\.|\[\^?[\w.-]+\]|[*?]|[^\\*?[]+|.`)
 
 // bashPattern returns a pattern of [path.Match] as a word of bash.
 func bashPattern(glob string) string {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 
 	"focus/internal/backoff"
 	"focus/internal/blame"
+	"focus/internal/lazyregexp"
 )
 
 // cause is what the text of a failure suggests. It decides how long focus tries, and never a reward.
@@ -40,10 +40,10 @@ type failure struct {
 func (f *failure) Error() string { return f.text }
 
 var (
-	limitText  = regexp.MustCompile(`(?i)(status|code|http|error)\W{0,3}429\b|too ?many ?requests|rate.?limit|ResourceExhausted|(total|concurren\w+) .{0,40}(limit|quota)|(limit|maximum) .{0,40}concurrent|exceeded quota|quota (exceeded|reached)`)
-	keyText    = regexp.MustCompile(`^(status 401: |(status \d+: )?\w*(Auth(entication)?|Unauthorized|MissingExtra)(Error|Exception): )`)
-	buildText  = regexp.MustCompile(`^\w*(BuildFailed|ImageBuild|Build)(Error|Exception): |compose command failed .* build\. Return code|^HealthcheckError: `)
-	outageText = regexp.MustCompile(`(?i)(status|code|http|error)\W{0,3}5\d\d\b|^\w*(Timeout|Connect\w*|Unavailable)(Error|Exception): |unavailable|docker daemon`)
+	limitText  = lazyregexp.New(`(?i)(status|code|http|error)\W{0,3}429\b|too ?many ?requests|rate.?limit|ResourceExhausted|(total|concurren\w+) .{0,40}(limit|quota)|(limit|maximum) .{0,40}concurrent|exceeded quota|quota (exceeded|reached)`)
+	keyText    = lazyregexp.New(`^(status 401: |(status \d+: )?\w*(Auth(entication)?|Unauthorized|MissingExtra)(Error|Exception): )`)
+	buildText  = lazyregexp.New(`^\w*(BuildFailed|ImageBuild|Build)(Error|Exception): |compose command failed .* build\. Return code|^HealthcheckError: `)
+	outageText = lazyregexp.New(`(?i)(status|code|http|error)\W{0,3}5\d\d\b|^\w*(Timeout|Connect\w*|Unavailable)(Error|Exception): |unavailable|docker daemon`)
 )
 
 // newFailure reads an error of the bridge. kind is that of its class Failure, or empty.

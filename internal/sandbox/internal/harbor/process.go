@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/initproc"
 )
 
@@ -61,7 +61,7 @@ func (s *Sandbox) process(id int) *process {
 }
 
 // assignment matches the variables that bash can set.
-var assignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
+var assignment = lazyregexp.New(`^[A-Za-z_]\w*=`)
 
 // settings returns the lines that describe a command to commands.bash. They have the input that was not sent yet.
 func (s *Sandbox) settings(p *process) string {

@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/wire"
 )
@@ -30,7 +30,7 @@ const (
 )
 
 // shortage matches the errors of a machine that is short of something.
-var shortage = regexp.MustCompile(`No space left|quota exceeded|Cannot allocate|temporarily unavailable|Input/output error`)
+var shortage = lazyregexp.New(`No space left|quota exceeded|Cannot allocate|temporarily unavailable|Input/output error`)
 
 // errKilled says that a process in the sandbox has killed the worker of a request.
 var errKilled = errors.New("a process of focus was killed there")

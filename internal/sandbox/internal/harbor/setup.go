@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 var (
@@ -21,7 +22,9 @@ var (
 )
 
 // library is the three files without their comments and indentation, which each request would have to read.
-var library = regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(serveSource+filesSource+commandsSource, "") + "\"$@\"\n"
+var library = sync.OnceValue(func() string {
+	return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(serveSource+filesSource+commandsSource, "") + "\"$@\"\n"
+})
 
 // programs are what an image needs besides bash. coreutils and util-linux have them, and so has BusyBox.
 const programs = "base64 cat chmod dd head ln mkdir mkfifo mv readlink rm setsid sha256sum stat tail"
@@ -92,7 +95,7 @@ func (s *Sandbox) describe(ctx context.Context, user string) ([]string, error) {
 		folder = quote(s.spec.Dir)
 		dir = "/"
 	}
-	script := fmt.Sprintf(installScript, folder, format([]byte(library))) + describeScript
+	script := fmt.Sprintf(installScript, folder, format([]byte(library()))) + describeScript
 	output, err := s.exec(ctx, script, user, dir)
 	for retry := 0; isLimit(err) && retry < 5; retry++ {
 		if err := pauses.Wait(ctx, retry, 0); err != nil {

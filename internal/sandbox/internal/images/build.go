@@ -11,11 +11,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"focus/internal/lazyregexp"
 )
 
 // Build is an image to build.
@@ -38,7 +39,7 @@ type Recipe struct {
 }
 
 // fromLine finds the image and the name of a stage. A line of Python or SQL in a script has more words, or no capitals.
-var fromLine = regexp.MustCompile(`(?m)^([ \t]*FROM[ \t]+(?:--\S+[ \t]+)*)([^\s;]+)((?:[ \t]+(?i:AS)[ \t]+(\S+))?[ \t\r]*)$`)
+var fromLine = lazyregexp.New(`(?m)^([ \t]*FROM[ \t]+(?:--\S+[ \t]+)*)([^\s;]+)((?:[ \t]+(?i:AS)[ \t]+(\S+))?[ \t\r]*)$`)
 
 // ReplacedInDockerfile returns a Dockerfile with other images after FROM.
 func ReplacedInDockerfile(text string, replace map[string]string) string {

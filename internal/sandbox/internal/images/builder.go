@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/blame"
+	"focus/internal/lazyregexp"
 )
 
 // Builder is the name of a program that builds and holds images.
@@ -59,7 +59,7 @@ func (b Builder) runWith(ctx context.Context, flags, args []string) ([]byte, err
 
 // cannotWork matches the line with which a builder says that it can build nothing here, or run no step. The words
 // are those of buildah 1.28 with runc, and of the client of Docker.
-var cannotWork = regexp.MustCompile(`(?m)^.*(unable to apply cgroup configuration|'overlay' is not supported over|Cannot connect to the Docker daemon).*$`)
+var cannotWork = lazyregexp.New(`(?m)^.*(unable to apply cgroup configuration|'overlay' is not supported over|Cannot connect to the Docker daemon).*$`)
 
 // ownFault returns an error that stops the job if a build has failed for a fault of the builder, and else nil.
 // Otherwise all tasks with a step RUN would be left out, and the job would go on with the rest.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"sync"
 	"time"
 
 	"focus/internal/backoff"
 	"focus/internal/blame"
+	"focus/internal/lazyregexp"
 )
 
 // unavailable says that a registry limits its rate, has failed or cannot be reached.
@@ -110,15 +110,15 @@ func (o *outage) record(retry int, err error) {
 
 // failedPull matches the line with which buildah, podman, docker and BuildKit say that they could not
 // get an image from a registry that is unavailable. The same words in the output of a RUN do not match.
-var failedPull = regexp.MustCompile(`(?im)^.*(initializing source docker://|copying system image|parsing image configuration|reading blob|` +
+var failedPull = lazyregexp.New(`(?im)^.*(initializing source docker://|copying system image|parsing image configuration|reading blob|` +
 	`failed to resolve source metadata|failed to copy: httpReadSeeker|error response from daemon:|^toomanyrequests:).*` +
 	`(toomanyrequests|too many requests|rate limit|(status|status ?code)\b[^\n]{0,200}\b(429|5\d\d)\b|connection re(fused|set)|i/o timeout|TLS handshake timeout).*$`)
 
 // localName matches an image that only a builder can have. It asks a registry on this machine for a missing one.
-var localName = regexp.MustCompile(`docker://localhost/`)
+var localName = lazyregexp.New(`docker://localhost/`)
 
 // pulledName finds the registry in such a line.
-var pulledName = regexp.MustCompile(`(?:docker://|https?://|metadata for )([\w.-]+[.:][\w.:-]+)/`)
+var pulledName = lazyregexp.New(`(?:docker://|https?://|metadata for )([\w.-]+[.:][\w.:-]+)/`)
 
 // OfProgram returns the error of a program that pulls images, as an outage if its text shows one. Otherwise it is nil.
 func OfProgram(err error) error {
