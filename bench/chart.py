@@ -6,7 +6,12 @@ from pathlib import Path
 
 from matplotlib.figure import Figure
 
-PLAYERS = {"raw": ("raw client (the limit)", "#b8bec6"), "focus": ("focus", "#1f6feb"), "loop": ("Python loop", "#d98e04"), "verifiers": ("verifiers", "#8a5fb0")}
+PLAYERS = {
+    "raw": ("raw client (the limit)", "#b8bec6"),
+    "focus": ("focus", "#1f6feb"),
+    "loop": ("Python loop", "#d98e04"),
+    "verifiers": ("verifiers", "#8a5fb0"),
+}
 
 
 def draw(report: Path, chart: Path) -> None:
@@ -14,14 +19,31 @@ def draw(report: Path, chart: Path) -> None:
     figure = Figure(figsize=(9, 1 + 0.8 * len(whole["jobs"])), layout="constrained")
     axes = figure.subplots()
     for name, (label, colour) in PLAYERS.items():
-        rates = {row: p["tokens_per_cpu_s"] for row, job in enumerate(whole["jobs"]) for p in job["players"] if p["name"] == name}
+        rates = {
+            row: p["tokens_per_cpu_s"]
+            for row, job in enumerate(whole["jobs"])
+            for p in job["players"]
+            if p["name"] == name
+        }
         if rates:
-            axes.plot([rate["median"] for rate in rates.values()], list(rates), "o", color=colour, markersize=9, label=label)
+            axes.plot(
+                [rate["median"] for rate in rates.values()], list(rates), "o", color=colour, markersize=9, label=label
+            )
         for row, rate in rates.items():
             axes.plot([rate["min"], rate["max"]], [row, row], "|-", color=colour)
-            axes.annotate(f"{rate['median'] / 1000:,.0f}k", (rate["median"], row), xytext=(0, -17 if name == "loop" else 9), textcoords="offset points", ha="center")
+            axes.annotate(
+                f"{rate['median'] / 1000:,.0f}k",
+                (rate["median"], row),
+                xytext=(0, -17 if name == "loop" else 9),
+                textcoords="offset points",
+                ha="center",
+            )
     axes.set_yticks(range(len(whole["jobs"])), [job["name"] for job in whole["jobs"]])
-    axes.set(xscale="log", xlabel="generated tokens per CPU second (median and range; more is better)", ylim=(len(whole["jobs"]) - 0.6, -0.6))
+    axes.set(
+        xscale="log",
+        xlabel="generated tokens per CPU second (median and range; more is better)",
+        ylim=(len(whole["jobs"]) - 0.6, -0.6),
+    )
     axes.xaxis.set_major_formatter("{x:,.0f}")
     axes.grid(color="#e8e8e8")
     axes.spines[["top", "right"]].set_visible(False)

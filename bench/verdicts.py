@@ -23,7 +23,11 @@ JOBS = {
     "code, asserts": ("reward: tests", "assert twice(4) == 8", RIGHT),
     "code, pytest": ("reward: tests", f"import pytest\n{TEST}", RIGHT),
     "terminal, asserts": ("env: terminal", "python3 -c 'import calc; assert calc.twice(4) == 8'", WRITE),
-    "terminal, pytest": ("env: terminal", f"echo 'from calc import twice\n{TEST}' >test_calc.py; python3 -m pytest", WRITE),
+    "terminal, pytest": (
+        "env: terminal",
+        f"echo 'from calc import twice\n{TEST}' >test_calc.py; python3 -m pytest",
+        WRITE,
+    ),
 }
 
 
@@ -52,7 +56,10 @@ def main(old: str, new: str) -> None:
             write_job(Path(folder), *job)
             pairs = [(cpu_seconds(old, Path(folder)), cpu_seconds(new, Path(folder))) for _ in range(ROUNDS)]
         ratios = sorted(after / before for before, after in pairs)
-        print(f"{name}: {pairs[0][0]:.1f} s before; ratio {statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f})", flush=True)
+        print(
+            f"{name}: {pairs[0][0]:.1f} s before; ratio {statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f})",
+            flush=True,
+        )
 
 
 if __name__ == "__main__":

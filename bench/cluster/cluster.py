@@ -42,16 +42,27 @@ class Cluster:
             self.hosts[name] = Host(self.folder, name, len(self.hosts) + 1)
         return self.hosts[name]
 
-    def write_job(self, env: str, *, tasks: int, size: int, concurrency: int, reply: int = 16, **columns: object) -> None:
+    def write_job(
+        self, env: str, *, tasks: int, size: int, concurrency: int, reply: int = 16, **columns: object
+    ) -> None:
         """Writes a job for a class of envs.py, on the owner's disk only. Most replies have `reply` tokens."""
         model = self.host("model")
         if not model.started:
-            model.start(FOCUS, "fake-server", f"--addr={model.address}:8000", f"--tokenizer={MODEL}", f"--reply=chain:{100 * reply}", "--window=1000000")
+            model.start(
+                FOCUS,
+                "fake-server",
+                f"--addr={model.address}:8000",
+                f"--tokenizer={MODEL}",
+                f"--reply=chain:{100 * reply}",
+                "--window=1000000",
+            )
             until("the model listens", lambda: model.listens(8000))
         folder = self.owner.disk / "job"
         shutil.copytree(MODEL, folder / "tokenizer", ignore=shutil.ignore_patterns("*.safetensors"), dirs_exist_ok=True)
         shutil.copy(HERE / "envs.py", folder)
-        (folder / "tasks.jsonl").write_text("".join(json.dumps({"prompt": f"Task {n}", "number": n} | columns) + "\n" for n in range(tasks)))
+        (folder / "tasks.jsonl").write_text(
+            "".join(json.dumps({"prompt": f"Task {n}", "number": n} | columns) + "\n" for n in range(tasks))
+        )
         job = {
             "tasks": {"path": "tasks.jsonl"},
             "env": {"path": "envs.py", "name": env, "convention": "gymnasium"},
@@ -64,7 +75,9 @@ class Cluster:
         (folder / "job.yaml").write_text(json.dumps(job))
 
     def start_queue(self) -> None:
-        self.queue.start("nats-server", "--jetstream", "--store_dir=store", f"--addr={self.queue.address}", f"--auth={self.token}")
+        self.queue.start(
+            "nats-server", "--jetstream", "--store_dir=store", f"--addr={self.queue.address}", f"--auth={self.token}"
+        )
         until("the queue listens", lambda: self.queue.listens(4222))
 
     def start_owner(self, *flags: str) -> Process:

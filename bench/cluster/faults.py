@@ -76,7 +76,9 @@ class Trial(Cluster):
         got = verify(self.run)
         for key in ("state", "groups", "rollouts", "samples", "digest"):
             assert got[key] == self.want[key], f"{key} is {got[key]}, but {self.want[key]} on one machine"
-        assert self.manifest()["counts"]["rollouts"] == self.progress()["rollouts"] == got["rollouts"], "the counts are not those of the rows"
+        assert self.manifest()["counts"]["rollouts"] == self.progress()["rollouts"] == got["rollouts"], (
+            "the counts are not those of the rows"
+        )
         assert len(self.gate.seen("owner")) == got["rollouts"], "the owner has played more than the run on one machine"
 
 
@@ -208,13 +210,18 @@ def wrong_token(t: Trial) -> None:
         plain.sendall(b"CONNECT {}\r\nPING\r\n")  # `focus work` does not even try without a token
         assert lines.readline().startswith("INFO") and lines.readline().startswith("-ERR 'Auth")
     w3 = t.start_worker("w3")
-    until("w3 gets files and tasks with the right token", lambda: t.gate.seen("w3") and list(host.disk.rglob("envs.py")))
+    until(
+        "w3 gets files and tasks with the right token", lambda: t.gate.seen("w3") and list(host.disk.rglob("envs.py"))
+    )
     t.finish(*workers, w3)
 
 
 WITH_ANY_QUEUE = [worker_killed, worker_frozen, worker_cut_off, worker_killed_while_sending, owner_killed, wrong_token]
 SCENARIOS = {f"{play.__name__} embedded": play for play in [task_kills_workers, *WITH_ANY_QUEUE, worker_restarted]}
-SCENARIOS |= {f"{play.__name__} separate": play for play in [owner_cut_off, worker_frozen_until_the_end, *WITH_ANY_QUEUE, queue_killed, queue_loses_its_disk]}
+SCENARIOS |= {
+    f"{play.__name__} separate": play
+    for play in [owner_cut_off, worker_frozen_until_the_end, *WITH_ANY_QUEUE, queue_killed, queue_loses_its_disk]
+}
 
 if __name__ == "__main__":
     if scenario := SCENARIOS.get(" ".join(sys.argv[1:])):

@@ -18,9 +18,18 @@ PATIENCE = 240  # seconds until a wait counts as a hang
 def isolate() -> None:
     """Starts the script again as process 1 of new namespaces. When it ends, the kernel removes all hosts and processes."""
     if os.environ.pop("FOCUS_ISOLATED", None):
-        run(f"ip link set lo up && ip link add name switch address 02:00:00:00:00:01 up type bridge && ip address add {BRIDGE}/24 dev switch")
+        run(
+            f"ip link set lo up && ip link add name switch address 02:00:00:00:00:01 up type bridge && ip address add {BRIDGE}/24 dev switch"
+        )
         return
-    unshare = ["unshare", "--net", "--pid", "--kill-child", "--mount-proc", *(["--map-root-user"] if os.geteuid() else [])]
+    unshare = [
+        "unshare",
+        "--net",
+        "--pid",
+        "--kill-child",
+        "--mount-proc",
+        *(["--map-root-user"] if os.geteuid() else []),
+    ]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         env = os.environ | {"FOCUS_ISOLATED": "1", "TMPDIR": folder, "PATH": os.environ["PATH"] + ":/usr/sbin"}
@@ -61,12 +70,19 @@ class Host:
             printf '127.0.0.1 localhost\\n{self.address} {name}\\n' >hosts; mount --bind hosts /etc/hosts
             echo 'hosts: files' >nsswitch.conf; mount --bind nsswitch.conf /etc/nsswitch.conf
             echo up; exec sleep infinity"""
-        self._init = subprocess.Popen(["unshare", "--net", "--uts", "--mount", "sh", "-ec", boot, self.disk, folder], stdout=subprocess.PIPE)
+        self._init = subprocess.Popen(
+            ["unshare", "--net", "--uts", "--mount", "sh", "-ec", boot, self.disk, folder], stdout=subprocess.PIPE
+        )
         assert self._init.stdout and self._init.stdout.readline(), f"{name} did not start"
         run(f"ip link set dev {name} master switch up")
 
     def start(self, *command: str | Path, **env: str) -> Process:
-        env = {"PATH": os.environ["PATH"], "HOME": str(self.home), "TMPDIR": str(self.home), "FOCUS_PYTHON": sys.executable} | env
+        env = {
+            "PATH": os.environ["PATH"],
+            "HOME": str(self.home),
+            "TMPDIR": str(self.home),
+            "FOCUS_PYTHON": sys.executable,
+        } | env
         enter = ["nsenter", f"--target={self._init.pid}", "--net", "--uts", "--mount", "env", f"--chdir={self.home}"]
         log = self.home / f"{self.name}.{len(self.started)}.log"
         with log.open("w") as out:
@@ -82,7 +98,9 @@ class Host:
                 os.kill(pid, number)
 
     def listens(self, port: int) -> bool:
-        return any(f":{port:04X} 00000000" in table.read_text() for table in Path(f"/proc/{self._init.pid}/net").glob("tcp*"))
+        return any(
+            f":{port:04X} 00000000" in table.read_text() for table in Path(f"/proc/{self._init.pid}/net").glob("tcp*")
+        )
 
     def traffic(self) -> tuple[int, int]:
         """Returns the bytes that the host has received and sent."""
@@ -92,7 +110,9 @@ class Host:
 
 def family(pid: int) -> Iterator[int]:
     yield pid
-    for child in subprocess.run(["ps", "-o", "pid=", "--ppid", str(pid)], capture_output=True, check=False).stdout.split():
+    for child in subprocess.run(
+        ["ps", "-o", "pid=", "--ppid", str(pid)], capture_output=True, check=False
+    ).stdout.split():
         yield from family(int(child))
 
 

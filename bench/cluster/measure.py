@@ -1,8 +1,8 @@
 """The figures of bench/README.md for many machines.
 
-    python bench/cluster/measure.py scaling     16 workers against one
-    python bench/cluster/measure.py memory      the owner of 50 workers with 400 rollouts each
-    python bench/cluster/measure.py owner       the owner's tokens per CPU second
+python bench/cluster/measure.py scaling     16 workers against one
+python bench/cluster/measure.py memory      the owner of 50 workers with 400 rollouts each
+python bench/cluster/measure.py owner       the owner's tokens per CPU second
 """
 
 import os
@@ -37,7 +37,10 @@ def watch(c: Cluster, workers: int, tasks: int) -> list[Sample]:
     while state != "Z":
         time.sleep(0.2)
         state, *stat = Path(f"/proc/{owner.pid}/stat").read_text().rpartition(")")[2].split()
-        cpu, mib = (int(stat[10]) + int(stat[11])) / os.sysconf("SC_CLK_TCK"), int(stat[20]) * os.sysconf("SC_PAGESIZE") / 2**20
+        cpu, mib = (
+            (int(stat[10]) + int(stat[11])) / os.sysconf("SC_CLK_TCK"),
+            int(stat[20]) * os.sysconf("SC_PAGESIZE") / 2**20,
+        )
         progress = c.progress()
         samples.append(Sample(time.monotonic() - began, cpu, mib, progress["rollouts"], progress["in_flight"]))
         assert not any(worker.poll() for worker in crew), "a worker has failed"
@@ -75,7 +78,9 @@ def owner(c: Cluster) -> None:
         before = c.owner.traffic()[0]
         cpu = watch(c, 2, tasks)[-1].cpu
         tokens, stored = c.progress()["generated_tokens"], sum(shard["bytes"] for shard in c.manifest()["shards"])
-        print(f"{turns} x {reply} tokens a rollout: {tokens:,} sampled tokens in {cpu:.1f} CPU seconds, {tokens / cpu:,.0f} a second")
+        print(
+            f"{turns} x {reply} tokens a rollout: {tokens:,} sampled tokens in {cpu:.1f} CPU seconds, {tokens / cpu:,.0f} a second"
+        )
         print(f"  bytes a token: {(c.owner.traffic()[0] - before) / tokens:.1f} received, {stored / tokens:.1f} stored")
 
 

@@ -1,7 +1,7 @@
 """Starts workers with the files of examples/cluster, on a real scheduler of one node.
 
-    python bench/cluster/schedulers.py slurm     needs root, and Debian's slurmctld, slurmd and slurm-client
-    python bench/cluster/schedulers.py ray       needs the Python package ray
+python bench/cluster/schedulers.py slurm     needs root, and Debian's slurmctld, slurmd and slurm-client
+python bench/cluster/schedulers.py ray       needs the Python package ray
 """
 
 import os
@@ -20,12 +20,24 @@ def slurm(t: Trial, node: Host) -> None:
     settings = f"""ClusterName=test SlurmctldHost=node({node.address}) StateSaveLocation={node.home} SlurmdSpoolDir={node.home}
         SlurmctldPidFile={node.home}/ctld.pid SlurmdPidFile={node.home}/d.pid AuthType=auth/none CredType=cred/none
         ProctrackType=proctrack/linuxproc SelectType=select/cons_tres SelectTypeParameters=CR_CPU SlurmdParameters=config_overrides""".split()
-    (node.disk / "slurm.conf").write_text("\n".join([*settings, f"NodeName=node NodeAddr={node.address} CPUs=2", "PartitionName=all Nodes=node Default=YES\n"]))
+    (node.disk / "slurm.conf").write_text(
+        "\n".join(
+            [*settings, f"NodeName=node NodeAddr={node.address} CPUs=2", "PartitionName=all Nodes=node Default=YES\n"]
+        )
+    )
     env = {"SLURM_CONF": f"{node.home}/slurm.conf"}
     node.start("slurmctld", "-D", **env)
     until("Slurm listens", lambda: node.listens(6817))
     node.start("slurmd", "-D", **env)
-    array = node.start("sbatch", "--array=1-2", "--cpus-per-task=1", EXAMPLES / "workers.sbatch", t.url, FOCUS_QUEUE_TOKEN=t.token, **env)
+    array = node.start(
+        "sbatch",
+        "--array=1-2",
+        "--cpus-per-task=1",
+        EXAMPLES / "workers.sbatch",
+        t.url,
+        FOCUS_QUEUE_TOKEN=t.token,
+        **env,
+    )
     array.succeeds()
     until("both workers are full", lambda: len(t.gate.held("node")) == 2 * ROOM)
     node.start("scancel", "1_1", **env).succeeds()
@@ -36,11 +48,27 @@ def slurm(t: Trial, node: Host) -> None:
 def ray(t: Trial, node: Host) -> None:
     # This file keeps Ray from asking cloud metadata services. The variables switch off its reports and its search for an outside address.
     (node.disk / "ray_bootstrap_config.yaml").write_text("provider: {type: local}")
-    env = {"RAY_USAGE_STATS_ENABLED": "0", "RAY_USAGE_STATS_REPORT_URL": "off", "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0"}
+    env = {
+        "RAY_USAGE_STATS_ENABLED": "0",
+        "RAY_USAGE_STATS_REPORT_URL": "off",
+        "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
+    }
     node.start("ray", "get-auth-token", "--generate", **env).succeeds()
-    head = node.start("ray", "start", "--head", "--block", "--node-ip-address=127.0.0.1", "--num-cpus=2", "--include-dashboard=false", PYTHONUNBUFFERED="1", **env)
+    head = node.start(
+        "ray",
+        "start",
+        "--head",
+        "--block",
+        "--node-ip-address=127.0.0.1",
+        "--num-cpus=2",
+        "--include-dashboard=false",
+        PYTHONUNBUFFERED="1",
+        **env,
+    )
     until("Ray has started", lambda: "Ray runtime started" in head.said())
-    driver = node.start(sys.executable, EXAMPLES / "ray_workers.py", t.url, "--workers=2", "--cpus=1", FOCUS_QUEUE_TOKEN=t.token, **env)
+    driver = node.start(
+        sys.executable, EXAMPLES / "ray_workers.py", t.url, "--workers=2", "--cpus=1", FOCUS_QUEUE_TOKEN=t.token, **env
+    )
     until("both workers are full", lambda: len(t.gate.held("node")) == 2 * ROOM)
     os.kill(next(pid for pid in family(head.pid) if Path(f"/proc/{pid}/comm").read_text() == "focus\n"), SIGKILL)
     until("Ray has replaced the worker", lambda: len(t.gate.held("node")) == 3 * ROOM)

@@ -18,7 +18,14 @@ class Waiting(vf.Harness[vf.HarnessConfig]):  # type: ignore[misc, unused-ignore
     ended: ClassVar["asyncio.Future[str]"]
 
     async def launch(
-        self, ctx: vf.ModelContext, trace: vf.Trace, runtime: vf.Runtime, endpoint: str, secret: str, mcp_urls: dict[str, str], data: vf.TaskData
+        self,
+        ctx: vf.ModelContext,
+        trace: vf.Trace,
+        runtime: vf.Runtime,
+        endpoint: str,
+        secret: str,
+        mcp_urls: dict[str, str],
+        data: vf.TaskData,
     ) -> vf.ProgramResult:
         print(endpoint, secret, flush=True)
         await self.ended
@@ -31,7 +38,13 @@ async def serve(url: str, tokenizer: str, rollouts: int) -> None:
         model="fake",
         harness={"id": "verifiers_proxy"},
         runtime=vf.SubprocessConfig(),
-        client={"type": "train", "base_url": f"{url}/v1", "api_key_var": "NO_KEY", "renderer": renderer, "renderer_model_name": tokenizer},
+        client={
+            "type": "train",
+            "base_url": f"{url}/v1",
+            "api_key_var": "NO_KEY",
+            "renderer": renderer,
+            "renderer_model_name": tokenizer,
+        },
         sampling={"max_tokens": 1000, "temperature": 1},
     )
     await ElasticRendererPool(tokenizer, config.client.renderer, multiplex=config.client.multiplex).grow()

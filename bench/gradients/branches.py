@@ -16,7 +16,11 @@ def ending(node: dict[str, Any]) -> tuple[list[int], float | None]:
 
 
 for path in sys.argv[1:]:
-    nodes = {(node["tree"], node["node"]): node | {"children": []} for batch in Run(path).batches("nodes") for node in batch.to_pylist()}
+    nodes = {
+        (node["tree"], node["node"]): node | {"children": []}
+        for batch in Run(path).batches("nodes")
+        for node in batch.to_pylist()
+    }
     for (tree, _), node in sorted(nodes.items()):
         if node["parent"] is not None:
             nodes[tree, node["parent"]]["children"].append(node)
@@ -29,4 +33,6 @@ for path in sys.argv[1:]:
     print(path)
     for place, pairs in sorted(found.items()):
         repeats, differ = (sum(column) / len(pairs) for column in zip(*pairs))
-        print(f"  {place.replace('3', '3+')}: {len(pairs)} branches, {repeats:.0%} repeat, {differ:.0%} get another reward")
+        print(
+            f"  {place.replace('3', '3+')}: {len(pairs)} branches, {repeats:.0%} repeat, {differ:.0%} get another reward"
+        )

@@ -40,4 +40,6 @@ for path in sys.argv[1:]:
         step(rows)
         seconds.append(time.process_time() - start)
     tokens = sum(len(row["token_ids"]) for row in rows), sum(len(packed.ids) for packed in pack(rows, grpo.MAX_TOKENS))
-    print(f"{path}: rows {tokens[0]} tokens, {seconds[0]:.2f} s; packs {tokens[1]} tokens, {seconds[1]:.2f} s; {seconds[0] / seconds[1]:.1f} times less CPU")
+    print(
+        f"{path}: rows {tokens[0]} tokens, {seconds[0]:.2f} s; packs {tokens[1]} tokens, {seconds[1]:.2f} s; {seconds[0] / seconds[1]:.1f} times less CPU"
+    )

@@ -8,6 +8,8 @@ class Game:
 
     def step(self, reply: str) -> tuple[str, float, bool]:
         self.turn += 1
-        output = "".join(f"src/part_{len(reply) + i}.py:{self.turn}: unused variable total\n" for i in range(self.lines))
+        output = "".join(
+            f"src/part_{len(reply) + i}.py:{self.turn}: unused variable total\n" for i in range(self.lines)
+        )
         done = self.turn == self.turns
         return output, float(done and len(reply) % 2), done

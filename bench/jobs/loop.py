@@ -16,7 +16,15 @@ from tokenizers import Tokenizer
 
 CONNECTIONS = 512  # as many as focus has
 FLOATS = pa.list_(pa.float32())
-SCHEMA = pa.schema({"ids": pa.list_(pa.int32()), "mask": pa.list_(pa.int8()), "logprobs": FLOATS, "text": pa.string(), "advantages": FLOATS})
+SCHEMA = pa.schema(
+    {
+        "ids": pa.list_(pa.int32()),
+        "mask": pa.list_(pa.int8()),
+        "logprobs": FLOATS,
+        "text": pa.string(),
+        "advantages": FLOATS,
+    }
+)
 
 
 class Row(NamedTuple):
@@ -34,7 +42,13 @@ class Loop:
         self.room = asyncio.Semaphore(order.concurrency // GROUP)
 
     async def sample(self, prompt: list[int], seed: int) -> tuple[list[int], list[float]]:
-        request = {"prompt": prompt, "seed": seed, "max_tokens": self.order.max_tokens, "logprobs": 0, "return_tokens_as_token_ids": True}
+        request = {
+            "prompt": prompt,
+            "seed": seed,
+            "max_tokens": self.order.max_tokens,
+            "logprobs": 0,
+            "return_tokens_as_token_ids": True,
+        }
         async with self.http.post("/v1/completions", data=orjson.dumps(request)) as response:
             reply = orjson.loads(await response.read())["choices"][0]["logprobs"]
         return [int(name[9:]) for name in reply["tokens"]], reply["token_logprobs"]  # a name is "token_id:17"
@@ -56,7 +70,13 @@ class Loop:
             messages += [observation, reply]
             observation, reward, done = game.step(reply) if game else ("", score(reply, task["answer"]), True)
             if done:
-                return Row(np.array(ids, np.int32), np.frombuffer(mask, np.int8), np.array(logprobs, np.float32), orjson.dumps(messages), reward)
+                return Row(
+                    np.array(ids, np.int32),
+                    np.frombuffer(mask, np.int8),
+                    np.array(logprobs, np.float32),
+                    orjson.dumps(messages),
+                    reward,
+                )
 
     async def group(self, task: Task) -> None:
         async with self.room:
@@ -71,7 +91,9 @@ class Loop:
 
 async def play(order: Order, tasks: list[Task]) -> None:
     connector = aiohttp.TCPConnector(limit=CONNECTIONS)
-    async with aiohttp.ClientSession(order.url, connector=connector, headers={"Content-Type": "application/json"}) as http:
+    async with aiohttp.ClientSession(
+        order.url, connector=connector, headers={"Content-Type": "application/json"}
+    ) as http:
         with pa.ipc.new_stream(order.out, SCHEMA) as out:
             loop = Loop(order, http, out)
             await asyncio.gather(*map(loop.group, tasks))

@@ -27,7 +27,14 @@ class Chat(vf.Harness[vf.HarnessConfig]):  # type: ignore[misc, unused-ignore]
     tasks: ClassVar[list[Task]]
 
     async def launch(
-        self, ctx: vf.ModelContext, trace: vf.Trace, runtime: vf.Runtime, endpoint: str, secret: str, mcp_urls: dict[str, str], data: vf.TaskData
+        self,
+        ctx: vf.ModelContext,
+        trace: vf.Trace,
+        runtime: vf.Runtime,
+        endpoint: str,
+        secret: str,
+        mcp_urls: dict[str, str],
+        data: vf.TaskData,
     ) -> vf.ProgramResult:
         task = self.tasks[data.idx]
         game = Game() if task["turns"] > 1 else None
@@ -46,12 +53,21 @@ class Chat(vf.Harness[vf.HarnessConfig]):  # type: ignore[misc, unused-ignore]
 
 
 def configure(order: Order, seed: int) -> vf.AgentConfig:
-    renderer = {"name": "qwen3", "thinking_retention": "all"}  # so that it appends to a prompt, and does not render it again
+    renderer = {
+        "name": "qwen3",
+        "thinking_retention": "all",
+    }  # so that it appends to a prompt, and does not render it again
     return vf.AgentConfig(
         model="fake",
         harness={"id": "with_verifiers"},
         runtime=vf.SubprocessConfig(),
-        client={"type": "train", "base_url": f"{order.url}/v1", "api_key_var": "NO_KEY", "renderer": renderer, "renderer_model_name": order.tokenizer},
+        client={
+            "type": "train",
+            "base_url": f"{order.url}/v1",
+            "api_key_var": "NO_KEY",
+            "renderer": renderer,
+            "renderer_model_name": order.tokenizer,
+        },
         sampling={"max_tokens": order.max_tokens, "temperature": 1, "seed": seed},
     )
 
@@ -73,7 +89,9 @@ async def play(order: Order, tasks: list[Task], out: BinaryIO) -> Work:
         work.generated_tokens += sum(branch.sampled_mask)
         work.stored_tokens += len(branch.token_ids)
 
-    http = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0), timeout=aiohttp.ClientTimeout(), raise_for_status=True)
+    http = aiohttp.ClientSession(
+        connector=aiohttp.TCPConnector(limit=0), timeout=aiohttp.ClientTimeout(), raise_for_status=True
+    )
     async with ElasticInterceptionPool(requires_tunnel=False) as interception, http:
         Chat.http, Chat.tasks = http, tasks
         agents = [vf.Agent(configure(order, seed), interception=interception) for seed in range(GROUP)]

@@ -27,9 +27,13 @@ def measure(folder: Path, engine: str, steps: int) -> bool:
     model = shutil.copytree(MODEL, folder / "model", ignore=shutil.ignore_patterns("*.safetensors"))
     (model / "config.json").write_text(json.dumps({"num_hidden_layers": LAYERS, "num_experts_per_tok": PER_TOKEN}))
     settings = {"arrays": ["routed_experts"], "policy.tokenizer": model, "run.concurrency": GROUPS * SIZE}
-    with fake_server("--reply=steady:2000", f"--experts={LAYERS},{PER_TOKEN},128", *["--sglang"] * (engine == "sglang")) as url:
+    with fake_server(
+        "--reply=steady:2000", f"--experts={LAYERS},{PER_TOKEN},128", *["--sglang"] * (engine == "sglang")
+    ) as url:
         path = write_job(folder, [url], tasks=GROUPS * steps, size=SIZE, max_tokens=2000, reward="1")
-        (folder / "tasks.jsonl").write_text("".join(json.dumps({"prompt": f"{n} " + "7" * 29_990}) + "\n" for n in range(GROUPS * steps)))
+        (folder / "tasks.jsonl").write_text(
+            "".join(json.dumps({"prompt": f"{n} " + "7" * 29_990}) + "\n" for n in range(GROUPS * steps))
+        )
         program, python, empty = [], [], peak()
         with Job(path, set=settings) as job:
             for _ in range(steps):
@@ -52,4 +56,8 @@ def measure(folder: Path, engine: str, steps: int) -> bool:
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as temporary:
-        sys.exit(not measure(Path(temporary), sys.argv[1] if sys.argv[1:] else "vllm", int(sys.argv[2]) if sys.argv[2:] else 6))
+        sys.exit(
+            not measure(
+                Path(temporary), sys.argv[1] if sys.argv[1:] else "vllm", int(sys.argv[2]) if sys.argv[2:] else 6
+            )
+        )

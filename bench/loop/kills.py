@@ -33,7 +33,11 @@ def train(folder: Path, steps: int, events: Connection) -> None:
     checkpoint = folder / "checkpoint.json"
     saved: dict[str, Any] = json.loads(checkpoint.read_text())
     versions = saved["versions"]
-    settings = [*SETTINGS, f"policy={{kind: server, url: '{URL}', tokenizer: '{MODEL}', trust_weights: true}}", "output.max_mib=1"]
+    settings = [
+        *SETTINGS,
+        f"policy={{kind: server, url: '{URL}', tokenizer: '{MODEL}', trust_weights: true}}",
+        "output.max_mib=1",
+    ]
     try:
         job = Job(JOB, out=folder / "run", max_staleness=1, set=settings, state=saved["job"])
         events.send(job.pid)
@@ -61,7 +65,9 @@ def train(folder: Path, steps: int, events: Connection) -> None:
 
 def life(folder: Path, victim: str | None) -> None:
     ours, theirs = multiprocessing.Pipe()
-    trainer = multiprocessing.get_context("fork").Process(target=train, args=(folder, 3 if victim else STEPS, theirs), daemon=True)
+    trainer = multiprocessing.get_context("fork").Process(
+        target=train, args=(folder, 3 if victim else STEPS, theirs), daemon=True
+    )
     trainer.start()
     theirs.close()
     assert trainer.pid
@@ -90,7 +96,11 @@ def main(folder: Path) -> None:
         interrupted += (folder / "run/loading.json").exists()
     life(folder, None)
     subprocess.run([FOCUS, "verify", folder / "run"], check=True)
-    subprocess.run([FOCUS, "run", JOB, "--quiet", "--out", folder / "plain", *(f"--set={s}" for s in SETTINGS)], check=True, capture_output=True)
+    subprocess.run(
+        [FOCUS, "run", JOB, "--quiet", "--out", folder / "plain", *(f"--set={s}" for s in SETTINGS)],
+        check=True,
+        capture_output=True,
+    )
     trained = json.loads((folder / "checkpoint.json").read_text())["trained"]
     assert sorted(trained) == sorted(group[0]["task_id"] for group in Run(folder / "plain").groups())
     print(f"{KILLS} kills, {interrupted} of them in an update: each of {len(trained)} tasks was trained once")

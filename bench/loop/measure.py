@@ -26,7 +26,9 @@ def overlap(folder: Path) -> bool:
     slots, groups, median, per_token, rounds, steps, warm = 64, 64, 64, 0.002, 3, 18, 2
     flags = (f"--slots={slots // 2}", f"--reply=tail:{median}", f"--per-token={per_token}s")
     with fake_server(*flags) as a, fake_server(*flags) as b:
-        path = write_job(folder, [a, b], tasks=100 * groups, size=8, max_tokens=16 * median, reward=f"len(ids) < {median}")
+        path = write_job(
+            folder, [a, b], tasks=100 * groups, size=8, max_tokens=16 * median, reward=f"len(ids) < {median}"
+        )
 
         def work() -> float:
             """Returns the seconds that all slots need for the tokens so far."""
@@ -34,7 +36,15 @@ def overlap(folder: Path) -> bool:
 
         began = time.monotonic()
         for n in range(rounds):
-            command = [FOCUS, "run", str(path), "--replace", "--quiet", f"--set=tasks.count={groups}", f"--set=tasks.offset={n * groups}"]
+            command = [
+                FOCUS,
+                "run",
+                str(path),
+                "--replace",
+                "--quiet",
+                f"--set=tasks.count={groups}",
+                f"--set=tasks.offset={n * groups}",
+            ]
             subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
         training = work() / rounds
         a_round = (time.monotonic() - began) / rounds + training
@@ -53,12 +63,21 @@ def overlap(folder: Path) -> bool:
             time.sleep(0.5)
     took, worked = np.subtract(marks[-1], marks[warm - 1])
     a_step = took / (steps - warm)
-    given, started = pa.concat_tables(batch.table for batch in batches), pa.Table.from_batches(Run(folder / "run").batches())
+    given, started = (
+        pa.concat_tables(batch.table for batch in batches),
+        pa.Table.from_batches(Run(folder / "run").batches()),
+    )
     length = np.mean(lengths(given)) / np.mean(lengths(started)) - 1
     reward = given["reward"].to_numpy().mean() / started["reward"].to_numpy().mean() - 1
-    print(f"replies: median {np.median(lengths(started)):.0f} tokens, p99 {np.percentile(lengths(started), 99):.0f}; training {training:.2f} s")
-    print(f"slots busy {worked / took:.1%}; a step {a_step:.2f} s, a round {a_round:.2f} s: {a_round / a_step:.2f} times the steps")
-    print(f"{len(given)} delivered of {len(started)} started: length {length:+.1%}, reward {reward:+.1%}; {sum(batch.metrics['dropped/stale'] for batch in batches):.0f} groups too old")
+    print(
+        f"replies: median {np.median(lengths(started)):.0f} tokens, p99 {np.percentile(lengths(started), 99):.0f}; training {training:.2f} s"
+    )
+    print(
+        f"slots busy {worked / took:.1%}; a step {a_step:.2f} s, a round {a_round:.2f} s: {a_round / a_step:.2f} times the steps"
+    )
+    print(
+        f"{len(given)} delivered of {len(started)} started: length {length:+.1%}, reward {reward:+.1%}; {sum(batch.metrics['dropped/stale'] for batch in batches):.0f} groups too old"
+    )
     return bool(worked / took >= 0.9 and a_round >= 2 * a_step and max(abs(length), abs(reward)) <= 0.03)
 
 
@@ -69,7 +88,10 @@ def delivery(folder: Path) -> bool:
     reward = f"time.monotonic() if ids is completion_ids[0] else -time.clock_gettime(int(open({str(clock)!r}).read()))"
     clock.write_text(str(time.CLOCK_MONOTONIC))
     times, cpu = [], []
-    with fake_server("--reply=steady:8000", "--slots=64", "--fixed=400ms") as url, Job(write_job(folder, [url], tasks=5 * 64, size=8, max_tokens=8000, reward=reward)) as job:
+    with (
+        fake_server("--reply=steady:8000", "--slots=64", "--fixed=400ms") as url,
+        Job(write_job(folder, [url], tasks=5 * 64, size=8, max_tokens=8000, reward=reward)) as job,
+    ):
         assert job.pid
         program = ~job.pid << 3 | 2  # what clock_getcpuclockid returns on Linux
         clock.write_text(str(program))
@@ -81,7 +103,9 @@ def delivery(folder: Path) -> bool:
             times.append(round(1000 * (time.monotonic() - max(rewards))))
             cpu.append(round(1000 * (time.clock_gettime(program) + min(rewards) + time.process_time() - ours)))
             assert all(len(column) == 512 and len(column[-1]) >= 8000 for column in arrays)
-    print(f"{batch.table.nbytes >> 20} MiB: median {np.median(times):.0f} ms of {times}; CPU time {np.median(cpu):.0f} ms of {cpu}")
+    print(
+        f"{batch.table.nbytes >> 20} MiB: median {np.median(times):.0f} ms of {times}; CPU time {np.median(cpu):.0f} ms of {cpu}"
+    )
     return bool(np.median(times) <= 200)
 
 
@@ -92,7 +116,12 @@ def resident(pid: object) -> float:
 def memory(folder: Path) -> bool:
     """Compares the mean resident memory of the 100 steps before step 200 and before step 2,000."""
     sizes = []
-    with fake_server() as url, Job(write_job(folder, [url], tasks=8100, size=4, max_tokens=512, reward="len(ids) % 2"), max_staleness=2) as job:
+    with (
+        fake_server() as url,
+        Job(
+            write_job(folder, [url], tasks=8100, size=4, max_tokens=512, reward="len(ids) % 2"), max_staleness=2
+        ) as job,
+    ):
         for step in range(1, 2001):
             job.batch(4)
             with job.paused(version=step):

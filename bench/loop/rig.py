@@ -17,7 +17,9 @@ MODEL = REPOSITORY / "policy/tinylm/model"
 @contextlib.contextmanager
 def fake_server(*flags: str) -> Iterator[str]:
     """Yields the URL of a server without a model."""
-    with subprocess.Popen([FOCUS, "fake-server", f"--tokenizer={MODEL}", "--interruptible", *flags], stdout=subprocess.PIPE, text=True) as server:
+    with subprocess.Popen(
+        [FOCUS, "fake-server", f"--tokenizer={MODEL}", "--interruptible", *flags], stdout=subprocess.PIPE, text=True
+    ) as server:
         assert server.stdout
         try:
             yield server.stdout.readline().strip()
@@ -33,7 +35,9 @@ def get(url: str) -> Any:
 def write_job(folder: Path, urls: list[str], *, tasks: int, size: int, max_tokens: int, reward: str) -> Path:
     """Writes a job whose reward is an expression of `ids`, the tokens of a reply."""
     (folder / "tasks.jsonl").write_text("".join(json.dumps({"prompt": f"Task {n}"}) + "\n" for n in range(tasks)))
-    (folder / "score.py").write_text(f"import time\ndef score(completions, completion_ids, **_):\n    return [float({reward}) for ids in completion_ids]\n")
+    (folder / "score.py").write_text(
+        f"import time\ndef score(completions, completion_ids, **_):\n    return [float({reward}) for ids in completion_ids]\n"
+    )
     job = {
         "tasks": {"path": str(folder / "tasks.jsonl")},
         "reward": str(folder / "score.py"),

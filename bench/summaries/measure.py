@@ -31,18 +31,39 @@ def computed(url: str) -> int:
 
 def play(args: argparse.Namespace, url: str, way: str) -> tuple[int, int]:
     """Returns the tokens of the rows, and the prompt tokens that the server has computed."""
-    keys: dict[str, object] = {"policy": {"kind": "server", "url": url, "tokenizer": str(args.tokenizer.resolve())}, "agent.max_tokens": args.reply}
+    keys: dict[str, object] = {
+        "policy": {"kind": "server", "url": url, "tokenizer": str(args.tokenizer.resolve())},
+        "agent.max_tokens": args.reply,
+    }
     folds = 0 if way == "no folds" else FOLDS
     if folds:
         # Nine turns are about the default trigger of 8,192 tokens. With turns, both ways fold at the same places.
-        keys["context"] = {"kind": "summarize", "in_place": way == "in place", "max_reply_tokens": args.notes, "trigger": {"kind": "turns", "every": 9}}
+        keys["context"] = {
+            "kind": "summarize",
+            "in_place": way == "in place",
+            "max_reply_tokens": args.notes,
+            "trigger": {"kind": "turns", "every": 9},
+        }
     before = computed(url)
     with tempfile.TemporaryDirectory() as work:
         tasks = Path(work, "tasks.jsonl")
         tasks.write_text(json.dumps({"question": "".join(random.Random(0).choices("0123456789", k=args.task))}))
         keys["tasks"] = str(tasks)
-        command = [args.focus, "run", str(Path(__file__).with_name("job.yaml")), "--out", f"{work}/run", "--quiet", "--json"]
-        done = subprocess.run([*command, *(f"--set={k}={json.dumps(v)}" for k, v in keys.items())], capture_output=True, text=True, check=False)
+        command = [
+            args.focus,
+            "run",
+            str(Path(__file__).with_name("job.yaml")),
+            "--out",
+            f"{work}/run",
+            "--quiet",
+            "--json",
+        ]
+        done = subprocess.run(
+            [*command, *(f"--set={k}={json.dumps(v)}" for k, v in keys.items())],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
     if done.returncode:
         sys.exit(f"{way}: {done.stderr}")
     run = json.loads(done.stdout)
@@ -56,7 +77,18 @@ def play(args: argparse.Namespace, url: str, way: str) -> tuple[int, int]:
 
 def simulate(args: argparse.Namespace) -> bool:
     # Each reply runs to its limit. With one slot, the server's bound is the sum of the costs of all steps, whatever the clock says.
-    flags = ["--tokenizer", str(args.tokenizer), "--window", "131072", "--reply", "lognormal:100000,0,0.01", "--gpu", "1000", "--slots", "1"]
+    flags = [
+        "--tokenizer",
+        str(args.tokenizer),
+        "--window",
+        "131072",
+        "--reply",
+        "lognormal:100000,0,0.01",
+        "--gpu",
+        "1000",
+        "--slots",
+        "1",
+    ]
     read = {}
     for way in ("no folds", "retold", "in place"):
         with subprocess.Popen([args.focus, "fake-server", *flags], stdout=subprocess.PIPE, text=True) as server:
@@ -67,7 +99,9 @@ def simulate(args: argparse.Namespace) -> bool:
                 seconds = json.loads(fetch(url + "/batch"))["bound_s"]
             finally:
                 server.terminate()
-        print(f"{way}: the trainer reads {read[way]} tokens ({read[way] / read['no folds']:.3f}); the simulated GPU computes {prompts} prompt tokens and takes {seconds:.1f} s")
+        print(
+            f"{way}: the trainer reads {read[way]} tokens ({read[way] / read['no folds']:.3f}); the simulated GPU computes {prompts} prompt tokens and takes {seconds:.1f} s"
+        )
     return read["in place"] <= MOST_READ * read["no folds"]
 
 
@@ -84,7 +118,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("focus", help="the program")
     parser.add_argument("tokenizer", type=Path, help="a folder with a tokenizer and a chat template")
-    parser.add_argument("--vllm", metavar="URL", help="an idle server with VLLM_SERVER_DEV_MODE=1, whose cache is emptied; default: a simulated GPU")
+    parser.add_argument(
+        "--vllm",
+        metavar="URL",
+        help="an idle server with VLLM_SERVER_DEV_MODE=1, whose cache is emptied; default: a simulated GPU",
+    )
     parser.add_argument("--task", type=int, default=200, help="tokens of the task")
     parser.add_argument("--reply", type=int, default=120, help="most tokens of a reply")
     parser.add_argument("--notes", type=int, default=120, help="most tokens of a summary")

@@ -12,16 +12,32 @@ from typing import Any
 from focus_rollouts import hf, pack
 from transformers import AutoConfig, AutoModelForCausalLM
 
-SIZES = {"vocab_size": 151936, "hidden_size": 16, "intermediate_size": 16, "num_hidden_layers": 1, "num_attention_heads": 1, "num_key_value_heads": 1, "head_dim": 16}
+SIZES = {
+    "vocab_size": 151936,
+    "hidden_size": 16,
+    "intermediate_size": 16,
+    "num_hidden_layers": 1,
+    "num_attention_heads": 1,
+    "num_key_value_heads": 1,
+    "head_dim": 16,
+}
 MODEL = AutoModelForCausalLM.from_config(AutoConfig.for_model("qwen3", **SIZES))
 
 
 def measure(way: str, tokens: int) -> int:
     unused = dict.fromkeys(("logprobs", "advantages", "weights"), (0.0,) * (tokens + 1))
-    row: Any = {"valid": 1, "token_ids": list(range(tokens + 1)), "loss_mask": [0] + [1] * tokens, "anchor_logprobs": None, **unused}
+    row: Any = {
+        "valid": 1,
+        "token_ids": list(range(tokens + 1)),
+        "loss_mask": [0] + [1] * tokens,
+        "anchor_logprobs": None,
+        **unused,
+    }
     [packed] = pack([row])
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    found: Any = hf.logprobs(MODEL, packed) if way == "logprobs" else hf.picked([packed], *hf.distributions(MODEL, packed))
+    found: Any = (
+        hf.logprobs(MODEL, packed) if way == "logprobs" else hf.picked([packed], *hf.distributions(MODEL, packed))
+    )
     found.sum().backward()
     return (resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before) // 1024
 

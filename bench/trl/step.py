@@ -48,13 +48,27 @@ class Clock(TrainerCallback):  # type: ignore[misc, unused-ignore]
 
 def steps(kind: Any, options: argparse.Namespace) -> list[list[float]]:
     """Returns what each step but the first has taken. The first one starts the job."""
-    tasks = Dataset.from_list([{"prompt": [{"role": "user", "content": f"Tell me about the number {7**(n % 5) + n}."}]} for n in range(1000)])
+    tasks = Dataset.from_list(
+        [
+            {"prompt": [{"role": "user", "content": f"Tell me about the number {7 ** (n % 5) + n}."}]}
+            for n in range(1000)
+        ]
+    )
     clock = Clock()
     with tempfile.TemporaryDirectory() as folder:
         args = GRPOConfig(
-            folder, use_cpu=not torch.cuda.is_available(), bf16=torch.cuda.is_available(), gradient_checkpointing=False, max_steps=options.steps + 1,
-            num_generations=options.group_size, per_device_train_batch_size=options.groups * options.group_size, max_completion_length=options.tokens,
-            model_init_kwargs={"dtype": "float32"}, report_to="none", disable_tqdm=True, save_strategy="no",
+            folder,
+            use_cpu=not torch.cuda.is_available(),
+            bf16=torch.cuda.is_available(),
+            gradient_checkpointing=False,
+            max_steps=options.steps + 1,
+            num_generations=options.group_size,
+            per_device_train_batch_size=options.groups * options.group_size,
+            max_completion_length=options.tokens,
+            model_init_kwargs={"dtype": "float32"},
+            report_to="none",
+            disable_tqdm=True,
+            save_strategy="no",
         )
         trainer = kind(options.model, reward_funcs=clock.reward, args=args, train_dataset=tasks, callbacks=[clock])
         trainer.remove_callback(PrinterCallback)
@@ -75,7 +89,9 @@ def main() -> None:
     for number in range(options.rounds):
         for kind in reversed(taken) if number % 2 else taken:
             taken[kind] += steps(kind, options)
-    means = {kind.__name__: [statistics.fmean(column) for column in zip(*rows, strict=True)] for kind, rows in taken.items()}
+    means = {
+        kind.__name__: [statistics.fmean(column) for column in zip(*rows, strict=True)] for kind, rows in taken.items()
+    }
     means["ratio"] = [ours / theirs for ours, theirs in zip(means["FocusTrainer"], means["GRPOTrainer"], strict=True)]
     print(f"{'mean of a step':14}{'seconds':>14}{'CPU seconds':>14}{'tokens':>14}")
     for name, numbers in means.items():

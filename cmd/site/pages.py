@@ -18,7 +18,14 @@ from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
 ROOT = Path(__file__).resolve().parents[2]
-OUTSIDE_DOCS = ["README.md", "CHANGELOG.md", "examples/*/README.md", "examples/*/*/README.md", "bench/**/README.md", "examples/**/*.svg"]
+OUTSIDE_DOCS = [
+    "README.md",
+    "CHANGELOG.md",
+    "examples/*/README.md",
+    "examples/*/*/README.md",
+    "bench/**/README.md",
+    "examples/**/*.svg",
+]
 
 log = logging.getLogger("mkdocs.hooks.pages")
 
@@ -58,7 +65,9 @@ class Links(Treeprocessor):  # type: ignore[misc]
         if not (ROOT / target).exists():
             log.warning("%s links to %s, which is missing", self.page, written)
         elif element.tag == "img":
-            log.warning("%s shows %s, which the site lacks: add it to OUTSIDE_DOCS in cmd/site/pages.py", self.page, written)
+            log.warning(
+                "%s shows %s, which the site lacks: add it to OUTSIDE_DOCS in cmd/site/pages.py", self.page, written
+            )
         to_plain_text(element, target)
 
 
@@ -108,7 +117,9 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
     for pattern in OUTSIDE_DOCS:
         for path in ROOT.glob(pattern):
             files.append(File.generated(config, in_site(path.relative_to(ROOT).as_posix()), abs_src_path=str(path)))
-    sources = [Path(file.abs_src_path).resolve() for file in files if file.abs_src_path and file.inclusion.is_included()]
+    sources = [
+        Path(file.abs_src_path).resolve() for file in files if file.abs_src_path and file.inclusion.is_included()
+    ]
     links.published = frozenset(path.relative_to(ROOT).as_posix() for path in sources if path.is_relative_to(ROOT))
     files.append(File.generated(config, "site.css", abs_src_path=str(Path(__file__).with_name("site.css"))))
     config.nav = expanded(config.nav, sorted(file.src_uri for file in files.documentation_pages()))

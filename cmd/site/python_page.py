@@ -28,15 +28,41 @@ Import a name from `focus_rollouts`, unless its section names another module. In
 TOPICS = {
     "Jobs": ["play", "Job", "AsyncJob", "Batch", "Rollout", "JobError", "NoTasksLeft"],
     "Runs": ["Run", "RunError"],
-    "Rows and groups": ["Row", "trainable", "info", "weighted", "old_logprobs", "importance", "whitened", "arrays", "Sets", "pictures", "complete", "filled", "CreditWarning"],
+    "Rows and groups": [
+        "Row",
+        "trainable",
+        "info",
+        "weighted",
+        "old_logprobs",
+        "importance",
+        "whitened",
+        "arrays",
+        "Sets",
+        "pictures",
+        "complete",
+        "filled",
+        "CreditWarning",
+    ],
     "Packed groups": ["pack", "Pack", "check_logprobs"],
 }
-MODULES = [f"focus_rollouts.{name}" for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")] + ["focus_sandbox"]
+MODULES = [
+    f"focus_rollouts.{name}"
+    for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")
+] + ["focus_sandbox"]
 TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method"]
 # Only a trainer calls these, or they repeat a method of the class that they extend or wrap.
 LEFT_TO_HELP = {
-    "AnyOf.fires", "AnyOf.check", "AnyOf.relieve", "PromptTokens.fires",
-    "AsyncJob.batch", "AsyncJob.paused", "FocusTrainer.train", "FocusExp.run", "FocusExp.get_generator", "FocusExp.get_trainer", "main",
+    "AnyOf.fires",
+    "AnyOf.check",
+    "AnyOf.relieve",
+    "PromptTokens.fires",
+    "AsyncJob.batch",
+    "AsyncJob.paused",
+    "FocusTrainer.train",
+    "FocusExp.run",
+    "FocusExp.get_generator",
+    "FocusExp.get_trainer",
+    "main",
 }
 # The guides have the examples that follow the first paragraph of these modules.
 SHOWN_IN_GUIDES = {"context", "search", "scoring", "focus_sandbox"}
@@ -70,7 +96,11 @@ class Page:
         if not thing.docstring:
             self.problems.append(f"{thing.path} has no docstring")
         names = [parameter.name for parameter in parameters(thing)]
-        fields = {name: field for name, field in (thing.members | thing.all_members).items() if is_field(field)} if isinstance(thing, griffe.Class) else {}
+        fields = (
+            {name: field for name, field in (thing.members | thing.all_members).items() if is_field(field)}
+            if isinstance(thing, griffe.Class)
+            else {}
+        )
         text, meanings = split(thing.docstring.value if thing.docstring else "", {*names, *fields, *assigned(thing)})
         described = {name for key in meanings for name in key}
         for name in names:
@@ -82,7 +112,9 @@ class Page:
         if thing.name == "Row":
             paragraphs.append("Besides [the columns](formats.md#samples), a row has these keys:")
             fields = {name: fields[name] for name in NOT_COLUMNS}
-        paragraphs.append(self.parameter_list({key: meaning for key, meaning in meanings.items() if key[0] in names}, title))
+        paragraphs.append(
+            self.parameter_list({key: meaning for key, meaning in meanings.items() if key[0] in names}, title)
+        )
         attributes = [item(quoted(key), meaning) for key, meaning in meanings.items() if key[0] not in names]
         if not names:
             attributes += [field_item(field) for name, field in fields.items() if name not in described]
@@ -113,7 +145,9 @@ class Page:
             member = module[name]
             public = module.exports or not (name.startswith("_") or member.is_alias)
             target = member.final_target if public and member.is_alias else member
-            is_type_variable = isinstance(target, griffe.Attribute) and str(target.value).startswith(("TypeVar(", "ParamSpec("))
+            is_type_variable = isinstance(target, griffe.Attribute) and str(target.value).startswith(
+                ("TypeVar(", "ParamSpec(")
+            )
             if public and not target.is_module and not is_type_variable and target.path not in self.written:
                 self.add(target, prefix + name)
 

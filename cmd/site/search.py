@@ -39,7 +39,9 @@ class Browser:
         self.session: dict[str, str] = {}
 
     def messages(self) -> Iterator[dict[str, Any]]:
-        while text := b"".join(itertools.takewhile(lambda byte: byte not in (b"", b"\0"), iter(lambda: self.answers.read(1), None))):
+        while text := b"".join(
+            itertools.takewhile(lambda byte: byte not in (b"", b"\0"), iter(lambda: self.answers.read(1), None))
+        ):
             yield json.loads(text)
         sys.exit("Chromium has ended")
 
@@ -70,7 +72,9 @@ class Browser:
 
 def search(browser: Browser, site: str, word: str) -> None:
     browser.open(f"{site}/index.html")
-    found = browser.call("Runtime.evaluate", expression=SEARCH % json.dumps(word), awaitPromise=True, returnByValue=True)["result"].get("value")
+    found = browser.call(
+        "Runtime.evaluate", expression=SEARCH % json.dumps(word), awaitPromise=True, returnByValue=True
+    )["result"].get("value")
     for event in browser.seen("Network.requestWillBeSent"):
         if not event["request"]["url"].startswith((f"{site}/", "data:", "blob:")):
             sys.exit(f"the page asks for {event['request']['url']}")
@@ -83,7 +87,14 @@ def main() -> None:
     chromium, site, word = sys.argv[1:]
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
         # No name resolves, so a request for another host is seen but reaches nobody.
-        flags = ["--no-sandbox", "--disable-gpu", "--remote-debugging-pipe", "--host-resolver-rules=MAP * ~NOTFOUND", "--no-proxy-server", f"--user-data-dir={profile}"]
+        flags = [
+            "--no-sandbox",
+            "--disable-gpu",
+            "--remote-debugging-pipe",
+            "--host-resolver-rules=MAP * ~NOTFOUND",
+            "--no-proxy-server",
+            f"--user-data-dir={profile}",
+        ]
         command = ["sh", "-c", f'exec "$@" 3<&0 4>&1 <{os.devnull} >{os.devnull} 2>&1', "sh", chromium, *flags]
         # Chromium ends when its pipes are closed.
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:

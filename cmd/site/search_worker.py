@@ -25,5 +25,7 @@ def on_config(config: MkDocsConfig) -> None:
 
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
-    [worker] = [file for file in files if file.src_uri.startswith("assets/javascripts/workers/search.") and file.is_javascript()]
+    [worker] = [
+        file for file in files if file.src_uri.startswith("assets/javascripts/workers/search.") and file.is_javascript()
+    ]
     files.append(File.generated(config, SCRIPT, content=SOURCE % json.dumps(worker.content_string)))

@@ -43,7 +43,9 @@ class Program(BuildHookInterface):  # type: ignore[misc]
         environment.setdefault("GOARCH", GO_ARCHITECTURES.get(platform.machine(), ""))
 
         def run(*command: str | Path) -> str:
-            return subprocess.run(command, cwd=self.root, env=environment, check=True, stdout=subprocess.PIPE, text=True).stdout
+            return subprocess.run(
+                command, cwd=self.root, env=environment, check=True, stdout=subprocess.PIPE, text=True
+            ).stdout
 
         system, architecture = run("go", "env", "GOOS", "GOARCH").split()
         announce(f"focus: compiling the program for {system}/{architecture}. The first build takes several minutes.")

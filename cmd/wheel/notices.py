@@ -37,13 +37,17 @@ def linked_packages(program: str) -> Iterator[dict[str, Any]]:
 
 
 def files_named(pattern: re.Pattern[str], folder: Path) -> list[Path]:
-    return [file for file in folder.iterdir() if pattern.fullmatch(file.name) and file.suffix != ".go" and file.is_file()]
+    return [
+        file for file in folder.iterdir() if pattern.fullmatch(file.name) and file.suffix != ".go" and file.is_file()
+    ]
 
 
 def package_notices(owner: str, root: Path, folder: Path) -> Iterator[tuple[str, Path]]:
     """Yields the notices of a package with their titles. Copied code has its own licence, in a folder below the module's root."""
     if not files_named(LICENCE, root):
-        sys.exit(f"{owner} is linked into the program, but has no licence file in {root}: use another version or module")
+        sys.exit(
+            f"{owner} is linked into the program, but has no licence file in {root}: use another version or module"
+        )
     relative = folder.relative_to(root)
     for parent in (relative, *relative.parents):
         for file in files_named(LICENCE, root / parent) + files_named(NOTICE, root / parent):
@@ -52,7 +56,9 @@ def package_notices(owner: str, root: Path, folder: Path) -> Iterator[tuple[str,
 
 def embedded_notices(package: str) -> Iterator[tuple[str, Path]]:
     if package not in EMBEDDED:
-        sys.exit(f"{package} embeds files: find out whose they are, and add the package to EMBEDDED in cmd/wheel/notices.py")
+        sys.exit(
+            f"{package} embeds files: find out whose they are, and add the package to EMBEDDED in cmd/wheel/notices.py"
+        )
     if name := EMBEDDED[package]:
         yield f"{package}: embedded data", TEXTS / name
 
@@ -65,7 +71,9 @@ def notices(program: str) -> dict[str, Path]:
         if package.get("Standard") or package["Module"].get("Main"):
             continue
         module = package["Module"]
-        found.update(package_notices(f"{module['Path']} {module['Version']}", Path(module["Dir"]), Path(package["Dir"])))
+        found.update(
+            package_notices(f"{module['Path']} {module['Version']}", Path(module["Dir"]), Path(package["Dir"]))
+        )
         if package.get("EmbedFiles"):
             found.update(embedded_notices(package["ImportPath"]))
     return found
@@ -73,7 +81,9 @@ def notices(program: str) -> dict[str, Path]:
 
 def main(program: str, output: str) -> None:
     rule = "=" * 80
-    parts = [b"The program focus contains the following works of others. The licence of focus itself is in the file LICENSE.\n"]
+    parts = [
+        b"The program focus contains the following works of others. The licence of focus itself is in the file LICENSE.\n"
+    ]
     for title, file in sorted(notices(program).items()):
         parts.append(f"\n{rule}\n{title}\n{rule}\n\n".encode() + file.read_bytes())
     Path(output).write_bytes(b"".join(parts))

@@ -16,9 +16,24 @@ import zipfile
 from pathlib import Path
 
 TARGETS = ["linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"]
-VERSION_FILES = ["cmd/internal/run/job/version.go", "dataset/python/focus_rollouts/__init__.py", "dataset/python/pyproject.toml"]
+VERSION_FILES = [
+    "cmd/internal/run/job/version.go",
+    "dataset/python/focus_rollouts/__init__.py",
+    "dataset/python/pyproject.toml",
+]
 # These settings say where Go finds modules and keeps its caches. They do not change the program, because go.sum pins each module.
-KEPT_GO_SETTINGS = ["GOAUTH", "GOCACHE", "GOINSECURE", "GOMODCACHE", "GONOPROXY", "GONOSUMDB", "GOPATH", "GOPROXY", "GOSUMDB", "GOTMPDIR"]
+KEPT_GO_SETTINGS = [
+    "GOAUTH",
+    "GOCACHE",
+    "GOINSECURE",
+    "GOMODCACHE",
+    "GONOPROXY",
+    "GONOSUMDB",
+    "GOPATH",
+    "GOPROXY",
+    "GOSUMDB",
+    "GOTMPDIR",
+]
 
 
 def output(*command: str) -> str:
@@ -33,13 +48,17 @@ def checked_version(tags: list[str]) -> str:
             sys.exit(f"pyproject.toml has the version {version}, but {file} has another: give both the same version")
     for tag in tags:
         if re.match(r"v?\d", tag) and tag != f"v{version}":
-            sys.exit(f"the commit has the tag {tag}, but its version needs the tag v{version}: change the tag or the version")
+            sys.exit(
+                f"the commit has the tag {tag}, but its version needs the tag v{version}: change the tag or the version"
+            )
     return version
 
 
 def build_environment() -> dict[str, str]:
     """Returns an environment in which no setting of the user, such as GOFLAGS or GOAMD64, changes a byte."""
-    environment = {name: value for name, value in os.environ.items() if not name.startswith(("GO", "CGO", "HATCH", "PYTHON"))}
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith(("GO", "CGO", "HATCH", "PYTHON"))
+    }
     environment.update(json.loads(output("go", "env", "-json", *KEPT_GO_SETTINGS)))
     environment.update(
         PATH=output("go", "env", "GOROOT") + "/bin" + os.pathsep + os.environ["PATH"],
@@ -96,7 +115,9 @@ def main(out: Path, tags: list[str], targets: list[str]) -> None:
         sys.exit(f"{out} is in use: name an empty or a new folder")
     version = checked_version(tags)
     environment = build_environment()
-    print(f"focus {version}, commit {output('git', 'rev-parse', 'HEAD')}, {output('go', 'env', 'GOVERSION')}", flush=True)
+    print(
+        f"focus {version}, commit {output('git', 'rev-parse', 'HEAD')}, {output('go', 'env', 'GOVERSION')}", flush=True
+    )
 
     # The files move to OUT at the end, so that a failed build leaves no partial release.
     with tempfile.TemporaryDirectory() as temporary:
@@ -105,7 +126,9 @@ def main(out: Path, tags: list[str], targets: list[str]) -> None:
             wheel = build_wheel(target, folder, environment)
             archive = folder / f"focus-{version}-{target.replace('/', '-')}.tar.gz"
             write_archive(wheel, archive, int(environment["SOURCE_DATE_EPOCH"]))
-        sums = "".join(f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n" for file in sorted(folder.iterdir()))
+        sums = "".join(
+            f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n" for file in sorted(folder.iterdir())
+        )
         out.mkdir(parents=True, exist_ok=True)
         for file in sorted(folder.iterdir()):
             shutil.move(file, out)

@@ -19,7 +19,13 @@ def driver_problem() -> str:
     if torch.version.cuda is None:
         return "this PyTorch was built without CUDA: install the packages that README.md names"
     try:
-        listed = subprocess.run(["nvidia-smi", "--query-gpu=driver_version", "--format=csv,noheader"], capture_output=True, text=True, timeout=60, check=False)
+        listed = subprocess.run(
+            ["nvidia-smi", "--query-gpu=driver_version", "--format=csv,noheader"],
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=False,
+        )
     except (OSError, subprocess.TimeoutExpired) as error:
         return f"PyTorch finds no GPU, and nvidia-smi does not run ({error}): install NVIDIA's driver, give the container GPUs, or try DEVICE=cpu"
     driver = listed.stdout.partition(".")[0]
@@ -56,7 +62,9 @@ def memory_problem(gpu: int, size: int, args: argparse.Namespace) -> str:
     trains = gpu >= args.gpus - args.trainers
     training = size * args.training_bytes / (args.trainers if args.sharded else 1)
     if trains and training > free:
-        return f"{has}, and the trainer needs over {training / GIB:.1f}: end other programs on it, or take a smaller MODEL"
+        return (
+            f"{has}, and the trainer needs over {training / GIB:.1f}: end other programs on it, or take a smaller MODEL"
+        )
     if gpu >= args.servers:
         return ""
     share = args.vllm_memory * total
@@ -74,7 +82,9 @@ def problems(args: argparse.Namespace) -> list[str]:
     if not torch.cuda.is_available():
         return [driver_problem()]
     if torch.cuda.device_count() < args.gpus:
-        return [f"the recipe needs {args.gpus} GPUs, and PyTorch finds {torch.cuda.device_count()}: compare the GPUs that you have chosen with `nvidia-smi -L`"]
+        return [
+            f"the recipe needs {args.gpus} GPUs, and PyTorch finds {torch.cuda.device_count()}: compare the GPUs that you have chosen with `nvidia-smi -L`"
+        ]
     size = parameters(args.model)
     return [problem for gpu in range(args.gpus) if (problem := memory_problem(gpu, size, args))]
 
@@ -86,7 +96,9 @@ def arguments(words: list[str]) -> argparse.Namespace:
     p.add_argument("--servers", type=int, default=0, help="vLLM is split over so many of the first GPUs")
     p.add_argument("--trainers", type=int, required=True, help="so many of the last GPUs train")
     p.add_argument("--vllm-memory", type=float, default=0, help="vLLM's share of each of its GPUs")
-    p.add_argument("--training-bytes", type=int, default=16, help="of each parameter; float32 weights, gradients and AdamW take 16")
+    p.add_argument(
+        "--training-bytes", type=int, default=16, help="of each parameter; float32 weights, gradients and AdamW take 16"
+    )
     p.add_argument("--kept-bytes", type=int, default=0, help="of each parameter, which the trainer keeps on vLLM's GPU")
     p.add_argument("--sharded", action="store_true", help="the trainers divide the parameters")
     return p.parse_args(words)

@@ -25,7 +25,9 @@ def compact(c: Compaction) -> list[Message]:
                 blocks = [block for block in blocks if not first <= block[0] <= last]
                 blocks.append([first, last, fold[3]])
         lines = [FOLD.sub("", reply["content"]).strip()]
-        lines += [f"Call: {call['function']['name']} {call['function']['arguments']}" for call in reply.get("tool_calls", [])]
+        lines += [
+            f"Call: {call['function']['name']} {call['function']['arguments']}" for call in reply.get("tool_calls", [])
+        ]
         lines += [f"Result: {result['content']}" for result in results]
         blocks.append([c.turn, c.turn, "\n".join(lines)])
     c.state["blocks"] = sorted(blocks)

@@ -14,7 +14,9 @@ def centred(returns: dict[Turn, float], scale: bool) -> dict[Turn, float]:
     return {turn: (own - middle) / spread for turn, own in returns.items()}
 
 
-def advantages(rollouts: list[Rollout], gamma: float = 0.95, step_weight: float = 1.0, scale: bool = False) -> list[list[float]]:
+def advantages(
+    rollouts: list[Rollout], gamma: float = 0.95, step_weight: float = 1.0, scale: bool = False
+) -> list[list[float]]:
     by_state: dict[str, dict[Turn, float]] = defaultdict(dict)
     whole: dict[Turn, float] = {}
     for rollout in rollouts:

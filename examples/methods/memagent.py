@@ -16,7 +16,9 @@ Reply with your new memory. It replaces the old one, so it must have all that th
 ANSWER = "Your memory of the whole document:\n{memory}\n\nNow answer the question."
 
 
-async def compact(c: Compaction, column: str = "document", chunk_chars: int = 20_000, memory_tokens: int = 1024) -> list[Message] | None:
+async def compact(
+    c: Compaction, column: str = "document", chunk_chars: int = 20_000, memory_tokens: int = 1024
+) -> list[Message] | None:
     if c.turn > 0:
         return None
     document, memory = c.row[column], ""

@@ -18,7 +18,9 @@ async def first_error(t: Tree, path: list[Node], completions: int) -> Node | Non
     low, high = 0, len(path) - 1  # the steps before low can still succeed, and the step high cannot
     while low < high:
         middle = (low + high) // 2
-        ends = [probe[-1] for probe in await t.expand([path[middle]] * completions, train=False) if not probe[-1].failed]
+        ends = [
+            probe[-1] for probe in await t.expand([path[middle]] * completions, train=False) if not probe[-1].failed
+        ]
         if not ends:
             return None
         if any(map(is_right, ends)):

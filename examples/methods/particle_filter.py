@@ -15,5 +15,7 @@ async def search(t: Tree, count: int = 8) -> None:
 
 def odds(node: Node) -> float:
     if node.value is None or not 0 <= node.value <= 1:
-        raise ValueError(f"a step has the score {node.value}: give the job a `value` that returns a probability for each node")
+        raise ValueError(
+            f"a step has the score {node.value}: give the job a `value` that returns a probability for each node"
+        )
     return max(node.value, 1e-6) / max(1 - node.value, 1e-6)

@@ -16,7 +16,9 @@ trigger = PromptTokens(28_000)  # the trigger of a job replaces it
 
 def retell(message: Message) -> str:
     calls = [f"{call['function']['name']} {call['function']['arguments']}" for call in message.get("tool_calls", [])]
-    return "\n".join(filter(None, [f"[{message['role']}]", message.get("reasoning_content"), str(message["content"]), *calls]))
+    return "\n".join(
+        filter(None, [f"[{message['role']}]", message.get("reasoning_content"), str(message["content"]), *calls])
+    )
 
 
 async def compact(c: Compaction, model: str | None = None, summary_tokens: int = 2048) -> list[Message] | None:

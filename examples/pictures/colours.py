@@ -37,7 +37,11 @@ def png(image: Image.Image) -> bytes:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description="Writes tasks that ask for the colour of a patch.")
     parser.add_argument("out", type=pathlib.Path, help="the folder for the tasks")
-    parser.add_argument("--swap", action="store_true", help="give each task the picture of another one, so that no model can beat chance")
+    parser.add_argument(
+        "--swap",
+        action="store_true",
+        help="give each task the picture of another one, so that no model can beat chance",
+    )
     args = parser.parse_args()
     args.out.mkdir(parents=True, exist_ok=True)
     for split, count in {"train": 1200, "test": 150}.items():
@@ -47,4 +51,7 @@ if __name__ == "__main__":
         images = [{"bytes": png(picture(answer, rng)), "path": f"{i}.png"} for i, answer in enumerate(answers)]
         if args.swap:
             rng.shuffle(images)
-        pq.write_table(pa.table({"question": [QUESTION] * count, "image": images, "answer": answers}), args.out / f"{split}.parquet")
+        pq.write_table(
+            pa.table({"question": [QUESTION] * count, "image": images, "answer": answers}),
+            args.out / f"{split}.parquet",
+        )

@@ -27,10 +27,18 @@ def teach(folder: str) -> None:
     rng = random.Random(0)
     for _ in range(STEPS):
         pictures = [picture(rng.choice(list(COLOURS)), rng) for _ in range(PICTURES)]
-        inputs = processor(text=texts, images=[one for one in pictures for _ in COLOURS], padding=True, padding_side="left", return_tensors="pt")
+        inputs = processor(
+            text=texts,
+            images=[one for one in pictures for _ in COLOURS],
+            padding=True,
+            padding_side="left",
+            return_tensors="pt",
+        )
         # A reply is two tokens: the word, and the end of the turn.
         logits = model(**inputs, logits_to_keep=3, use_cache=False).logits[:, :2]
-        torch.autograd.backward(torch.nn.functional.cross_entropy(logits.flatten(0, 1), inputs["input_ids"][:, -2:].flatten()))
+        torch.autograd.backward(
+            torch.nn.functional.cross_entropy(logits.flatten(0, 1), inputs["input_ids"][:, -2:].flatten())
+        )
         torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0)
         optimizer.step()
         optimizer.zero_grad()

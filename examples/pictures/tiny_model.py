@@ -17,8 +17,10 @@ from transformers.utils.logging import disable_progress_bar
 
 EMBEDDED = pathlib.Path(__file__).resolve().parents[2] / "policy/tinylm/model"
 TOKENS = {
-    "vision_start_token": "<|vision_start|>", "vision_end_token": "<|vision_end|>",
-    "image_token": "<|image_pad|>", "video_token": "<|video_pad|>",
+    "vision_start_token": "<|vision_start|>",
+    "vision_end_token": "<|vision_end|>",
+    "image_token": "<|image_pad|>",
+    "video_token": "<|video_pad|>",
 }
 PATCH = 16  # pixels; a token stands for 2 × 2 patches
 FEWEST_TOKENS, MOST_TOKENS = 4, 64  # of a picture, which is scaled to fit
@@ -51,24 +53,49 @@ def make_processor() -> transformers.Qwen3VLProcessor:
     return transformers.Qwen3VLProcessor(
         image_processor=transformers.Qwen2VLImageProcessor(image_mean=[0.5] * 3, image_std=[0.5] * 3, **scaling),
         video_processor=transformers.Qwen3VLVideoProcessor(**scaling),
-        tokenizer=tokenizer, chat_template=tokenizer.chat_template,
+        tokenizer=tokenizer,
+        chat_template=tokenizer.chat_template,
     )
 
 
 def make_config(processor: transformers.Qwen3VLProcessor) -> transformers.Qwen3VLConfig:
     embedded = json.loads((EMBEDDED / "config.json").read_text())
     kept = (
-        "vocab_size", "hidden_size", "intermediate_size", "num_hidden_layers", "num_attention_heads", "num_key_value_heads", "head_dim",
-        "max_position_embeddings", "rms_norm_eps", "tie_word_embeddings", "bos_token_id", "eos_token_id", "pad_token_id",
+        "vocab_size",
+        "hidden_size",
+        "intermediate_size",
+        "num_hidden_layers",
+        "num_attention_heads",
+        "num_key_value_heads",
+        "head_dim",
+        "max_position_embeddings",
+        "rms_norm_eps",
+        "tie_word_embeddings",
+        "bos_token_id",
+        "eos_token_id",
+        "pad_token_id",
     )
     # The sections divide the 16 frequencies of a head among time, height and width.
-    rope = {"rope_type": "default", "rope_theta": embedded["rope_theta"], "mrope_section": [6, 5, 5], "mrope_interleaved": True}
+    rope = {
+        "rope_type": "default",
+        "rope_theta": embedded["rope_theta"],
+        "mrope_section": [6, 5, 5],
+        "mrope_interleaved": True,
+    }
     vision = {
-        "depth": 2, "hidden_size": 64, "intermediate_size": 128, "num_heads": 2, "out_hidden_size": embedded["hidden_size"],
-        "patch_size": PATCH, "num_position_embeddings": 64, "deepstack_visual_indexes": [0],
+        "depth": 2,
+        "hidden_size": 64,
+        "intermediate_size": 128,
+        "num_heads": 2,
+        "out_hidden_size": embedded["hidden_size"],
+        "patch_size": PATCH,
+        "num_position_embeddings": 64,
+        "deepstack_visual_indexes": [0],
     }
     return transformers.Qwen3VLConfig(
-        text_config={key: embedded[key] for key in kept} | {"rope_parameters": rope}, vision_config=vision, tie_word_embeddings=True,
+        text_config={key: embedded[key] for key in kept} | {"rope_parameters": rope},
+        vision_config=vision,
+        tie_word_embeddings=True,
         **{f"{name}_id": processor.tokenizer.convert_tokens_to_ids(token) for name, token in TOKENS.items()},
     )
 

@@ -15,7 +15,10 @@ CLIENT = AsyncOpenAI(api_key="later")  # a new client costs more CPU time than a
 
 async def hits(client: AsyncOpenAI, player: str, ball: int, target: int) -> bool:
     step = abs(target - ball)
-    messages: list[Any] = [{"role": "system", "content": RULES}, {"role": "user", "content": f"{ball} {step}\n{target}"}]
+    messages: list[Any] = [
+        {"role": "system", "content": RULES},
+        {"role": "user", "content": f"{ball} {step}\n{target}"},
+    ]
     answer = await client.chat.completions.create(model=player, messages=messages)  # the model name is the agent's name
     right = [f"{ball}+{step}", f"{step}+{ball}"] if target > ball else [f"{ball}-{step}"]
     return (answer.choices[0].message.content or "").strip() in right

@@ -42,13 +42,17 @@ def build(corpus: str, folder: str) -> None:
         os.makedirs(folder)
         index = Index(SCHEMA, folder)
         index.register_tokenizer("english", ENGLISH)
-        writer = index.writer(heap_size=500_000_000, num_threads=1)  # more threads would shuffle passages of equal score
+        writer = index.writer(
+            heap_size=500_000_000, num_threads=1
+        )  # more threads would shuffle passages of equal score
         for number, line in enumerate(lines, 1):
             if line.isspace():
                 continue
             contents = contents_of(line)
             if not isinstance(contents, str):
-                sys.exit(f'line {number} of {corpus} is not like {{"contents": "a passage"}}: correct it, remove {folder}, and build again')
+                sys.exit(
+                    f'line {number} of {corpus} is not like {{"contents": "a passage"}}: correct it, remove {folder}, and build again'
+                )
             writer.add_document(Document(contents=contents))
     writer.commit()
     writer.wait_merging_threads()
@@ -68,7 +72,9 @@ def load(folder: str) -> Searcher:
 def search(folder: str, query: str, top_k: int) -> list[str]:
     """Returns the best passages. A query is plain words, so the model cannot cause a syntax error."""
     words = ENGLISH.analyze(query)[:MAX_WORDS]
-    any_word = Query.boolean_query([(Occur.Should, Query.term_query(SCHEMA, "contents", word, "freq")) for word in words])
+    any_word = Query.boolean_query(
+        [(Occur.Should, Query.term_query(SCHEMA, "contents", word, "freq")) for word in words]
+    )
     searcher = load(folder)
     hits = searcher.search(any_word, top_k, count=False).hits
     return [searcher.doc(address)["contents"][0] for _, address in hits]

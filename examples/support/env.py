@@ -39,7 +39,12 @@ class Support:
 
     def _customer(self, chat: list[dict[str, str]]) -> str:
         """Asks the second model. focus takes an error of the connection for an outage, so it is never scored."""
-        headers = {"Content-Type": "application/json", "Authorization": "Bearer " + os.environ.get("CUSTOMER_API_KEY", "none")}
+        headers = {
+            "Content-Type": "application/json",
+            "Authorization": "Bearer " + os.environ.get("CUSTOMER_API_KEY", "none"),
+        }
         body = json.dumps({"model": self.model, "messages": chat, "max_tokens": 100}).encode()
-        with urllib.request.urlopen(urllib.request.Request(self.url + "/chat/completions", body, headers), timeout=50) as answer:
+        with urllib.request.urlopen(
+            urllib.request.Request(self.url + "/chat/completions", body, headers), timeout=50
+        ) as answer:
             return str(json.load(answer)["choices"][0]["message"]["content"])

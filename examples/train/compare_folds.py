@@ -24,7 +24,10 @@ COMMON = ["--lr", "2e-4", "--entropy", "0", "--tasks", "1", "--tokens", "14000",
 SETTINGS = {
     "notes trained": [],
     "notes left out": ["--leave-out", "fold"],
-    "rival notes": ["--set", "search={path: METHODS/rival_notes.py, args: {rollouts: 2, rivals: 3, folds: 16}, budget: {leaves: 128}}"],
+    "rival notes": [
+        "--set",
+        "search={path: METHODS/rival_notes.py, args: {rollouts: 2, rivals: 3, folds: 16}, budget: {leaves: 128}}",
+    ],
 }
 FIRST_SEED = 101
 # 97.5 % quantiles of Student's t distribution, by degrees of freedom.
@@ -35,13 +38,24 @@ Curve = list[dict[str, Any]]
 
 
 def main() -> None:
-    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter, allow_abbrev=False)
+    p = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter, allow_abbrev=False
+    )
     p.add_argument("--focus", default="focus", help="the program")
-    p.add_argument("--out", type=pathlib.Path, default=pathlib.Path("runs/compare-folds"), help="the folder for the results and their chart")
+    p.add_argument(
+        "--out",
+        type=pathlib.Path,
+        default=pathlib.Path("runs/compare-folds"),
+        help="the folder for the results and their chart",
+    )
     p.add_argument("--seeds", type=int, default=6, choices=range(2, 11), help="runs of each setting")
     args, others = p.parse_known_args()  # the others are for train.py
     seeds = range(FIRST_SEED, FIRST_SEED + args.seeds)
-    runs = {(name, seed): {"flags": [*COMMON, *own, *others], "seed": seed} for seed in seeds for name, own in SETTINGS.items()}
+    runs = {
+        (name, seed): {"flags": [*COMMON, *own, *others], "seed": seed}
+        for seed in seeds
+        for name, own in SETTINGS.items()
+    }
     found = curves_of(functools.partial(training, args.focus), runs, args.out / "results.jsonl", os.cpu_count() or 1)
     curves = {name: [found[name, seed] for seed in seeds] for name in SETTINGS}
     print(table(curves))
@@ -50,9 +64,22 @@ def main() -> None:
 
 def training(program: str, flags: list[str], seed: int) -> Curve:
     # The results hold the flags, and must not depend on where the clone is.
-    flags = [flag.replace("METHODS/rival_notes.py", json.dumps(f"{HERE.parent}/methods/rival_notes.py")) for flag in flags]
+    flags = [
+        flag.replace("METHODS/rival_notes.py", json.dumps(f"{HERE.parent}/methods/rival_notes.py")) for flag in flags
+    ]
     with tempfile.TemporaryDirectory() as out:
-        command = [sys.executable, f"{HERE}/train.py", f"{HERE}/folds/job.yaml", *flags, "--focus", program, "--out", out, "--seed", str(seed)]
+        command = [
+            sys.executable,
+            f"{HERE}/train.py",
+            f"{HERE}/folds/job.yaml",
+            *flags,
+            "--focus",
+            program,
+            "--out",
+            out,
+            "--seed",
+            str(seed),
+        ]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
         log = map(json.loads, pathlib.Path(out, "log.jsonl").read_text().splitlines())
         return [line for line in log if "held_out" in line]
@@ -61,7 +88,14 @@ def training(program: str, flags: list[str], seed: int) -> Curve:
 def table(curves: dict[str, list[Curve]]) -> str:
     """Returns a Markdown table of the first and the last measurement. Differences are taken seed by seed."""
     baseline = next(iter(curves))
-    head = ["setting", "solved before, %", "solved after, %", f"difference to {baseline}", "generated tokens", "prompt tokens"]
+    head = [
+        "setting",
+        "solved before, %",
+        "solved after, %",
+        f"difference to {baseline}",
+        "generated tokens",
+        "prompt tokens",
+    ]
     lines = [head, ["---"] * len(head)]
     for name, of in curves.items():
         before = statistics.mean(solved(of, 0))

@@ -1,6 +1,6 @@
 """Distils the embedded model into a copy of it whose weights were damaged by noise. It has the flags of train.py.
 
-    examples/train/run.sh distill.py
+examples/train/run.sh distill.py
 """
 
 import json
@@ -14,7 +14,16 @@ from transformers.utils.logging import disable_progress_bar
 NOISE = 0.22  # each weight of a matrix is multiplied by 1 + NOISE * a normal number
 
 if __name__ == "__main__":
-    args = arguments(job=f"{ROOT}/examples/train/distill.yaml", out="runs/distill", rounds=16, tasks=32, lr=4e-4, entropy=0, held_out=250, every=16)
+    args = arguments(
+        job=f"{ROOT}/examples/train/distill.yaml",
+        out="runs/distill",
+        rounds=16,
+        tasks=32,
+        lr=4e-4,
+        entropy=0,
+        held_out=250,
+        every=16,
+    )
     disable_progress_bar()
     model, _ = load(args.model)
     save(model, args)

@@ -28,7 +28,10 @@ def without_loss(row: Row, tag: str | None) -> Row:
 
 
 def train(
-    model: PreTrainedModel, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace,
+    model: PreTrainedModel,
+    optimizer: torch.optim.Optimizer,
+    rows: list[Row],
+    args: argparse.Namespace,
     forward: Callable[[PreTrainedModel, list[Row]], Iterator[Computed]] = packed,
 ) -> dict[str, float]:
     """Makes `passes` passes over the rows, with `steps` steps each. A step gets whole groups, whose rows share most.
@@ -48,10 +51,14 @@ def train(
         random.shuffle(groups)
         for i in range(args.steps):
             batch = [row for group in groups[i :: args.steps] for row in group]
-            size = sum(w * c * m for row in batch for w, c, m in zip(row["weights"] or [], importance(row), row["loss_mask"]))
+            size = sum(
+                w * c * m for row in batch for w, c, m in zip(row["weights"] or [], importance(row), row["loss_mask"])
+            )
             for packs, table, at in forward(model, batch):
                 terms = zip(*((one.old_logprobs, one.advantages, one.weights) for one in packs))
-                old, advantages, weights = (torch.as_tensor(np.concatenate(parts), device=model.device) for parts in terms)
+                old, advantages, weights = (
+                    torch.as_tensor(np.concatenate(parts), device=model.device) for parts in terms
+                )
                 new = hf.picked(packs, table, at)
                 ratio = torch.exp(new - old)
                 gain = torch.min(ratio * advantages, ratio.clamp(1 - args.clip, 1 + args.clip) * advantages)

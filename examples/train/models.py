@@ -21,4 +21,6 @@ def load(folder: pathlib.Path) -> tuple[PreTrainedModel, Any]:
     if getattr(AutoConfig.from_pretrained(folder), "vision_config", None) is None:
         return AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32), None
     # Also for a job without pictures. AutoModelForCausalLM would drop the vision tower, and a server needs it back.
-    return AutoModelForImageTextToText.from_pretrained(folder, dtype=torch.float32), AutoProcessor.from_pretrained(folder)
+    return AutoModelForImageTextToText.from_pretrained(folder, dtype=torch.float32), AutoProcessor.from_pretrained(
+        folder
+    )

@@ -30,10 +30,19 @@ def figures(runs: Mapping[str, Floats], baselines: Sequence[str]) -> Floats:
     costs = {name: cost(curve, level) for name, curve in means.items()}
     # A baseline that does not get there counts with what it has spent, which is in its favour.
     against = [np.minimum(costs[name], means[name][-1, :2]) for name in baselines]
-    return np.array([
-        [100 * final[name], 100 * (final[name] - level), tokens / 1000, tokens / against[0][0], seconds, *(seconds / other[1] for other in against)]
-        for name, (tokens, seconds) in costs.items()
-    ])
+    return np.array(
+        [
+            [
+                100 * final[name],
+                100 * (final[name] - level),
+                tokens / 1000,
+                tokens / against[0][0],
+                seconds,
+                *(seconds / other[1] for other in against),
+            ]
+            for name, (tokens, seconds) in costs.items()
+        ]
+    )
 
 
 def table(curves: Curves, baselines: Sequence[str]) -> str:
@@ -43,10 +52,20 @@ def table(curves: Curves, baselines: Sequence[str]) -> str:
     draws = np.random.default_rng(0).integers(seeds, size=(RESAMPLES, seeds))
     again = [figures({name: of[draw] for name, of in runs.items()}, baselines) for draw in draws]
     cells = np.stack([figures(runs, baselines), *np.quantile(again, [0.025, 0.975], axis=0, method="nearest")], axis=-1)
-    digits = {"final success, %": 1, "difference": 1, "1,000 tokens": 1, f"tokens / {baselines[0]}": 2, "CPU s": 1} | {f"CPU / {name}": 2 for name in baselines}
+    digits = {"final success, %": 1, "difference": 1, "1,000 tokens": 1, f"tokens / {baselines[0]}": 2, "CPU s": 1} | {
+        f"CPU / {name}": 2 for name in baselines
+    }
     lines = [["setting", *digits], ["---"] * (1 + len(digits))]
     for name, row in zip(runs, cells):
-        lines.append([name, *(f"{value:.{n}f} ({low:.{n}f} to {high:.{n}f})".replace("inf", "never") for (value, low, high), n in zip(row, digits.values()))])
+        lines.append(
+            [
+                name,
+                *(
+                    f"{value:.{n}f} ({low:.{n}f} to {high:.{n}f})".replace("inf", "never")
+                    for (value, low, high), n in zip(row, digits.values())
+                ),
+            ]
+        )
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 

@@ -10,7 +10,9 @@ from typing import Any, TypeVar
 Name = TypeVar("Name")
 
 
-def curves_of(training: Callable[..., Any], runs: Mapping[Name, dict[str, Any]], out: pathlib.Path, processes: int) -> dict[Name, Any]:
+def curves_of(
+    training: Callable[..., Any], runs: Mapping[Name, dict[str, Any]], out: pathlib.Path, processes: int
+) -> dict[Name, Any]:
     """Returns `training(**run)` for each run. Each one that the file `out` lacks adds a line to it."""
     os.environ["GOMAXPROCS"] = "1"
     out.parent.mkdir(parents=True, exist_ok=True)

@@ -18,7 +18,9 @@ class Moved(torch.Tensor):  # type: ignore[misc, unused-ignore]
 
     @staticmethod
     def __new__(cls, held: torch.Tensor) -> Any:
-        moved = torch.Tensor._make_wrapper_subclass(cls, held.shape, held.stride(), held.storage_offset(), dtype=held.dtype, device=DEVICE)
+        moved = torch.Tensor._make_wrapper_subclass(
+            cls, held.shape, held.stride(), held.storage_offset(), dtype=held.dtype, device=DEVICE
+        )
         moved.held = held
         return moved
 
@@ -47,5 +49,7 @@ class SecondDevice(TorchDispatchMode):  # type: ignore[misc, unused-ignore]
         result = operation(*plain_args, **plain_kwargs)
         if not moved:
             return result
-        given = {id(one.held): one for one in tensors if isinstance(one, Moved)}  # an operation in place returns its argument
+        given = {
+            id(one.held): one for one in tensors if isinstance(one, Moved)
+        }  # an operation in place returns its argument
         return tree_map_only(torch.Tensor, lambda one: given[id(one)] if id(one) in given else Moved(one), result)

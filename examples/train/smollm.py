@@ -1,6 +1,6 @@
 """Teaches SmolLM2-135M-Instruct to say which of two numbers is smaller. It has the flags of train.py.
 
-    examples/train/run.sh smollm.py
+examples/train/run.sh smollm.py
 """
 
 import itertools
@@ -19,7 +19,10 @@ HELD_OUT = 200
 def task(pair: tuple[int, int]) -> dict[str, object]:
     messages = [{"role": "system", "content": "Reply with a number."}]
     for a, b in [*EXAMPLES, pair]:
-        messages += [{"role": "user", "content": f"Which is smaller, {a} or {b}?"}, {"role": "assistant", "content": str(min(a, b))}]
+        messages += [
+            {"role": "user", "content": f"Which is smaller, {a} or {b}?"},
+            {"role": "assistant", "content": str(min(a, b))},
+        ]
     return {"prompt": messages[:-1], "answer": messages[-1]["content"]}
 
 
@@ -40,7 +43,11 @@ agent: {{max_tokens: 3}}
 if __name__ == "__main__":
     args = arguments(model=MODEL, out="runs/smollm", rounds=16, tasks=16, steps=1, lr=2e-5, held_out=HELD_OUT, every=16)
     # No two problems have the same numbers, in either order.
-    pairs = [(a, b) for a, b in itertools.combinations(range(10, 100), 2) if (a, b) not in EXAMPLES and (b, a) not in EXAMPLES]
+    pairs = [
+        (a, b)
+        for a, b in itertools.combinations(range(10, 100), 2)
+        if (a, b) not in EXAMPLES and (b, a) not in EXAMPLES
+    ]
     random.Random(0).shuffle(pairs)
     args.test = write_job(args.out / "test.yaml", pairs[:HELD_OUT])
     args.job = write_job(args.out / "train.yaml", pairs[HELD_OUT:])

@@ -14,7 +14,9 @@ from train import collect
 
 class Folds(unittest.TestCase):
     def test_a_round_ends_with_the_batch_that_reaches_its_tokens(self):
-        job = types.SimpleNamespace(batch=lambda groups: types.SimpleNamespace(metrics={"generated_tokens": 50 * groups}))
+        job = types.SimpleNamespace(
+            batch=lambda groups: types.SimpleNamespace(metrics={"generated_tokens": 50 * groups})
+        )
         self.assertEqual([len(collect(job, 2, tokens)) for tokens in (-1, 0, 100, 101, 300)], [1, 1, 1, 2, 3])
 
     def test_differences_are_taken_seed_by_seed(self):
@@ -27,7 +29,9 @@ class Folds(unittest.TestCase):
     def test_the_pages_show_the_stored_results(self):
         with tempfile.TemporaryDirectory() as out:
             shutil.copy(HERE / "folds/results.jsonl", out)
-            shown = subprocess.check_output([sys.executable, HERE / "compare_folds.py", "--focus", "no program may run", "--out", out], text=True)
+            shown = subprocess.check_output(
+                [sys.executable, HERE / "compare_folds.py", "--focus", "no program may run", "--out", out], text=True
+            )
             self.assertIn("rival notes", pathlib.Path(out, "curves.svg").read_text())
         self.assertIn(shown, (HERE / "folds/README.md").read_text())
         for row in shown.splitlines()[2:]:

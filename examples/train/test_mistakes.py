@@ -19,7 +19,9 @@ from transformers.utils.logging import disable_progress_bar
 
 HERE = pathlib.Path(__file__).with_name("mistakes")
 sys.path.append(str(HERE))
-experiment, game, one_training, small_model, verdict = map(importlib.import_module, ("experiment", "game", "one_training", "small_model", "verdict"))
+experiment, game, one_training, small_model, verdict = map(
+    importlib.import_module, ("experiment", "game", "one_training", "small_model", "verdict")
+)
 
 PLAN = yaml.safe_load((HERE / "plan.yaml").read_text())
 FOCUS = os.environ.get("FOCUS", "focus")
@@ -71,12 +73,20 @@ class Rows(unittest.TestCase):
                 self.assertEqual(batch.metrics["generated_tokens"], sum(sum(row["loss_mask"]) for row in batch.rows()))
                 for group in batch:
                     rows = sorted(group, key=lambda row: int(info(row)["branch"]))
-                    self.assertEqual([first_mistake(row) is None for row in rows], [False] * (len(rows) - 1) + [len(rows) < 65 or rows[-1]["reward"] == 1])
+                    self.assertEqual(
+                        [first_mistake(row) is None for row in rows],
+                        [False] * (len(rows) - 1) + [len(rows) < 65 or rows[-1]["reward"] == 1],
+                    )
                     for n, branch in enumerate(rows[1:]):
                         named = [info(row)["rewards"][0]["mistake_turn"] for row in rows[: n + 1]]
                         kept = info(branch)["rewound_to"]
                         seen.add(named[n] == first_mistake(rows[n]))
-                        self.assertTrue(any(kept <= turn and turns(branch)[:kept] == turns(row)[:kept] for turn, row in zip(named, rows)))
+                        self.assertTrue(
+                            any(
+                                kept <= turn and turns(branch)[:kept] == turns(row)[:kept]
+                                for turn, row in zip(named, rows)
+                            )
+                        )
             self.assertEqual(seen, right)
 
     def test_the_second_epoch_starts_from_the_successes_of_the_first(self):
@@ -110,19 +120,31 @@ class Trainings(unittest.TestCase):
                 curve = one_training.training(FOCUS, START, keys, 1e-3, 2, 1024, 512, 512, 1)
                 tokens = [point["tokens"] for point in curve]
                 self.assertEqual((tokens[0], tokens[-1] >= 1024, tokens), (0, True, sorted(set(tokens))))
-                self.assertEqual(curve[-1]["env_steps"] > tokens[-1], "tasks.start" in keys, "only given turns are steps without a token")
+                self.assertEqual(
+                    curve[-1]["env_steps"] > tokens[-1],
+                    "tasks.start" in keys,
+                    "only given turns are steps without a token",
+                )
 
     def test_the_success_of_a_model_that_guesses(self):
         model = small_model.untrained()
         torch.nn.init.zeros_(model.lm_head.weight)
-        self.assertAlmostEqual(small_model.log_success(model, game.tasks(random.Random(0), 4)), -12 * np.log10(len(TOKENS)), places=3)
+        self.assertAlmostEqual(
+            small_model.log_success(model, game.tasks(random.Random(0), 4)), -12 * np.log10(len(TOKENS)), places=3
+        )
 
 
 class Verdict(unittest.TestCase):
     def test_an_arm_pays_only_with_half_the_tokens_of_its_best_rival(self):
         def curves(*needed):
             costs = dict.fromkeys(("solved", "env_steps", "cpu_s"), 1)
-            return [[costs | {"tokens": tokens, "log_success": math.log10(0.5) * (2 - tokens / until)} for tokens in (0, 1000)] for until in needed]
+            return [
+                [
+                    costs | {"tokens": tokens, "log_success": math.log10(0.5) * (2 - tokens / until)}
+                    for tokens in (0, 1000)
+                ]
+                for until in needed
+            ]
 
         arms = {"slow": curves(2000, 2000, 2000), "fast": curves(600, 700, 800), "late": curves(360, 420, 480)}
         arms |= {"unsure": curves(100, 200, 400), "good": curves(240, 280, 321)}

@@ -42,22 +42,40 @@ class Pictures(unittest.TestCase):
         image = Image.new("RGB", (96, 64), colour)
         sha256 = hashlib.sha256(colours.png(image)).hexdigest()
         (cls.dir / "pictures" / sha256).write_bytes(colours.png(image))
-        inputs = processor(text=f"Look<|vision_start|><|image_pad|><|vision_end|>{word}<|im_end|>", images=[image], return_tensors="pt")
+        inputs = processor(
+            text=f"Look<|vision_start|><|image_pad|><|vision_end|>{word}<|im_end|>", images=[image], return_tensors="pt"
+        )
         ids = inputs["input_ids"][0]
         logprobs = model(**inputs).logits[0, :-1].log_softmax(-1).gather(1, ids[1:, None])[:, 0]
         start = ids.tolist().index(model.config.vision_start_token_id)
-        return Run(cls.dir).with_pictures({
-            "sample_id": colour + word, "group_id": colour, "valid": 1, "anchor_logprobs": None, "token_ids": ids.tolist(),
-            "loss_mask": [0] * (len(ids) - 2) + [1, 1], "logprobs": [0, *logprobs.tolist()],
-            "advantages": [1 if word == colour else -1] * len(ids), "weights": [1] * len(ids),
-            "pictures": [{"sha256": sha256, "start": start, "length": len(ids) - 2 - start, "width": 96, "height": 64}],
-        })
+        return Run(cls.dir).with_pictures(
+            {
+                "sample_id": colour + word,
+                "group_id": colour,
+                "valid": 1,
+                "anchor_logprobs": None,
+                "token_ids": ids.tolist(),
+                "loss_mask": [0] * (len(ids) - 2) + [1, 1],
+                "logprobs": [0, *logprobs.tolist()],
+                "advantages": [1 if word == colour else -1] * len(ids),
+                "weights": [1] * len(ids),
+                "pictures": [
+                    {"sha256": sha256, "start": start, "length": len(ids) - 2 - start, "width": 96, "height": 64}
+                ],
+            }
+        )
 
     def test_a_step_trains_the_vision_tower_and_the_checkpoint_has_it(self):
         model, processor = load(self.folder)
         args = argparse.Namespace(passes=1, steps=1, clip=0.2, entropy=0, model=self.folder, out=self.dir)
         before = model.model.visual.patch_embed.proj.weight.detach().clone()
-        result = train(model, torch.optim.SGD(model.parameters(), lr=0.1), self.rows, args, functools.partial(packed, processor=processor))
+        result = train(
+            model,
+            torch.optim.SGD(model.parameters(), lr=0.1),
+            self.rows,
+            args,
+            functools.partial(packed, processor=processor),
+        )
         self.assertLess(result["drift"], 1e-4)
         save(model, args)
         saved, saved_processor = load(self.dir / "model")
@@ -66,7 +84,9 @@ class Pictures(unittest.TestCase):
 
     def test_focus_gradients(self):
         sketcher = Sketcher(str(self.folder), 1, "cpu", 2048)
-        self.assertEqual(sketcher.parameters, sum(p.numel() for p in sketcher.model.model.language_model.layers[-1].parameters()))
+        self.assertEqual(
+            sketcher.parameters, sum(p.numel() for p in sketcher.model.model.language_model.layers[-1].parameters())
+        )
         gradients, drift = sketcher.gradients([self.rows], 1)
         self.assertLess(max(drift), 1e-4)
         self.assertTrue(gradients.any())

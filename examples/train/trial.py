@@ -58,7 +58,10 @@ def trial(program: str, part: str, setting: dict[str, Any], seed: int) -> list[t
         args = argparse.Namespace(**setting, model=EMBEDDED, out=out)
         (out / "tasks.jsonl").write_text("\n".join(map(json.dumps, training)))
         keys = {"seed": seed, "tasks": {"path": out / "tasks.jsonl", "shuffle": True, "epochs": 1000}}
-        with Job(JOB, out=out / "run", set=keys | setting["job"], program=program) as job, Job(JOB, out=out / "test", set=keys, program=program) as test:
+        with (
+            Job(JOB, out=out / "run", set=keys | setting["job"], program=program) as job,
+            Job(JOB, out=out / "test", set=keys, program=program) as test,
+        ):
             save(model, args)
             for mark in setting["marks"]:
                 while tokens < mark:

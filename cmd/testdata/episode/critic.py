@@ -18,5 +18,9 @@ if __name__ == "__main__":
     for name in ["critic", "solver"] * 3:
         histories[name].append({"role": "user", "content": f"Go on, {name}."})
         body = json.dumps({"model": name, "messages": histories[name]}).encode()
-        request = Request(os.environ["OPENAI_BASE_URL"] + "/chat/completions", body, {"Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]})
+        request = Request(
+            os.environ["OPENAI_BASE_URL"] + "/chat/completions",
+            body,
+            {"Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]},
+        )
         histories[name].append(json.load(build_opener(ProxyHandler({})).open(request))["choices"][0]["message"])

@@ -16,7 +16,11 @@ async def advantages(rollouts):
     def of_turn(r, t):
         assert t.text == "".join(s.text for s in t.segments)
         assert t.tokens >= len(t.text) or "rehearsal" in t.text
-        return None if t.kind == "fold" else [None if i and r.reward < 0 else r.reward * s.tokens for i, s in enumerate(t.segments)]
+        return (
+            None
+            if t.kind == "fold"
+            else [None if i and r.reward < 0 else r.reward * s.tokens for i, s in enumerate(t.segments)]
+        )
 
     return [[of_turn(r, t) for t in r.turns] for r in rollouts]
 

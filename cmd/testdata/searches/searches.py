@@ -95,7 +95,10 @@ async def reads_nodes(t):
         assert t.root.messages == episode
         for i, (parent, node) in enumerate(zip([t.root, *nodes], nodes)):
             if node.text:
-                episode += [{"role": "assistant", "content": node.text}, {"role": "user", "content": f"[{moves(nodes[: i + 1])}]"}]
+                episode += [
+                    {"role": "assistant", "content": node.text},
+                    {"role": "user", "content": f"[{moves(nodes[: i + 1])}]"},
+                ]
                 assert node.logprobs[:-1] == [-(1 + ord(node.text) % 8) / 8]
             node.messages[0]["content"] = "edited"
             assert node.messages == episode, node.messages

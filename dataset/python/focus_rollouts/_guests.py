@@ -49,7 +49,9 @@ class Connection:
             self._source += chunk
             if len(self._source) == self._size:
                 self._package = _Package(_build(bytes(self._source)))
-                self.worker = self._package.guest().Guest(self.socket.fileno(), self.objects, loop, interrupt, self._check)
+                self.worker = self._package.guest().Guest(
+                    self.socket.fileno(), self.objects, loop, interrupt, self._check
+                )
 
     def _check(self) -> None:
         if not self.dropped and not self._witness.is_alive():

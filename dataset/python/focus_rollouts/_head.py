@@ -8,8 +8,24 @@ import torch
 
 # A test compares each of these model types with its own forward pass.
 PLAIN = (
-    "gpt_oss", "idefics3", "lfm2", "llama", "mistral", "mixtral", "olmo2", "olmo3", "phi3", "qwen2", "qwen2_5_vl", "qwen3", "qwen3_5", "qwen3_5_text",
-    "qwen3_moe", "qwen3_vl", "qwen3_vl_moe", "smollm3",
+    "gpt_oss",
+    "idefics3",
+    "lfm2",
+    "llama",
+    "mistral",
+    "mixtral",
+    "olmo2",
+    "olmo3",
+    "phi3",
+    "qwen2",
+    "qwen2_5_vl",
+    "qwen3",
+    "qwen3_5",
+    "qwen3_5_text",
+    "qwen3_moe",
+    "qwen3_vl",
+    "qwen3_vl_moe",
+    "smollm3",
 )
 CAPPED = ("gemma2", "gemma3_text")
 SCALED = ("granite",)
@@ -24,14 +40,21 @@ def separable(model: Any, inner: Any) -> bool:
     if inner.config.model_type not in PLAIN + CAPPED + SCALED:
         return False
     # FSDP and ZeRO-3 gather the weights only within the forward pass, and a compiled model can ignore a new hook.
-    if any(type(part).__module__.startswith(("torch.distributed.", "torch._dynamo.")) or part._compiled_call_impl for part in inner.modules()):
+    if any(
+        type(part).__module__.startswith(("torch.distributed.", "torch._dynamo.")) or part._compiled_call_impl
+        for part in inner.modules()
+    ):
         return False
     layer = inner.get_output_embeddings()
     # Other code can change the gradient and leave the logits equal, as a learned temperature does that starts at 1.
     around = [part for part in model.modules() if part is not layer and layer in part.modules()]
     if any(part._forward_hooks or not _known(part.forward) for part in around):
         return False
-    return type(layer) is torch.nn.Linear and type(layer.weight) is torch.nn.Parameter and not hasattr(layer.weight, "ds_id")
+    return (
+        type(layer) is torch.nn.Linear
+        and type(layer.weight) is torch.nn.Parameter
+        and not hasattr(layer.weight, "ds_id")
+    )
 
 
 def _known(forward: Any) -> bool:

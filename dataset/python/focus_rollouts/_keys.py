@@ -22,7 +22,10 @@ _WHERE = "An object can be the reward, env, tools, player, context, search, cred
 _ADVICE = {
     "reward_funcs": "Write reward=[…]",
     "environment_factory": "Write env=…",
-    **dict.fromkeys(("policy", "model"), "Save the model, and write policy={'kind': 'tinylm', 'model': FOLDER}. Only FocusTrainer samples with a loaded model"),
+    **dict.fromkeys(
+        ("policy", "model"),
+        "Save the model, and write policy={'kind': 'tinylm', 'model': FOLDER}. Only FocusTrainer samples with a loaded model",
+    ),
 }
 
 
@@ -49,14 +52,19 @@ class Keys:
         elif isinstance(job, (str, os.PathLike)):
             self.file = os.fspath(job)
         elif job is not None:
-            raise TypeError(f"a job is the path of a job file or a dict of its keys, and this is a {type(job).__name__}. Name each argument, as in tasks=rows, reward=score")
+            raise TypeError(
+                f"a job is the path of a job file or a dict of its keys, and this is a {type(job).__name__}. Name each argument, as in tasks=rows, reward=score"
+            )
         self.settings += self.assignments(keys) + self.assignments(settings)
 
     def assignments(self, settings: Settings) -> list[str]:
         """Returns settings as `--set` takes them, and keeps their objects."""
         if not isinstance(settings, Mapping):
             return [settings] if isinstance(settings, str) else list(settings)
-        return [f"{key}={json.dumps(self._plain(str(key), value), ensure_ascii=False)}" for key, value in _with_tools(settings).items()]
+        return [
+            f"{key}={json.dumps(self._plain(str(key), value), ensure_ascii=False)}"
+            for key, value in _with_tools(settings).items()
+        ]
 
     def _plain(self, key: str, value: Any) -> Any:
         place = re.sub(r"\.\d+|\[\d+\]", "", key)
@@ -70,7 +78,10 @@ class Keys:
         if code and _is_object(value):
             return self._keep(value) if code["path"] else kind | {"path": self._keep(value)}
         if isinstance(value, Mapping):
-            inner = {name: self._plain(f"{key}.{name}", one) for name, one in (_with_tools(value) if place == "mix" else value).items()}
+            inner = {
+                name: self._plain(f"{key}.{name}", one)
+                for name, one in (_with_tools(value) if place == "mix" else value).items()
+            }
             return kind | inner if code and str(inner.get("path")) in self.objects else inner
         if isinstance(value, (list, tuple)):
             return [self._plain(f"{key}.{i}", one) for i, one in enumerate(value)]
@@ -107,7 +118,9 @@ def _with_tools(keys: Mapping[str, Any]) -> dict[str, Any]:
     section = dict(env) if isinstance(env, Mapping) else {"path": env}
     make = section.get("path")
     if section.get("kind", "python") != "python" or make is not None and not _is_object(make):
-        raise TypeError("tools: functions can be added only to an env that is an object too: pass its class, or make them its methods")
+        raise TypeError(
+            "tools: functions can be added only to an env that is an object too: pass its class, or make them its methods"
+        )
     return {"env": section | {"path": _tools("tools", keys["tools"], make)}} | rest
 
 

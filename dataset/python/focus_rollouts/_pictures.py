@@ -86,7 +86,9 @@ def decoded(entries: Entries) -> list[Image]:
 
 def _decoded(entry: dict[str, Any]) -> Image:
     if not isinstance(entry, _Entry):
-        raise ValueError(f"the row does not know where picture {entry['sha256']} is: pass it through Run(folder).with_pictures(row)")  # noqa: TRY004
+        raise ValueError(  # noqa: TRY004
+            f"the row does not know where picture {entry['sha256']} is: pass it through Run(folder).with_pictures(row)"
+        )
     try:
         import PIL.Image
     except ImportError as error:
@@ -99,7 +101,11 @@ def for_verl(entries: Entries) -> dict[str, Any]:
     return {"multi_modal_data": {"images": decoded(entries)}} if entries else {}
 
 
-def refuse_pictures(row: Row, trainer: str, advice: str = "use the plug-in for TRL, verl, SkyRL or slime, or hf.logprobs") -> None:
+def refuse_pictures(
+    row: Row, trainer: str, advice: str = "use the plug-in for TRL, verl, SkyRL or slime, or hf.logprobs"
+) -> None:
     """Raises an error for a trainer that would get the ids of a picture without its pixels."""
     if row.get("pictures"):
-        raise ValueError(f"rollout {row['rollout_id']} has pictures, and {trainer} would train without them: {advice} (`focus help pictures`)")
+        raise ValueError(
+            f"rollout {row['rollout_id']} has pictures, and {trainer} would train without them: {advice} (`focus help pictures`)"
+        )

@@ -14,7 +14,17 @@ from .row import Row
 FOR_EACH_TOKEN = ("mm_token_type_ids", "token_type_ids")
 # Another tensor may depend on the text around a picture, which the processor does not get here.
 FOR_PICTURES = ("pixel_values", "image_grid_thw", "pixel_attention_mask", "image_sizes", "image_position_ids")
-_SIZE_SETTINGS = ("size", "min_pixels", "max_pixels", "patch_size", "merge_size", "do_resize", "do_image_splitting", "max_image_size", "max_soft_tokens")
+_SIZE_SETTINGS = (
+    "size",
+    "min_pixels",
+    "max_pixels",
+    "patch_size",
+    "merge_size",
+    "do_resize",
+    "do_image_splitting",
+    "max_image_size",
+    "max_soft_tokens",
+)
 
 
 class Shown(NamedTuple):
@@ -38,18 +48,28 @@ def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] |
     if not with_pictures:
         return {}
     if not hasattr(processor, "image_processor") or not getattr(processor, "image_token", None):
-        given = "there is no processor" if processor is None else f"a {type(processor).__name__} cannot make their pixels"
-        raise ValueError(f"the rows have pictures, and {given}: pass processor=AutoProcessor.from_pretrained(model) (`focus help pictures`)")
+        given = (
+            "there is no processor" if processor is None else f"a {type(processor).__name__} cannot make their pixels"
+        )
+        raise ValueError(
+            f"the rows have pictures, and {given}: pass processor=AutoProcessor.from_pretrained(model) (`focus help pictures`)"
+        )
     for row in rows:
         _refuse_stray_tokens(processor, row)
 
     # The text of a row is never tokenized again. The processor gets only its pictures, with an end token after each.
     texts = [(processor.image_token + processor.tokenizer.eos_token) * len(row.pictures) for row in with_pictures]
     images = [decoded(row.pictures) for row in with_pictures]
-    made = dict(processor(text=texts, images=images, add_special_tokens=False, padding=True, return_tensors="pt", **settings or {}))
+    made = dict(
+        processor(
+            text=texts, images=images, add_special_tokens=False, padding=True, return_tensors="pt", **settings or {}
+        )
+    )
     ids, attended = made.pop("input_ids"), made.pop("attention_mask").bool()
     if unknown := made.keys() - {*FOR_EACH_TOKEN, *FOR_PICTURES}:
-        raise ValueError(f"{type(processor).__name__} makes {', '.join(sorted(unknown))}, which focus cannot rebuild from a row: use pictures(row) with your own code")
+        raise ValueError(
+            f"{type(processor).__name__} makes {', '.join(sorted(unknown))}, which focus cannot rebuild from a row: use pictures(row) with your own code"
+        )
 
     types = {name: [ids.new_zeros(len(row.ids)) for row in rows] for name in FOR_EACH_TOKEN if name in made}
     for i, number in enumerate(number for number, row in enumerate(rows) if row.pictures):
@@ -74,11 +94,17 @@ def for_skyrl(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any]
     """Returns columns of SkyRL's `GeneratorOutput`, or none if no row has a picture."""
     if not any(row.pictures for row in rows):
         return {}
-    if not all(row.pictures for row in rows):  # with empty tensors, a micro-batch of such rows would crash the vision tower
-        raise ValueError("only some rows of the batch have pictures, and SkyRL takes them for all rows or for none: give each prompt a picture, or train with TRL or verl")
+    if not all(
+        row.pictures for row in rows
+    ):  # with empty tensors, a micro-batch of such rows would crash the vision tower
+        raise ValueError(
+            "only some rows of the batch have pictures, and SkyRL takes them for all rows or for none: give each prompt a picture, or train with TRL or verl"
+        )
     made = [pixels(processor, row, settings) for row in rows]
     if made[0].keys() != {"pixel_values", "image_grid_thw"}:
-        raise ValueError(f"SkyRL takes only pixel_values with image_grid_thw, as Qwen's models have them, and {type(processor).__name__} makes {', '.join(made[0])}: train with TRL")
+        raise ValueError(
+            f"SkyRL takes only pixel_values with image_grid_thw, as Qwen's models have them, and {type(processor).__name__} makes {', '.join(made[0])}: train with TRL"
+        )
     return {name: [one[name] for one in made] for name in made[0]}
 
 
@@ -127,4 +153,6 @@ def _refuse_stray_tokens(processor: Any, row: Shown) -> None:
     for entry in row.pictures:
         stray[entry["start"] : entry["start"] + entry["length"]] = False
     if stray.any():
-        raise ValueError(f"token {stray.argmax()} of a row is {processor.image_token}, and belongs to no picture: leave out rows that are not trainable()")
+        raise ValueError(
+            f"token {stray.argmax()} of a row is {processor.image_token}, and belongs to no picture: leave out rows that are not trainable()"
+        )

@@ -64,10 +64,24 @@ def play(
     """
     _program.refuse_in_worker()
     if _caller.is_in_object():
-        raise JobError("play was called by an object of a job that is running, which would wait for itself: call it before or after that job")
+        raise JobError(
+            "play was called by an object of a job that is running, which would wait for itself: call it before or after that job"
+        )
     given = _keys.Keys(job, keys, set)
-    flags = {"out": os.fspath(out or ""), "reuse": os.fspath(reuse or ""), "replace": bool(replace), "quiet": bool(quiet)}
-    command = [_program.find(program), "run", "--python", *(f"--{name}={value}" for name, value in flags.items()), "--", given.file]
+    flags = {
+        "out": os.fspath(out or ""),
+        "reuse": os.fspath(reuse or ""),
+        "replace": bool(replace),
+        "quiet": bool(quiet),
+    }
+    command = [
+        _program.find(program),
+        "run",
+        "--python",
+        *(f"--{name}={value}" for name, value in flags.items()),
+        "--",
+        given.file,
+    ]
     here = os.getcwd()  # an object may change it
     _await_ending()
     with tempfile.TemporaryFile() as stderr, _running(command, given, stderr) as process:
@@ -75,7 +89,9 @@ def play(
         if result is None:
             status = process.wait()
             stderr.seek(0)
-            raise JobError(f"{command[0]} ended with the status {status} before the job did. {stderr.read().decode(errors='replace')}".strip())
+            raise JobError(
+                f"{command[0]} ended with the status {status} before the job did. {stderr.read().decode(errors='replace')}".strip()
+            )
     if "error" in result:
         raise JobError(_in_python(result["error"]))
     return Run(os.path.join(here, result["dir"]))
@@ -86,7 +102,9 @@ def _running(command: list[str], given: _keys.Keys, stderr: IO[bytes]) -> Iterat
     link = _caller.Link(given.objects) if given.objects else None
     process = None
     try:
-        with tempfile.TemporaryFile("w+") as request:  # on the command line, all users of the machine would see its secrets
+        with tempfile.TemporaryFile(
+            "w+"
+        ) as request:  # on the command line, all users of the machine would see its secrets
             json.dump({"set": given.settings, "parent": os.getpid(), "caller": link.fd if link else 0}, request)
             request.seek(0)
             process = subprocess.Popen(

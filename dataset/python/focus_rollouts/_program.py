@@ -23,7 +23,9 @@ def find(program: str | os.PathLike[str] | None) -> str:
     name = os.fspath(program or os.environ.get("FOCUS") or "focus")
     found = shutil.which(name, path=sysconfig.get_path("scripts")) or shutil.which(name)
     if not found:
-        raise JobError(f"the program {name} was not found: run `pip install .` in a clone of focus, or name it with program=")
+        raise JobError(
+            f"the program {name} was not found: run `pip install .` in a clone of focus, or name it with program="
+        )
     return found
 
 
@@ -56,7 +58,9 @@ def refuse_in_worker() -> None:
         )
 
 
-def start(program: str, args: Sequence[str], unseen: Mapping[str, object], link: Link | None = None) -> tuple[subprocess.Popen[bytes], int, str, str]:
+def start(
+    program: str, args: Sequence[str], unseen: Mapping[str, object], link: Link | None = None
+) -> tuple[subprocess.Popen[bytes], int, str, str]:
     """Starts `focus job` and returns the child process, and the program's pid, address and key. The user's code runs in this Python.
 
     unseen: the flags that can have secrets. On the command line, all users of the machine would see them.
@@ -65,7 +69,11 @@ def start(program: str, args: Sequence[str], unseen: Mapping[str, object], link:
         unseen = {**unseen, "caller": link.fd}
     piped = any(unseen.values())
     shielded = "RAY_RAYLET_PID" in os.environ
-    command = [sys.executable, "-I", "-S", _shield.__file__, str(os.getpid()), program] if shielded else [program, "job", f"--parent={os.getpid()}"]
+    command = (
+        [sys.executable, "-I", "-S", _shield.__file__, str(os.getpid()), program]
+        if shielded
+        else [program, "job", f"--parent={os.getpid()}"]
+    )
     process = subprocess.Popen(
         [*command, *["--stdin"] * piped, *args],
         stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
@@ -84,7 +92,9 @@ def start(program: str, args: Sequence[str], unseen: Mapping[str, object], link:
         pid = int(process.stdout.readline() or 0) if shielded else process.pid
         line = process.stdout.readline()
     if not line:
-        raise JobError(f"{program} ended with the status {process.wait()} before it served the job; its message is on stderr")
+        raise JobError(
+            f"{program} ended with the status {process.wait()} before it served the job; its message is on stderr"
+        )
     address = json.loads(line)
     if "error" in address:
         process.wait()
@@ -105,7 +115,9 @@ def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: s
 
 
 def _stop(process: subprocess.Popen[bytes], pid: int, url: str, key: str) -> None:
-    with contextlib.suppress(ProcessLookupError, JobError, TimeoutError):  # an older build has no such route, and ends with the signal
+    with contextlib.suppress(
+        ProcessLookupError, JobError, TimeoutError
+    ):  # an older build has no such route, and ends with the signal
         os.kill(pid, signal.SIGTERM)
         request(url, key, "DELETE /v1/job", timeout=5)
     try:

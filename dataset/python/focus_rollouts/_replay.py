@@ -14,7 +14,11 @@ from .named import Sets
 def for_slime(experts: NDArray[Any] | None, kept: Sets | None) -> dict[str, Any]:
     """Returns fields of slime's `Sample`. kept: the sets of the response."""
     fields: dict[str, Any] = {} if experts is None else {"rollout_routed_experts": experts.astype(np.int32)}
-    return fields if kept is None else fields | {"rollout_top_p_token_ids": kept.ids, "rollout_top_p_token_offsets": kept.offsets}
+    return (
+        fields
+        if kept is None
+        else fields | {"rollout_top_p_token_ids": kept.ids, "rollout_top_p_token_offsets": kept.offsets}
+    )
 
 
 class _Routes(np.ndarray[Any, Any]):

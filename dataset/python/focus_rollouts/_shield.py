@@ -11,7 +11,10 @@ import sys
 
 
 def main(worker: str, program: str, *args: str) -> int:
-    child = subprocess.Popen(["/bin/sh", "-c", 'echo $$; exec "$@"', "focus", program, "job", f"--parent={os.getpid()}", *args], close_fds=False)
+    child = subprocess.Popen(
+        ["/bin/sh", "-c", 'echo $$; exec "$@"', "focus", program, "job", f"--parent={os.getpid()}", *args],
+        close_fds=False,
+    )
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)  # the worker must see the end of the program's output
     while os.getppid() == int(worker):
         with contextlib.suppress(subprocess.TimeoutExpired):

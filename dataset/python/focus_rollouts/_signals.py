@@ -23,7 +23,9 @@ class Witness:
 
     def __init__(self) -> None:
         program = shutil.which("cat", path=os.defpath) or "cat"
-        self._process: Any = subprocess.Popen([program, "-u"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0)
+        self._process: Any = subprocess.Popen(
+            [program, "-u"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0
+        )
 
     def is_alive(self) -> bool:
         """Asks for an echo, because the status does not show a signal that is still on its way."""

@@ -25,7 +25,9 @@ def as_html(path: pathlib.Path, manifest: Mapping[str, Any]) -> str:
     lines = [("run", f"{path}: {manifest['state']}")]
     if manifest.get("counts"):  # the first formats have none
         lines += _lines(manifest["counts"])
-    lines.append(("rows", str(sum(shard["rows"] for shard in manifest["shards"] if shard["name"].startswith("shards/samples-")))))
+    lines.append(
+        ("rows", str(sum(shard["rows"] for shard in manifest["shards"] if shard["name"].startswith("shards/samples-"))))
+    )
     lines += _warnings(path)
     left = 'style="text-align: left"'
     body = "".join(f"<tr><th {left}>{name}</th><td {left}>{html.escape(text)}</td></tr>" for name, text in lines)
@@ -38,7 +40,10 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
         yield "part", f"{name}: {_part(part)}"
     for name, source in counts.get("sources", {}).items():
         yield "source", f"{name}: {_reward(source)}"
-    yield "rollouts", f"{counts['rollouts']} in {_counted(counts['groups'], 'group')}; {counts['rollouts_failed']} failed"
+    yield (
+        "rollouts",
+        f"{counts['rollouts']} in {_counted(counts['groups'], 'group')}; {counts['rollouts_failed']} failed",
+    )
     if counts["groups_without_signal"]:
         yield "groups", f"{counts['groups_without_signal']} of {counts['groups']} with zero variance"
     yield "turns", str(counts["turns"])
@@ -46,10 +51,17 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
     yield "trainable", f"{counts['trainable_tokens']} tokens"
     if counts.get("folds"):
         yield "folds", _folds(counts["folds"])
-    truncated = max(counts.get("rollouts_truncated", 0), counts.get("rollouts_with_cut_reply", 0))  # earlier releases have only the second
+    truncated = max(
+        counts.get("rollouts_truncated", 0), counts.get("rollouts_with_cut_reply", 0)
+    )  # earlier releases have only the second
     if truncated:
         yield "truncated", f"{truncated} of {counts['rollouts']} rollouts"
-    for name, key in (("stops", "stops"), ("unscored", "unscored"), ("mistakes", "failures_shown_to_policy"), ("failures", "failures")):
+    for name, key in (
+        ("stops", "stops"),
+        ("unscored", "unscored"),
+        ("mistakes", "failures_shown_to_policy"),
+        ("failures", "failures"),
+    ):
         if counts.get(key):
             yield name, ", ".join(f"{cause} {n}" for cause, n in sorted(counts[key].items(), key=lambda item: -item[1]))
 

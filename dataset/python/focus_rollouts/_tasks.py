@@ -65,7 +65,11 @@ def store(rows: Any) -> str:
 def by_position(message: str) -> str:
     """Replaces the files of `store` in a message of focus by what the user has passed, such as `tasks[3]`."""
     for path in list(_held):
-        message = re.sub(rf"{re.escape(str(path))}(?::(\d+))?", lambda found: f"tasks[{int(found[1]) - 1}]" if found[1] else "`tasks`", message)
+        message = re.sub(
+            rf"{re.escape(str(path))}(?::(\d+))?",
+            lambda found: f"tasks[{int(found[1]) - 1}]" if found[1] else "`tasks`",
+            message,
+        )
     return message
 
 
@@ -88,18 +92,28 @@ def _may_be_path(text: str) -> bool:
         return False
     is_name = re.fullmatch(r"[\w.~*/-]+", text) and re.search("[A-Za-z]", text)
     is_pattern = re.fullmatch(r"\S*[A-Za-z]/\S*", text)
-    return bool(is_name or is_pattern or re.fullmatch(f".+{_DATA_ENDING}", text) or os.path.exists(text) or next(glob.iglob(text), None))
+    return bool(
+        is_name
+        or is_pattern
+        or re.fullmatch(f".+{_DATA_ENDING}", text)
+        or os.path.exists(text)
+        or next(glob.iglob(text), None)
+    )
 
 
 def _records(rows: Any) -> Iterable[Any]:
     if _is(rows, "datasets", "DatasetDict", "IterableDatasetDict"):
-        raise JobError(f"tasks: the dataset has the splits {', '.join(map(str, rows))}: pass one of them, such as dataset[{str(next(iter(rows), 'train'))!r}]")
+        raise JobError(
+            f"tasks: the dataset has the splits {', '.join(map(str, rows))}: pass one of them, such as dataset[{str(next(iter(rows), 'train'))!r}]"
+        )
     if _is(rows, "polars", "LazyFrame"):
         raise JobError("tasks: a LazyFrame has no rows yet: pass frame.collect()")
     if isinstance(rows, (set, frozenset)):
         raise JobError("tasks: a set has another order in each process: pass sorted(tasks)")
     if not isinstance(rows, Sized):
-        raise JobError(f"tasks: this {type(rows).__name__} has no length, so it may never end: pass a list, such as list(itertools.islice(tasks, 1000))")
+        raise JobError(
+            f"tasks: this {type(rows).__name__} has no length, so it may never end: pass a list, such as list(itertools.islice(tasks, 1000))"
+        )
     return _of_table(rows)
 
 
@@ -155,7 +169,9 @@ def _line(record: Any, index: int) -> bytes:
     if isinstance(record, str):
         record = {"prompt": record}
     if not isinstance(record, Mapping):
-        raise JobError(f"tasks[{index}]: has the type {type(record).__name__}: a task is a text, or a dict such as {{'prompt': '1+1?', 'answer': 2}}")
+        raise JobError(
+            f"tasks[{index}]: has the type {type(record).__name__}: a task is a text, or a dict such as {{'prompt': '1+1?', 'answer': 2}}"
+        )
     try:
         return json.dumps(dict(record), default=plain).encode() + b"\n"
     except (TypeError, ValueError) as error:
@@ -168,7 +184,9 @@ def _private_folder() -> pathlib.Path:
         folder.mkdir(0o700)
     found = folder.lstat()
     if not stat.S_ISDIR(found.st_mode) or found.st_uid != os.getuid() or found.st_mode & 0o077:
-        raise JobError(f"tasks: {folder} is not a folder that only you can read: delete it, or set TMPDIR to another place")
+        raise JobError(
+            f"tasks: {folder} is not a folder that only you can read: delete it, or set TMPDIR to another place"
+        )
     return folder
 
 

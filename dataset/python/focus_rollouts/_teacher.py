@@ -36,4 +36,8 @@ def for_verl(ids: Sequence[int], named: Mapping[str, Any], k: int) -> dict[str, 
 
 def for_slime(named: Mapping[str, Any], response_length: int) -> dict[str, Any]:
     """Returns a field of slime's `Sample`. A blank row gets zeros."""
-    return {"teacher_log_probs": named["teacher_logprobs"][-response_length:].tolist() if named and response_length else [0.0] * response_length}
+    return {
+        "teacher_log_probs": named["teacher_logprobs"][-response_length:].tolist()
+        if named and response_length
+        else [0.0] * response_length
+    }

@@ -19,7 +19,14 @@ from typing import Any
 
 import pyarrow as pa
 
-_PICTURE_HEADS = {"png": rb"\x89PNG", "jpeg": rb"\xff\xd8\xff", "gif": rb"GIF8[79]a", "webp": rb"RIFF....WEBP", "bmp": rb"BM....\0{4}", "tiff": rb"II\*\0|MM\0\*"}
+_PICTURE_HEADS = {
+    "png": rb"\x89PNG",
+    "jpeg": rb"\xff\xd8\xff",
+    "gif": rb"GIF8[79]a",
+    "webp": rb"RIFF....WEBP",
+    "bmp": rb"BM....\0{4}",
+    "tiff": rb"II\*\0|MM\0\*",
+}
 
 
 class JobError(Exception):
@@ -49,11 +56,15 @@ hangup: contextvars.ContextVar[Hangup] = contextvars.ContextVar("hangup")
 
 def records(rows: Iterable[Any]) -> list[dict[str, Any]]:
     """Returns a trainer's rows as dictionaries."""
-    if hasattr(rows, "iloc") and hasattr(rows, "to_dict") and hasattr(rows, "columns"):  # a loop over a DataFrame gives its column names
+    if (
+        hasattr(rows, "iloc") and hasattr(rows, "to_dict") and hasattr(rows, "columns")
+    ):  # a loop over a DataFrame gives its column names
         rows = rows.to_dict("records")
     listed = list(rows)
     if not all(hasattr(row, "keys") for row in listed):
-        raise TypeError("each row must be a dictionary: pass a list such as [{'prompt': '1+1?'}], a pandas DataFrame, or a Dataset (dataset.select(…), not dataset[a:b])")
+        raise TypeError(
+            "each row must be a dictionary: pass a list such as [{'prompt': '1+1?'}], a pandas DataFrame, or a Dataset (dataset.select(…), not dataset[a:b])"
+        )
     return [dict(row) for row in listed]
 
 
@@ -72,14 +83,18 @@ def plain(value: object) -> Any:
         return value.tolist()
     if isinstance(value, os.PathLike):
         return os.fspath(value)
-    raise TypeError(f"a {type(value).__name__} cannot be sent to the job: use texts, numbers, lists, dictionaries and pictures")
+    raise TypeError(
+        f"a {type(value).__name__} cannot be sent to the job: use texts, numbers, lists, dictionaries and pictures"
+    )
 
 
 def _data_url(content: bytes | bytearray) -> str:
     for kind, head in _PICTURE_HEADS.items():
         if re.match(head, content, re.DOTALL):
             return f"data:image/{kind};base64,{base64.b64encode(content).decode()}"
-    raise TypeError(f"bytes that begin with {bytes(content[:12])!r} cannot be sent to the job: they are no PNG, JPEG, GIF, WebP, BMP or TIFF. Pass a PIL image, or a text")
+    raise TypeError(
+        f"bytes that begin with {bytes(content[:12])!r} cannot be sent to the job: they are no PNG, JPEG, GIF, WebP, BMP or TIFF. Pass a PIL image, or a text"
+    )
 
 
 def _png(image: Any) -> bytes:
@@ -94,7 +109,14 @@ def _png(image: Any) -> bytes:
     return file.getvalue()
 
 
-def request(url: str, key: str, route: str, body: object = None, timeout: float | None = None, wait: Callable[[Any, float | None], bool] | None = None) -> pa.Buffer:
+def request(
+    url: str,
+    key: str,
+    route: str,
+    body: object = None,
+    timeout: float | None = None,
+    wait: Callable[[Any, float | None], bool] | None = None,
+) -> pa.Buffer:
     """Sends a request such as `POST /v1/batch`. The job ends a call whose connection is closed.
 
     wait: does other work until the socket has the answer, and returns False after the timeout.
@@ -105,7 +127,9 @@ def request(url: str, key: str, route: str, body: object = None, timeout: float 
     except ValueError:  # pandas has NaN for a missing value
         text = json.dumps(json.loads(json.dumps(body, default=plain), parse_constant=lambda _: None))
     try:
-        with contextlib.closing(http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=timeout)) as connection:
+        with contextlib.closing(
+            http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=timeout)
+        ) as connection:
             connection.connect()
             connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             line = hangup.get(Hangup())

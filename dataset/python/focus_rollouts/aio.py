@@ -33,7 +33,11 @@ class AsyncJob:
     def __init__(self, job: Job) -> None:
         self.job = job
         self.play, self.evaluate = _awaited(job.play), _awaited(job.evaluate)
-        self.update_weights, self.describe, self.close = _awaited(job.update_weights), _awaited(job.describe), _awaited(job.close)
+        self.update_weights, self.describe, self.close = (
+            _awaited(job.update_weights),
+            _awaited(job.describe),
+            _awaited(job.close),
+        )
         self.open_rollout = _awaited(job.open_rollout)
         self.warnings = _awaited(job.warnings)
         self.state_dict, self.load_state_dict = _awaited(job.state_dict), _awaited(job.load_state_dict)

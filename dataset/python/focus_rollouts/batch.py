@@ -39,7 +39,9 @@ class Batch(Sequence[list[Row]]):
     def _find_pictures(self, file_of: Callable[[str], File]) -> None:
         """Gives each picture its file now, so that a pickle has also those of groups that nobody has read."""
         if "pictures" in self.table.column_names:
-            hashes = {name for chunk in self.table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()}
+            hashes = {
+                name for chunk in self.table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()
+            }
             self._files = {name: file_of(name) for name in hashes}
 
     def __len__(self) -> int:
@@ -71,7 +73,9 @@ class Batch(Sequence[list[Row]]):
             return [cell.values.to_numpy() if cell.is_valid else None for cell in self.table[column]]
         found = [_array(cell.values, column) for cell in self.table["arrays"]]
         if all(array is None for array in found) and any(len(cell) for cell in self.table["token_ids"]):
-            raise KeyError(f"{column} is no column, and no row of the batch has such an array: see the keys arrays and teacher.top_k of the job")
+            raise KeyError(
+                f"{column} is no column, and no row of the batch has such an array: see the keys arrays and teacher.top_k of the job"
+            )
         return found
 
 

@@ -17,8 +17,18 @@ from dataclasses import dataclass
 from typing import Any
 
 __all__ = [
-    "AnyOf", "Compaction", "CompactionResult", "ContextError", "ContextManager", "IncompleteCompactionError",
-    "Message", "PromptTokens", "Reply", "StateCounter", "Trigger", "Turns",
+    "AnyOf",
+    "Compaction",
+    "CompactionResult",
+    "ContextError",
+    "ContextManager",
+    "IncompleteCompactionError",
+    "Message",
+    "PromptTokens",
+    "Reply",
+    "StateCounter",
+    "Trigger",
+    "Turns",
 ]
 
 Message = dict[str, Any]
@@ -79,7 +89,9 @@ class Compaction(_Subscriptable, ABC):
         """Returns the last `count` replies that the conversation still has, each with the messages after it."""
 
     @abstractmethod
-    def ask(self, messages: Sequence[Message], max_tokens: int | None = None, train: bool = True, model: str | None = None) -> Coroutine[Any, Any, Reply]:
+    def ask(
+        self, messages: Sequence[Message], max_tokens: int | None = None, train: bool = True, model: str | None = None
+    ) -> Coroutine[Any, Any, Reply]:
         """Lets the policy reply to `messages`, in a fold turn. Await it.
 
         `max_tokens` is 2,048 by default, or a quarter of the context length if that is less. With `train=False` the turn
@@ -129,7 +141,9 @@ class _OfRollout(Trigger):
     """A trigger that reads what only focus knows."""
 
     def fires(self, prompt: Sequence[int], state: Any) -> bool:
-        raise TypeError(f"focus itself decides when {type(self).__name__} fires: combine it with `|`, and neither call nor subclass it")
+        raise TypeError(
+            f"focus itself decides when {type(self).__name__} fires: combine it with `|`, and neither call nor subclass it"
+        )
 
 
 @dataclass
@@ -187,6 +201,8 @@ class ContextManager(_Subscriptable):
     final_answer: bool = True
     """The default of `agent.final_answer`."""
 
-    def compact(self, c: Compaction, /) -> Sequence[Message] | CompactionResult | Awaitable[Sequence[Message] | CompactionResult | None] | None:
+    def compact(
+        self, c: Compaction, /
+    ) -> Sequence[Message] | CompactionResult | Awaitable[Sequence[Message] | CompactionResult | None] | None:
         """Returns the conversation with which the rollout of `c` goes on, or None to change nothing. It can be async."""
         return None

@@ -30,7 +30,9 @@ def optimised_reward(row: Row) -> float:
     """Returns the number by which focus compares the rollout of `row` with others: the reward, less the penalties of context compaction."""
     reward = row["reward"] if row["row"] == 0 and row["is_last_row"] else row["return"]
     if reward is None:
-        raise ValueError(f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out rows that are not trainable()")
+        raise ValueError(
+            f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out rows that are not trainable()"
+        )
     return reward
 
 
@@ -53,13 +55,16 @@ def checked_reward(row: Row) -> float:
             "use search: {kind: group}, a plug-in (`focus help trainers`), or prime-rl or Tinker"
         )
     if not row["valid"] and row["kind"] != "filler":
-        raise ValueError(f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out rows that are not trainable()")
+        raise ValueError(
+            f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out rows that are not trainable()"
+        )
     if lost := _lost(row):
         warn(
             "credit-lost",
             f"the run has {lost}, but this trainer gets only rewards: give it the same setting, "
             "or pass on the advantages of focus with prime-rl, Tinker or slime_advantages",
-            CreditWarning, stacklevel=3,
+            CreditWarning,
+            stacklevel=3,
         )
     return reward
 
@@ -73,7 +78,9 @@ def lone_survivor(row: Row) -> bool:
 def _branched(row: Row) -> bool:
     # A row that did not come from Run.rows() or Run.groups() has only its own columns to tell by.
     searched = row["method"]["search"] != "group" if "method" in row else len(row["branch"]) > 2
-    return searched or any(m and abs(w - 1) > 1e-3 for w, m in zip(row["weights"] or [], row["loss_mask"], strict=False))
+    return searched or any(
+        m and abs(w - 1) > 1e-3 for w, m in zip(row["weights"] or [], row["loss_mask"], strict=False)
+    )
 
 
 def _lost(row: Row) -> str:

@@ -57,11 +57,15 @@ def filled(group: Sequence[Row], size: int) -> list[Row]:
     found = rollouts(group)
     if len(found) > size:
         limit = ", and search.until_spread to no more" if group[0]["outcome_adaptive"] else ""
-        raise ValueError(f"group {group[0]['group_id']} has {len(found)} rollouts, more than {size}: set search.size to the trainer's group size{limit}")
+        raise ValueError(
+            f"group {group[0]['group_id']} has {len(found)} rollouts, more than {size}: set search.size to the trainer's group size{limit}"
+        )
     mean = statistics.mean([optimised_reward(rows[-1]) for rows in found if usable(rows)] or [0.0])
     # Trainers cannot take an empty response, which a failed rollout may have.
     model = next((row for row in group if any(row["sampled_mask"])), group[0])
-    model = next((row for row in group if row.get("teacher_logprobs")), model)  # they want a field for all rows or for none
+    model = next(
+        (row for row in group if row.get("teacher_logprobs")), model
+    )  # they want a field for all rows or for none
     out: list[Row] = []
     for place in range(size):
         out += found[place] if place < len(found) and usable(found[place]) else [_filler(model, place, mean)]
@@ -71,6 +75,16 @@ def filled(group: Sequence[Row], size: int) -> list[Row]:
 def _filler(model: Row, place: int, reward: float) -> Row:
     name = hashlib.sha256(f"{model['group_id']} {place}".encode()).hexdigest()[:32]
     return {
-        **model, "kind": "filler", "sample_id": name, "rollout_id": name, "row": 0, "is_last_row": 1, "valid": 0,
-        "loss_mask": [0] * len(model["token_ids"]), "advantages": None, "weights": None, "reward": reward, "return": reward,
+        **model,
+        "kind": "filler",
+        "sample_id": name,
+        "rollout_id": name,
+        "row": 0,
+        "is_last_row": 1,
+        "valid": 0,
+        "loss_mask": [0] * len(model["token_ids"]),
+        "advantages": None,
+        "weights": None,
+        "reward": reward,
+        "return": reward,
     }

@@ -13,7 +13,21 @@ from .named import joined
 from .packing import Pack
 from .row import Row
 
-MODELS = ("gemma2", "gemma3_text", "gpt_oss", "granite", "llama", "mistral", "mixtral", "olmo2", "phi3", "qwen2", "qwen3", "qwen3_moe", "smollm3")
+MODELS = (
+    "gemma2",
+    "gemma3_text",
+    "gpt_oss",
+    "granite",
+    "llama",
+    "mistral",
+    "mixtral",
+    "olmo2",
+    "phi3",
+    "qwen2",
+    "qwen3",
+    "qwen3_moe",
+    "smollm3",
+)
 """The model types for which a test shows that a mask and positions alone say what a token sees."""
 
 # The same for models with pictures. These give a token three positions: in time, height and width.
@@ -56,7 +70,9 @@ def inputs(processor: Any, row: Row | Pack) -> dict[str, torch.Tensor]:
     return {"input_ids": torch.tensor([shown.ids])} | made | types
 
 
-def distributions(model: Any, packed: Pack, temperature: float | None = None, processor: Any = None) -> tuple[torch.Tensor, torch.Tensor]:
+def distributions(
+    model: Any, packed: Pack, temperature: float | None = None, processor: Any = None
+) -> tuple[torch.Tensor, torch.Tensor]:
     """Returns `table` and `at`. `table[at[i]]` has the logprobs of the whole vocabulary for term i of the pack, in float32.
 
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
@@ -119,7 +135,9 @@ def _temperatures(packed: Pack, given: float | None) -> torch.Tensor:
         return torch.as_tensor(given).expand(len(first))
     own = packed._parameters()["temperature"]
     if (own[first][at] != own).any():
-        raise ValueError("rows of this pack go on from one prefix at different temperatures: give each temperature its own call of pack")
+        raise ValueError(
+            "rows of this pack go on from one prefix at different temperatures: give each temperature its own call of pack"
+        )
     return torch.as_tensor(own[first], dtype=torch.float32)
 
 
@@ -127,7 +145,9 @@ def _table(logits: torch.Tensor, temperatures: torch.Tensor) -> torch.Tensor:
     return (logits.float() / temperatures.to(logits.device, torch.float32)[:, None]).log_softmax(-1)
 
 
-def _in_chunks(packed: Pack, head: _head.Head, first: torch.Tensor, at: torch.Tensor, temperatures: torch.Tensor) -> torch.Tensor:
+def _in_chunks(
+    packed: Pack, head: _head.Head, first: torch.Tensor, at: torch.Tensor, temperatures: torch.Tensor
+) -> torch.Tensor:
     """Returns the logprobs of the terms. The backward pass computes the logits of each chunk again."""
     targets, sets = _targets([packed], at.device)
     order = at.argsort()
@@ -185,7 +205,9 @@ def _positioned(model: Any, packed: Pack, processor: Any) -> dict[str, torch.Ten
     if not packed.pictures:
         return {"input_ids": torch.as_tensor(packed.ids)[None]} | flat
     if getattr(model.config, "vision_config", None) is None:  # it would take pixel_values, and ignore them
-        raise ValueError(f"the pack has pictures, and the model type {model.config.model_type} reads only text: load the model with AutoModelForImageTextToText")
+        raise ValueError(
+            f"the pack has pictures, and the model type {model.config.model_type} reads only text: load the model with AutoModelForImageTextToText"
+        )
     given = inputs(processor, packed)
     if not _has_branches(packed):  # every model knows the positions of one sequence
         return given

@@ -33,7 +33,9 @@ Settings = Mapping[str, Any] | Sequence[str]
 """Keys of the job file: `{"search.size": 4}`, or `["search.size=4"]` as for `--set`."""
 
 _pausing: contextvars.ContextVar[Job | None] = contextvars.ContextVar("pausing", default=None)
-_started: weakref.WeakValueDictionary[tuple[str, ...], Job] = weakref.WeakValueDictionary()  # by what decides the folder
+_started: weakref.WeakValueDictionary[tuple[str, ...], Job] = (
+    weakref.WeakValueDictionary()
+)  # by what decides the folder
 
 
 class Job:
@@ -90,14 +92,26 @@ class Job:
         place = (os.path.realpath(out),) if out else (os.getcwd(), self._keys.file, *self._keys.settings, *args)
         if earlier := _started.get(place):  # a cell of a notebook runs again
             earlier.close()
-        flags = {"out": os.fspath(out or ""), "max-staleness": max_staleness, "version": version, "replace": replace, "addr": addr}
+        flags = {
+            "out": os.fspath(out or ""),
+            "max-staleness": max_staleness,
+            "version": version,
+            "replace": replace,
+            "addr": addr,
+        }
         flags |= {"listen": listen} if listen else {}
         line = [f"--{name}={value}" for name, value in flags.items()]
-        unseen = {"set": self._keys.settings, "queue": queue, "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer()}
+        unseen = {
+            "set": self._keys.settings,
+            "queue": queue,
+            "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer(),
+        }
         self._link = _caller.Link(self._keys.objects) if self._keys.objects else None
         self.pid: int | None = None
         try:
-            process, pid, self.url, self.key = _program.start(_program.find(program), [*line, *args, "--", self._keys.file], unseen, self._link)
+            process, pid, self.url, self.key = _program.start(
+                _program.find(program), [*line, *args, "--", self._keys.file], unseen, self._link
+            )
             self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key, self._link)
             self.pid = pid
             _started[place] = self
@@ -169,7 +183,14 @@ class Job:
         return self._batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
 
     def evaluate(
-        self, tasks: Path | Rows | None = None, *, source: str = "", count: int = 0, rollouts: int = 4, above: float | None = None, set: Settings = ()
+        self,
+        tasks: Path | Rows | None = None,
+        *,
+        source: str = "",
+        count: int = 0,
+        rollouts: int = 4,
+        above: float | None = None,
+        set: Settings = (),
     ) -> dict[str, Any]:
         """Runs held-out tasks on the job's servers, and returns one entry of `results` of `focus eval --json`.
 
@@ -182,7 +203,12 @@ class Job:
         above: A rollout has solved its task if its reward is above this number. Default: `search.solved_above` of the job, or 0.5.
         set: Overrides keys of the job file for this evaluation.
         """
-        body: dict[str, Any] = {"count": count, "rollouts": rollouts, "above": above, "set": self._keys.assignments(set) if self._link else _assignments(set)}
+        body: dict[str, Any] = {
+            "count": count,
+            "rollouts": rollouts,
+            "above": above,
+            "set": self._keys.assignments(set) if self._link else _assignments(set),
+        }
         if source:
             body["source"] = source
         if isinstance(tasks, (str, os.PathLike)):
@@ -289,16 +315,27 @@ class Job:
         if _pausing.get() is self:
             raise JobError("nothing is played inside `paused`: ask after it")
         if self._objects_are_elsewhere:
-            raise JobError("this job has objects, which run only while the `Job` that has started it waits: ask that one, or put the code into files")
+            raise JobError(
+                "this job has objects, which run only while the `Job` that has started it waits: ask that one, or put the code into files"
+            )
         return self._request(route, body, timeout)
 
     def _request(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
         # After Ctrl-C, a script that saves its state must not wait for the reward that was interrupted.
         needs_objects = self._link and route not in ("GET /v1/state", "GET /v1/warnings")
         if needs_objects and _caller.is_in_object():
-            raise JobError("an object of a job cannot wait for a job with objects, because they run one at a time: put the code of the second job into files")
+            raise JobError(
+                "an object of a job cannot wait for a job with objects, because they run one at a time: put the code of the second job into files"
+            )
         try:
-            return _wire.request(self.url, self.key, route, body, timeout, _caller.wait if needs_objects or _caller.has_chores() else None)
+            return _wire.request(
+                self.url,
+                self.key,
+                route,
+                body,
+                timeout,
+                _caller.wait if needs_objects or _caller.has_chores() else None,
+            )
         except JobError as error:
             error.args = (_tasks.by_position(str(error)),)
             raise
@@ -315,13 +352,18 @@ def _assignments(settings: Settings) -> list[str]:
     """Returns settings for a job that cannot run objects."""
     keys = Keys(settings=settings)
     if keys.objects:
-        raise TypeError(f"{', '.join(keys.objects)} cannot be sent to a job that was started without objects: put the code into a file")
+        raise TypeError(
+            f"{', '.join(keys.objects)} cannot be sent to a job that was started without objects: put the code into a file"
+        )
     return keys.settings
 
 
 def _new_folder(keys: Keys) -> str:
     """Makes a folder for a job that has no file and names none, so that it starts also after an edit."""
-    if keys.file != os.devnull or any(setting.startswith(("name=", "output.dir=")) or setting.startswith("output=") and "dir" in setting for setting in keys.settings):
+    if keys.file != os.devnull or any(
+        setting.startswith(("name=", "output.dir=")) or setting.startswith("output=") and "dir" in setting
+        for setting in keys.settings
+    ):
         return ""
     for number in itertools.count(1):
         with contextlib.suppress(FileExistsError):

@@ -67,7 +67,11 @@ def replayed(row: Row) -> tuple[NDArray[Any] | None, Sets | None]:
 def decoded(entry: Mapping[str, Any]) -> Any:
     """Returns an entry of the column `arrays` without a copy of its data."""
     numbers = np.frombuffer(entry["data"], np.dtype(entry["dtype"]).newbyteorder("<"))
-    return Sets(numbers, np.asarray(entry["offsets"], np.int32)) if len(entry["offsets"]) else numbers.reshape(entry["shape"])
+    return (
+        Sets(numbers, np.asarray(entry["offsets"], np.int32))
+        if len(entry["offsets"])
+        else numbers.reshape(entry["shape"])
+    )
 
 
 def joined(parts: Sequence[Any], lengths: Sequence[int]) -> Any:

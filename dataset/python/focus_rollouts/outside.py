@@ -47,7 +47,13 @@ class Rollout:
     ended: bool = False
 
     def end(
-        self, reward: Any = None, *, agents: Mapping[str, float | None] | None = None, output: object = None, error: str = "", retry: bool = False
+        self,
+        reward: Any = None,
+        *,
+        agents: Mapping[str, float | None] | None = None,
+        output: object = None,
+        error: str = "",
+        retry: bool = False,
     ) -> None:
         """Ends the rollout. Without a reward, the job's `reward` scores it.
 
@@ -61,11 +67,18 @@ class Rollout:
             output = reward.get("output", reward) if output is None else output
             agents = reward["agents"] if agents is None and isinstance(reward.get("agents"), dict) else agents
             reward = reward.get("score", reward.get("reward"))
-        scores = None if agents is None else {name: None if score is None else float(score) for name, score in agents.items()}
+        scores = (
+            None
+            if agents is None
+            else {name: None if score is None else float(score) for name, score in agents.items()}
+        )
         number, text = _as_reward(reward), _as_output(reward if output is None else output)
         for score in (number, *(scores or {}).values()):
             if not abs(score or 0) <= _MAX_REWARD:
-                raise _NoReward(f"the reward is {score}, and must be a finite number from {-_MAX_REWARD} to {_MAX_REWARD}", text or str(score))
+                raise _NoReward(
+                    f"the reward is {score}, and must be a finite number from {-_MAX_REWARD} to {_MAX_REWARD}",
+                    text or str(score),
+                )
         self._end(reward=number, agents=scores, output=text, error=error, retry=retry)
 
     def _end(self, **fields: object) -> None:
@@ -97,8 +110,14 @@ def _traceback(error: BaseException, seen: set[int]) -> str:
     for cause in (handled, error.__cause__, *(error.exceptions if isinstance(error, BaseExceptionGroup) else ())):
         if cause is not None and id(cause) not in seen:
             text += _traceback(cause, seen)
-            text += "During handling of the above exception:\n" if cause is handled else "The above exception was the direct cause:\n"
-    kind = ConnectionError if isinstance(error, ConnectionError) else type(error)  # the name of a subclass can be anything
+            text += (
+                "During handling of the above exception:\n"
+                if cause is handled
+                else "The above exception was the direct cause:\n"
+            )
+    kind = (
+        ConnectionError if isinstance(error, ConnectionError) else type(error)
+    )  # the name of a subclass can be anything
     name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
     message = str(error).partition("\n")[0][:1000].strip()
     line = f"{name}: {message}" if message else name
@@ -121,7 +140,11 @@ def _as_output(value: object) -> str:
     """Returns a text or a number as it would be printed, and a collection, a dataclass or a pydantic model as JSON."""
     try:
         value = _as_plain(value)
-        text = json.dumps(value, ensure_ascii=False, default=_as_plain) if isinstance(value, dict | list | tuple) else str(value)
+        text = (
+            json.dumps(value, ensure_ascii=False, default=_as_plain)
+            if isinstance(value, dict | list | tuple)
+            else str(value)
+        )
     except (TypeError, ValueError, RecursionError):  # JSON has no tuple as a key, and no cycle
         text = str(value)
     return "" if value is None else text[-(1 << 20) :].encode(errors="replace").decode()  # focus keeps less

@@ -70,11 +70,16 @@ class Pack:
 
         size, count = 128, len(self.ids)
         # Kernels read whole blocks. No token sees the padding, whose end is 0.
-        ends, positions = (torch.as_tensor(np.pad(x, (0, -count % size)), device=device) for x in (self.ends, self.positions))
+        ends, positions = (
+            torch.as_tensor(np.pad(x, (0, -count % size)), device=device) for x in (self.ends, self.positions)
+        )
         starts = torch.arange(0, count, size, device=device)
         used = ((starts <= starts[:, None]) & (starts[:, None] < ends.view(-1, size).amax(1))).int()[None, None]
         return BlockMask.from_kv_blocks(
-            used.sum(-1).int(), used.argsort(descending=True, stable=True).int(), BLOCK_SIZE=size, seq_lengths=(count, count),
+            used.sum(-1).int(),
+            used.argsort(descending=True, stable=True).int(),
+            BLOCK_SIZE=size,
+            seq_lengths=(count, count),
             mask_mod=lambda batch, head, q, k: _sees(q, k, ends, positions, window),
         )
 
@@ -135,7 +140,9 @@ def _path(number: int, row: Row, known: dict[tuple[str, bytes], int]) -> _Path:
     for entry in pictures:
         start, end = entry["start"], entry["start"] + entry["length"]
         if any(row["loss_mask"][start:end]):
-            raise ValueError(f"row {number} trains a token of picture {entry['sha256']}: if you change the ids of a row, move the start of its pictures too")
+            raise ValueError(
+                f"row {number} trains a token of picture {entry['sha256']}: if you change the ids of a row, move the start of its pictures too"
+            )
         keys[start] = known.setdefault((entry["sha256"], ids[start:end].tobytes()), -1 - len(known))
     return _Path(number, row, ids, trained, arrays(row), pictures, keys)
 
@@ -163,11 +170,35 @@ def _tree(part: list[tuple[_Path, int]]) -> Pack:
         ids[new], positions[new], ends[nodes] = path.ids[shared:], np.arange(shared, len(path.ids)), count
         pictures += [moved(entry, int(nodes[entry["start"]])) for entry in path.pictures if entry["start"] >= shared]
         row, at = path.row, path.trained
-        old, sampled, advantages, weights = np.array([old_logprobs(row), row["logprobs"], row["advantages"], row["weights"]], np.float32)[:, at]
-        terms.append((nodes[at - 1], np.array(row["token_ids"], np.int64)[at], old, advantages, weights * np.exp(old - sampled), np.full(len(at), path.number)))
+        old, sampled, advantages, weights = np.array(
+            [old_logprobs(row), row["logprobs"], row["advantages"], row["weights"]], np.float32
+        )[:, at]
+        terms.append(
+            (
+                nodes[at - 1],
+                np.array(row["token_ids"], np.int64)[at],
+                old,
+                advantages,
+                weights * np.exp(old - sampled),
+                np.full(len(at), path.number),
+            )
+        )
     predictors, targets, old, advantages, weights, rows = map(np.concatenate, zip(*terms))
     sampling = np.concatenate([_sampling.of_tokens(path.row)[path.trained] for path, _ in part])
-    return Pack(ids, positions, ends, predictors, targets, old, advantages, weights, rows, _arrays(part), pictures, _sampled_with=sampling)
+    return Pack(
+        ids,
+        positions,
+        ends,
+        predictors,
+        targets,
+        old,
+        advantages,
+        weights,
+        rows,
+        _arrays(part),
+        pictures,
+        _sampled_with=sampling,
+    )
 
 
 def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:
@@ -176,9 +207,13 @@ def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:
     out = {}
     for name in dict.fromkeys(name for of_row in found for name in of_row):
         # Only an array that covers the prompt lacks the last token.
-        inputs = any(name in of_row and len(of_row[name]) < len(path.row["token_ids"]) for of_row, (path, _) in zip(found, part))
+        inputs = any(
+            name in of_row and len(of_row[name]) < len(path.row["token_ids"]) for of_row, (path, _) in zip(found, part)
+        )
         places = [np.arange(shared, len(path.ids)) if inputs else path.trained for path, shared in part]
-        out[name] = joined([_taken(of_row.get(name), at) for of_row, at in zip(found, places)], [len(at) for at in places])
+        out[name] = joined(
+            [_taken(of_row.get(name), at) for of_row, at in zip(found, places)], [len(at) for at in places]
+        )
     return out
 
 

@@ -56,7 +56,9 @@ class Tree(ABC):
     """Random numbers that depend only on the job's seed and the task."""
 
     @abstractmethod
-    def expand(self, nodes: Iterable[Node], steps: int = 0, train: bool = True, apart: bool = False) -> Coroutine[Any, Any, list[list[Node]]]:
+    def expand(
+        self, nodes: Iterable[Node], steps: int = 0, train: bool = True, apart: bool = False
+    ) -> Coroutine[Any, Any, list[list[Node]]]:
         """Lets the policy go on once from each node, and returns a path for each: the list of its new nodes. Await it.
 
         A path goes to the end of its rollout, or ends after `steps` replies or segments. That of a finished node has just this node.

@@ -19,7 +19,14 @@ _IDS = 1 + max(*_TOKENIZER["model"]["vocab"].values(), *(token["id"] for token i
 @contextlib.contextmanager
 def server(*flags, count=300):
     """Yields its URL."""
-    command = [_program.find(None), "fake-server", f"--tokenizer={_MODEL}", "--reply=chain:8", f"--experts={LAYERS},{PER_TOKEN},{count}", *flags]
+    command = [
+        _program.find(None),
+        "fake-server",
+        f"--tokenizer={_MODEL}",
+        "--reply=chain:8",
+        f"--experts={LAYERS},{PER_TOKEN},{count}",
+        *flags,
+    ]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield process.stdout.readline().strip()
@@ -30,7 +37,12 @@ def server(*flags, count=300):
 def model(folder):
     """Returns a folder that tells the shape of the experts, which SGLang does not send."""
     made = shutil.copytree(_MODEL, folder / "moe", ignore=shutil.ignore_patterns("*.safetensors"))
-    (made / "config.json").write_text(json.dumps(json.loads((made / "config.json").read_text()) | {"num_hidden_layers": LAYERS, "num_experts_per_tok": PER_TOKEN}))
+    (made / "config.json").write_text(
+        json.dumps(
+            json.loads((made / "config.json").read_text())
+            | {"num_hidden_layers": LAYERS, "num_experts_per_tok": PER_TOKEN}
+        )
+    )
     return str(made)
 
 

@@ -28,7 +28,14 @@ def pixels(images):
 @contextlib.contextmanager
 def server(model):
     """Yields its URL."""
-    command = [_program.find(None), "fake-server", f"--tokenizer={model}", f"--model={model}", "--reply=chain:4", "--generate=ids"]
+    command = [
+        _program.find(None),
+        "fake-server",
+        f"--tokenizer={model}",
+        f"--model={model}",
+        "--reply=chain:4",
+        "--generate=ids",
+    ]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield process.stdout.readline().strip()

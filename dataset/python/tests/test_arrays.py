@@ -26,8 +26,13 @@ class ArraysTest(unittest.TestCase):
     def job(self, *flags, **keys):
         self.url = self.enterContext(routed.server(*flags))
         usual = {
-            "tasks": {"count": 2}, "env": "calculator", "search": {"kind": "group", "size": 2}, "agent": {"max_steps": 2}, "sampling": {"top_k": 3},
-            "policy": {"kind": "server", "url": self.url, "tokenizer": routed.model(self.dir), "backoff": "1ms"}, "arrays": ["routed_experts", "sampling_mask"],
+            "tasks": {"count": 2},
+            "env": "calculator",
+            "search": {"kind": "group", "size": 2},
+            "agent": {"max_steps": 2},
+            "sampling": {"top_k": 3},
+            "policy": {"kind": "server", "url": self.url, "tokenizer": routed.model(self.dir), "backoff": "1ms"},
+            "arrays": ["routed_experts", "sampling_mask"],
         }
         (self.dir / "job.yaml").write_text(json.dumps({key: value for key, value in (usual | keys).items() if value}))
         return self.dir / "job.yaml"
@@ -49,7 +54,12 @@ class ArraysTest(unittest.TestCase):
         self.assert_true(rows)
         self.assert_true(list(Run(self.dir / "run", verify=True).rows()))
         for row, experts, sets in zip(rows, batch.arrays("routed_experts"), batch.arrays("sampling_mask"), strict=True):
-            self.assertTrue(any(numpy.shares_memory(experts, numpy.frombuffer(chunk.values.field("data").buffers()[2], "u1")) for chunk in batch.table["arrays"].chunks))
+            self.assertTrue(
+                any(
+                    numpy.shares_memory(experts, numpy.frombuffer(chunk.values.field("data").buffers()[2], "u1"))
+                    for chunk in batch.table["arrays"].chunks
+                )
+            )
             routed.assert_experts(row["token_ids"], experts)
             routed.assert_sets(row["token_ids"], row["sampled_mask"], sets)
         for one in (*pack(rows), *pack(rows, 1)):
@@ -64,16 +74,36 @@ class ArraysTest(unittest.TestCase):
             routed.assert_experts(row["token_ids"], trainers.verl(row)["routed_experts"])
             sample = trainers.slime(row)
             routed.assert_experts(sample["tokens"], sample["rollout_routed_experts"])
-            routed.assert_sets(sample["tokens"], sample["loss_mask"], numpy.split(sample["rollout_top_p_token_ids"], sample["rollout_top_p_token_offsets"][1:-1]))
+            routed.assert_sets(
+                sample["tokens"],
+                sample["loss_mask"],
+                numpy.split(sample["rollout_top_p_token_ids"], sample["rollout_top_p_token_offsets"][1:-1]),
+            )
 
     def test_a_pack_shares_only_tokens_with_the_same_experts(self):
         def row(*experts):
-            entry = {"name": "routed_experts", "dtype": "uint8", "shape": [3, 1, 1], "data": bytes(experts), "offsets": []}
+            entry = {
+                "name": "routed_experts",
+                "dtype": "uint8",
+                "shape": [3, 1, 1],
+                "data": bytes(experts),
+                "offsets": [],
+            }
             numbers = {key: [1.0] * 4 for key in ("logprobs", "advantages", "weights")}
-            return {"token_ids": [5, 6, 7, 8], "loss_mask": [0, 0, 0, 1], "valid": 1, "anchor_logprobs": None, "arrays": [entry], **numbers}
+            return {
+                "token_ids": [5, 6, 7, 8],
+                "loss_mask": [0, 0, 0, 1],
+                "valid": 1,
+                "anchor_logprobs": None,
+                "arrays": [entry],
+                **numbers,
+            }
 
         [one] = pack([row(1, 2, 3), row(1, 9, 3)])
-        self.assertEqual([one.arrays["routed_experts"][sees].ravel().tolist() for sees in one.mask()[one.predictors]], [[1, 2, 3], [1, 9, 3]])
+        self.assertEqual(
+            [one.arrays["routed_experts"][sees].ravel().tolist() for sees in one.mask()[one.predictors]],
+            [[1, 2, 3], [1, 9, 3]],
+        )
         self.assertEqual(len(one.ids), 5)
 
     def test_a_worker_plays(self):
@@ -81,13 +111,20 @@ class ArraysTest(unittest.TestCase):
         with socket.create_server(("127.0.0.1", 0)) as free:
             address = f"127.0.0.1:{free.getsockname()[1]}"
         with Job(self.job(*routed.SGLANG, search="tree-grpo"), out=self.dir / "run", listen=address) as job:
-            worker = self.enterContext(subprocess.Popen([_program.find(None), "work", f"nats://{address}", "--dir", self.dir / "worker"]))
+            worker = self.enterContext(
+                subprocess.Popen([_program.find(None), "work", f"nats://{address}", "--dir", self.dir / "worker"])
+            )
             self.addCleanup(worker.kill)
             self.assert_true(job.batch(2).rows())
 
     def test_a_killed_run_resumes_with_the_rows_of_its_log(self):
         # The server holds one request in the middle of the first run until that is killed.
-        path = self.job(*routed.SGLANG, "--fault=slow,from=18,to=19,delay=1h", agent={"max_steps": 9, "max_parse_failures": 99}, run={"concurrency": 1})
+        path = self.job(
+            *routed.SGLANG,
+            "--fault=slow,from=18,to=19,delay=1h",
+            agent={"max_steps": 9, "max_parse_failures": 99},
+            run={"concurrency": 1},
+        )
         command = [_program.find(None), "run", path, "--json", "--quiet", "--out"]
         with subprocess.Popen([*command, self.dir / "run"]) as first:
             while first.poll() is None and not self.stats()["faults"]:
@@ -96,7 +133,9 @@ class ArraysTest(unittest.TestCase):
             while first.poll() is None and not (log.exists() and b"routed_experts" in log.read_bytes()):
                 time.sleep(0.05)
             first.kill()
-        resumed, whole = (json.loads(subprocess.check_output([*command, self.dir / name, "--resume"])) for name in ("run", "whole"))
+        resumed, whole = (
+            json.loads(subprocess.check_output([*command, self.dir / name, "--resume"])) for name in ("run", "whole")
+        )
         self.assertGreater(resumed["replies"]["replayed"], 0)
         self.assertEqual(resumed["verified"]["digest"], whole["verified"]["digest"])
         self.assert_true(list(Run(self.dir / "run").rows()))
@@ -104,11 +143,21 @@ class ArraysTest(unittest.TestCase):
     def test_an_agent_program(self):
         def ask(rollout, messages, **more):
             headers = {"Authorization": f"Bearer {rollout.api_key}", "Content-Type": "application/json"}
-            request = urllib.request.Request(f"{rollout.base_url}/chat/completions", json.dumps({"messages": messages, **more}).encode(), headers)
+            request = urllib.request.Request(
+                f"{rollout.base_url}/chat/completions", json.dumps({"messages": messages, **more}).encode(), headers
+            )
             with DIRECT.open(request) as answer:
                 return [*messages, json.load(answer)["choices"][0]["message"], {"role": "user", "content": "Go on."}]
 
-        path = self.job(*routed.SGLANG, "--reply=steady:200", tasks=None, env=None, agent=None, player="program", search={"kind": "group", "size": 1})
+        path = self.job(
+            *routed.SGLANG,
+            "--reply=steady:200",
+            tasks=None,
+            env=None,
+            agent=None,
+            player="program",
+            search={"kind": "group", "size": 1},
+        )
         with concurrent.futures.ThreadPoolExecutor() as threads, Job(path, out=self.dir / "run") as job:
             played = threads.submit(job.play, [{"prompt": "Begin."}])
             with job.open_rollout() as rollout:

@@ -27,7 +27,12 @@ class Cosines(unittest.TestCase):
         for _ in range(100):
             reference, cheap = draw(rng, truth, 8, 1), draw(rng, biased, 4, 1, tokens=50)
             got.append([ceiling(reference)[0], *(cosine(cheap, reference, budget)[0] for budget in (1, 4, math.inf))])
-            want.append([plain(g, reference.gradient) for g in (truth, draw(rng, biased, 2, 1).gradient, draw(rng, biased, 8, 1).gradient, biased)])
+            want.append(
+                [
+                    plain(g, reference.gradient)
+                    for g in (truth, draw(rng, biased, 2, 1).gradient, draw(rng, biased, 8, 1).gradient, biased)
+                ]
+            )
         np.testing.assert_allclose(np.mean(got, 0), np.mean(want, 0), atol=0.03)
 
     def test_equal_strategies_seldom_differ_and_a_noisy_one_mostly_does(self):
@@ -43,7 +48,9 @@ class Cosines(unittest.TestCase):
 
     def test_the_interval_of_a_mean_is_that_of_student(self):
         x = np.arange(8.0)
-        np.testing.assert_allclose(interval(np.append(x.mean(), (x.sum() - x) / 7)), (3.5, 2.3646 * x.std(ddof=1) / 8**0.5), rtol=1e-3)
+        np.testing.assert_allclose(
+            interval(np.append(x.mean(), (x.sum() - x) / 7)), (3.5, 2.3646 * x.std(ddof=1) / 8**0.5), rtol=1e-3
+        )
 
     def test_no_gradient_has_no_cosine(self):
         rng = np.random.default_rng(1)

@@ -32,7 +32,9 @@ class JobTest(unittest.TestCase):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def job(self, *settings, path=SHORT, **more):
-        return self.enterContext(Job(path, out=self.dir / "run", set=["tasks.count=12", "search.size=4", *settings], **more))
+        return self.enterContext(
+            Job(path, out=self.dir / "run", set=["tasks.count=12", "search.size=4", *settings], **more)
+        )
 
     def test_the_state_outlives_sigterm(self):
         job = self.job()
@@ -62,29 +64,65 @@ class JobTest(unittest.TestCase):
         self.assertIn("reply-cut", [warning["code"] for warning in job.warnings()])
 
     def test_the_error_says_whether_a_resume_helps(self):
-        (self.dir / "job.yaml").write_text("reward: score.py\npolicy: tinylm\nagent: {max_tokens: 4}\nrun: {retries: -1, give_up_after: 4}\n")
-        for statement, advice in (("typo", "A resume cannot help"), ("raise ConnectionError", "start the training again")):
+        (self.dir / "job.yaml").write_text(
+            "reward: score.py\npolicy: tinylm\nagent: {max_tokens: 4}\nrun: {retries: -1, give_up_after: 4}\n"
+        )
+        for statement, advice in (
+            ("typo", "A resume cannot help"),
+            ("raise ConnectionError", "start the training again"),
+        ):
             (self.dir / "score.py").write_text(f"def score(response):\n    {statement}\n    return 1\n")
             job = self.job("tasks.count=0", path=self.dir / "job.yaml", replace=True)
             self.assertRaisesRegex(JobError, advice, job.play, [{"prompt": "1?"}, {"prompt": "2?"}])
             job.close()
 
     def test_rewind_has_metrics_of_its_own(self):
-        job = self.job("tasks.count=2", "search.size=2", "search.branches=2", "env.max_ops=2", "agent.max_tokens=4", path=runs.REPOSITORY / "examples/search/rewind.yaml")
+        job = self.job(
+            "tasks.count=2",
+            "search.size=2",
+            "search.branches=2",
+            "env.max_ops=2",
+            "agent.max_tokens=4",
+            path=runs.REPOSITORY / "examples/search/rewind.yaml",
+        )
         batch = job.batch(groups=2)
         branches = [row for row in batch.rows() if "rewound_to" in json.loads(row["info"])]
-        self.assertEqual((len(branches), batch.metrics["rewind/branches"], batch.metrics["rewind/rewound"], batch.metrics["rewind/no_branch"]), (4, 4, 2, 0))
+        self.assertEqual(
+            (
+                len(branches),
+                batch.metrics["rewind/branches"],
+                batch.metrics["rewind/rewound"],
+                batch.metrics["rewind/no_branch"],
+            ),
+            (4, 4, 2, 0),
+        )
 
     def test_metrics_have_what_rewards_and_steps_report(self):
         for name, value in (("a", 1), ("b", 3)):
             (self.dir / f"{name}.jsonl").write_text(json.dumps({"prompt": "Go.", "value": value}))
         (self.dir / "score.py").write_text("def score(response, value): return {'score': value / 10, 'tidy': value}")
-        (self.dir / "game.py").write_text("class Game:\n def reset(self, **row): pass\n def step(self, reply): return 'on', 0, False, {'cost': 2}")
-        keys = {"env": "game.py", "reward": "score.py", "policy": "tinylm", "python": {"workers": 1}, "agent": {"max_tokens": 4, "max_steps": 2}}
-        (self.dir / "job.yaml").write_text(json.dumps({"mix": [{"name": name, "tasks": f"{name}.jsonl"} for name in "ab"], **keys}))
+        (self.dir / "game.py").write_text(
+            "class Game:\n def reset(self, **row): pass\n def step(self, reply): return 'on', 0, False, {'cost': 2}"
+        )
+        keys = {
+            "env": "game.py",
+            "reward": "score.py",
+            "policy": "tinylm",
+            "python": {"workers": 1},
+            "agent": {"max_tokens": 4, "max_steps": 2},
+        }
+        (self.dir / "job.yaml").write_text(
+            json.dumps({"mix": [{"name": name, "tasks": f"{name}.jsonl"} for name in "ab"], **keys})
+        )
         job = self.job("tasks.count=2", "search.solved_above=0.2", path=self.dir / "job.yaml")
         metrics = job.batch(groups=2).metrics
-        want = {"rewards/score/tidy": 2, "sources/b/rewards/score/tidy": 3, "env/cost": 2, "env_sum/cost": 4, "success/mean": 0.5}
+        want = {
+            "rewards/score/tidy": 2,
+            "sources/b/rewards/score/tidy": 3,
+            "env/cost": 2,
+            "env_sum/cost": 4,
+            "success/mean": 0.5,
+        }
         self.assertEqual({name: metrics.get(name) for name in want}, want)
         rows = [{"prompt": "Run.", "value": 4}]
         self.assertEqual(job.play(rows, source="a").metrics["rewards/score/tidy"], 4)
@@ -93,12 +131,19 @@ class JobTest(unittest.TestCase):
     def test_one_source_of_a_mixture_is_evaluated(self):
         for name, column in (("sums", "prompt"), ("products", "ask")):
             (self.dir / f"{name}.jsonl").write_text(json.dumps({column: "2 and 3", "answer": 5}))
-        mix = [{"name": "sums", "tasks": "sums.jsonl"}, {"name": "products", "tasks": {"path": "products.jsonl", "columns": {"prompt": "ask"}}}]
-        (self.dir / "job.yaml").write_text(json.dumps({"mix": mix, "reward": "number", "agent": {"max_tokens": 4}, "policy": "tinylm"}))
+        mix = [
+            {"name": "sums", "tasks": "sums.jsonl"},
+            {"name": "products", "tasks": {"path": "products.jsonl", "columns": {"prompt": "ask"}}},
+        ]
+        (self.dir / "job.yaml").write_text(
+            json.dumps({"mix": mix, "reward": "number", "agent": {"max_tokens": 4}, "policy": "tinylm"})
+        )
         job = self.enterContext(Job(self.dir / "job.yaml", out=self.dir / "run"))
         rows = [{"ask": "3*4", "answer": 12}, {"ask": "3*5", "answer": 15}]
         for given, source, count in ((rows, "products", 2), (self.dir / "sums.jsonl", "sums", 1)):
-            self.assertEqual([task["source"] for task in job.evaluate(given, source=source, rollouts=1)["tasks"]], [source] * count)
+            self.assertEqual(
+                [task["source"] for task in job.evaluate(given, source=source, rollouts=1)["tasks"]], [source] * count
+            )
         with self.assertRaisesRegex(JobError, 'source="sums"'):
             job.evaluate(rows)
         with self.assertRaisesRegex(JobError, "Its sources: sums, products"):
@@ -106,7 +151,10 @@ class JobTest(unittest.TestCase):
         again = job.evaluate(rows, source="products", rollouts=1)
         lines = [json.loads(line) for line in (self.dir / "run/evaluations.jsonl").read_text().splitlines()]
         self.assertEqual([line["set"] == lines[0]["set"] for line in lines], [True, False, True])
-        self.assertEqual((lines[2]["success"], lines[2]["tasks"]), (again["success"]["value"], "2 tasks that the trainer gave for the source products"))
+        self.assertEqual(
+            (lines[2]["success"], lines[2]["tasks"]),
+            (again["success"]["value"], "2 tasks that the trainer gave for the source products"),
+        )
 
     def test_a_batch_has_the_rows_of_focus_run(self):
         job = self.job()
@@ -170,7 +218,9 @@ class JobTest(unittest.TestCase):
 
     def test_the_trainers_rows_come_back_in_their_order(self):
         (self.dir / "score.py").write_text("def score(response, answer):\n    return answer\n")
-        (self.dir / "job.yaml").write_text("tasks: {system: Count.}\nreward: score.py\npolicy: tinylm\nagent: {max_tokens: 4}\n")
+        (self.dir / "job.yaml").write_text(
+            "tasks: {system: Count.}\nreward: score.py\npolicy: tinylm\nagent: {max_tokens: 4}\n"
+        )
         job = self.job("tasks.count=0", path=self.dir / "job.yaml")
         rows = [{"id": f"t{n}", "prompt": f"{n}?", "answer": n} for n in (3, 0, 3, 2)]
         batch = job.play(rows)
@@ -184,7 +234,9 @@ class JobTest(unittest.TestCase):
         (self.dir / "score.py").write_text("def score(response, day=None):\n    return int(day[:4]) if day else -1\n")
         (self.dir / "job.yaml").write_text("reward: score.py\npolicy: tinylm\nagent: {max_tokens: 1}\n")
         job = self.job("tasks.count=0", path=self.dir / "job.yaml")
-        frame = pd.DataFrame({"prompt": ["a", "b"], "day": pd.to_datetime(["2020-01-02", None]), "level": pd.array([1, None])})
+        frame = pd.DataFrame(
+            {"prompt": ["a", "b"], "day": pd.to_datetime(["2020-01-02", None]), "level": pd.array([1, None])}
+        )
         for rows in (frame, (row for _, row in frame.iterrows())):
             self.assertEqual([group[0]["reward"] for group in job.play(rows)], [2020, -1])
         self.assertRaisesRegex(TypeError, "each row must be a dictionary", job.play, {"prompt": ["a", "b"]})
@@ -199,7 +251,10 @@ class JobTest(unittest.TestCase):
         self.assertEqual(got["tasks"], json.loads(printed)["results"][0]["tasks"])
 
     def test_errors_hide_the_secrets_of_the_job(self):
-        with unittest.mock.patch.dict(os.environ, MY_API_KEY="very-secret-text"), self.assertRaisesRegex(JobError, "checkpoint-") as raised:
+        with (
+            unittest.mock.patch.dict(os.environ, MY_API_KEY="very-secret-text"),
+            self.assertRaisesRegex(JobError, "checkpoint-") as raised,
+        ):
             self.job().update_weights("checkpoint-very-secret-text", 1)
         self.assertNotIn("very-secret", str(raised.exception))
 

@@ -34,7 +34,10 @@ CALL = '<tool_call>\n{"name": "look", "arguments": {"word": "%s"}}\n</tool_call>
 
 
 def values(batch):
-    return sorted(repr([list(row["token_ids"]), row["reward"], list(row["advantages"]), row["stop_reason"]]) for row in batch.rows())
+    return sorted(
+        repr([list(row["token_ids"]), row["reward"], list(row["advantages"]), row["stop_reason"]])
+        for row in batch.rows()
+    )
 
 
 def rewards(batch):
@@ -55,7 +58,15 @@ def cell(text):
 def run_script(text, typed=""):
     """Runs a script in a process group of its own."""
     variables = os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "dataset/python")}
-    return subprocess.run([sys.executable, "-c", text], input=typed, capture_output=True, text=True, check=False, env=variables, start_new_session=True)
+    return subprocess.run(
+        [sys.executable, "-c", text],
+        input=typed,
+        capture_output=True,
+        text=True,
+        check=False,
+        env=variables,
+        start_new_session=True,
+    )
 
 
 class ObjectTest(unittest.TestCase):
@@ -65,7 +76,17 @@ class ObjectTest(unittest.TestCase):
         self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
 
     def job(self, **keys):
-        return self.enterContext(Job({"policy": "tinylm", "search": {"size": 2}, "agent": {"max_tokens": 4}, "warnings": {"reply-cut": "ignore"}}, **keys))
+        return self.enterContext(
+            Job(
+                {
+                    "policy": "tinylm",
+                    "search": {"size": 2},
+                    "agent": {"max_tokens": 4},
+                    "warnings": {"reply-cut": "ignore"},
+                },
+                **keys,
+            )
+        )
 
     def scripted(self, *replies, **keys):
         pathlib.Path("script.yaml").write_text(json.dumps([{"prompt": "", "turns": [[reply] for reply in replies]}]))
@@ -77,11 +98,18 @@ class ObjectTest(unittest.TestCase):
 
 class SameAsFilesTest(ObjectTest):
     def test_the_methods_of_the_gallery(self):
-        cases = [("rival_notes", "search", "search"), ("gigpo", "credit", "advantages"), ("step_beam", "search", "search")]
+        cases = [
+            ("rival_notes", "search", "search"),
+            ("gigpo", "credit", "advantages"),
+            ("step_beam", "search", "search"),
+        ]
         for name, section, function in cases:
             with self.subTest(name):
                 keys = yaml.safe_load((METHODS / f"{name}.yaml").read_text())
-                objects = {f"{section}.kind": "python", f"{section}.path": cell((METHODS / f"{name}.py").read_text())[function]}
+                objects = {
+                    f"{section}.kind": "python",
+                    f"{section}.path": cell((METHODS / f"{name}.py").read_text())[function],
+                }
                 if "value" in keys:
                     objects["value"] = runpy.run_path(METHODS / keys["value"])["value"]
                 got, want = [], []
@@ -99,7 +127,10 @@ class SameAsFilesTest(ObjectTest):
         for tokens, rows in ((1, 4), (900, 2)):
             pathlib.Path("mine.py").write_text(source % tokens)
             keys = {"reward": lambda response: len(response), "python": {"workers": 1}}
-            got, want = (self.job(context=[{"kind": "segments", "tokens": 2}, one], **keys).play(ROWS[:1]) for one in (cell(source % tokens)["compact"], "mine.py"))
+            got, want = (
+                self.job(context=[{"kind": "segments", "tokens": 2}, one], **keys).play(ROWS[:1])
+                for one in (cell(source % tokens)["compact"], "mine.py")
+            )
             self.assertEqual(values(got), values(want))
             self.assertEqual(len(values(got)), rows)
 
@@ -160,7 +191,14 @@ class InTheCallerTest(ObjectTest):
             return bonus
 
         def state():
-            return random.getstate(), pickle.dumps(np.random.get_state()), signal.getsignal(signal.SIGINT), list(sys.meta_path), list(sys.path), os.stat
+            return (
+                random.getstate(),
+                pickle.dumps(np.random.get_state()),
+                signal.getsignal(signal.SIGINT),
+                list(sys.meta_path),
+                list(sys.path),
+                os.stat,
+            )
 
         before = state()
         bonus = 1
@@ -267,7 +305,9 @@ class InTheCallerTest(ObjectTest):
 
         self.assertEqual(rewards(self.with_tools(env=[look]).play(ROWS)), [5] * 4)
         self.assertEqual(rewards(self.with_tools(tools=[look], env={"threads": 4}).play(ROWS)), [50] * 4)
-        job = self.with_tools(tools=[look], env=Shop, reward=[tool_results, lambda environments: [one.price for one in environments]])
+        job = self.with_tools(
+            tools=[look], env=Shop, reward=[tool_results, lambda environments: [one.price for one in environments]]
+        )
         self.assertEqual(rewards(job.play(ROWS)), [105] * 4)
 
     def test_the_script_may_change_its_method_between_batches(self):
@@ -332,7 +372,10 @@ class InterruptTest(ObjectTest):
                 await t.expand([t.root] * (2 if spoilt("search") else 1))
 
             keys = {
-                "reward": [lambda response: len(response) + spoilt("reward"), lambda environments: [e.moves + spoilt("reader") for e in environments]],
+                "reward": [
+                    lambda response: len(response) + spoilt("reward"),
+                    lambda environments: [e.moves + spoilt("reader") for e in environments],
+                ],
                 "credit": lambda rollouts: [r.reward + spoilt("credit") for r in rollouts],
             }
             started = False
@@ -413,7 +456,10 @@ print(Job(policy="tinylm", reward=score, agent={"max_tokens": 2}).play([{"prompt
 
         calls = []
         self.assertEqual(sorted(rewards(self.job(reward=forking).play(ROWS[:1], timeout=120))), [1, 2])
-        job = self.scripted("raise KeyboardInterrupt", reward={"path": lambda response: exec(response), "on_error": "zero"})  # noqa: S102
+        job = self.scripted(
+            "raise KeyboardInterrupt",
+            reward={"path": lambda response: exec(response), "on_error": "zero"},  # noqa: S102
+        )
         self.assertEqual(rewards(job.play(ROWS[:1])), [0, 0])
 
 
@@ -439,11 +485,19 @@ def score(response, scale=2, w=[1], cache={}):
         for old, new in (("{1, 2}", "{1, 3}"), ("scale=2", "scale=3"), ("+ BONUS", "- BONUS"), ("w=[1]", "w=[2]")):
             with self.subTest(new), self.assertRaisesRegex(JobError, "object:score has changed.*replace=True"):
                 self.job(reward=cell(self.SOURCE.replace(old, new))["score"], out="run")
-        self.assertIn("object-variables", str(self.job(reward=cell(self.SOURCE.replace("': 1", "': 2"))["score"], out="run").warnings()))
+        self.assertIn(
+            "object-variables",
+            str(self.job(reward=cell(self.SOURCE.replace("': 1", "': 2"))["score"], out="run").warnings()),
+        )
 
     def test_a_script_that_is_its_own_reward_is_refused(self):
-        pathlib.Path("train.py").write_text("from focus_rollouts import Job\ndef score(response):\n    return 1\nJob(policy='none')\n")
-        with unittest.mock.patch.dict(os.environ, PYTHONPATH=str(runs.REPOSITORY / "dataset/python")), self.assertRaisesRegex(JobError, "train.py:4: this line starts a job"):
+        pathlib.Path("train.py").write_text(
+            "from focus_rollouts import Job\ndef score(response):\n    return 1\nJob(policy='none')\n"
+        )
+        with (
+            unittest.mock.patch.dict(os.environ, PYTHONPATH=str(runs.REPOSITORY / "dataset/python")),
+            self.assertRaisesRegex(JobError, "train.py:4: this line starts a job"),
+        ):
             self.job(reward="train.py", python={"workers": 1})
 
     def test_what_needs_a_file_or_cannot_work_is_named(self):
@@ -462,7 +516,11 @@ def score(response, scale=2, w=[1], cache={}):
             "call_time: object:tools .* into a file": {"tools": [look], "env": {"limits": {"call_time": "1s"}}},
             "object:score runs only in the Python process": {"listen": "127.0.0.1:0"},
             "object:in_sandbox: it uses focus_sandbox": {"reward": in_sandbox},
-            "both as objects, or both as files": {"env": {"path": TESTDATA / "game.py", "name": "Game"}, "reward": lambda environments: [], "python": {"workers": 1}},
+            "both as objects, or both as files": {
+                "env": {"path": TESTDATA / "game.py", "name": "Game"},
+                "reward": lambda environments: [],
+                "python": {"workers": 1},
+            },
             "two tools have the name look": {"tools": [look, look]},
             "define it with `def`": {"tools": [functools.partial(look)]},
             "must be a list of functions": {"tools": look},

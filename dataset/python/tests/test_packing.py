@@ -9,8 +9,13 @@ def random_rows(seed, count=12, longest=10):
     rng = random.Random(seed)
     return [
         {
-            "token_ids": rng.choices((3, 259), k=n + 1), "loss_mask": [0, *rng.choices((0, 1), k=n)], "valid": rng.random() < 0.9, "anchor_logprobs": None,
-            "logprobs": rng.choices((-1, -2), k=n + 1), "advantages": rng.choices((-1, 1), k=n + 1), "weights": rng.choices((0.5, 2), k=n + 1),
+            "token_ids": rng.choices((3, 259), k=n + 1),
+            "loss_mask": [0, *rng.choices((0, 1), k=n)],
+            "valid": rng.random() < 0.9,
+            "anchor_logprobs": None,
+            "logprobs": rng.choices((-1, -2), k=n + 1),
+            "advantages": rng.choices((-1, 1), k=n + 1),
+            "weights": rng.choices((0.5, 2), k=n + 1),
         }
         for n in rng.choices(range(longest), k=count)
     ]
@@ -21,17 +26,32 @@ class Packing(unittest.TestCase):
         for seed in range(50):
             rows = random_rows(seed)
             want = [
-                (i, tuple(row["token_ids"][:at]), *(row[key][at] for key in ("token_ids", "logprobs", "advantages", "weights")))
-                for i, row in enumerate(rows) for at, trained in enumerate(row["loss_mask"]) if trained and row["valid"]
+                (
+                    i,
+                    tuple(row["token_ids"][:at]),
+                    *(row[key][at] for key in ("token_ids", "logprobs", "advantages", "weights")),
+                )
+                for i, row in enumerate(rows)
+                for at, trained in enumerate(row["loss_mask"])
+                if trained and row["valid"]
             ]
             for limit in (None, 1, 7, 15):
                 got = []
                 for p in pack(rows, limit):
                     sees = p.mask()
                     self.assertEqual(p.positions.tolist(), (sees.sum(1) - 1).tolist())
-                    self.assertEqual(len({tuple(p.ids[line]) for line in sees}), len(p.ids), "a prefix is computed twice")
+                    self.assertEqual(
+                        len({tuple(p.ids[line]) for line in sees}), len(p.ids), "a prefix is computed twice"
+                    )
                     self.assertTrue(limit is None or len(p.ids) <= limit or sees[-1].all())
-                    got += zip(p.rows, (tuple(p.ids[sees[at]]) for at in p.predictors), p.targets, p.old_logprobs, p.advantages, p.weights)
+                    got += zip(
+                        p.rows,
+                        (tuple(p.ids[sees[at]]) for at in p.predictors),
+                        p.targets,
+                        p.old_logprobs,
+                        p.advantages,
+                        p.weights,
+                    )
                 self.assertCountEqual(got, want, (seed, limit))
 
     def test_rows_are_split_only_if_they_do_not_fit(self):

@@ -47,7 +47,10 @@ class Stored(unittest.TestCase):
         *self.texts, self.first, self.second = Run(self.dir).rows()
 
     def test_each_row_has_its_own(self):
-        self.assertEqual([pixels(pictures(row)) for row in (self.first, self.second)], [coloured("red", "green"), coloured("red", "blue")])
+        self.assertEqual(
+            [pixels(pictures(row)) for row in (self.first, self.second)],
+            [coloured("red", "green"), coloured("red", "blue")],
+        )
         self.assertEqual([image for row in [*self.texts, *Run(DATA / "v4").rows()] for image in pictures(row)], [])
 
     def test_a_pickle_has_each_picture_once_and_needs_no_folder(self):
@@ -80,16 +83,32 @@ class Stored(unittest.TestCase):
         ids = self.first["token_ids"]
         self.assertEqual(packed.ids.tolist(), ids[:-1] + ids[12:-1])
         self.assertEqual([entry["start"] for entry in packed.pictures], [2, 12, 19])
-        for predictor, number in zip(packed.predictors[packed.targets == ids[-1]], packed.rows[packed.targets == ids[-1]], strict=True):
+        for predictor, number in zip(
+            packed.predictors[packed.targets == ids[-1]], packed.rows[packed.targets == ids[-1]], strict=True
+        ):
             seen = [entry["sha256"] for entry in packed.pictures if packed.mask()[predictor, entry["start"]]]
-            self.assertEqual(seen, [entry["sha256"] for entry in (self.second if number == 1 else self.first)["pictures"]])
+            self.assertEqual(
+                seen, [entry["sha256"] for entry in (self.second if number == 1 else self.first)["pictures"]]
+            )
 
     def test_a_pack_cuts_no_picture(self):
         def routed(differs_at):
             experts = (numpy.arange(19) == differs_at).astype(numpy.uint8)
-            return self.first | {"arrays": [{"name": "routed_experts", "dtype": "uint8", "shape": [19, 1, 1], "data": experts.tobytes(), "offsets": []}]}
+            return self.first | {
+                "arrays": [
+                    {
+                        "name": "routed_experts",
+                        "dtype": "uint8",
+                        "shape": [19, 1, 1],
+                        "data": experts.tobytes(),
+                        "offsets": [],
+                    }
+                ]
+            }
 
-        other_ids = self.first | {"token_ids": [7 if at == 14 else token for at, token in enumerate(self.first["token_ids"])]}
+        other_ids = self.first | {
+            "token_ids": [7 if at == 14 else token for at, token in enumerate(self.first["token_ids"])]
+        }
         for name, rows in ("other experts", [routed(None), routed(14)]), ("other ids", [self.first, other_ids]):
             [packed] = pack(rows)
             self.assertEqual((len(packed.ids), [entry["start"] for entry in packed.pictures]), (26, [2, 12, 19]), name)
@@ -99,11 +118,24 @@ class Stored(unittest.TestCase):
             pack([self.first | {"loss_mask": [int(at == 12) for at in range(20)]}])
 
     def test_each_converter_passes_them_on_or_refuses(self):
-        row = self.first | {"weights": [1.0] * 20, "branch": []} | dict.fromkeys(("group_id", "rollout_id", "sample_id"), "1")
+        row = (
+            self.first
+            | {"weights": [1.0] * 20, "branch": []}
+            | dict.fromkeys(("group_id", "rollout_id", "sample_id"), "1")
+        )
         self.assertEqual(pixels(trainers.verl(row)["multi_modal_data"]["images"]), coloured("red", "green"))
         self.assertNotIn("multi_modal_data", trainers.verl(self.texts[0]))
-        for name, arguments in {"trl": [[row]], "prime_rl": [row, "env"], "nemo_rl": [row, 0], "areal": [row, {}], "tinker": [row]}.items():
-            with self.subTest(name), self.assertRaisesRegex(ValueError, "has pictures, and .* would train without them"):
+        for name, arguments in {
+            "trl": [[row]],
+            "prime_rl": [row, "env"],
+            "nemo_rl": [row, 0],
+            "areal": [row, {}],
+            "tinker": [row],
+        }.items():
+            with (
+                self.subTest(name),
+                self.assertRaisesRegex(ValueError, "has pictures, and .* would train without them"),
+            ):
                 getattr(trainers, name)(*arguments)
         self.assertRaisesRegex(ValueError, "there is no processor", trainers.slime, row)
 
@@ -123,7 +155,9 @@ class Sent(unittest.TestCase):
         exif = Image.Exif()
         exif[0x0112] = 6
         received = self.received(Image.open(io.BytesIO(file_of(noise(1), exif=exif))))
-        self.assertEqual((pixels([received]), dict(received.getexif())), (pixels([noise(1).rotate(-90, expand=True)]), {}))
+        self.assertEqual(
+            (pixels([received]), dict(received.getexif())), (pixels([noise(1).rotate(-90, expand=True)]), {})
+        )
 
     def test_only_the_bytes_of_a_picture(self):
         for kind in "PNG", "JPEG", "GIF", "WEBP", "BMP", "TIFF":
@@ -136,15 +170,30 @@ class Live(unittest.TestCase):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         model = self.tokenizer()
         policy = {"kind": "server", "url": self.enterContext(shown.server(model)), "tokenizer": str(model)}
-        (self.dir / "job.yaml").write_text(json.dumps({"policy": policy, "reward": "number", "search": {"kind": "group", "size": 2}, "agent": {"max_tokens": 4}}))
+        (self.dir / "job.yaml").write_text(
+            json.dumps(
+                {
+                    "policy": policy,
+                    "reward": "number",
+                    "search": {"kind": "group", "size": 2},
+                    "agent": {"max_tokens": 4},
+                }
+            )
+        )
         self.job = self.enterContext(Job(self.dir / "job.yaml", out=self.dir / "run"))
 
     def tokenizer(self):
         """Returns the folder of the embedded model, with Qwen's tokens for pictures."""
-        folder = shutil.copytree(runs.REPOSITORY / "policy/tinylm/model", self.dir / "model", ignore=shutil.ignore_patterns("*.safetensors", "config.json"))
+        folder = shutil.copytree(
+            runs.REPOSITORY / "policy/tinylm/model",
+            self.dir / "model",
+            ignore=shutil.ignore_patterns("*.safetensors", "config.json"),
+        )
         tokenizer = json.loads((folder / "tokenizer.json").read_bytes())
         last = max(*tokenizer["model"]["vocab"].values(), *(token["id"] for token in tokenizer["added_tokens"]))
-        tokenizer["added_tokens"] += [{"id": number, "content": token, "special": True} for number, token in enumerate(MARKS, last + 1)]
+        tokenizer["added_tokens"] += [
+            {"id": number, "content": token, "special": True} for number, token in enumerate(MARKS, last + 1)
+        ]
         (folder / "tokenizer.json").write_text(json.dumps(tokenizer))
         (folder / "chat_template.jinja").write_text(
             "{% for m in messages %}<|im_start|>{{ m.role }}\n{% if m.content is string %}{{ m.content }}{% else %}{% for part in m.content %}"
@@ -156,9 +205,18 @@ class Live(unittest.TestCase):
     def test_images_and_bytes_come_back_also_after_the_job_has_ended(self):
         question = {"prompt": "How many?", "answer": 1}
         parts = [{"type": "image", "image": noise(4)}, {"type": "text", "text": "How many?"}]
-        forms = [{"image": noise(1)}, {"images": [file_of(noise(2))]}, {"image": {"bytes": file_of(noise(3)), "path": "gone.png"}}, {"prompt": [{"role": "user", "content": parts}]}]
+        forms = [
+            {"image": noise(1)},
+            {"images": [file_of(noise(2))]},
+            {"image": {"bytes": file_of(noise(3)), "path": "gone.png"}},
+            {"prompt": [{"role": "user", "content": parts}]},
+        ]
         own = [self.job.play([question | form]) for form in forms]
-        remote = asyncio.run(AsyncJob(Job.connect(self.job.url, self.job.key)).play([question | {"image": noise(seed)} for seed in (1, 2, 3, 4)]))
+        remote = asyncio.run(
+            AsyncJob(Job.connect(self.job.url, self.job.key)).play(
+                [question | {"image": noise(seed)} for seed in (1, 2, 3, 4)]
+            )
+        )
         sent = pickle.dumps(remote)
         self.job.close()
         want = [pixels([noise(seed)]) for seed in (1, 2, 3, 4) for _ in range(2)]
@@ -168,6 +226,10 @@ class Live(unittest.TestCase):
         self.assertNotIn(self.job.key.encode(), sent)
 
     def test_what_the_job_sends_is_checked(self):
-        [row, _] = Job.connect(self.job.url, self.job.key).play([{"prompt": "How many?", "answer": 1, "image": noise(1)}]).rows()
+        [row, _] = (
+            Job.connect(self.job.url, self.job.key)
+            .play([{"prompt": "How many?", "answer": 1, "image": noise(1)}])
+            .rows()
+        )
         with mock.patch.object(_wire, "request", return_value=pyarrow.py_buffer(file_of(noise(2)))):
             self.assertRaisesRegex(JobError, "damaged", pictures, row)

@@ -52,7 +52,9 @@ class PlayTest(unittest.TestCase):
     def setUp(self):
         self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
         self.said = self.enterContext(contextlib.redirect_stderr(io.StringIO()))
-        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))  # a background job ignores it
+        self.addCleanup(
+            signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler)
+        )  # a background job ignores it
 
     def play(self, **keys):
         return play(JOB, **{"tasks": ROWS, "reward": score} | keys)
@@ -91,7 +93,9 @@ class PlayTest(unittest.TestCase):
         self.play(out="a")
         self.play(out="a")
         self.assertIn("a is complete", self.said.getvalue())
-        self.assertRaisesRegex(JobError, 'score.* has changed.* replace=True.* reuse="a"', self.play, out="a", reward=edited())
+        self.assertRaisesRegex(
+            JobError, 'score.* has changed.* replace=True.* reuse="a"', self.play, out="a", reward=edited()
+        )
         self.assertRaisesRegex(JobError, "rows are different.* replace=True", self.play, out="a", tasks=ROWS[::-1])
         self.assertEqual(replies(self.play(reward=edited(), reuse="a").path)["asked"], 0)
         self.assertEqual({row["reward"] for row in self.play(out="a", reward=edited(), replace=True).rows()}, {-1})
@@ -102,7 +106,9 @@ class PlayTest(unittest.TestCase):
 
         self.interrupt(reward=with_bonus(1))
         self.assertEqual(self.play(reward=with_bonus(2)).path.name, "run-2")
-        self.assertRaisesRegex(JobError, "a variable that .* has changed", self.play, reward=with_bonus(1), out="runs/run-2")
+        self.assertRaisesRegex(
+            JobError, "a variable that .* has changed", self.play, reward=with_bonus(1), out="runs/run-2"
+        )
         self.play(reward=with_bonus(2), out="runs/run")
         self.assertIn("variables that had other values", self.said.getvalue())
 
@@ -110,7 +116,9 @@ class PlayTest(unittest.TestCase):
         with self.assertRaisesRegex(JobError, "tasks.count: 9 is too large") as caught:
             self.play(set={"tasks.count": 9})
         self.assertNotIn(os.devnull, str(caught.exception))
-        self.assertRaisesRegex(JobError, r": tasks\[1\]: the row has no prompt", self.play, tasks=[ROWS[0], {"answer": 1}])
+        self.assertRaisesRegex(
+            JobError, r": tasks\[1\]: the row has no prompt", self.play, tasks=[ROWS[0], {"answer": 1}]
+        )
         self.assertEqual(os.listdir("runs"), [])
         self.assertRaisesRegex(JobError, "status 1 before the job did", self.play, program="false")
 
@@ -118,7 +126,10 @@ class PlayTest(unittest.TestCase):
         def broken(response):
             raise ConnectionError(f"no judge for {os.environ['JUDGE_API_KEY']}")
 
-        with unittest.mock.patch.dict(os.environ, JUDGE_API_KEY="made-up-9f8e7d6c5b4a"), self.assertRaisesRegex(JobError, "(?s)no judge.*the same call") as caught:
+        with (
+            unittest.mock.patch.dict(os.environ, JUDGE_API_KEY="made-up-9f8e7d6c5b4a"),
+            self.assertRaisesRegex(JobError, "(?s)no judge.*the same call") as caught,
+        ):
             self.play(reward=broken, run={"retries": -1, "give_up_after": 4})
         self.assertNotRegex(str(caught.exception) + self.said.getvalue(), "--resume|9f8e7d6c5b4a")
 
@@ -133,7 +144,10 @@ class PlayTest(unittest.TestCase):
         os.chmod("focus", 0o700)
         script = f"import focus_rollouts; focus_rollouts.play({JOB}, env='countdown', tasks=dict(count=100, epochs=10000), program='./focus')"
         environ = os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "dataset/python")}
-        with subprocess.Popen([sys.executable, "-c", script], env=environ, stderr=subprocess.PIPE) as caller, open("alive") as alive:
+        with (
+            subprocess.Popen([sys.executable, "-c", script], env=environ, stderr=subprocess.PIPE) as caller,
+            open("alive") as alive,
+        ):
             next(line for line in caller.stderr if b"/2000000" in line)
             caller.kill()
             self.assertTrue(select.select([alive], [], [], 120)[0])
@@ -146,4 +160,6 @@ class PlayTest(unittest.TestCase):
             bar.show(1, 4, ["1/4", "x" * 50, "ETA"])
             bar.show(4, 4, ["4/4"])
             bar.say("done")
-        self.assertEqual(self.said.getvalue(), "\r[#####...............]  1/4  ETA\r[####################]  4/4     \ndone\n")
+        self.assertEqual(
+            self.said.getvalue(), "\r[#####...............]  1/4  ETA\r[####################]  4/4     \ndone\n"
+        )

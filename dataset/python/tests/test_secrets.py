@@ -25,7 +25,9 @@ class SecretsTest(unittest.TestCase):
         keys = {name: f"SECRET_{name}" for name in ("FOCUS_JOB_KEY", "FOCUS_VIEW_KEY", "FOCUS_QUEUE_TOKEN")}
         self.enterContext(unittest.mock.patch.dict(os.environ, keys))
         (folder / "score.py").write_text(REWARD)
-        (folder / "job.yaml").write_text("{reward: score.py, policy: tinylm, search: {size: 2}, agent: {max_tokens: 4}}")
+        (folder / "job.yaml").write_text(
+            "{reward: score.py, policy: tinylm, search: {size: 2}, agent: {max_tokens: 4}}"
+        )
         with Job(folder / "job.yaml", out=folder / "run", set={"reward.args.api_key": "SECRET_OF_THE_JUDGE"}) as job:
             self.assertEqual(job.key, "SECRET_FOCUS_JOB_KEY")
             self.assertEqual(job.play([{"prompt": "1+1"}]).table["reward"].to_pylist(), [0, 0])

@@ -12,16 +12,34 @@ from focus_rollouts import Run, _program
 
 
 def lines_of(run):
-    return [(name, html.unescape(text)) for name, text in re.findall("<th .*?>(.*?)</th><td .*?>(.*?)</td>", run._repr_html_())]
+    return [
+        (name, html.unescape(text))
+        for name, text in re.findall("<th .*?>(.*?)</th><td .*?>(.*?)</td>", run._repr_html_())
+    ]
 
 
 class SummaryTest(unittest.TestCase):
     def test_each_line_is_one_of_focus_and_names_are_escaped(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="<script>")))
-        (folder / "score.py").write_text("def score(completions, completion_ids, **_):\n    return [sum(ids) % 7 / 2 for ids in completion_ids]\n")
+        (folder / "score.py").write_text(
+            "def score(completions, completion_ids, **_):\n    return [sum(ids) % 7 / 2 for ids in completion_ids]\n"
+        )
         reward = "reward={path: score.py, as: <script>, weight: 0.5}"
-        settings = ["tasks.count=3", "search={size: 2, solved_above: 1.25}", "env.limits.round_calls=2", "sampling.top_k=5", runs.FOLDS, reward]
-        command = [_program.find(None), "run", runs.REPOSITORY / "examples/notes.yaml", "--out=run", *(f"--set={one}" for one in settings)]
+        settings = [
+            "tasks.count=3",
+            "search={size: 2, solved_above: 1.25}",
+            "env.limits.round_calls=2",
+            "sampling.top_k=5",
+            runs.FOLDS,
+            reward,
+        ]
+        command = [
+            _program.find(None),
+            "run",
+            runs.REPOSITORY / "examples/notes.yaml",
+            "--out=run",
+            *(f"--set={one}" for one in settings),
+        ]
         done = subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True)
         printed = " ".join(done.stdout.split())
         run = Run(folder / "run")

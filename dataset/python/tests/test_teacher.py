@@ -30,9 +30,13 @@ async def play(messages, base_url, api_key):
 class TeacherTest(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (self.dir / "tasks.jsonl").write_text("".join(f'{{"prompt": "3 {i}", "solution": "3+{i}"}}\n' for i in range(4)))
+        (self.dir / "tasks.jsonl").write_text(
+            "".join(f'{{"prompt": "3 {i}", "solution": "3+{i}"}}\n' for i in range(4))
+        )
         self.path = self.dir / "job.yaml"
-        self.path.write_text("{tasks: tasks.jsonl, policy: tinylm, credit: distill, search: {size: 2}, agent: {max_tokens: 8}, python: {workers: 1}}")
+        self.path.write_text(
+            "{tasks: tasks.jsonl, policy: tinylm, credit: distill, search: {size: 2}, agent: {max_tokens: 8}, python: {workers: 1}}"
+        )
         self.other = shutil.copytree(runs.REPOSITORY / "policy/tinylm/model", self.dir / "other")
         weights = bytearray((self.other / "model.safetensors").read_bytes())
         weights[-65536::4] = bytes(16384)
@@ -54,7 +58,10 @@ class TeacherTest(unittest.TestCase):
     def test_the_rows_of_a_program(self):
         (self.dir / "agent.py").write_text(PROGRAM)
         player = f"player={{kind: program, path: {self.dir}/agent.py}}"
-        plain, hinted = (self.job(name, teacher, player).batch(1).rows() for name, teacher in (("plain", "tinylm"), ("hinted", "{hint: solution}")))
+        plain, hinted = (
+            self.job(name, teacher, player).batch(1).rows()
+            for name, teacher in (("plain", "tinylm"), ("hinted", "{hint: solution}"))
+        )
         self.assertGreater(len({row["agent"] for row in plain}), 1)
         for row, other in zip(plain, hinted, strict=True):
             self.assertTrue(trainable(row))
@@ -69,7 +76,9 @@ class TeacherTest(unittest.TestCase):
         with socket.create_server(("127.0.0.1", 0)) as free:
             address = f"127.0.0.1:{free.getsockname()[1]}"
         job = self.job("many", teacher, listen=address)
-        worker = self.enterContext(subprocess.Popen([_program.find(None), "work", f"nats://{address}", "--dir", self.dir / "worker"], cwd="/"))
+        worker = self.enterContext(
+            subprocess.Popen([_program.find(None), "work", f"nats://{address}", "--dir", self.dir / "worker"], cwd="/")
+        )
         self.addCleanup(worker.kill)
         self.assertEqual(job.batch(2, timeout=300).rows(), want)
         self.assertTrue(list(self.dir.glob("worker/**/teacher-*/model.safetensors")))
@@ -78,7 +87,9 @@ class TeacherTest(unittest.TestCase):
         (self.dir / "score.py").write_text("def score(response): return len(response)")
         for row in self.job("run", "tinylm", "credit=grpo", f"reward={self.dir}/score.py").batch(1).rows():
             sample = trainers.slime(row)
-            np.testing.assert_allclose(sample["teacher_log_probs"], sample["rollout_log_probs"], atol=1e-3)  # it is the same model
+            np.testing.assert_allclose(
+                sample["teacher_log_probs"], sample["rollout_log_probs"], atol=1e-3
+            )  # it is the same model
 
     def test_a_trainer_that_gets_only_rewards_is_refused(self):
         batch = self.job("run", "tinylm").batch(1)

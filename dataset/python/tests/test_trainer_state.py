@@ -54,12 +54,19 @@ class TrainerStateTest(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
         with socket.create_server(("127.0.0.1", 0)) as free:
             address = f"127.0.0.1:{free.getsockname()[1]}"
-        worker = self.enterContext(subprocess.Popen([_program.find(None), "work", f"nats://{address}", "--dir", self.dir / "worker"]))
+        worker = self.enterContext(
+            subprocess.Popen([_program.find(None), "work", f"nats://{address}", "--dir", self.dir / "worker"])
+        )
         self.addCleanup(worker.kill)
         log, start = self.enterContext((self.dir / "log").open("w")), subprocess.Popen
-        with mock.patch("subprocess.Popen", lambda *args, **more: start(*args, stderr=log, **more)), self.job(version=1, listen=address) as job:
+        with (
+            mock.patch("subprocess.Popen", lambda *args, **more: start(*args, stderr=log, **more)),
+            self.job(version=1, listen=address) as job,
+        ):
             self.assertEqual([progress(job) for _ in range(8)], [1 / 8] * 8)
             job.update_weights(MODEL, 3)
             self.assertEqual(progress(job), 3 / 8)
             self.assertEqual(job.evaluate(ROWS, rollouts=1)["mean_reward"], 3 / 8)
-        self.assertEqual((self.dir / "log").read_text().count("reward progress gave 0.125 to each of the first 16 rollouts"), 1)
+        self.assertEqual(
+            (self.dir / "log").read_text().count("reward progress gave 0.125 to each of the first 16 rollouts"), 1
+        )

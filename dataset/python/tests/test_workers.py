@@ -38,7 +38,11 @@ class WorkersTest(unittest.TestCase):
             self.address = f"127.0.0.1:{free.getsockname()[1]}"
 
     def worker(self):
-        process = self.enterContext(subprocess.Popen([_program.find(None), "work", f"nats://{self.address}", "--dir", self.dir / "worker"], cwd="/"))
+        process = self.enterContext(
+            subprocess.Popen(
+                [_program.find(None), "work", f"nats://{self.address}", "--dir", self.dir / "worker"], cwd="/"
+            )
+        )
         self.addCleanup(process.kill)
         return process
 
@@ -62,8 +66,12 @@ class WorkersTest(unittest.TestCase):
         self.assertEqual(worker.wait(), 0)
 
     def test_workers_play_an_evaluation_before_the_first_rows(self):
-        (self.dir / "job.yaml").write_text("{reward: score.py, policy: tinylm, search: {size: 2}, agent: {max_tokens: 8}, python: {workers: 1}}")
-        (self.dir / "score.py").write_text("import os\ndef score(response): return sum(map(ord, response)) * (os.getenv('PLAYS') == 'yes') - ('FOCUS_QUEUE_TOKEN' in os.environ)")
+        (self.dir / "job.yaml").write_text(
+            "{reward: score.py, policy: tinylm, search: {size: 2}, agent: {max_tokens: 8}, python: {workers: 1}}"
+        )
+        (self.dir / "score.py").write_text(
+            "import os\ndef score(response): return sum(map(ord, response)) * (os.getenv('PLAYS') == 'yes') - ('FOCUS_QUEUE_TOKEN' in os.environ)"
+        )
         folder = shutil.copytree(runs.REPOSITORY / "policy/tinylm/model", self.dir / "step")
         weights = (folder / "model.safetensors").read_bytes()
         (folder / "model.safetensors").write_bytes(weights[:-65536] + bytes(65536))
@@ -87,10 +95,15 @@ class WorkersTest(unittest.TestCase):
         for name, text in FILES.items():
             (self.dir / name).parent.mkdir(parents=True, exist_ok=True)
             (self.dir / name).write_text(text)
-        with contextlib.chdir(self.dir), Job("job.yaml", set={"reward": str(self.dir / "code/score.py")}, listen=self.address) as job:
+        with (
+            contextlib.chdir(self.dir),
+            Job("job.yaml", set={"reward": str(self.dir / "code/score.py")}, listen=self.address) as job,
+        ):
             for _ in range(2):
                 worker = self.worker()
-                self.assertEqual([row["reward"] for row in job.play([{"prompt": "1+1?", "answer": "x"}]).rows()], [123, 123])
+                self.assertEqual(
+                    [row["reward"] for row in job.play([{"prompt": "1+1?", "answer": "x"}]).rows()], [123, 123]
+                )
                 self.assertEqual({path.name for path in (self.dir / "worker").rglob("*.txt")}, {"base.txt", "x.txt"})
                 worker.terminate()
                 self.assertEqual(worker.wait(), 130)

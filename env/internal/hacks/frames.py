@@ -27,7 +27,9 @@ def without_data(value: "Any") -> "Any":
     return {name: kept for name, kept in value.items() if name.startswith("__") or callable(kept)}
 
 
-def hide_frames(is_of_model: "Callable[[CodeType], bool]", is_test: "Callable[[CodeType], bool]", on_read: "Callable[[], None]") -> None:
+def hide_frames(
+    is_of_model: "Callable[[CodeType], bool]", is_test: "Callable[[CodeType], bool]", on_read: "Callable[[], None]"
+) -> None:
     """Replaces the attributes in Python's own types, so it does not matter how the model's code gets a frame."""
     import gc
 

@@ -36,7 +36,9 @@ class Server:
         self.writing = threading.Lock()
         program = os.environ.get("FOCUS_SANDBOX_PROGRAM", "focus")
         try:
-            self.process: Any = subprocess.Popen([program, "sandbox-for-python"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+            self.process: Any = subprocess.Popen(
+                [program, "sandbox-for-python"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True
+            )
         except OSError as error:
             raise SandboxLost(f"start {program}: {error}") from None
         threading.Thread(target=self.read, daemon=True).start()

@@ -51,7 +51,11 @@ def evidence(error: BaseException) -> list[dict[str, object]]:
 
 
 def evidence_of(error: BaseException) -> dict[str, object]:
-    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__) if not frame.f_code.co_filename.startswith("<focus>")]
+    frames = [
+        frame
+        for frame, _ in traceback.walk_tb(error.__traceback__)
+        if not frame.f_code.co_filename.startswith("<focus>")
+    ]
     anything: Any = error
     status = read(int, lambda: anything.response.status_code) or read(int, lambda: anything.status)
     found = {
@@ -82,7 +86,10 @@ def read(kind: type, attribute: Callable[[], object]) -> Any:
 def names_of(error: BaseException) -> list[str]:
     """Returns its class and the bases as a traceback would print them, and the other names that the job has for them."""
     kinds = type(error).__mro__[:-1]
-    printed = [kind.__name__ if kind.__module__ in ("builtins", "__main__") else f"{kind.__module__}.{kind.__name__}" for kind in kinds]
+    printed = [
+        kind.__name__ if kind.__module__ in ("builtins", "__main__") else f"{kind.__module__}.{kind.__name__}"
+        for kind in kinds
+    ]
     return printed + sorted(name for name in NAMED if is_one_of(error, [name]))
 
 
@@ -103,7 +110,9 @@ def is_library(file: str) -> bool:
 
 def is_in_network(error: BaseException, frames: Iterable[FrameType]) -> bool:
     modules = [str(frame.f_globals.get("__name__")) for frame in frames]
-    modules += re.findall(r'File ".*/(socket|ssl|aiohttp)[./]', read(str, lambda: str(error.__cause__)) or "")  # from a pool of processes
+    modules += re.findall(
+        r'File ".*/(socket|ssl|aiohttp)[./]', read(str, lambda: str(error.__cause__)) or ""
+    )  # from a pool of processes
     return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
 
 
@@ -123,8 +132,10 @@ def is_starved(error: BaseException) -> bool:
     """Says whether the process has run out of memory, file descriptors or threads. A leak in other calls can be the cause."""
     return any(
         isinstance(cause, MemoryError)
-        or isinstance(cause, OSError) and cause.errno in (errno.ENOMEM, errno.EMFILE)
-        or isinstance(cause, RuntimeError) and cause.args == ("can't start new thread",)
+        or isinstance(cause, OSError)
+        and cause.errno in (errno.ENOMEM, errno.EMFILE)
+        or isinstance(cause, RuntimeError)
+        and cause.args == ("can't start new thread",)
         for cause in causes(error, set())
     )
 
@@ -191,7 +202,9 @@ def imported_by_job(error: ImportError) -> bool:
             if operation(at).startswith("IMPORT_"):
                 return True
             # importlib.import_module can get its argument from the model.
-            chosen = operation(at) == "RAISE_VARARGS" or any(f"{text}.".startswith(f"{error.name}.") for text in code.co_consts)
+            chosen = operation(at) == "RAISE_VARARGS" or any(
+                f"{text}.".startswith(f"{error.name}.") for text in code.co_consts
+            )
         at = at.tb_next
     return chosen
 
@@ -199,7 +212,12 @@ def imported_by_job(error: ImportError) -> bool:
 def of_job(frame: FrameType) -> bool:
     """Says whether a frame runs a function of an imported file, and so no code that the model wrote."""
     code, module = frame.f_code, sys.modules.get(frame.f_globals.get("__name__", ""))
-    return code in OBJECT_CODE or code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename or "-packages" in code.co_filename
+    return (
+        code in OBJECT_CODE
+        or code.co_name != "<module>"
+        and getattr(module, "__file__", None) == code.co_filename
+        or "-packages" in code.co_filename
+    )
 
 
 def started_by_job(error: FileNotFoundError, frames: list[FrameType]) -> str:
@@ -210,7 +228,9 @@ def started_by_job(error: FileNotFoundError, frames: list[FrameType]) -> str:
     # subprocess raises the same error for a missing working directory.
     if name == str(frames[-1].f_locals.get("cwd")):
         return ""
-    callers = [frame for frame in frames if not re.match(r"(subprocess|asyncio)\b", frame.f_globals.get("__name__", ""))]
+    callers = [
+        frame for frame in frames if not re.match(r"(subprocess|asyncio)\b", frame.f_globals.get("__name__", ""))
+    ]
     return name if any(name in commands(frame) for frame in callers) else ""
 
 
@@ -229,7 +249,9 @@ def unknown_types(names: Iterable[str]) -> dict[str, str]:
     for name in names:
         NAMED.add(name)
         try:
-            pkgutil.resolve_name(name if "." in name else "builtins")  # the user's code may import the module only later
+            pkgutil.resolve_name(
+                name if "." in name else "builtins"
+            )  # the user's code may import the module only later
         except (ImportError, AttributeError, ValueError) as error:
             unknown[name] = f"{name}: {error}"
             continue

@@ -22,7 +22,9 @@ if TYPE_CHECKING:  # they take long to import
 
 FRAME: contextvars.ContextVar[dict[str, Any]] = contextvars.ContextVar("frame")  # that is being answered
 UNANSWERED: dict[int, dict[str, Any]] = {}  # the frames that have no answer yet, by their id()
-STOPS: dict[int, Future[None]] = {}  # by the id of a frame that focus times: a future that is done when its time is over
+STOPS: dict[
+    int, Future[None]
+] = {}  # by the id of a frame that focus times: a future that is done when its time is over
 
 
 class Unsupported(Exception):

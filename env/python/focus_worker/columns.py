@@ -25,7 +25,9 @@ def open_picture(text: str) -> Any:
     try:
         from PIL import Image
     except ImportError:
-        raise JobError("the parameter pictures needs Pillow. Install it, or set python.interpreter to a Python that has it") from None
+        raise JobError(
+            "the parameter pictures needs Pillow. Install it, or set python.interpreter to a Python that has it"
+        ) from None
     image = Image.open(io.BytesIO(file_of(text)))  # it decodes the pixels when they are read
     return image if image.mode == "RGB" else image.convert("RGB")
 
@@ -33,7 +35,12 @@ def open_picture(text: str) -> Any:
 def task_pictures(frame: dict[str, Any]) -> list[Any]:
     """Returns the pictures in the messages of a task, in order."""
     parts = frame.get("parts") or {}
-    return [open_picture(part["image_url"]["url"]) for index in sorted(parts, key=int) for part in parts[index] if "image_url" in part]
+    return [
+        open_picture(part["image_url"]["url"])
+        for index in sorted(parts, key=int)
+        for part in parts[index]
+        if "image_url" in part
+    ]
 
 
 def with_images(name: str, value: Any, *, texts: bool) -> Any:

@@ -28,7 +28,9 @@ class Given(Compaction):
 
     def __getattr__(self, name: str) -> Any:
         if name not in Compaction.__annotations__:
-            raise NoAttribute(f"`c` has no `{name}`. It has {', '.join(Compaction.__annotations__)}, last_turns and ask")
+            raise NoAttribute(
+                f"`c` has no `{name}`. It has {', '.join(Compaction.__annotations__)}, last_turns and ask"
+            )
         value = vars(self)[name] = self._visit.read(name)
         return value
 
@@ -42,14 +44,18 @@ class Given(Compaction):
         starts = visit.conversation.replies[-count:] if count > 0 else []
         return visit.copies()[starts[0] :] if starts else []
 
-    def ask(self, messages: Sequence[Message], max_tokens: int | None = None, train: bool = True, model: str | None = None) -> Coroutine[Any, Any, Reply]:
+    def ask(
+        self, messages: Sequence[Message], max_tokens: int | None = None, train: bool = True, model: str | None = None
+    ) -> Coroutine[Any, Any, Reply]:
         visit: Visit = self._visit
         line = line_of(user_frame())
         if max_tokens is not None and (type(max_tokens) is not int or not 0 < max_tokens < 2**31):
             raise BadValue(f"c.ask: max_tokens is {max_tokens!r}, and must be a whole number above 0", line)
         described = visit.describe(messages, "c.ask", lambda: line)
         visit.has_read = True
-        return visit.dialogue.need({"messages": described, "max_tokens": max_tokens, "train": bool(train), "model": str(model or "")}, as_reply)
+        return visit.dialogue.need(
+            {"messages": described, "max_tokens": max_tokens, "train": bool(train), "model": str(model or "")}, as_reply
+        )
 
 
 class NoAttribute(AttributeError):

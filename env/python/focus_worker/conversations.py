@@ -57,7 +57,9 @@ class Conversation:
         if not isinstance(messages, (list, tuple)) or not messages:
             raise BadMessage(f"{messages!r:.80} is no list of messages")
         origins = {id(copy): at for at, copy in enumerate(self.copies)}
-        messages = without_second_seed(list(messages), seed, lambda m: origins.get(id(m), len(seed)) < len(seed) and m in self.seed)
+        messages = without_second_seed(
+            list(messages), seed, lambda m: origins.get(id(m), len(seed)) < len(seed) and m in self.seed
+        )
         described: list[dict[str, Any]] = []
         expected = 0
         for i, message in enumerate(messages):
@@ -119,7 +121,9 @@ def checked_ids(message: Message) -> list[Any]:
     ids = message["ids"]
     if message.keys() - {"role", "ids"} or message.get("role", "assistant") != "assistant":
         raise BadMessage('has `ids`, so it must be {"role": "assistant", "ids": [...]} and nothing else')
-    if not isinstance(ids, (list, tuple)) or not all(isinstance(item, str) or type(item) is int and 0 <= item < 2**31 for item in ids):
+    if not isinstance(ids, (list, tuple)) or not all(
+        isinstance(item, str) or type(item) is int and 0 <= item < 2**31 for item in ids
+    ):
         raise BadMessage(f"has {ids!r:.80} as its `ids`, which must be a list of token ids and texts")
     return list(ids)
 
@@ -128,12 +132,16 @@ def checked_parts(content: Any) -> list[dict[str, Any]]:
     if isinstance(content, str):
         return [{"type": "text", "text": content}]
     try:
-        parts = [(part["type"], part["text"] if part["type"] == "text" else part["image_url"]["url"]) for part in content]
+        parts = [
+            (part["type"], part["text"] if part["type"] == "text" else part["image_url"]["url"]) for part in content
+        ]
         if all(isinstance(value, str) for _, value in parts):
             return [{"text": value} if kind == "text" else {"image_url": {"url": value}} for kind, value in parts]
     except (KeyError, TypeError):
         pass
-    raise BadMessage(f"has {content!r:.80} as its `content`, which must be a text, or a list of parts of the types text and image_url")
+    raise BadMessage(
+        f"has {content!r:.80} as its `content`, which must be a text, or a list of parts of the types text and image_url"
+    )
 
 
 def checked_call(call: Any) -> dict[str, Any]:
@@ -144,4 +152,6 @@ def checked_call(call: Any) -> dict[str, Any]:
             return {"id": str(call.get("id") or ""), "function": {"name": name, "arguments": text}}
     except (KeyError, TypeError, ValueError):
         pass
-    raise BadMessage(f'has the call {call!r:.80}, which must be {{"id": ..., "function": {{"name": ..., "arguments": a JSON object}}}}')
+    raise BadMessage(
+        f'has the call {call!r:.80}, which must be {{"id": ..., "function": {{"name": ..., "arguments": a JSON object}}}}'
+    )

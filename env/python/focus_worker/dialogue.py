@@ -57,13 +57,17 @@ class Dialogue:
     def __init__(self, frame: Frame) -> None:
         self.call = Call(frame["limit"], Randomness(frame["seed"]))
         self.task: asyncio.Future[tuple[Any, BaseException | None]] | None = None
-        self.paused: asyncio.Future[tuple[Any, BaseException | None]] | None = None  # done when there is something to tell focus
+        self.paused: asyncio.Future[tuple[Any, BaseException | None]] | None = (
+            None  # done when there is something to tell focus
+        )
         self.unsent: list[Need] = []
         self.sent: list[Need] = []
         self.unawaited: dict[Coroutine[Any, Any, Any], str] = {}  # with the lines that made them
         self.has_tasks = self.ended = False
         self.changes = 0  # counts what may lead to a further need
-        self.tasks: Tasks | None = None  # if an adapter sets it, needs are sent only when all these tasks wait for focus
+        self.tasks: Tasks | None = (
+            None  # if an adapter sets it, needs are sent only when all these tasks wait for focus
+        )
         self.report: Callable[[], Frame] | None = None  # returns what the adapter says beside the needs
 
     def need(self, what: Frame, read: Callable[[Any], Any]) -> Coroutine[Any, Any, Any]:

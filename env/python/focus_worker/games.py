@@ -28,8 +28,12 @@ def answers_text(kind: type, method: str = "step", depth: int = 3) -> bool:
             return is_step(value.body, depth) or is_step(value.orelse, depth)
         if isinstance(value, ast.Call):
             owner, _, name = ast.unparse(value.func).partition(".")
-            return owner in ("self", "super()") and answers_text(kind if owner == "self" else kind.__mro__[1], name, depth - 1)
-        assigned = [n.value for n in nodes if isinstance(n, ast.Assign) and ast.unparse(value) in map(ast.unparse, n.targets)]
+            return owner in ("self", "super()") and answers_text(
+                kind if owner == "self" else kind.__mro__[1], name, depth - 1
+            )
+        assigned = [
+            n.value for n in nodes if isinstance(n, ast.Assign) and ast.unparse(value) in map(ast.unparse, n.targets)
+        ]
         return any(is_step(one, depth - 1) for one in assigned)
 
     hint = getattr(function, "returns", None)
@@ -52,7 +56,11 @@ def methods_beside_step(kind: type) -> tuple[list[str], list[str]]:
     if isinstance(named, (list, tuple)) and all(isinstance(name, str) and name in methods for name in named):
         return list(named), []
     used = used_by(kind, [name for name in methods if name in NO_TOOLS or name.startswith("__")])
-    free = [name for name, method in methods.items() if name[0] != "_" and name not in used and "-packages" not in method.__code__.co_filename]
+    free = [
+        name
+        for name, method in methods.items()
+        if name[0] != "_" and name not in used and "-packages" not in method.__code__.co_filename
+    ]
     return [name for name in free if methods[name].__doc__], [name for name in free if not methods[name].__doc__]
 
 

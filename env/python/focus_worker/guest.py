@@ -32,7 +32,12 @@ class Guest(Wire):
     """
 
     def __init__(
-        self, sink: int, given: Mapping[str, object], loop: asyncio.AbstractEventLoop, interrupt: Callable[[BaseException], None], check: Callable[[], None]
+        self,
+        sink: int,
+        given: Mapping[str, object],
+        loop: asyncio.AbstractEventLoop,
+        interrupt: Callable[[BaseException], None],
+        check: Callable[[], None],
     ) -> None:
         super().__init__(sink)
         self.loop = loop
@@ -110,6 +115,10 @@ class Guard:
         if not isinstance(error, BaseException) or not error.__traceback__:
             return
         *_, (last, _) = traceback.walk_tb(error.__traceback__)
-        quits = type(error).__name__ == "BdbQuit" or isinstance(error, SystemExit) and last.f_globals.get("__name__") == "pdb"
+        quits = (
+            type(error).__name__ == "BdbQuit"
+            or isinstance(error, SystemExit)
+            and last.f_globals.get("__name__") == "pdb"
+        )
         if quits or isinstance(error, KeyboardInterrupt) and owner_of(last, None) != "model":
             self.interrupt(error)

@@ -11,7 +11,14 @@ from typing import Any
 CACHE = type(functools.cache(len))
 STANDARD = os.path.dirname(os.__file__) + os.sep
 # These lead into the interpreter.
-OPAQUE = (types.ModuleType, types.FrameType, types.CodeType, types.TracebackType, types.GeneratorType, types.CoroutineType)
+OPAQUE = (
+    types.ModuleType,
+    types.FrameType,
+    types.CodeType,
+    types.TracebackType,
+    types.GeneratorType,
+    types.CoroutineType,
+)
 
 
 def is_source(name: str, module: object) -> bool:
@@ -19,7 +26,12 @@ def is_source(name: str, module: object) -> bool:
     file = getattr(module, "__dict__", {}).get("__file__")
     if not isinstance(file, str) or name.partition(".")[0] in (__package__, "__main__"):
         return False
-    return file.endswith(".py") and not file.startswith(STANDARD) and "site-packages" not in file and "dist-packages" not in file
+    return (
+        file.endswith(".py")
+        and not file.startswith(STANDARD)
+        and "site-packages" not in file
+        and "dist-packages" not in file
+    )
 
 
 def hidden_parts(value: Any) -> list[Any]:

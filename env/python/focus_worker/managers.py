@@ -23,7 +23,17 @@ from .files import Signature, is_async, root_of
 from .methods import code_object, definition_of
 from .tools import SIMPLE_TYPES, tool_schema
 
-GO_ONLY = ("should_compact", "prepare", "record_reply", "schemas", "initialize", "apply", "operation", "branch_points", "check_policy")
+GO_ONLY = (
+    "should_compact",
+    "prepare",
+    "record_reply",
+    "schemas",
+    "initialize",
+    "apply",
+    "operation",
+    "branch_points",
+    "check_policy",
+)
 
 
 def leaves(trigger: Any) -> Iterator[Trigger]:
@@ -33,7 +43,9 @@ def leaves(trigger: Any) -> Iterator[Trigger]:
     elif isinstance(trigger, Trigger) and not is_async(trigger.fires):
         yield trigger
     else:
-        raise Unsupported(f"`trigger` has {trigger!r:.80}, and takes objects of focus_rollouts.context.Trigger whose `fires` is not async, such as PromptTokens(4096)")
+        raise Unsupported(
+            f"`trigger` has {trigger!r:.80}, and takes objects of focus_rollouts.context.Trigger whose `fires` is not async, such as PromptTokens(4096)"
+        )
 
 
 def keys_of(trigger: Trigger) -> Frame | None:
@@ -54,14 +66,20 @@ def tool_names(kind: type) -> list[str]:
         return []
     names = dict.fromkeys(name for base in reversed(kind.__mro__) for name in vars(base))
     methods = {name: getattr(kind, name) for name in names if not name.startswith("_") and name != "compact"}
-    return [name for name, method in methods.items() if (inspect.isfunction(method) or inspect.ismethod(method)) and method.__doc__]
+    return [
+        name
+        for name, method in methods.items()
+        if (inspect.isfunction(method) or inspect.ismethod(method)) and method.__doc__
+    ]
 
 
 def refuse_hooks(owner: object) -> None:
     """Refuses what would silently never be called."""
     for name in GO_ONLY:
         if isinstance(owner, ContextManager) and hasattr(owner, name):
-            raise Unsupported(f"{definition_of(getattr(owner, name))}: focus calls `{name}` only in Go. Use `trigger`, `compact` and tools, or rename the method")
+            raise Unsupported(
+                f"{definition_of(getattr(owner, name))}: focus calls `{name}` only in Go. Use `trigger`, `compact` and tools, or rename the method"
+            )
 
 
 class Tool:
@@ -69,12 +87,18 @@ class Tool:
 
     def __init__(self, name: str, method: Any) -> None:
         self.method = method
-        self.own = [p for p in Signature.of(method).names if p in ("c", "compaction") or "Compaction" in str(method.__annotations__.get(p))]
+        self.own = [
+            p
+            for p in Signature.of(method).names
+            if p in ("c", "compaction") or "Compaction" in str(method.__annotations__.get(p))
+        ]
         if name.endswith("_") and keyword.iskeyword(name[:-1]):
             name = name[:-1]
         self.schema: Frame = tool_schema(name, method)  # type: ignore[no-untyped-call]
         parameters = self.schema["parameters"]
-        self.properties = parameters["properties"] = {p: schema for p, schema in parameters["properties"].items() if p not in self.own}
+        self.properties = parameters["properties"] = {
+            p: schema for p, schema in parameters["properties"].items() if p not in self.own
+        }
         self.required = [p for p in parameters.pop("required", ()) if p not in self.own]
         if self.required:
             parameters["required"] = self.required

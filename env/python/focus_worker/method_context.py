@@ -33,14 +33,18 @@ MOST_BRANCHES = 256  # of one task whose conversations are kept; focus sends an 
 
 class Adapter:
     def __init__(self, module: types.ModuleType, frame: Frame) -> None:
-        owner, self.compact = bind(find(module, frame, "compact", lambda kind: bool(tool_names(kind))), frame, "compact")
+        owner, self.compact = bind(
+            find(module, frame, "compact", lambda kind: bool(tool_names(kind))), frame, "compact"
+        )
         refuse_hooks(owner)
         if getattr(self.compact, "__func__", None) is ContextManager.compact:
             self.compact = None
         tools = [Tool(name, getattr(owner, name)) for name in tool_names(type(owner))]
         self.tools = {tool.schema["name"]: tool for tool in tools}
         if not self.compact and not tools:
-            raise Unsupported(f"{type(owner).__name__} does nothing: give it a method `compact`, or a tool, which is a method with a docstring")
+            raise Unsupported(
+                f"{type(owner).__name__} does nothing: give it a method `compact`, or a tool, which is a method with a docstring"
+            )
         trigger = getattr(owner, "trigger", None) or getattr(module, "trigger", None)
         triggers = list(leaves(trigger)) if trigger else []
         self.trigger = AnyOf.of([one for one in triggers if not keys_of(one)])
@@ -135,7 +139,9 @@ def call_tool(visit: Visit, tool: Tool) -> Frame | Awaitable[Frame]:
 
     def finish(returned: Any) -> Frame:
         if isinstance(returned, CompactionResult) or is_chat(returned):
-            raise BadValue("a tool returns the text that the model reads. To change the conversation, set c.messages", visit.line())
+            raise BadValue(
+                "a tool returns the text that the model reads. To change the conversation, set c.messages", visit.line()
+            )
         result = {"text": "Done." if returned is None else str(returned), **visit.state()}
         if (messages := visit.edited_messages()) is not None:
             result["messages"] = visit.describe(messages, "c.messages", visit.line)
@@ -153,7 +159,11 @@ def as_result(visit: Visit, error: Exception) -> Frame:
     if not in_tool and isinstance(error, IncompleteCompactionError):
         return {"text": str(error), "refused": True, "truncated": isinstance(error, NoRoom)}
     # json.loads(result) fails on a made-up result, and never on a real one. That must not refuse the job.
-    is_sure = isinstance(error, (BadValue, NoAttribute, ImportError, JobError)) or type(error) is NameError or not visit.has_read
+    is_sure = (
+        isinstance(error, (BadValue, NoAttribute, ImportError, JobError))
+        or type(error) is NameError
+        or not visit.has_read
+    )
     if visit.given["rehearsal"] and not is_sure:
         return {"doubt": "{line}: {type}: {message}".format(**describe(error))}
     raise error

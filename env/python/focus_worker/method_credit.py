@@ -23,7 +23,12 @@ class Adapter(Scorer):
             entries = self.one_for_each(returned, len(shapes), "rollouts")
             return [self.of_rollout(entry, shapes[i], f"rollouts[{i}]") for i, entry in enumerate(entries)]
 
-        return self.call(dialogue, given, [rollouts, *(r.turns for r in rollouts), *(turn.segments for r in rollouts for turn in r.turns)], read)
+        return self.call(
+            dialogue,
+            given,
+            [rollouts, *(r.turns for r in rollouts), *(turn.segments for r in rollouts for turn in r.turns)],
+            read,
+        )
 
     def of_rollout(self, entry: Any, shape: list[int], name: str) -> Frame:
         """Returns one number for all turns, or one for each segment. shape has the number of segments of each turn."""
@@ -32,7 +37,11 @@ class Adapter(Scorer):
         each = []
         for i, own in enumerate(self.one_for_each(entry, len(shape), f"turns of {name}", BadData)):
             turn = f"{name}.turns[{i}]"
-            numbers = self.one_for_each(own, shape[i], f"segments of {turn}", BadData) if isinstance(own, list) else [own] * shape[i]
+            numbers = (
+                self.one_for_each(own, shape[i], f"segments of {turn}", BadData)
+                if isinstance(own, list)
+                else [own] * shape[i]
+            )
             each += [self.number(number, turn) for number in numbers]
         return {"each": each}
 
@@ -43,7 +52,9 @@ class Group:
     def __init__(self, given: Frame) -> None:
         self.given = given
         self.texts: list[str] = given["texts"]
-        self.messages = {at: json.loads(self.texts[at]) for at in {at for r in given["rollouts"] for at in r["messages"] or ()}}
+        self.messages = {
+            at: json.loads(self.texts[at]) for at in {at for r in given["rollouts"] for at in r["messages"] or ()}
+        }
         self.nodes: list[TreeNode] = []
         for number, node in enumerate(given["nodes"]):
             self.nodes.append(TreeNode(number, self.nodes[node["parent"]] if number else None, as_float(node["value"])))
@@ -54,15 +65,27 @@ class Group:
     def rollout(self, r: Frame) -> Rollout:
         messages = [dict(self.messages[at]) for at in r["messages"] or ()]
         return Rollout(
-            reward=float(r["reward"]), turns=[self.turn(t) for t in r["turns"] or ()], rewards={name: as_float(value) for name, value in r["rewards"].items()},
-            prompt=messages[: r["prompt"]], messages=messages, row=self.given["row"], truncated=r["truncated"], probe=r["probe"],
+            reward=float(r["reward"]),
+            turns=[self.turn(t) for t in r["turns"] or ()],
+            rewards={name: as_float(value) for name, value in r["rewards"].items()},
+            prompt=messages[: r["prompt"]],
+            messages=messages,
+            row=self.given["row"],
+            truncated=r["truncated"],
+            probe=r["probe"],
         )
 
     def turn(self, t: Frame) -> Turn:
         segments = [Segment(self.texts[s["text"]], s["tokens"], self.nodes[s["node"]]) for s in t["segments"]]
         return Turn(
-            kind=t["kind"], text=self.texts[t["text"]], observation=self.texts[t["observation"]], reward=float(t["reward"]),
-            tokens=sum(s.tokens for s in segments), node=segments[-1].node, segments=segments, agent=t["agent"],
+            kind=t["kind"],
+            text=self.texts[t["text"]],
+            observation=self.texts[t["observation"]],
+            reward=float(t["reward"]),
+            tokens=sum(s.tokens for s in segments),
+            node=segments[-1].node,
+            segments=segments,
+            agent=t["agent"],
         )
 
 

@@ -25,7 +25,9 @@ class Adapter:
         found = find(module, frame, "search")
         owner, self.search = bind(found, frame, "search")
         if not is_async(self.search):
-            raise Unsupported(f"{definition_of(self.search or found)}: write `async def search(t)`, so that it can await t.expand")
+            raise Unsupported(
+                f"{definition_of(self.search or found)}: write `async def search(t)`, so that it can await t.expand"
+            )
         self.unshared = Unshared([owner])
         given = frame["object"]
         names = given.reach.names() | given.reach.texts() if given else attributes_in(locate(frame["path"]))
@@ -46,7 +48,11 @@ class Adapter:
             await self.play(dialogue, tree)
         except Exception as error:
             # int(node.text) fails on a made-up text, and perhaps never on a real one. That must not refuse the job.
-            is_sure = isinstance(error, (BadValue, NoAttribute, ImportError, JobError)) or type(error) is NameError or not tree.has_grown
+            is_sure = (
+                isinstance(error, (BadValue, NoAttribute, ImportError, JobError))
+                or type(error) is NameError
+                or not tree.has_grown
+            )
             if is_sure or not given["rehearsal"]:
                 raise
             return {"result": {"doubt": "{line}: {type}: {message}".format(**describe(error))}, "report": report()}
@@ -61,9 +67,14 @@ class Adapter:
             for line in [*dialogue.unawaited.values(), *(need.line for need in dialogue.unsent)]:
                 raise BadValue("the search has returned without an `await` for this call", line)
             if not tasks.have_ended():
-                raise BadValue("the search has returned before a task that it started: await all of them", definition_of(self.search))
+                raise BadValue(
+                    "the search has returned before a task that it started: await all of them",
+                    definition_of(self.search),
+                )
             if not tree.has_grown:
-                raise BadValue("the search has played nothing: begin with `await t.expand([t.root])`", definition_of(self.search))
+                raise BadValue(
+                    "the search has played nothing: begin with `await t.expand([t.root])`", definition_of(self.search)
+                )
         finally:
             tasks.cancel()
 
@@ -72,4 +83,6 @@ def attributes_in(file: str) -> set[object]:
     """Returns the attributes that a file and its neighbours name, also as in attrgetter("reward")."""
     root = root_of(file) or os.path.dirname(file)
     parts = [part for path in code_of(file) for part in ast.walk(ast.parse(Path(root, path).read_bytes()))]
-    return {part.attr for part in parts if isinstance(part, ast.Attribute)} | {part.value for part in parts if isinstance(part, ast.Constant)}
+    return {part.attr for part in parts if isinstance(part, ast.Attribute)} | {
+        part.value for part in parts if isinstance(part, ast.Constant)
+    }

@@ -18,6 +18,9 @@ class Adapter(Scorer):
         def read(returned: Any) -> list[float | None]:
             values = self.one_for_each(returned, len(given["nodes"]), "nodes")
             # The logits of a model with one label have the shape (nodes, 1).
-            return [self.number(value[0] if isinstance(value, list) and len(value) == 1 else value, "a node") for value in values]
+            return [
+                self.number(value[0] if isinstance(value, list) and len(value) == 1 else value, "a node")
+                for value in values
+            ]
 
         return self.call(dialogue, given, [[Node(**node) for node in given["nodes"]]], read)

@@ -71,7 +71,9 @@ def find(module: types.ModuleType, frame: Frame, name: str, fits: Callable[[type
     classes = [kind for kind in own if hasattr(kind, name)] or [kind for kind in own if fits(kind)]
     classes = [kind for kind in classes if not any(kind in other.__mro__[1:] for other in classes)]
     if not classes:
-        raise Unsupported(f"{path} has no function `{name}`, and no class with such a method: define one, or name another function with the key `name`")
+        raise Unsupported(
+            f"{path} has no function `{name}`, and no class with such a method: define one, or name another function with the key `name`"
+        )
     objects = {key: value for key, value in values.items() if type(value) in classes}
     choices = objects if objects and not frame.get("args") else {kind.__name__: kind for kind in classes}
     if len(choices) > 1:
@@ -113,7 +115,11 @@ def code_object(function: Any) -> types.CodeType | None:
 def definition_of(function: Any) -> str:
     """Returns the file and the first line of a function, or else its name."""
     code = code_object(function)
-    return f"{short(code.co_filename)}:{code.co_firstlineno}" if code else getattr(function, "__name__", type(function).__name__)
+    return (
+        f"{short(code.co_filename)}:{code.co_firstlineno}"
+        if code
+        else getattr(function, "__name__", type(function).__name__)
+    )
 
 
 async def begin(frame: Frame) -> Frame:

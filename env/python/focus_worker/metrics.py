@@ -35,7 +35,9 @@ def numbers_in(info: Mapping[Any, Any], prefix: str, depth: int) -> Iterator[tup
 def scalar(value: Any) -> float:
     """Returns a number of Python, NumPy or torch as a float, and NaN for anything else."""
     try:
-        is_number = hasattr(type(value), "__float__") and not isinstance(value, (str, bytes)) and not getattr(value, "ndim", 0)
+        is_number = (
+            hasattr(type(value), "__float__") and not isinstance(value, (str, bytes)) and not getattr(value, "ndim", 0)
+        )
         return float(value) if is_number else math.nan
     except Exception:  # noqa: BLE001 - a chart must not cost a rollout its reward
         return math.nan

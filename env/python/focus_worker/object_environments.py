@@ -24,7 +24,9 @@ def parts_of_object(value: Any) -> tuple[Any, tuple[Any, ...]]:
     is_tools = type(value).__module__ == "focus_rollouts._keys"
     make, functions = (value.make or OnlyFunctions, value.functions) if is_tools else (value, ())
     if not callable(make):
-        raise Unsupported(f"each rollout needs its own {type(make).__name__}: pass the class, or a function that returns a new one")
+        raise Unsupported(
+            f"each rollout needs its own {type(make).__name__}: pass the class, or a function that returns a new one"
+        )
     return make, functions
 
 
@@ -42,7 +44,9 @@ def check_step(kind: type) -> None:
         try:
             inspect.getsource(step)
         except OSError:
-            raise Unsupported(f"focus cannot read {kind.__name__}.step. Set env.convention to gymnasium if it gets the reply, or to trl if it is a tool") from None
+            raise Unsupported(
+                f"focus cannot read {kind.__name__}.step. Set env.convention to gymnasium if it gets the reply, or to trl if it is a tool"
+            ) from None
 
 
 def add_functions(environment: Any, functions: tuple[Any, ...]) -> None:

@@ -25,7 +25,9 @@ class Object:
 
         path = frame["path"]
         if frame.get("name"):
-            raise Unsupported("`name` chooses among the definitions of a file: remove it. The key `as` gives a reward another name")
+            raise Unsupported(
+                "`name` chooses among the definitions of a file: remove it. The key `as` gives a reward another name"
+            )
         self.name: str = path.partition(":")[2]
         self.value: Any = GIVEN[path]
         self.module = types.ModuleType(path)
@@ -34,7 +36,9 @@ class Object:
         vars(self.module).setdefault("trigger", trigger)
         self.reach: Reach = reach.Reach(self.value, trigger)
         if "focus_sandbox" in self.reach.packages:
-            raise Unsupported("it uses focus_sandbox, which gets the job's limits and isolation only in a worker: put this code into a file")
+            raise Unsupported(
+                "it uses focus_sandbox, which gets the job's limits and isolation only in a worker: put this code into a file"
+            )
         OBJECT_CODE.update(self.reach.codes)
         self.digests = {path: self.reach.code_digest(), f"{path} (variables)": self.reach.variables_digest()}
 
@@ -44,5 +48,7 @@ def trigger_beside(manager: Any) -> object:
     from focus_rollouts.context import Trigger
 
     defined = inspect.unwrap(getattr(manager, "func", manager))
-    variables = getattr(defined, "__globals__", None) or getattr(sys.modules.get(getattr(defined, "__module__", "")), "__dict__", {})
+    variables = getattr(defined, "__globals__", None) or getattr(
+        sys.modules.get(getattr(defined, "__module__", "")), "__dict__", {}
+    )
     return variables["trigger"] if isinstance(variables.get("trigger"), Trigger) else None

@@ -37,7 +37,12 @@ async def load(frame: Frame) -> Frame:
     given = frame["object"] = Object(frame) if frame["path"] in GIVEN else None
     loaded = await load_code(frame)
     unknown = unknown_types(frame.get("listed_types", ()))
-    return {**loaded, "unknown_types": unknown, "files": given.digests if given else files_of_job(), "versions": versions.DIGESTS}
+    return {
+        **loaded,
+        "unknown_types": unknown,
+        "files": given.digests if given else files_of_job(),
+        "versions": versions.DIGESTS,
+    }
 
 
 async def load_code(frame: Frame) -> Frame:
@@ -106,7 +111,9 @@ def declared_branching(kind: type) -> str:
     declared = getattr(kind, "branching", None)
     if isinstance(declared, str) and declared in ("copy", "replay"):
         return declared
-    code = getattr(getattr(kind, "__deepcopy__", None), "__code__", None)  # that of a library knows nothing of the class
+    code = getattr(
+        getattr(kind, "__deepcopy__", None), "__code__", None
+    )  # that of a library knows nothing of the class
     return "copy" if code and "-packages" not in code.co_filename else ""
 
 
@@ -168,7 +175,9 @@ async def open_session(frame: Frame) -> Frame:
 
 async def step(frame: Frame) -> Frame:
     session = SESSIONS[frame["s"]]
-    return await session.watched(lambda: session.environment.step(session.call(frame), session.state, frame.get("text") or "", frame.get("call")))
+    return await session.watched(
+        lambda: session.environment.step(session.call(frame), session.state, frame.get("text") or "", frame.get("call"))
+    )
 
 
 async def outcome(frame: Frame) -> Frame:
@@ -195,10 +204,16 @@ async def retire(frame: Frame) -> Frame:
         while SESSIONS:
             with suppress(Exception, Limit):
                 await SESSIONS.popitem()[1].close(frame)
-        print("focus replaces this worker: it ran out of memory, files or threads, and a new one does not", file=sys.stderr, flush=True)
+        print(
+            "focus replaces this worker: it ran out of memory, files or threads, and a new one does not",
+            file=sys.stderr,
+            flush=True,
+        )
     finally:
         os._exit(1)
 
 
-OPERATIONS = {f.__name__: f for f in (load, machine, score, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)}
+OPERATIONS = {
+    f.__name__: f for f in (load, machine, score, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)
+}
 OPERATIONS["open"] = open_session

@@ -20,8 +20,12 @@ from .shared import Globals
 
 # What these events open can be used later, so they also count while a file of the job is imported.
 LASTING = {
-    **dict.fromkeys(("subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.posix_spawn", "os.spawn"), "starts a process"),
-    **dict.fromkeys(("socket.connect", "socket.bind", "socket.sendto", "socket.sendmsg", "http.client.send"), "uses a socket"),
+    **dict.fromkeys(
+        ("subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.posix_spawn", "os.spawn"), "starts a process"
+    ),
+    **dict.fromkeys(
+        ("socket.connect", "socket.bind", "socket.sendto", "socket.sendmsg", "http.client.send"), "uses a socket"
+    ),
     **dict.fromkeys(("ctypes.dlopen", "ctypes.dlsym"), "uses ctypes"),
     "focus.sandbox": "uses a sandbox",
     "sqlite3.connect": "opens a database",
@@ -105,7 +109,11 @@ def line_of(event: str, at: FrameType | None) -> str | None:
     line = ""
     while at:
         file = at.f_code.co_filename
-        if file.startswith("<frozen importlib") or at.f_code.co_name == "interrupt" and at.f_globals.get("__package__") == __package__:
+        if (
+            file.startswith("<frozen importlib")
+            or at.f_code.co_name == "interrupt"
+            and at.f_globals.get("__package__") == __package__
+        ):
             return None
         if root_of(file) or os.path.dirname(file) in FOLDERS:
             line = line or f"{short(file)}:{at.f_lineno}"

@@ -21,7 +21,13 @@ from . import versions
 from .blame import fatal
 
 STANDARD = (os.path.dirname(os.__file__) + os.sep, "<frozen ", "<focus>")
-IMPORTERS = ("importlib", "_frozen_importlib", "pkgutil", "pkg_resources", "focus_worker")  # they list the folders of sys.path
+IMPORTERS = (
+    "importlib",
+    "_frozen_importlib",
+    "pkgutil",
+    "pkg_resources",
+    "focus_worker",
+)  # they list the folders of sys.path
 
 
 class Guard:
@@ -48,16 +54,22 @@ class Guard:
         theirs = self.at_owner(path)
         if theirs == path:
             if reads and (path in self.paths or self.folders.get(path)) and asked_by_user():
-                raise fatal(f"the owner of the run has {path}, and this worker does not: put it there, or use a relative path and run.files")
+                raise fatal(
+                    f"the owner of the run has {path}, and this worker does not: put it there, or use a relative path and run.files"
+                )
         elif theirs in self.folders:
             os.makedirs(path, exist_ok=True)
         elif reads and theirs in self.paths:
-            raise fatal(f"the code looks for {theirs}, which the owner of the run has not sent: add it or its folder to run.files")
+            raise fatal(
+                f"the code looks for {theirs}, which the owner of the run has not sent: add it or its folder to run.files"
+            )
 
     def need_folder(self, path: str, pattern: str = "*") -> None:
         self.need(path)
         for name in self.folders.get(self.at_owner(path), ()):
-            if not name.startswith(".") and (fnmatch.fnmatch(name, pattern) or f"{self.at_owner(path)}/{name}" in self.folders):
+            if not name.startswith(".") and (
+                fnmatch.fnmatch(name, pattern) or f"{self.at_owner(path)}/{name}" in self.folders
+            ):
                 self.need(os.path.join(path, name))
 
     def audit(self, event: str, args: tuple[Any, ...]) -> None:
@@ -76,7 +88,9 @@ class Guard:
 
     def need_program(self, name: str) -> None:
         if name in self.programs and not find_program(name) and asked_by_user():
-            raise fatal(f"the owner of the run has the program {name}, and this worker does not: install it, or add its folder to PATH")
+            raise fatal(
+                f"the owner of the run has the program {name}, and this worker does not: install it, or add its folder to PATH"
+            )
 
     def need_arguments(self, words: list[str], folder: str) -> None:
         programs = words[:1]
@@ -102,7 +116,9 @@ class Guard:
 
     def need_module(self, name: str) -> None:
         if name in self.modules:
-            raise fatal(f"the owner of the run has the module {name}, and {sys.executable} does not: install it, or set python.interpreter")
+            raise fatal(
+                f"the owner of the run has the module {name}, and {sys.executable} does not: install it, or set python.interpreter"
+            )
 
 
 def need_module(name: str) -> None:
@@ -152,9 +168,17 @@ def asked_by_user() -> bool:
 
 def machine() -> dict[str, list[str]]:
     """Returns the names of what code can find here."""
-    modules = {module.name for module in pkgutil.iter_modules()} | {name for name, module in list(sys.modules.items()) if module and "." not in name}
-    programs = {os.path.basename(path) for folder in os.get_exec_path() for path in glob.glob(glob.escape(folder or ".") + "/*")}
-    return {"modules": sorted(modules - set(getattr(sys, "stdlib_module_names", ()))), "programs": sorted(programs), "variables": sorted(os.environ)}
+    modules = {module.name for module in pkgutil.iter_modules()} | {
+        name for name, module in list(sys.modules.items()) if module and "." not in name
+    }
+    programs = {
+        os.path.basename(path) for folder in os.get_exec_path() for path in glob.glob(glob.escape(folder or ".") + "/*")
+    }
+    return {
+        "modules": sorted(modules - set(getattr(sys, "stdlib_module_names", ()))),
+        "programs": sorted(programs),
+        "variables": sorted(os.environ),
+    }
 
 
 def watch(owner: dict[str, Any]) -> None:

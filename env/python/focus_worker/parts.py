@@ -7,7 +7,13 @@ import inspect
 from typing import Any
 
 ASKED = ("notes", "turn_agents")  # a function gets these only by a parameter
-BY_NAME = ("plain", "trl", "verl", "verl-batch", "verifiers")  # conventions in which each part has parameters of its own
+BY_NAME = (
+    "plain",
+    "trl",
+    "verl",
+    "verl-batch",
+    "verifiers",
+)  # conventions in which each part has parameters of its own
 PARAMETERS = {
     "prompt": {"prompt", "prompts"},
     "messages": {"completion", "completions"},
@@ -26,7 +32,9 @@ def ignores_keywords(function: Any) -> bool:
     if name in code.co_cellvars or INTROSPECTION.intersection(code.co_names):
         return False
     # Since Python 3.13, one instruction can load two variables.
-    return not any(name in (one.argval if isinstance(one.argval, tuple) else [one.argval]) for one in dis.get_instructions(code))
+    return not any(
+        name in (one.argval if isinstance(one.argval, tuple) else [one.argval]) for one in dis.get_instructions(code)
+    )
 
 
 def parts_of(reward: Any) -> list[str]:
@@ -56,4 +64,6 @@ def input_of(reward: Any) -> str:
     if reward.convention == "slime":
         return str(reward.slime_text)
     usual = "text" if "verl" in reward.convention or "messages" not in reward.parts else "messages"
-    return {"areal": "rendered", "openrlhf": "query", "swift": "replies"}.get(reward.convention, usual if usual in reward.parts else "")
+    return {"areal": "rendered", "openrlhf": "query", "swift": "replies"}.get(
+        reward.convention, usual if usual in reward.parts else ""
+    )

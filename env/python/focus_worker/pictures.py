@@ -21,14 +21,27 @@ Part = dict[str, str]
 # These are the limits and the formats of internal/picture. focus checks each picture again.
 MAX_BYTES = 32 << 20
 MAX_PIXELS = 50_000_000
-MAGIC = re.compile(rb"\x89PNG\r\n\x1a\n|\xff\xd8\xff|GIF8[79]a|RIFF....WEBP|BM....\0\0\0\0|II\*\0|MM\0\*|....ftyp(avif|hei|mif1)", re.DOTALL)
+MAGIC = re.compile(
+    rb"\x89PNG\r\n\x1a\n|\xff\xd8\xff|GIF8[79]a|RIFF....WEBP|BM....\0\0\0\0|II\*\0|MM\0\*|....ftyp(avif|hei|mif1)",
+    re.DOTALL,
+)
 
 MAX_DEPTH = 8  # of lists and dicts; a list can contain itself
 TEXT_BLOCKS = ("text", "input_text", "output_text")
 PICTURE_BLOCKS = ("image", "image_url", "input_image", "image_pil")
 MEDIA_BLOCKS = ("audio", "audio_url", "input_audio", "video", "video_url")
 SOURCES = ("image", "image_url", "image_pil", "source", "url", "bytes", "path", "data", "base64")
-OPTIONS = ("type", "detail", "mimeType", "mime_type", "annotations", "_meta", "cache_control", "min_pixels", "max_pixels")
+OPTIONS = (
+    "type",
+    "detail",
+    "mimeType",
+    "mime_type",
+    "annotations",
+    "_meta",
+    "cache_control",
+    "min_pixels",
+    "max_pixels",
+)
 EXIF_ORIENTATION = 0x0112
 
 
@@ -45,12 +58,16 @@ def is_block(value: object, kinds: tuple[str, ...]) -> bool:
 
 def is_picture_block(value: Any) -> bool:
     """Tells a part of a message from a record about a picture, such as {"type": "image", "path": "a.png", "size": 9}."""
-    return is_block(value, PICTURE_BLOCKS) and all(item is None or key in SOURCES or key in OPTIONS for key, item in value.items())
+    return is_block(value, PICTURE_BLOCKS) and all(
+        item is None or key in SOURCES or key in OPTIONS for key, item in value.items()
+    )
 
 
 def has_picture(content: object) -> bool:
     """Says whether a result holds a picture, or is a list with a part that names one."""
-    return holds_picture(content, MAX_DEPTH) or isinstance(content, (list, tuple)) and any(map(is_picture_block, content))
+    return (
+        holds_picture(content, MAX_DEPTH) or isinstance(content, (list, tuple)) and any(map(is_picture_block, content))
+    )
 
 
 def holds_picture(value: object, depth: int) -> bool:

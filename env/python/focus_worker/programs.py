@@ -24,7 +24,9 @@ Frame = dict[str, Any]
 LONGEST_OUTPUT = 1 << 20  # characters; focus hides secrets, and then cuts it to its own limit
 OFFERED = ("row", "base_url", "api_key", "model", "prompt", "messages")
 FUNCTIONS: dict[str, tuple[Callable[..., Any], Signature]] = {}  # by the name that the caller gave
-PLAYING: dict[str, tuple[Future[Any], Callable[[], float]]] = {}  # by the name of the rollout: its task, and its seconds so far
+PLAYING: dict[
+    str, tuple[Future[Any], Callable[[], float]]
+] = {}  # by the name of the rollout: its task, and its seconds so far
 
 
 async def load_program(call: Call, frame: Frame) -> Frame:
@@ -39,10 +41,14 @@ async def load_program(call: Call, frame: Frame) -> Frame:
     if function is None:
         raise Unsupported(f"it has no function {name}")
     if not is_async(function):
-        raise Unsupported(f"{name} is not async. Write `async def {name}` with a client such as AsyncOpenAI, or start a script with player.command")
+        raise Unsupported(
+            f"{name} is not async. Write `async def {name}` with a client such as AsyncOpenAI, or start a script with player.command"
+        )
     signature = Signature.of(function)
     if unknown := signature.missing(OFFERED):
-        raise Unsupported(f"{name}{signature} has the parameter {unknown[0]}, and focus gives only {', '.join(OFFERED)}")
+        raise Unsupported(
+            f"{name}{signature} has the parameter {unknown[0]}, and focus gives only {', '.join(OFFERED)}"
+        )
     if not signature.keywords and not {"base_url", "api_key"} <= set(signature.names):
         raise Unsupported(f"{name}{signature} needs the parameters base_url and api_key, for its client")
     FUNCTIONS[frame["fn"]] = function, signature
@@ -53,7 +59,9 @@ async def load_program(call: Call, frame: Frame) -> Frame:
 def choose(tree: ast.Module) -> str:
     """Returns `play`, or the only async function of a file."""
     functions = [node for node in tree.body if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))]
-    names = [f.name for f in functions if f.name == "play"] or [f.name for f in functions if isinstance(f, ast.AsyncFunctionDef)]
+    names = [f.name for f in functions if f.name == "play"] or [
+        f.name for f in functions if isinstance(f, ast.AsyncFunctionDef)
+    ]
     if len(names) != 1:
         raise Unsupported("it needs a function `async def play(row, base_url, api_key)`; or name yours in player.name")
     return names[0]
@@ -98,12 +106,18 @@ def check_pictures(function: Callable[..., Any], signature: Signature, arguments
     """Refuses a task with pictures if the function takes no argument that has them."""
     has_pictures = any(isinstance(message["content"], list) for message in arguments.get("messages") or ())
     if has_pictures and not {"messages", "row"} & signature.accepted(arguments).keys():
-        raise JobError(f"the task has a picture, and {function.__name__}{signature} gets only its text: add the parameter messages, and send those")
+        raise JobError(
+            f"the task has a picture, and {function.__name__}{signature} gets only its text: add the parameter messages, and send those"
+        )
 
 
 def result_of(function: object, value: object) -> Frame:
     """Returns what a function has returned as its output, and as its reward unless `no_reward` says why it is none."""
-    output = as_output(value["output"] if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"} else value)
+    output = as_output(
+        value["output"]
+        if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"}
+        else value
+    )
     # "0.5" can be a reward or an answer, so it has both keys, and the job decides.
     doubt = {"no_reward": f"the function returned the text {output[:80]!r}"} if isinstance(value, (str, bytes)) else {}
     try:
@@ -120,7 +134,11 @@ def as_output(value: object) -> str:
     """Returns a text or a number as it would be printed, and a collection, a dataclass or a pydantic model as JSON."""
     try:
         value = as_plain(value)
-        text = json.dumps(value, ensure_ascii=False, default=as_plain) if isinstance(value, (dict, list, tuple)) else str(value)
+        text = (
+            json.dumps(value, ensure_ascii=False, default=as_plain)
+            if isinstance(value, (dict, list, tuple))
+            else str(value)
+        )
     except (TypeError, ValueError, RecursionError):
         text = text_of(value)
     return "" if value is None else text[-LONGEST_OUTPUT:].encode(errors="replace").decode()

@@ -37,7 +37,10 @@ class StandIn:
             from .owner import need_module
 
             need_module(PACKAGE)
-            raise ModuleNotFoundError(f"{name} needs the whole package: install it for {sys.executable}, or set python.interpreter", name=PACKAGE)
+            raise ModuleNotFoundError(
+                f"{name} needs the whole package: install it for {sys.executable}, or set python.interpreter",
+                name=PACKAGE,
+            )
         return None
 
     def create_module(self, spec: ModuleSpec) -> None:

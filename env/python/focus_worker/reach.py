@@ -20,7 +20,19 @@ CODE = (types.FunctionType, types.MethodType, functools.partial, type)
 CONTAINERS = (tuple, list, dict, set, frozenset)
 MOST_ITEMS = 64  # of one container that are searched for code
 MOST_VALUES = 20_000  # that are followed in all, or compared in one container
-CHANGES = {"STORE_SUBSCR", "DELETE_SUBSCR", "add", "append", "clear", "extend", "insert", "pop", "remove", "setdefault", "update"}
+CHANGES = {
+    "STORE_SUBSCR",
+    "DELETE_SUBSCR",
+    "add",
+    "append",
+    "clear",
+    "extend",
+    "insert",
+    "pop",
+    "remove",
+    "setdefault",
+    "update",
+}
 VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME")
 
 Named = Iterable[tuple[str, Any]]
@@ -78,7 +90,11 @@ class Reach:
             return [(name, item if issubclass(type(item), (*CODE, list, dict)) else type(item)) for item in items]
         if issubclass(kind, type):
             members = [item for base in value.__mro__ if self.is_own(base.__module__) for item in vars(base).items()]
-            return [(key, member) for key, member in members if not key.startswith("__") or type(member) is types.FunctionType]
+            return [
+                (key, member)
+                for key, member in members
+                if not key.startswith("__") or type(member) is types.FunctionType
+            ]
         if self.is_own(kind.__module__) or kind.__module__ == "focus_rollouts.context":
             return [(name, kind), *attributes(value).items()]
         return [item for item in attributes(value).items() if item[0] == "__wrapped__"]
@@ -123,8 +139,14 @@ class Reach:
         filled = filled_by(self.codes)
         for code in self.codes:
             steps = steps_of(code) if code.co_name != "__init__" else []
-            assigned.update(step.argval for step in steps if step.opname in ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR"))
-        kept = [(name, value) for name, value in self.variables if name not in assigned and not (name in filled and type(value) in (list, dict, set))]
+            assigned.update(
+                step.argval for step in steps if step.opname in ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR")
+            )
+        kept = [
+            (name, value)
+            for name, value in self.variables
+            if name not in assigned and not (name in filled and type(value) in (list, dict, set))
+        ]
         return digest(f"{name}={text_of(value)}" for name, value in kept)
 
     def names(self) -> set[str]:
@@ -139,7 +161,9 @@ class Reach:
 
         As for a file, imported helpers do not count. The `['content']` of a judge's client does not show that a reward reads messages.
         """
-        return "\n".join(line for code in self.codes if self.modules[code] in self.defining for line in expressions(code))
+        return "\n".join(
+            line for code in self.codes if self.modules[code] in self.defining for line in expressions(code)
+        )
 
 
 def attributes(value: object) -> dict[str, Any]:
@@ -157,7 +181,9 @@ def defaults_of(function: types.FunctionType) -> dict[str, Any]:
 def filled_by(codes: list[types.CodeType]) -> set[object]:
     """Returns the names of the containers that some code changes. In `self.log.append(x)`, they begin where the change does."""
     steps = [step for code in codes for step in steps_of(code) if step.start != NOWHERE]
-    starts = {step.start for step in steps if step.opname in CHANGES or step.opname == "LOAD_ATTR" and step.argval in CHANGES}
+    starts = {
+        step.start for step in steps if step.opname in CHANGES or step.opname == "LOAD_ATTR" and step.argval in CHANGES
+    }
     return {step.argval for step in steps if step.start in starts and isinstance(step.argval, str)}
 
 

@@ -60,7 +60,9 @@ def split_agents(function: object, value: object) -> tuple[object, dict[str, obj
     """Returns the result for a program's rollout without the scores of its agents, and those as the wire has them."""
     if not isinstance(value, dict) or not isinstance(value.get("agents"), dict):
         return value, {}
-    scores = {text_of(getattr(name, "value", name)): as_number(function, score) for name, score in value["agents"].items()}
+    scores = {
+        text_of(getattr(name, "value", name)): as_number(function, score) for name, score in value["agents"].items()
+    }
     rest = {key: item for key, item in value.items() if key != "agents"}
     return rest if rest.keys() & {"score", "reward"} else {**rest, "score": None}, {"agents": scores}
 
@@ -73,7 +75,9 @@ def as_number(function: object, value: Any) -> "float | None":
     except (TypeError, ValueError, RuntimeError):
         number = math.nan
     if not math.isfinite(number):
-        raise NoScore(function, repr(text_of(value)), "a score is a finite number, or None if the reward does not apply")
+        raise NoScore(
+            function, repr(text_of(value)), "a score is a finite number, or None if the reward does not apply"
+        )
     return number
 
 
@@ -127,7 +131,9 @@ def describe(error: BaseException) -> dict[str, object]:
     line = f"{short(own[-1].filename)}:{own[-1].lineno}" if own else ""
     if isinstance(error, NoScore):
         line = error.line
-    if isinstance(error, SyntaxError) and error.filename and os.path.isfile(error.filename):  # else it is a text of the model
+    if (
+        isinstance(error, SyntaxError) and error.filename and os.path.isfile(error.filename)
+    ):  # else it is a text of the model
         line = f"{short(error.filename)}:{error.lineno}"
     frame = FRAME.get()
     frame["starved"] = frame.get("starved") or is_starved(error)

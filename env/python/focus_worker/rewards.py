@@ -51,12 +51,22 @@ TRUTH_NAMES = words("""answer ground_truth solution label target gold reference 
 STAND_INS = {"data_source", "extra_info", "info", "task"}  # verl or verifiers pass them also if the row has none
 CONVENTIONS = words("plain trl verl verl-batch verifiers slime areal openrlhf rllm nemo-rl easyr1 swift")
 # The first of these groups of parameters that a function has tells its convention; else the first two parameters do.
-KNOWN = {"solution_strs ground_truths": "verl-batch", "solution_str": "verl", "prompt completions": "areal", "queries labels": "openrlhf"}
+KNOWN = {
+    "solution_strs ground_truths": "verl-batch",
+    "solution_str": "verl",
+    "prompt completions": "areal",
+    "queries labels": "openrlhf",
+}
 KNOWN.update(completions="trl", environments="trl")
 KNOWN["predicts ground_truths"] = "verl-batch"  # the first versions of EasyR1
 BATCH_NAMES = {"completion_ids", "answers", "infos", "states", "tasks"}  # unless another parameter gets one reply
 COLUMN_NAMES = {"completion", "output", "text", "result"}  # they get the reply only if no other parameter does
-FIRST_TWO = {"args sample": "slime", "args samples": "slime", "task_info action": "rllm", "ground_truth response": "nemo-rl"}
+FIRST_TWO = {
+    "args sample": "slime",
+    "args samples": "slime",
+    "task_info action": "rllm",
+    "ground_truth response": "nemo-rl",
+}
 
 
 def convention_of(signature: Signature, source: str) -> str | None:
@@ -90,16 +100,31 @@ def reads_messages(source: str) -> bool:
 
 def uses(source: str, parameter: str) -> bool:
     """Says whether a function may read a parameter."""
-    return not source or any(isinstance(node, ast.Name) and node.id == parameter for node in ast.walk(ast.parse(source)))
+    return not source or any(
+        isinstance(node, ast.Name) and node.id == parameter for node in ast.walk(ast.parse(source))
+    )
 
 
 class Reward:
     """A reward function and the way to call it."""
 
-    def __init__(self, function: Any, name: str, convention: str, signature: Signature, source: str, options: Named, trainer: Named, module: object) -> None:
+    def __init__(
+        self,
+        function: Any,
+        name: str,
+        convention: str,
+        signature: Signature,
+        source: str,
+        options: Named,
+        trainer: Named,
+        module: object,
+    ) -> None:
         self.function, self.name, self.convention, self.signature = function, name, convention, signature
         self.options, self.reads_messages = options, reads_messages(source)
-        self.batch = convention in ("trl", "verl-batch", "openrlhf", "swift") or signature.names[:2] == ["args", "samples"]
+        self.batch = convention in ("trl", "verl-batch", "openrlhf", "swift") or signature.names[:2] == [
+            "args",
+            "samples",
+        ]
         self.batch |= convention == "easyr1" and easyr1_type(module, signature.names) == "batch"
         self.trainer = trainer
         self.ids = convention in ("slime", "easyr1") or "_ids" in f"{signature}{source}"  # it reads token ids
@@ -120,16 +145,25 @@ class Reward:
             self.reply_text = self.slime_text  # the form of slime's rm_hub, where deepscaler looks for </think>
         self.reads_pictures = "pictures" in signature.names and "pictures" not in (self.reply, *self.truths, *options)
         self.named = {*signature.names, *re.findall(r"'(\w+)'", source)}  # the columns that it may read by name
-        self.reads_row = bool(signature.keywords or {"row", "state", "states"} & set(signature.names)) or convention in ("slime", "rllm")
+        self.reads_row = bool(
+            signature.keywords or {"row", "state", "states"} & set(signature.names)
+        ) or convention in ("slime", "rllm")
         self.only_columns = set()  # without a column of its name, such a parameter keeps its default
         if convention in ("trl", "swift"):
             self.only_columns = STAND_INS - set(needed) | signature.preset & set(self.truths)
         elif convention == "plain":
             self.only_columns = signature.preset & {*STAND_INS, *self.truths[1:]} - {self.reply}
         self.truths = [name for name in self.truths if name not in self.only_columns]
-        self.answer = self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""  # the parameter for the truth
+        self.answer = (
+            self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""
+        )  # the parameter for the truth
         self.needed_truths = [name for name in self.truths if name in needed]
-        for truth in ("ground_truth", "ground_truths", "labels", "answers"):  # a reward for the format has them, but reads none
+        for truth in (
+            "ground_truth",
+            "ground_truths",
+            "labels",
+            "answers",
+        ):  # a reward for the format has them, but reads none
             if truth in signature.names and truth not in (*self.truths, *options) and uses(source, truth):
                 self.needed_truths += [truth] * ("verl" in convention or self.batch and truth in needed)
         if convention == "slime" and re.search(r"\bsample\.label\b", source):
@@ -141,7 +175,15 @@ class Reward:
         self.reads_trainer = self.batch and "trainer_state" in f"{signature}{source}" and "trainer_state" not in options
         self.columns: list[str] = []
         if convention not in ("slime", "rllm", "nemo-rl", "easyr1"):
-            nothing: Sample = {"prompt": [], "completion": [], "text": "", "row": {}, "truth": None, "ids": [], "prompt_ids": []}
+            nothing: Sample = {
+                "prompt": [],
+                "completion": [],
+                "text": "",
+                "row": {},
+                "truth": None,
+                "ids": [],
+                "prompt_ids": [],
+            }
             offered = self.offered([nothing], [], [{}])
             self.columns = [name for name in needed if name not in offered]
 
@@ -180,7 +222,9 @@ class Reward:
         extra = {**note, **extra}
         return {**answer, "extra": {text_of(k): as_json(v) for k, v in extra.items()}} if extra else answer
 
-    def arguments(self, samples: list[Sample], environments: list[Any], notes: list[Named], step: int) -> tuple[tuple[Any, ...], Named]:
+    def arguments(
+        self, samples: list[Sample], environments: list[Any], notes: list[Named], step: int
+    ) -> tuple[tuple[Any, ...], Named]:
         """Returns the positional and the named arguments of one call."""
         first = samples[0]
         if self.convention == "slime":
@@ -230,9 +274,15 @@ class Reward:
         """Returns what a function for one sample can ask for, by name."""
         row, text, truth = sample["row"], sample["text"], sample["truth"]
         if "verl" in self.convention:  # a column such as `score` must not replace the default of a parameter
-            row = {name: row[name] for name in ("data_source", "extra_info", *self.columns, *set(ASKED).intersection(self.parts)) if name in row}
+            row = {
+                name: row[name]
+                for name in ("data_source", "extra_info", *self.columns, *set(ASKED).intersection(self.parts))
+                if name in row
+            }
         info = row.get("info") or {}
-        named = self.answer and sample.get("truth_column", self.answer) not in self.signature.names  # the job chose what self.answer gets
+        named = (
+            self.answer and sample.get("truth_column", self.answer) not in self.signature.names
+        )  # the job chose what self.answer gets
         values = {
             **dict.fromkeys(self.columns),  # other rows have them
             **dict.fromkeys(["answer", "solution", "label", *self.truths], truth),
@@ -257,7 +307,10 @@ class Reward:
             prompt, reply = rendered(sample)
             values.update(prompt=prompt, completion=reply, completions=reply)
             if self.convention == "openrlhf":
-                values.update(query=sample.get("chosen", prompt + reply), label=truth if sample.get("truth_column") else values["label"])
+                values.update(
+                    query=sample.get("chosen", prompt + reply),
+                    label=truth if sample.get("truth_column") else values["label"],
+                )
             values.setdefault("query", prompt + reply)
         elif self.convention == "plain":
             values["prompt"] = row.get("prompt", prompt_text(sample))
@@ -296,11 +349,19 @@ class Reward:
             log_extra(name, [sum(values) / len(values) if several else value] * len(notes))
 
         each = [self.values(s) for s in samples]
-        names = {name for values in each for name in values} - {"prompt", "completion", "state", "prompts", "completions"}
+        names = {name for values in each for name in values} - {
+            "prompt",
+            "completion",
+            "state",
+            "prompts",
+            "completions",
+        }
         lists = {PLURALS[name]: [values[name] for values in each] for name in PLURALS if name in each[0]}
         lists.update({name: [values.get(name) for values in each] for name in sorted(names)})
         for name in ("prompt", "completion", "state", "info", "extra_info"):  # here they are columns like any other
-            if any(name in s["row"] for s in samples) and (name in self.signature.names or name not in ("prompt", "completion")):
+            if any(name in s["row"] for s in samples) and (
+                name in self.signature.names or name not in ("prompt", "completion")
+            ):
                 lists[name] = [s["row"].get(name) for s in samples]
         if "predicts" in self.signature.names:
             lists.setdefault("predicts", lists["solution_strs"])
@@ -309,7 +370,13 @@ class Reward:
             lists.update({name: [one[name] for one in added] for name in added[0]})
             if "completions" not in self.signature.names and self.signature.names:  # ms-swift passes them by position
                 lists[self.signature.names[0]] = lists.pop("completions")
-        return {**lists, "environments": environments, "trainer_state": None, "log_extra": log_extra, "log_metric": log_metric}
+        return {
+            **lists,
+            "environments": environments,
+            "trainer_state": None,
+            "log_extra": log_extra,
+            "log_metric": log_metric,
+        }
 
 
 SINGULAR = words("prompt completion answer info state task label data_source solution_str ground_truth extra_info")

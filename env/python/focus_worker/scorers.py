@@ -35,7 +35,9 @@ class Scorer:
     def __init__(self, module: types.ModuleType, frame: Frame) -> None:
         owner, self.function = bind(find(module, frame, self.usual_name), frame, self.usual_name)
         if not self.function:
-            raise Unsupported(f"{frame.get('name') or self.usual_name} is no function, and has no method `{self.usual_name}`")
+            raise Unsupported(
+                f"{frame.get('name') or self.usual_name} is no function, and has no method `{self.usual_name}`"
+            )
         self.line = definition_of(self.function)
         self.unshared = Unshared([owner])
         self.waits: bool = is_async(self.function)
@@ -45,7 +47,9 @@ class Scorer:
     def forget(self, task: str) -> None:
         """Nothing is kept between two calls."""
 
-    def call(self, dialogue: Dialogue, given: Frame, lists: list[list[Any]], read: Callable[[Any], Any]) -> Frame | Awaitable[Frame]:
+    def call(
+        self, dialogue: Dialogue, given: Frame, lists: list[list[Any]], read: Callable[[Any], Any]
+    ) -> Frame | Awaitable[Frame]:
         """Calls the function with the first of the lists, which holds the others. read checks the result."""
         before = [list(one) for one in lists]
 
@@ -53,8 +57,13 @@ class Scorer:
             numbers = read(returned)
             # After rollouts.sort(), nobody knows which order the numbers have.
             if lists != before:
-                raise BadValue("it has changed a list that it was given: sort or change a copy, and return the numbers in the given order", self.line)
-            self.unshared.check(self.function, "Let the result depend only on the argument. Keep other data in local variables")
+                raise BadValue(
+                    "it has changed a list that it was given: sort or change a copy, and return the numbers in the given order",
+                    self.line,
+                )
+            self.unshared.check(
+                self.function, "Let the result depend only on the argument. Keep other data in local variables"
+            )
             return {"result": {"numbers": numbers}}
 
         async def later(answer: Awaitable[Frame]) -> Frame:
@@ -72,7 +81,10 @@ class Scorer:
     def one_for_each(self, returned: Any, count: int, what: str, wrong: type[BadValue] = BadValue) -> list[Any]:
         entries = plain(returned)
         if not isinstance(entries, list):
-            raise BadValue(f"it has returned {text_of(returned)[:80]}, and must return a list with one entry for each of the {what}", self.line)
+            raise BadValue(
+                f"it has returned {text_of(returned)[:80]}, and must return a list with one entry for each of the {what}",
+                self.line,
+            )
         if len(entries) != count:
             raise wrong(f"it has returned a list of {len(entries)} for the {count} {what}", self.line)
         return [plain(entry) for entry in entries]
@@ -81,9 +93,14 @@ class Scorer:
         if value is None:
             return None
         if not hasattr(value, "__float__") or isinstance(value, complex):
-            raise BadValue(f"it has returned a {type(value).__name__} for {what}, and must return a number or None", self.line)
+            raise BadValue(
+                f"it has returned a {type(value).__name__} for {what}, and must return a number or None", self.line
+            )
         if not abs(value) <= LARGEST:
-            raise BadData(f"it has returned {value} for {what}, and must return a finite number within ±{LARGEST:g}, or None", self.line)
+            raise BadData(
+                f"it has returned {value} for {what}, and must return a finite number within ±{LARGEST:g}, or None",
+                self.line,
+            )
         return float(value)
 
 
@@ -96,11 +113,17 @@ def plain(value: Any) -> Any:
 
 def as_doubt(given: Frame, error: Exception) -> Frame:
     """Answers with an error that the made-up input of a rehearsal may have caused. It raises any other one again."""
-    lacks = re.match(r"'(\w+)' object has no attribute '(\w+)'", str(error)) if isinstance(error, AttributeError) else None
+    lacks = (
+        re.match(r"'(\w+)' object has no attribute '(\w+)'", str(error)) if isinstance(error, AttributeError) else None
+    )
     if lacks and lacks[1] in TYPES:
         names = ", ".join(field.name for field in dataclasses.fields(TYPES[lacks[1]]))
         raise BadValue(f"a {lacks[1]} has no `{lacks[2]}`. It has {names}", str(describe(error)["line"])) from None
-    if not given["rehearsal"] or isinstance(error, (ImportError, JobError, ConnectionError)) or type(error) in (BadValue, NameError):
+    if (
+        not given["rehearsal"]
+        or isinstance(error, (ImportError, JobError, ConnectionError))
+        or type(error) in (BadValue, NameError)
+    ):
         raise error
     parts = describe(error)
     return {"result": {"doubt": ": ".join(str(parts[key]) for key in ("line", "type", "message") if parts[key])}}

@@ -77,7 +77,9 @@ class GivenNode(Node):
 
     def _reward(self) -> float | None:
         if not self._outcomes.has_rewards:
-            refuse("focus has not seen that this search reads rewards, so it computes them later. Write `.reward` in the search's own file")
+            refuse(
+                "focus has not seen that this search reads rewards, so it computes them later. Write `.reward` in the search's own file"
+            )
         return NoReward("nan") if self.failed else self._outcome("reward")
 
     def _outcome(self, name: str) -> float | None:
@@ -98,7 +100,9 @@ class GivenNode(Node):
             node = node.parent
             changes.append(node._given)
         if "added" not in node._given and not self.failed:
-            refuse("the environment makes the prompt, so the root has its messages only after the first t.expand. Until then, read t.row")
+            refuse(
+                "the environment makes the prompt, so the root has its messages only after the first t.expand. Until then, read t.row"
+            )
         messages: list[Frame] = []
         for change in reversed(changes):
             del messages[len(messages) - change.get("drop", 0) :]
@@ -142,16 +146,22 @@ class GivenTree(Tree):
         unheld = [self._held.pop(self._unheld.pop()) for _ in range(len(self._unheld))]
         return {"read": self._outcomes.were_read, "unheld": unheld}
 
-    def expand(self, nodes: Iterable[Node], steps: int = 0, train: bool = True, apart: bool = False) -> Coroutine[Any, Any, list[list[Node]]]:
+    def expand(
+        self, nodes: Iterable[Node], steps: int = 0, train: bool = True, apart: bool = False
+    ) -> Coroutine[Any, Any, list[list[Node]]]:
         starts = self._own(nodes)
         if isinstance(steps, bool) or not isinstance(steps, numbers.Integral) or not 0 <= steps < 2**31:
             refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 plays to the end")
         if not train and (steps or apart):
-            refuse("t.expand: a probe plays to the end, and gives its node a value: with train=False, remove `steps` and `apart`")
+            refuse(
+                "t.expand: a probe plays to the end, and gives its node a value: with train=False, remove `steps` and `apart`"
+            )
         unfinished = [node.id for node in starts if not node.done]
         self._idle_calls = 0 if unfinished else self._idle_calls + 1
         if self._idle_calls > MOST_IDLE_CALLS:
-            raise RuntimeError(f"t.expand has had nothing to play {MOST_IDLE_CALLS} times in a row: end the loop when all its nodes are `done`")
+            raise RuntimeError(
+                f"t.expand has had nothing to play {MOST_IDLE_CALLS} times in a row: end the loop when all its nodes are `done`"
+            )
         if not unfinished:
             return unchanged(starts)
         call = {"nodes": unfinished, "steps": int(steps), "train": bool(train), "apart": bool(apart)}

@@ -75,7 +75,9 @@ class Session:
         if why := self.why_not_copied():
             return {"replay": why}
         try:
-            other.state = await self.call(frame).run(separate_copy if self.environment.watch else copy.deepcopy, self.state)
+            other.state = await self.call(frame).run(
+                separate_copy if self.environment.watch else copy.deepcopy, self.state
+            )
         except (Exception, Limit) as error:
             # A lack of memory says nothing about whether the object can be copied.
             if is_starved(error):

@@ -78,7 +78,11 @@ class Globals:
     def variables(self, prefix: str, owner: Any) -> list[tuple[str, Any]]:
         """Returns the attributes of a module or a class of the user, and watches their number."""
         found = self.attributes(prefix, vars(owner))
-        self.count(f"the variables of {owner.__name__}", owner, [name for name, value in found if type(value) is not types.ModuleType])
+        self.count(
+            f"the variables of {owner.__name__}",
+            owner,
+            [name for name, value in found if type(value) is not types.ModuleType],
+        )
         return found
 
     def count(self, name: str, owner: Any, items: list[Any]) -> None:
@@ -97,7 +101,11 @@ class Globals:
             items = dict.values(value) if issubclass(kind, dict) else value
             if len(value) <= MOST_ITEMS:
                 return [(name, item) for item in items]
-            self.data += [(name, item) for item in itertools.islice(items, MOST_DATA - len(self.data)) if not issubclass(type(item), CONSTANTS)]
+            self.data += [
+                (name, item)
+                for item in itertools.islice(items, MOST_DATA - len(self.data))
+                if not issubclass(type(item), CONSTANTS)
+            ]
             return []
         if kind is CACHE:
             if getattr(value, "__module__", None) not in self.modules:
@@ -118,7 +126,9 @@ class Globals:
             found = [(name, part) for part in hidden_parts(value)]
             if found and kind.__module__ in self.modules:
                 self.holders.append(value)  # its slots can be assigned
-            return found + (self.attributes(name + ".", object.__getattribute__(value, "__dict__")) if kind.__dictoffset__ else [])
+            return found + (
+                self.attributes(name + ".", object.__getattribute__(value, "__dict__")) if kind.__dictoffset__ else []
+            )
         return []
 
     def handle(self) -> str:
@@ -127,7 +137,9 @@ class Globals:
         No audit event shows one that was opened for another source of a mixture, or by the import of a library.
         """
         seen: set[int] = set()
-        todo: collections.deque[tuple[str, Any]] = collections.deque(("", m) for m in self.files if m.__name__ in self.own)
+        todo: collections.deque[tuple[str, Any]] = collections.deque(
+            ("", m) for m in self.files if m.__name__ in self.own
+        )
         while todo and len(seen) < 10 * MOST_WATCHED:
             name, value = todo.popleft()
             if id(value) in seen:
@@ -175,7 +187,9 @@ def held_by(value: Any) -> str:
     if kind in (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO):
         with contextlib.suppress(OSError, ValueError):  # it is closed, or in memory
             appends = getattr(value, "mode", "") in ("a", "ab")
-            return "a file" if value.writable() and not appends and stat.S_ISREG(os.fstat(value.fileno()).st_mode) else ""
+            return (
+                "a file" if value.writable() and not appends and stat.S_ISREG(os.fstat(value.fileno()).st_mode) else ""
+            )
     return next((what for base in kind.__mro__ if (what := HANDLES.get(f"{base.__module__}.{base.__name__}"))), "")
 
 
@@ -198,8 +212,15 @@ def separate_copy(state: Any) -> Any:
         kind = type(part)
         if kind is tuple and id(part) not in memo:
             parts += part
-        elif kind is weakref.ref and id(part()) in memo or kind in (types.FunctionType, types.BuiltinMethodType) and not is_constant(part):
-            raise TypeError(f"a copy would share {getattr(part, '__qualname__', 'a weak reference')} and what it refers to")
+        elif (
+            kind is weakref.ref
+            and id(part()) in memo
+            or kind in (types.FunctionType, types.BuiltinMethodType)
+            and not is_constant(part)
+        ):
+            raise TypeError(
+                f"a copy would share {getattr(part, '__qualname__', 'a weak reference')} and what it refers to"
+            )
     return other
 
 
@@ -212,7 +233,11 @@ def overlap(values: Iterable[Any]) -> bool:
     for value in values:
         if issubclass(type(value), numpy.ndarray) and value.flags.writeable:
             by_owner[id(value if value.base is None else value.base)].append(value)
-    return any(numpy.may_share_memory(a, b) for arrays in by_owner.values() for a, b in itertools.combinations(arrays[:MOST_ITEMS], 2))
+    return any(
+        numpy.may_share_memory(a, b)
+        for arrays in by_owner.values()
+        for a, b in itertools.combinations(arrays[:MOST_ITEMS], 2)
+    )
 
 
 def is_constant(value: Any, depth: int = 4) -> bool:
@@ -221,7 +246,9 @@ def is_constant(value: Any, depth: int = 4) -> bool:
     if isinstance(value, types.FunctionType):
         if "<locals>" not in value.__qualname__:
             return True  # all rollouts share it
-        return depth > 0 and not rebinds(value.__code__) and all(is_constant(part, depth - 1) for part in captured(value))
+        return (
+            depth > 0 and not rebinds(value.__code__) and all(is_constant(part, depth - 1) for part in captured(value))
+        )
     return all(is_constant(part, depth) for part in value) if isinstance(value, tuple) else isinstance(value, CONSTANTS)
 
 

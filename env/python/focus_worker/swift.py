@@ -44,7 +44,10 @@ def columns_of(sample: dict[str, Any]) -> dict[str, Any]:
     texts = [(prefix[0] if prefix else "") + reply["text"] for reply in replies]
     ids = [reply.get("ids", []) for reply in replies]
     unused = iter(texts)
-    later = [{"role": m["role"], "content": next(unused) if m["role"] == "assistant" else m["content"]} for m in sample["completion"]]
+    later = [
+        {"role": m["role"], "content": next(unused) if m["role"] == "assistant" else m["content"]}
+        for m in sample["completion"]
+    ]
     return {
         "completions": sample.get("chosen", texts[-1] if texts else ""),
         "messages": sample["prompt"] + later,

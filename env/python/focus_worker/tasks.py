@@ -73,7 +73,9 @@ class Tasks:
             return asyncio.Task(wrapped, **options)
         if callers & {asyncio.as_completed.__code__, asyncio.wait.__code__}:
             wrapped.close()
-            raise TypeError("this starts its coroutines in a random order, so the tree would differ between runs: use asyncio.gather")
+            raise TypeError(
+                "this starts its coroutines in a random order, so the tree would differ between runs: use asyncio.gather"
+            )
         place = self.next_place()
         task = PlacedTask(hash((self.seed, place)), wrapped, options)
         self.members[task] = Member(coroutine, place)

@@ -14,7 +14,9 @@ from concurrent.futures import Future
 from typing import Any
 
 GENERATORS = {"random": "Random", "numpy.random": "RandomState"}
-LOCAL = threading.local()  # a thread with its own random numbers has `generators`, and `refuse`, which returns an error that stops its job
+LOCAL = (
+    threading.local()
+)  # a thread with its own random numbers has `generators`, and `refuse`, which returns an error that stops its job
 
 
 class Lane:

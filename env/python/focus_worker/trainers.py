@@ -21,11 +21,17 @@ class SlimeSample(SimpleNamespace):
         FAILED = "failed"
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return SimpleNamespace, (), {**vars(self), "status": self.status.value}  # another process cannot import this module
+        return (
+            SimpleNamespace,
+            (),
+            {**vars(self), "status": self.status.value},
+        )  # another process cannot import this module
 
 
 def slime_sample(index: int, sample: dict[str, Any], prompt: str, response: str) -> Any:
-    kind: Any = getattr(sys.modules.get("slime.utils.types") or sys.modules.get("miles.utils.types"), "Sample", SlimeSample)
+    kind: Any = getattr(
+        sys.modules.get("slime.utils.types") or sys.modules.get("miles.utils.types"), "Sample", SlimeSample
+    )
     return kind(
         index=index,
         prompt=prompt,
@@ -68,7 +74,9 @@ def trainer_state(trainer: dict[str, Any], step: int, given: dict[str, Any] | No
 def unknown_state(trainer: dict[str, Any], given: dict[str, Any] | None, source: str) -> str:
     """Lists the fields of trainer_state that a function seems to read, and that keep their defaults."""
     unknown = default_state().keys() - known_state(trainer, 0).keys() - set(given or ())
-    return ", ".join(name for name in sorted(unknown) if "trainer_state" in source and re.search(rf"(?<!self)\.{name}\b", source))
+    return ", ".join(
+        name for name in sorted(unknown) if "trainer_state" in source and re.search(rf"(?<!self)\.{name}\b", source)
+    )
 
 
 def verl_extra_info(sample: dict[str, Any]) -> Any:
@@ -76,5 +84,8 @@ def verl_extra_info(sample: dict[str, Any]) -> Any:
     info = sample["row"].get("extra_info") or {}
     if not isinstance(info, dict):
         return info
-    turns = [by_model for by_model, _ in itertools.groupby(message["role"] == "assistant" for message in sample["completion"])]
+    turns = [
+        by_model
+        for by_model, _ in itertools.groupby(message["role"] == "assistant" for message in sample["completion"])
+    ]
     return {**info, "num_turns": 1 + len(turns), "rollout_reward_scores": {}}

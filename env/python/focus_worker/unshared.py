@@ -23,7 +23,9 @@ class Unshared:
         """Stops the job if an attribute has changed."""
         if changed := attributes_of(self.objects) ^ self.attributes:
             name, _ = min(changed)
-            raise fatal(f"{definition_of(function)}: self.{name} has changed, but one object serves all rollouts. {advice}, and a cache in a global variable")
+            raise fatal(
+                f"{definition_of(function)}: self.{name} has changed, but one object serves all rollouts. {advice}, and a cache in a global variable"
+            )
 
 
 def plain_data(value: Any, depth: int = 8) -> Any:

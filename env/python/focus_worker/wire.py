@@ -98,7 +98,9 @@ class Wire:
         if frame.get("timed"):
             STOPS[frame["id"]] = self.loop.create_future()
         try:
-            answer = to_json({"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)})
+            answer = to_json(
+                {"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
+            )
         except BaseException as error:  # noqa: BLE001 - also SystemExit, and Limit
             answer = to_json({"id": frame["id"], "err": describe(error)})
         if frame.get("starved"):
@@ -108,7 +110,9 @@ class Wire:
         self.write(answer)
 
     def write(self, answer: str) -> None:
-        if Call.ending and answer != ALIVE:  # the interruption may have changed the answer, so focus must not take it for a result
+        if (
+            Call.ending and answer != ALIVE
+        ):  # the interruption may have changed the answer, so focus must not take it for a result
             return
         line = memoryview(answer.encode() + b"\n")
         while line:

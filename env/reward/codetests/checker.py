@@ -118,7 +118,10 @@ class Function:
 
     def __getattr__(self, name: str) -> "Any":
         # pytest asks every global variable whether it is a fixture. Only what the tests ask counts.
-        if any(node.attr == name for node in self._run.source.attributes) or self._run.source.loaded & {"getattr", "hasattr"}:
+        if any(node.attr == name for node in self._run.source.attributes) or self._run.source.loaded & {
+            "getattr",
+            "hasattr",
+        }:
             self._run.wants_more = True
         raise AttributeError(name)
 
@@ -177,7 +180,11 @@ class SecondRun(Report):
             return False
         # In one process, the reply would see the global variables of the tests.
         lines = [line for line in self.source.top_level if not isinstance(line, IMPORTS)]
-        nodes = [node for line in lines for node in ([line] if isinstance(line, (*FUNCTIONS, ast.ClassDef)) else nodes_of([line]))]
+        nodes = [
+            node
+            for line in lines
+            for node in ([line] if isinstance(line, (*FUNCTIONS, ast.ClassDef)) else nodes_of([line]))
+        ]
         shared = [name for node in nodes for name in names_bound_by(node)]
         return self.reply.ask("faithful", self.functions, shared + UNREPEATABLE) is True
 
@@ -225,7 +232,9 @@ def dry_run(request: "Any", reply: Reply) -> None:
     source.require_packages()
     if not source.tests:
         return
-    if not (source.free or source.asked_for & source.loaded or source.imported_from_reply or "solution" in source.bound):
+    if not (
+        source.free or source.asked_for & source.loaded or source.imported_from_reply or "solution" in source.bound
+    ):
         raise UnusableTest("the tests never call the code of the reply")
     # Other tests could change the files or the modules of this checker, which tries all rows.
     if request["Runner"] or not source.needs_only_calls():
@@ -235,7 +244,11 @@ def dry_run(request: "Any", reply: Reply) -> None:
         run_suite(source, run.prepare_variables(), run)
     except BaseException as error:
         # The error may also say that a name of the reply is no function, as in `assert len(PRIMES) == 4`.
-        if run.has_called or isinstance(error, (AssertionError, AttributeError, TypeError)) and source.loaded & set(run.functions):
+        if (
+            run.has_called
+            or isinstance(error, (AssertionError, AttributeError, TypeError))
+            and source.loaded & set(run.functions)
+        ):
             return
         raise UnusableTest(f"the tests raise {type(error).__name__} before they use the reply: {error}") from None
     # Tests that only define `def verify(): ...` raise nothing, so every reply would get 1.

@@ -76,10 +76,16 @@ def taken_as_truth(nodes: "list[Any]") -> "set[Any]":
             found.update(node.values)
         elif isinstance(node, ast.Return):
             found.add(node.value)
-        elif isinstance(node, ast.Call) and getattr(node.func, "id", getattr(node.func, "attr", "")) in ("all", "any", "assertTrue"):
+        elif isinstance(node, ast.Call) and getattr(node.func, "id", getattr(node.func, "attr", "")) in (
+            "all",
+            "any",
+            "assertTrue",
+        ):
             found.update(getattr(argument, "elt", argument) for argument in node.args)
     names = {node.id for node in found if isinstance(node, ast.Name)}
-    return found | {node.value for node in nodes if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") in names}
+    return found | {
+        node.value for node in nodes if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") in names
+    }
 
 
 def mark_comparisons(nodes: "list[Any]") -> None:
@@ -159,10 +165,18 @@ def find_tools(source: Source) -> "list[tuple[Any, str, Any]]":
         for part in parts:
             owner = getattr(owner, "__dict__", {}).get(part)
         members = getattr(owner, "__dict__", {})
-        tools += [(owner, name, value) for name, value in members.items() if name.startswith(beginnings) and (callable(value) or isinstance(value, classmethod))]
+        tools += [
+            (owner, name, value)
+            for name, value in members.items()
+            if name.startswith(beginnings) and (callable(value) or isinstance(value, classmethod))
+        ]
     if "unittest" in packages:
         tools += [(__import__("unittest").TestCase, name, None) for name in ABSENT_IN_TEST_CASE]
-    return tools + [(builtins, name, vars(builtins)[name]) for name in source.free - REPLACEABLE if name in vars(builtins) and name[0] != "_"]
+    return tools + [
+        (builtins, name, vars(builtins)[name])
+        for name in source.free - REPLACEABLE
+        if name in vars(builtins) and name[0] != "_"
+    ]
 
 
 class Guard:
@@ -179,7 +193,9 @@ class Guard:
         self.wildcards = {node.name for node in source.nodes if isinstance(node, ast.ClassDef)}
         if "ANY" in source.loaded or any(node.attr == "ANY" for node in source.attributes):
             self.wildcards.add("_ANY")
-        self.helpers = [line for line in source.given.body if isinstance(line, FUNCTIONS) and line.name not in source.asked_for]
+        self.helpers = [
+            line for line in source.given.body if isinstance(line, FUNCTIONS) and line.name not in source.asked_for
+        ]
         self.trusted = self.find_trusted_names()
         mark_comparisons(source.nodes + nodes_of(self.helpers))
 
@@ -234,7 +250,9 @@ class Guard:
 
     def shadows(self, variables: "dict[str, Any]", of_prompt: "dict[str, Any]") -> bool:
         """Reports whether the reply has given another meaning to a name on which the tests rely."""
-        values = [variables[name] for name in self.trusted if name in variables and variables[name] is not of_prompt.get(name)]
+        values = [
+            variables[name] for name in self.trusted if name in variables and variables[name] is not of_prompt.get(name)
+        ]
         return any(value is not sys.modules["math"] and value is not sys.modules.get("numpy") for value in values)
 
     def put_back(self, variables: "dict[str, Any]", of_prompt: "dict[str, Any]") -> None:

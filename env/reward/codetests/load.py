@@ -41,7 +41,9 @@ def uses_undefined_names(code: str) -> bool:
     import symtable
 
     top = symtable.symtable(code, REPLY_FILE, "exec")
-    known = {symbol.get_name() for symbol in top.get_symbols() if symbol.is_assigned() or symbol.is_imported()} | vars(builtins).keys()
+    known = {symbol.get_name() for symbol in top.get_symbols() if symbol.is_assigned() or symbol.is_imported()} | vars(
+        builtins
+    ).keys()
     tables = [top]
     for table in tables:
         tables += table.get_children()
@@ -121,7 +123,11 @@ def describe_failure(error: BaseException, line_of_test: "Callable[[CodeType, in
         if type(error) in (SyntaxError, IndentationError, TabError) and isinstance(error, SyntaxError):
             lines += ["    " + (error.text or "").strip()[:200]]
             arguments = arguments[:1]
-        plain = [str(value)[:500] for value in arguments[:3] if type(value) is str or type(value) is int and value.bit_length() < 200]
+        plain = [
+            str(value)[:500]
+            for value in arguments[:3]
+            if type(value) is str or type(value) is int and value.bit_length() < 200
+        ]
         lines += [type(error).__name__ + (": " if plain else "") + ", ".join(plain)]
         return "\n".join(line for line in lines if line.strip())
     except Exception:  # noqa: BLE001 - the description is only for reading

@@ -17,7 +17,16 @@ if TYPE_CHECKING:
     from typing import Any
 
 # MBPP+ has these functions compared as sets, and these only by whether they return None.
-ANY_ORDER = {"similar_elements", "find_char_long", "common_in_nested_lists", "extract_singly", "larg_nnum", "intersection_array", "find_dissimilar", "Diff"}
+ANY_ORDER = {
+    "similar_elements",
+    "find_char_long",
+    "common_in_nested_lists",
+    "extract_singly",
+    "larg_nnum",
+    "intersection_array",
+    "find_dissimilar",
+    "Diff",
+}
 MATCH_OR_NONE = {"check_str", "text_match_three", "text_starta_endb"}
 
 
@@ -54,8 +63,14 @@ def all_tuples(value: "Any") -> "Any":
 
 # JSON has no tuples, sets or complex numbers. Each entry restores the arguments of the tasks of MBPP+ with these numbers.
 MBPP_ARGUMENTS: "list[tuple[set[int], Callable[[Any], Any]]]" = [
-    ({2, 116, 132, 143, 222, 261, 273, 394, 399, 421, 424, 429, 470, 560, 579, 596, 616, 630, 726, 740, 744, 809}, tuples_in),
-    ({63, 64, 70, 94, 120, 237, 272, 299, 400, 409, 417, 438, 473, 614, 780}, lambda a: [tuples_in(value) for value in a]),
+    (
+        {2, 116, 132, 143, 222, 261, 273, 394, 399, 421, 424, 429, 470, 560, 579, 596, 616, 630, 726, 740, 744, 809},
+        tuples_in,
+    ),
+    (
+        {63, 64, 70, 94, 120, 237, 272, 299, 400, 409, 417, 438, 473, 614, 780},
+        lambda a: [tuples_in(value) for value in a],
+    ),
     ({259, 401, 445}, lambda a: [tuple(tuples_in(value)) for value in a]),
     ({580, 615, 791}, all_tuples),
     ({250, 307, 405, 446, 617, 720, 763, 808}, lambda a: [tuple(a[0]), *a[1:]]),
@@ -122,7 +137,9 @@ def is_right_in_mbpp(name: str, arguments: "Any", got: "Any", want: "Any", atol:
 class InputList:
     """Tests a function on the inputs of one column."""
 
-    def __init__(self, request: "Any", reference: "Any", function: "Any", compared: "Callable[[Any, str], Any]") -> None:
+    def __init__(
+        self, request: "Any", reference: "Any", function: "Any", compared: "Callable[[Any, str], Any]"
+    ) -> None:
         self.name = request["Names"][0]
         self.is_mbpp = request["Plus"]["MBPP"] > 0
         self.atol = request["Plus"]["Atol"]

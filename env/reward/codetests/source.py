@@ -12,7 +12,21 @@ if TYPE_CHECKING:
 TESTS_FILE = "<tests>"
 
 # Through these modules, a test shares no state with the reply. Of the larger ones, only the named parts are known not to.
-PURE_MODULES = {"__future__", "bisect", "cmath", "collections", "copy", "functools", "heapq", "itertools", "math", "operator", "re", "string", "typing"}
+PURE_MODULES = {
+    "__future__",
+    "bisect",
+    "cmath",
+    "collections",
+    "copy",
+    "functools",
+    "heapq",
+    "itertools",
+    "math",
+    "operator",
+    "re",
+    "string",
+    "typing",
+}
 PURE_NUMPY = {"allclose", "array_equal", "float32", "float64", "inf", "isclose", "ndarray"}
 PURE_PARTS = {"np": PURE_NUMPY, "numpy": PURE_NUMPY, "pytest": {"approx", "raises"}, "unittest": {"TestCase", "main"}}
 # The builtins, and the methods of TestCase, that look at files, at the identity of objects or at the process.
@@ -75,7 +89,10 @@ def is_installed(package: str) -> bool:
 
 def is_stub(function: "Any") -> bool:
     """Reports whether a function has no body but a docstring, `pass`, `...` or `raise`."""
-    return all(isinstance(line, (ast.Pass, ast.Raise)) or isinstance(line, ast.Expr) and isinstance(line.value, ast.Constant) for line in function.body)
+    return all(
+        isinstance(line, (ast.Pass, ast.Raise)) or isinstance(line, ast.Expr) and isinstance(line.value, ast.Constant)
+        for line in function.body
+    )
 
 
 def imports_solution(node: "Any") -> bool:
@@ -111,7 +128,9 @@ class Source:
         self.bound = {name for node in self.nodes for name in names_bound_by(node)}
         self.loaded = {node.id for node in self.nodes if isinstance(node, ast.Name)}
         self.attributes = [node for node in self.nodes if isinstance(node, ast.Attribute)]
-        self.imported_from_reply = {alias.name for node in self.nodes if imports_solution(node) for alias in node.names} - {"*"}
+        self.imported_from_reply = {
+            alias.name for node in self.nodes if imports_solution(node) for alias in node.names
+        } - {"*"}
         # asked_for has the names that the reply must define, whatever else has such a name.
         stubs = {line.name for line in self.given.body if isinstance(line, FUNCTIONS) and is_stub(line)}
         self.asked_for = {*request["Names"], *self.imported_from_reply, *stubs}
@@ -124,7 +143,9 @@ class Source:
         needed = {*self.packages, *self.request["Packages"]}
         if self.needs_pytest():
             needed.add("pytest")
-            if "anyio" not in {node.attr for node in self.attributes} and any(isinstance(f, ast.AsyncFunctionDef) for f in self.test_functions()):
+            if "anyio" not in {node.attr for node in self.attributes} and any(
+                isinstance(f, ast.AsyncFunctionDef) for f in self.test_functions()
+            ):
                 needed.add("pytest_asyncio")
         missing = sorted(package for package in needed if not is_installed(package))
         if missing:
@@ -150,15 +171,24 @@ class Source:
             return True
         if any(name.lower().startswith(("setup", "teardown")) for name in self.bound):
             return True
-        if any(isinstance(line, ast.ClassDef) and (line.name.startswith("Test") or line.bases) for line in self.top_level):
+        if any(
+            isinstance(line, ast.ClassDef) and (line.name.startswith("Test") or line.bases) for line in self.top_level
+        ):
             return True
-        return any(isinstance(f, ast.AsyncFunctionDef) or f.decorator_list or ast.unparse(f.args) for f in self.test_functions())
+        return any(
+            isinstance(f, ast.AsyncFunctionDef) or f.decorator_list or ast.unparse(f.args)
+            for f in self.test_functions()
+        )
 
     def needs_only_calls(self) -> bool:
         """Reports whether the tests reach the reply only through arguments and results, and so can run in another sandbox."""
-        helpers = nodes_of([line for line in self.given.body if isinstance(line, DEFINITIONS) and line.name not in self.asked_for])
+        helpers = nodes_of(
+            [line for line in self.given.body if isinstance(line, DEFINITIONS) and line.name not in self.asked_for]
+        )
         used = self.loaded | {node.id for node in helpers if isinstance(node, ast.Name)}
-        given_imports = [line for line in self.given.body if isinstance(line, IMPORTS) and {*used, "*"} & set(names_bound_by(line))]
+        given_imports = [
+            line for line in self.given.body if isinstance(line, IMPORTS) and {*used, "*"} & set(names_bound_by(line))
+        ]
         if self.asks_for_builtin() or not self.implied_modules() <= PURE_MODULES:
             return False
         return all(is_pure(node) for node in (*self.nodes, *helpers, *given_imports))
@@ -166,9 +196,16 @@ class Source:
 
 def is_pure(node: "Any") -> bool:
     if isinstance(node, ast.Import):
-        return all(alias.name in PURE_MODULES or alias.name in PURE_PARTS and (alias.asname or alias.name) in PURE_PARTS for alias in node.names)
+        return all(
+            alias.name in PURE_MODULES or alias.name in PURE_PARTS and (alias.asname or alias.name) in PURE_PARTS
+            for alias in node.names
+        )
     if isinstance(node, ast.ImportFrom):
-        return node.module in PURE_MODULES or node.module == "solution" or all(alias.name in PURE_PARTS.get(node.module or "", ()) for alias in node.names)
+        return (
+            node.module in PURE_MODULES
+            or node.module == "solution"
+            or all(alias.name in PURE_PARTS.get(node.module or "", ()) for alias in node.names)
+        )
     if isinstance(node, ast.Name):
         return node.id not in IMPURE_NAMES or not hasattr(builtins, node.id)
     if isinstance(node, ast.Attribute):
@@ -179,7 +216,11 @@ def is_pure(node: "Any") -> bool:
     if isinstance(node, ast.Compare):
         # `f(v) is v` does not hold for a copy, but `f(v) is None` does.
         pairs = zip(node.ops, node.comparators)
-        return all(isinstance(right, ast.Constant) and type(right.value) in (bool, type(None)) for op, right in pairs if isinstance(op, (ast.Is, ast.IsNot)))
+        return all(
+            isinstance(right, ast.Constant) and type(right.value) in (bool, type(None))
+            for op, right in pairs
+            if isinstance(op, (ast.Is, ast.IsNot))
+        )
     if isinstance(node, FUNCTIONS) and node.name.startswith("test"):
         return ast.unparse(node.args) in ("", "self")  # any other parameter is a fixture, such as capsys
     return not isinstance(node, ast.Global)

@@ -131,7 +131,9 @@ def run_pytest(source: Source, variables: "dict[str, Any]", report: Report) -> N
             made = (yield).get_result()
             error = call.excinfo.value if call.excinfo else AssertionError()
             if isinstance(error, pytest.FixtureLookupError):
-                error = UnusableTest(f"pytest lacks the fixture {error.argname}: install its plugin for python.interpreter")
+                error = UnusableTest(
+                    f"pytest lacks the fixture {error.argname}: install its plugin for python.interpreter"
+                )
             if made.failed:
                 errors.append(error)
             elif made.skipped and not item.get_closest_marker("xfail"):
@@ -146,7 +148,17 @@ def run_pytest(source: Source, variables: "dict[str, Any]", report: Report) -> N
     path = "/app/test_solution.py"
     os.close(os.open(path, os.O_CREAT))
     sys.modules["test_solution"].__file__ = path
-    options = ["--noconftest", "-c", os.devnull, "--rootdir=/app", "-p", "no:cacheprovider", "--assert=plain", "--tb=no", "-q"]
+    options = [
+        "--noconftest",
+        "-c",
+        os.devnull,
+        "--rootdir=/app",
+        "-p",
+        "no:cacheprovider",
+        "--assert=plain",
+        "--tb=no",
+        "-q",
+    ]
     pytest.main([*options, path], plugins=[Plugin()])
 
 
@@ -162,7 +174,11 @@ def steers_pytest(name: str, value: "Any") -> bool:
     if name.startswith(("pytestmark", "pytest_")):
         return True
     # A fixture is a function with this attribute before pytest 8.4.
-    return type(value).__module__ == "_pytest.fixtures" or type(value) is FunctionType and hasattr(value, "_pytestfixturefunction")
+    return (
+        type(value).__module__ == "_pytest.fixtures"
+        or type(value) is FunctionType
+        and hasattr(value, "_pytestfixturefunction")
+    )
 
 
 def module_for_tests(variables: "dict[str, Any]") -> "dict[str, Any]":
@@ -171,6 +187,12 @@ def module_for_tests(variables: "dict[str, Any]") -> "dict[str, Any]":
     KodCode puts `from solution import *` before each file of tests, in pipeline/step2.2_gen_unit_tests.py.
     """
     module = type(sys)("test_solution")
-    vars(module).update({name: value for name, value in variables.items() if not name.startswith("__") and not steers_pytest(name, value)})
+    vars(module).update(
+        {
+            name: value
+            for name, value in variables.items()
+            if not name.startswith("__") and not steers_pytest(name, value)
+        }
+    )
     sys.modules[module.__name__] = module
     return vars(module)

@@ -40,7 +40,11 @@ def defines(tree: "ast.Module | ast.ClassDef", name: str, line: int) -> bool:
     for node in tree.body:
         if isinstance(node, ast.ClassDef) and defines(node, name, line):
             return True
-        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and node.name == name and node.lineno <= line <= (node.end_lineno or 0):
+        if (
+            isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
+            and node.name == name
+            and node.lineno <= line <= (node.end_lineno or 0)
+        ):
             return True
     return False
 
@@ -100,7 +104,9 @@ class LineReport(Report):
             is_assert = self.index is not None and not self.request["Runner"]
             fitting = texts[1 + (self.index or 0) :][:1] if is_assert else []
         else:
-            fitting = [text for text, tree in zip(texts, (source.setup, *source.tests)) if defines(tree, code.co_name, number)]
+            fitting = [
+                text for text, tree in zip(texts, (source.setup, *source.tests)) if defines(tree, code.co_name, number)
+            ]
         return "".join(fitting[0].split("\n")[number - 1 : number]) if len(fitting) == 1 else ""
 
     def skipped(self, error: BaseException) -> None:
@@ -131,7 +137,10 @@ class LineReport(Report):
         if isinstance(error, ImportError) and error.name != "solution":
             # A test can need a package that it does not name, as pandas.read_excel needs openpyxl. But if a
             # package that was there at the start is gone, the reply has removed it.
-            if not is_of_reply and (error.name or "").partition(".")[0] not in self.guard.source.packages | sys.modules.keys():
+            if (
+                not is_of_reply
+                and (error.name or "").partition(".")[0] not in self.guard.source.packages | sys.modules.keys()
+            ):
                 self.refuse(f"{error}: install it for python.interpreter")
             return "import"
         # Not only AssertionError means a wrong result: `assert len(f(1)) == 2` raises TypeError if f returns None.
@@ -182,7 +191,9 @@ def run_together() -> None:
     # The limit is that of plain Python, and the frames of this script do not count.
     sys.setrecursionlimit(1010)
     if source.request["HideFrames"]:
-        hide_frames(lambda code: code.co_filename == REPLY_FILE, lambda code: code.co_filename == TESTS_FILE, report.read_frames)
+        hide_frames(
+            lambda code: code.co_filename == REPLY_FILE, lambda code: code.co_filename == TESTS_FILE, report.read_frames
+        )
     report.say("begin", "calls" if needs_only_calls else "")
     failure = None
     try:

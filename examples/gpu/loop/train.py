@@ -57,7 +57,12 @@ def main(args: argparse.Namespace) -> None:
                 numbers |= release_memory(args.device)
             job.update_weights(weights, version=step)
 
-            watched = {"reward": "reward/mean", "zero_variance": "zero_spread", "truncated": "truncated", "length": "length/mean"}
+            watched = {
+                "reward": "reward/mean",
+                "zero_variance": "zero_spread",
+                "truncated": "truncated",
+                "length": "length/mean",
+            }
             numbers = {name: batch.metrics[key] for name, key in watched.items()} | numbers
             report(step, numbers | {"seconds": time.monotonic() - began}, args.out)
             if step % args.eval_every == 0 or step == args.steps:
@@ -79,7 +84,13 @@ def load(name: str) -> Any:
 
 def rehearse(job: str, settings: list[str], weights: pathlib.Path) -> None:
     """Tries an update, the sampler and a few tasks, and ends the program if one of them fails."""
-    command = [os.environ.get("FOCUS") or "focus", "doctor", job, f"--checkpoint={weights}", *(f"--set={setting}" for setting in settings)]
+    command = [
+        os.environ.get("FOCUS") or "focus",
+        "doctor",
+        job,
+        f"--checkpoint={weights}",
+        *(f"--set={setting}" for setting in settings),
+    ]
     if code := subprocess.call(command, env={"FOCUS_PYTHON": sys.executable, **os.environ}):
         raise SystemExit(code)
 
@@ -89,15 +100,21 @@ def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: a
     rows = [row for row in rows if trainable(row)]
     temperature = rows[0]["temperature"]
     if not temperature or any(row["temperature"] != temperature for row in rows):
-        raise SystemExit("this loss needs the same temperature for all tokens, above 0: set it only in `sampling` of the job")
-    tokens = sum(weight * mask for row in rows for weight, mask in zip(row["weights"] or [], row["loss_mask"], strict=True))
+        raise SystemExit(
+            "this loss needs the same temperature for all tokens, above 0: set it only in `sampling` of the job"
+        )
+    tokens = sum(
+        weight * mask for row in rows for weight, mask in zip(row["weights"] or [], row["loss_mask"], strict=True)
+    )
     useful = [row for row in rows if any(weighted(row))]  # a zero-variance group has no gradient
     packs = pack(useful, 1 if hf.unpackable(model) else args.pack_tokens)
     computed = []
     for packed in packs:
         with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
             logprobs = hf.logprobs(model, packed, temperature=temperature)
-        sampled, advantages, weights = (torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights))
+        sampled, advantages, weights = (
+            torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights)
+        )
         gap = logprobs.detach() - sampled
         # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.
         ratio = gap.exp().clamp(max=MAX_RATIO)
@@ -113,7 +130,9 @@ def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: a
 
 def save(model: Any, folder: pathlib.Path, dtype: str) -> None:
     """Writes the weights in the server's precision. The copy is made in main memory."""
-    model.save_pretrained(folder, state_dict={name: value.to("cpu", getattr(torch, dtype)) for name, value in model.state_dict().items()})
+    model.save_pretrained(
+        folder, state_dict={name: value.to("cpu", getattr(torch, dtype)) for name, value in model.state_dict().items()}
+    )
 
 
 def release_memory(device: str) -> dict[str, float]:
@@ -139,7 +158,9 @@ def post(server: str, route: str, **body: str) -> None:
         connection.request("POST", route, json.dumps(body), {"Content-Type": "application/json"})
         reply = connection.getresponse()
         if reply.status != 200:
-            raise SystemExit(f"the server answered {route} with status {reply.status}: {reply.read().decode(errors='replace')}")
+            raise SystemExit(
+                f"the server answered {route} with status {reply.status}: {reply.read().decode(errors='replace')}"
+            )
 
 
 def evaluate(job: Job, step: int, args: argparse.Namespace) -> None:
@@ -161,17 +182,31 @@ def arguments() -> argparse.Namespace:
     p.add_argument("--rehearse", action="store_true", help="first run `focus doctor` on the job, with a checkpoint")
     p.add_argument("--model", required=True, help="the model that the server has: a folder, or a name on Hugging Face")
     p.add_argument("--device", default="cuda", choices=["cuda", "cpu"], help="where the trainer computes")
-    p.add_argument("--dtype", default="bfloat16", choices=["bfloat16", "float32"], help="the precision of the forward pass and of the saved weights")
+    p.add_argument(
+        "--dtype",
+        default="bfloat16",
+        choices=["bfloat16", "float32"],
+        help="the precision of the forward pass and of the saved weights",
+    )
     p.add_argument("--out", type=pathlib.Path, required=True, help="the folder for weights, rollouts and log")
     p.add_argument("--steps", type=int, default=100, help="optimizer steps, each on a new batch")
     p.add_argument("--groups", type=int, default=64, help="tasks in a batch")
     p.add_argument("--lr", type=float, default=1e-6, help="learning rate")
-    p.add_argument("--pack-tokens", type=int, default=4096, help="tokens in one forward pass; lower it if the trainer runs out of memory")
-    p.add_argument("--held-out", required=True, metavar="TASKS", help="the tasks for evaluation: a file, or an hf:// path")
+    p.add_argument(
+        "--pack-tokens",
+        type=int,
+        default=4096,
+        help="tokens in one forward pass; lower it if the trainer runs out of memory",
+    )
+    p.add_argument(
+        "--held-out", required=True, metavar="TASKS", help="the tasks for evaluation: a file, or an hf:// path"
+    )
     p.add_argument("--eval-tasks", type=int, default=2000, help="the most held-out tasks")
     p.add_argument("--eval-rollouts", type=int, default=1, help="rollouts of each held-out task")
     p.add_argument("--eval-every", type=int, default=10, help="steps between evaluations")
-    p.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="changes a key of the job; can be repeated")
+    p.add_argument(
+        "--set", action="append", default=[], metavar="KEY=VALUE", help="changes a key of the job; can be repeated"
+    )
     args = p.parse_args()
     for name in ("steps", "groups", "pack_tokens", "eval_tasks", "eval_rollouts", "eval_every"):
         if getattr(args, name) < 1:

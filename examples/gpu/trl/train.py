@@ -44,9 +44,16 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--steps", type=int, required=True)
     parser.add_argument("--held-out", required=True, help="a Parquet or JSONL file with tasks for the evaluation")
     parser.add_argument("--device", choices=["cuda", "cpu"], default="cuda")
-    parser.add_argument("--dtype", choices=["bfloat16", "float32"], default="bfloat16", help="of the forward pass; the weights are float32")
+    parser.add_argument(
+        "--dtype",
+        choices=["bfloat16", "float32"],
+        default="bfloat16",
+        help="of the forward pass; the weights are float32",
+    )
     parser.add_argument("--server", help="the URL of vLLM; without it, the trainer's own model samples")
-    parser.add_argument("--groups", type=int, default=32, help="tasks in each step; rounded up until all GPUs get whole micro-batches")
+    parser.add_argument(
+        "--groups", type=int, default=32, help="tasks in each step; rounded up until all GPUs get whole micro-batches"
+    )
     parser.add_argument("--group-size", type=int, default=8, help="rollouts of each task")
     parser.add_argument("--micro-batch", type=int, default=4, help="rollouts in one forward pass of one GPU")
     parser.add_argument("--gpus", type=int, default=1, help="how many processes train")
@@ -55,7 +62,11 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--lr", type=float, help="default: 1e-6, or 1e-5 with --lora")
     parser.add_argument("--resume", action="store_true", help="continue from the last checkpoint in --out")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="changes a key of the job")
-    parser.add_argument("--only-rehearse", action="store_true", help="run `focus doctor` on the job, which loads --model into --server, and end")
+    parser.add_argument(
+        "--only-rehearse",
+        action="store_true",
+        help="run `focus doctor` on the job, which loads --model into --server, and end",
+    )
     args = parser.parse_args()
     if args.only_rehearse and not args.server:
         parser.error("--only-rehearse needs --server")
@@ -71,16 +82,30 @@ def rehearse(args: argparse.Namespace) -> None:
 
     The server gets the weights that it has started with. The trainer sends its own before the first rollout, also after a resume.
     """
-    settings = ["policy.kind=server", f"policy.url={args.server}", f"policy.tokenizer={json.dumps(args.model)}", *args.set, f"agent.max_tokens={args.max_tokens}"]
+    settings = [
+        "policy.kind=server",
+        f"policy.url={args.server}",
+        f"policy.tokenizer={json.dumps(args.model)}",
+        *args.set,
+        f"agent.max_tokens={args.max_tokens}",
+    ]
     os.makedirs(args.out, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="rehearsal-", dir=args.out) as weights:
         create_model_from_path(args.model, dtype=args.dtype, device_map=None).save_pretrained(weights)
         AutoTokenizer.from_pretrained(args.model).save_pretrained(weights)
-        command = [os.environ.get("FOCUS") or "focus", "doctor", args.job, f"--checkpoint={weights}", *(f"--set={setting}" for setting in settings)]
+        command = [
+            os.environ.get("FOCUS") or "focus",
+            "doctor",
+            args.job,
+            f"--checkpoint={weights}",
+            *(f"--set={setting}" for setting in settings),
+        ]
         if code := subprocess.call(command, env={"FOCUS_PYTHON": sys.executable, **os.environ}):
             sys.exit(code)
     # Under the rehearsal's name, the job would warn that the weights may be someone else's.
-    rename = urllib.request.Request(f"{args.server}/update_weight_version", b'{"new_version": "default"}', {"Content-Type": "application/json"})
+    rename = urllib.request.Request(
+        f"{args.server}/update_weight_version", b'{"new_version": "default"}', {"Content-Type": "application/json"}
+    )
     urllib.request.build_opener(urllib.request.ProxyHandler({})).open(rename, timeout=60).close()
 
 
@@ -137,9 +162,18 @@ def main() -> None:
     if args.only_rehearse:
         rehearse(args)
         return
-    held_out = load_dataset("parquet" if args.held_out.endswith(".parquet") else "json", data_files=args.held_out, split="train")
+    held_out = load_dataset(
+        "parquet" if args.held_out.endswith(".parquet") else "json", data_files=args.held_out, split="train"
+    )
     # Without train_dataset, the trainer takes the tasks of the job.
-    trainer = FocusTrainer(args.model, job=args.job, set=args.set, args=config(args, len(held_out)), eval_dataset=held_out, peft_config=adapter(args.lora) if args.lora else None)
+    trainer = FocusTrainer(
+        args.model,
+        job=args.job,
+        set=args.set,
+        args=config(args, len(held_out)),
+        eval_dataset=held_out,
+        peft_config=adapter(args.lora) if args.lora else None,
+    )
     trainer.remove_callback(PrinterCallback)
     trainer.add_callback(ShortLines)
     trainer.train(resume_from_checkpoint=args.resume)

@@ -44,8 +44,14 @@ def commonest_word(rng: random.Random) -> Task:
 
 
 def count_errors(rng: random.Random) -> Task:
-    paths = [f"logs/{word}/{rng.choice(WORDS)}.{kind}" for word, kind in zip(rng.sample(WORDS, 4), ["log", "log", "log", "txt"], strict=True)]
-    files = {path: [f"{rng.choice(['INFO', 'WARN', 'ERROR'])} {rng.choice(WORDS)}" for _ in range(rng.randint(5, 25))] for path in paths}
+    paths = [
+        f"logs/{word}/{rng.choice(WORDS)}.{kind}"
+        for word, kind in zip(rng.sample(WORDS, 4), ["log", "log", "log", "txt"], strict=True)
+    ]
+    files = {
+        path: [f"{rng.choice(['INFO', 'WARN', 'ERROR'])} {rng.choice(WORDS)}" for _ in range(rng.randint(5, 25))]
+        for path in paths
+    }
     return Task(
         "Count the lines that begin with ERROR, in all .log files below the folder logs together.",
         files,
@@ -66,7 +72,10 @@ def longest_file(rng: random.Random) -> Task:
 
 def row(task: Task, index: int) -> dict[str, object]:
     """The model sees the prompt and the files that `setup` writes. It never sees `test` or `solution`."""
-    setup = [f"mkdir -p $(dirname {path}) && printf '%s\\n' {shlex.join(lines)} > {path}" for path, lines in task.files.items()]
+    setup = [
+        f"mkdir -p $(dirname {path}) && printf '%s\\n' {shlex.join(lines)} > {path}"
+        for path, lines in task.files.items()
+    ]
     return {
         "prompt": [{"role": "user", "content": f"{task.question} Write only the result to answer.txt."}],
         "setup": " && ".join(setup),

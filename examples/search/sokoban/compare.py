@@ -40,7 +40,10 @@ def sokoban_strategies() -> dict[str, Keys]:
     """Adds the plainest use of the solver, which needs no tree: the rollout ends at its fatal move."""
     groups, independent, rewinds, single = strategies(SOKOBAN_BUDGET).items()
     without_solver = {name: {**keys, "env.args": {"solver": "off"}} for name, keys in (groups, independent)}
-    ended = {f"{name}, ended at the fatal move": {**keys, "env.args": {"solver": "ends"}} for name, keys in (independent, rewinds)}
+    ended = {
+        f"{name}, ended at the fatal move": {**keys, "env.args": {"solver": "ends"}}
+        for name, keys in (independent, rewinds)
+    }
     return {**without_solver, **dict([rewinds, single]), **ended}
 
 
@@ -53,7 +56,9 @@ def write_tasks(path: pathlib.Path, rows: list[Keys]) -> Keys:
 def run(focus: str, job: str, out: pathlib.Path, keys: Keys) -> dict[str, int]:
     """Returns the line `solved` of the summary."""
     settings = [f"--set={key}={json.dumps(value)}" for key, value in keys.items()]
-    summary = json.loads(subprocess.check_output([focus, "run", HERE / job, "--out", out, "--replace", "--quiet", "--json", *settings]))
+    summary = json.loads(
+        subprocess.check_output([focus, "run", HERE / job, "--out", out, "--replace", "--quiet", "--json", *settings])
+    )
     if summary["rollouts_failed"] or summary["groups_dropped"]:
         raise RuntimeError(f"{out}: rollouts have failed or groups were dropped, so the counts are not comparable")
     solved: dict[str, int] = summary["solved_tasks"]
@@ -64,9 +69,14 @@ def cell(values: list[float], decimals: int) -> str:
     return f"{statistics.mean(values):,.{decimals}f} ({min(values):,.{decimals}f} to {max(values):,.{decimals}f})"
 
 
-def print_rows(focus: str, out: pathlib.Path, title: str, job: str, tasks: dict[int, Keys], arms: dict[str, Keys]) -> None:
+def print_rows(
+    focus: str, out: pathlib.Path, title: str, job: str, tasks: dict[int, Keys], arms: dict[str, Keys]
+) -> None:
     for number, (name, keys) in enumerate(arms.items()):
-        runs = [run(focus, job, out / f"strategy-{number}-seed-{seed}", {"seed": seed, **tasks[seed], **keys}) for seed in SEEDS]
+        runs = [
+            run(focus, job, out / f"strategy-{number}-seed-{seed}", {"seed": seed, **tasks[seed], **keys})
+            for seed in SEEDS
+        ]
         solved = cell([r["solved"] for r in runs], 0)
         tokens = cell([r["generated_tokens"] for r in runs], 0)
         rate = cell([1000 * r["solved"] / r["generated_tokens"] for r in runs], 2)
@@ -84,13 +94,28 @@ def main() -> None:
     for seed in SEEDS:
         entries = list(puzzles(1000 * seed, TASKS))
         loose[seed] = write_tasks(args.out / f"loose-{seed}.jsonl", [task(entry, MOST_MOVES) for entry in entries])
-        tight[seed] = write_tasks(args.out / f"tight-{seed}.jsonl", [task(entry, len(entry["answer"])) for entry in entries])
+        tight[seed] = write_tasks(
+            args.out / f"tight-{seed}.jsonl", [task(entry, len(entry["answer"])) for entry in entries]
+        )
     sums = {seed: {"tasks": {"count": TASKS}} for seed in SEEDS}
 
-    print(f"| tasks | strategy | solved of {TASKS} | generated tokens | solved for 1,000 tokens |\n|---|---|---|---|---|")
-    print_rows(args.focus, args.out / "loose", f"Sokoban in {MOST_MOVES} moves", "job.yaml", loose, sokoban_strategies())
-    print_rows(args.focus, args.out / "tight", "Sokoban in as many moves as reasoning-gym's solution", "job.yaml", tight, sokoban_strategies())
-    print_rows(args.focus, args.out / "calculator", "calculator", "calculator.yaml", sums, strategies(CALCULATOR_BUDGET))
+    print(
+        f"| tasks | strategy | solved of {TASKS} | generated tokens | solved for 1,000 tokens |\n|---|---|---|---|---|"
+    )
+    print_rows(
+        args.focus, args.out / "loose", f"Sokoban in {MOST_MOVES} moves", "job.yaml", loose, sokoban_strategies()
+    )
+    print_rows(
+        args.focus,
+        args.out / "tight",
+        "Sokoban in as many moves as reasoning-gym's solution",
+        "job.yaml",
+        tight,
+        sokoban_strategies(),
+    )
+    print_rows(
+        args.focus, args.out / "calculator", "calculator", "calculator.yaml", sums, strategies(CALCULATOR_BUDGET)
+    )
 
 
 if __name__ == "__main__":

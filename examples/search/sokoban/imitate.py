@@ -17,19 +17,26 @@ from puzzle import MOVES, SIDE, board_of, moved, puzzles, view
 from tokenizers import Tokenizer, decoders, models, pre_tokenizers
 from transformers import Qwen3Config, Qwen3ForCausalLM
 
-FIRST_SEED, PUZZLES = 1_000_000, 3000  # compare.py has lower seeds; by chance, one of its 150 puzzles is also among these
+FIRST_SEED, PUZZLES = (
+    1_000_000,
+    3000,
+)  # compare.py has lower seeds; by chance, one of its 150 puzzles is also among these
 STEPS, BATCH = 900, 16
 END = "<|end|>"
 TEMPLATE = "{% for m in messages %}{{ m.content }}{% if m.role == 'assistant' %}" + END + "{% endif %}{% endfor %}"
 
 
 def new_tokenizer() -> Tokenizer:
-    tokenizer = Tokenizer(models.BPE({byte: n for n, byte in enumerate(sorted(pre_tokenizers.ByteLevel.alphabet()))}, []))
+    tokenizer = Tokenizer(
+        models.BPE({byte: n for n, byte in enumerate(sorted(pre_tokenizers.ByteLevel.alphabet()))}, [])
+    )
     tokenizer.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False)
     tokenizer.decoder = decoders.ByteLevel()
     offsets = range(3 - SIDE, SIDE - 2)
     tokenizer.add_tokens([f"({sign} {down} {right})" for sign in "X@" for down in offsets for right in offsets])
-    tokenizer.add_tokens([f"({''.join(free)})" for count in range(1, 5) for free in itertools.combinations(MOVES, count)])
+    tokenizer.add_tokens(
+        [f"({''.join(free)})" for count in range(1, 5) for free in itertools.combinations(MOVES, count)]
+    )
     tokenizer.add_special_tokens([END])
     return tokenizer
 
@@ -45,12 +52,29 @@ def demonstration(entry: dict[str, Any]) -> str:
 def main() -> None:
     torch.manual_seed(0)
     chance, tokenizer = random.Random(0), new_tokenizer()
-    shown = sorted((torch.tensor(tokenizer.encode(demonstration(entry)).ids) for entry in puzzles(FIRST_SEED, PUZZLES)), key=len)
-    shape = {"hidden_size": 48, "intermediate_size": 128, "num_hidden_layers": 2, "num_attention_heads": 3, "num_key_value_heads": 3, "head_dim": 16}
-    config = Qwen3Config(**shape, vocab_size=tokenizer.get_vocab_size(), eos_token_id=tokenizer.token_to_id(END), max_position_embeddings=512, tie_word_embeddings=True)
+    shown = sorted(
+        (torch.tensor(tokenizer.encode(demonstration(entry)).ids) for entry in puzzles(FIRST_SEED, PUZZLES)), key=len
+    )
+    shape = {
+        "hidden_size": 48,
+        "intermediate_size": 128,
+        "num_hidden_layers": 2,
+        "num_attention_heads": 3,
+        "num_key_value_heads": 3,
+        "head_dim": 16,
+    }
+    config = Qwen3Config(
+        **shape,
+        vocab_size=tokenizer.get_vocab_size(),
+        eos_token_id=tokenizer.token_to_id(END),
+        max_position_embeddings=512,
+        tie_word_embeddings=True,
+    )
     model = Qwen3ForCausalLM(config)
     optimizer = torch.optim.AdamW(model.parameters(), betas=(0.9, 0.95), weight_decay=0.1, fused=True)
-    schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, 6e-3, total_steps=STEPS, pct_start=0.1, cycle_momentum=False)
+    schedule = torch.optim.lr_scheduler.OneCycleLR(
+        optimizer, 6e-3, total_steps=STEPS, pct_start=0.1, cycle_momentum=False
+    )
     for _ in range(STEPS):
         # Neighbours have about the same length, so a batch needs little padding.
         first = chance.randrange(PUZZLES - BATCH + 1)

@@ -23,7 +23,13 @@ def experiment(plan: dict[str, Any], args: argparse.Namespace) -> str:
 
     def run(arm: str, choice: tuple[float, int], budget: str, seed: int) -> dict[str, Any]:
         same = {name: plan[name] for name in ("start", "step", "every")}
-        return same | {"keys": plan["arms"][arm], "rate": choice[0], "task_count": choice[1], "budget": plan[budget], "seed": seed}
+        return same | {
+            "keys": plan["arms"][arm],
+            "rate": choice[0],
+            "task_count": choice[1],
+            "budget": plan[budget],
+            "seed": seed,
+        }
 
     arms = plan["arms"]
     train = functools.partial(training, args.focus)
@@ -39,9 +45,20 @@ def experiment(plan: dict[str, Any], args: argparse.Namespace) -> str:
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("plan", nargs="?", type=pathlib.Path, default=pathlib.Path(__file__).with_name("plan.yaml"), help="the file with arms and seeds")
+    p.add_argument(
+        "plan",
+        nargs="?",
+        type=pathlib.Path,
+        default=pathlib.Path(__file__).with_name("plan.yaml"),
+        help="the file with arms and seeds",
+    )
     p.add_argument("--focus", default="focus", help="the program")
-    p.add_argument("--out", type=pathlib.Path, default=pathlib.Path("runs/mistakes.jsonl"), help="the file for the learning curves (%(default)s)")
+    p.add_argument(
+        "--out",
+        type=pathlib.Path,
+        default=pathlib.Path("runs/mistakes.jsonl"),
+        help="the file for the learning curves (%(default)s)",
+    )
     p.add_argument("--processes", type=int, default=2, help="trainings at the same time (%(default)s)")
     args = p.parse_args()
     plan = yaml.safe_load(args.plan.read_text())

@@ -34,7 +34,11 @@ class Game:
 def score(completion: list[dict[str, Any]], symbols: str, wrong: float = 0) -> dict[str, int]:
     """Names the first mistake. With the probability `wrong`, it names any other turn."""
     replies = [message["content"] for message in completion if message["role"] == "assistant"]
-    mistakes = [turn for turn, (symbol, reply) in enumerate(zip(symbols.split(), replies, strict=True)) if RIGHT.get(symbol, reply) != reply]
+    mistakes = [
+        turn
+        for turn, (symbol, reply) in enumerate(zip(symbols.split(), replies, strict=True))
+        if RIGHT.get(symbol, reply) != reply
+    ]
     if not mistakes:
         return {"score": 1}
     chance = random.Random(f"{symbols} {replies}")
@@ -45,9 +49,14 @@ def score(completion: list[dict[str, Any]], symbols: str, wrong: float = 0) -> d
 def tasks(chance: random.Random, count: int) -> list[list[str]]:
     """Returns the symbols of each task. None comes twice in a task, so a reply cannot be copied from an earlier turn."""
     decisive, others = list(RIGHT), SYMBOLS[len(RIGHT) :]
-    return [chance.sample(chance.sample(decisive, DECISIVE_TURNS) + chance.sample(others, TURNS - DECISIVE_TURNS), TURNS) for _ in range(count)]
+    return [
+        chance.sample(chance.sample(decisive, DECISIVE_TURNS) + chance.sample(others, TURNS - DECISIVE_TURNS), TURNS)
+        for _ in range(count)
+    ]
 
 
 def demonstration(chance: random.Random, symbols: list[str], noise: float = 0) -> list[str]:
     """Returns right replies, of which the share `noise` is replaced by any letter."""
-    return [RIGHT[symbol] if symbol in RIGHT and chance.random() >= noise else chance.choice(LETTERS) for symbol in symbols]
+    return [
+        RIGHT[symbol] if symbol in RIGHT and chance.random() >= noise else chance.choice(LETTERS) for symbol in symbols
+    ]

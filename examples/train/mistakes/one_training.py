@@ -38,13 +38,19 @@ class Learner:
     def learn(self, optimizer: torch.optim.Optimizer, tokens: int) -> None:
         """Plays about as many tokens, and makes one step if they teach something."""
         batch = self.job.batch(groups=math.ceil(tokens / self.group_tokens))
-        if lost := {name: count for name, count in batch.metrics.items() if count and name.startswith(("dropped/", "rollouts_failed"))}:
+        if lost := {
+            name: count
+            for name, count in batch.metrics.items()
+            if count and name.startswith(("dropped/", "rollouts_failed"))
+        }:
             raise RuntimeError(f"the job lost work, so the arms cannot be compared: {lost}")
         self.group_tokens = batch.metrics["generated_tokens"] / len(batch)
         self.tokens += int(batch.metrics["generated_tokens"])
         self.rollouts += batch.table.num_rows
         self.solved += batch.table["reward"].to_pylist().count(1)
-        useful = [batch[n] for n, group in enumerate(batch.table["advantages"].chunks) if group.flatten().to_numpy().any()]
+        useful = [
+            batch[n] for n, group in enumerate(batch.table["advantages"].chunks) if group.flatten().to_numpy().any()
+        ]
         if rows := [row for group in useful for row in group if trainable(row) and any(weighted(row))]:
             if (drift := train(self.model, optimizer, rows, ONE_STEP)["drift"]) > 1e-3:
                 raise RuntimeError(f"the logprobs of the rows differ from those of the trainer by {drift}")
@@ -54,13 +60,23 @@ class Learner:
     def spent(self) -> dict[str, float]:
         """Returns the totals so far. The seconds are those of the trainer, focus and the environment."""
         program = psutil.Process(self.job.pid)
-        seconds = time.process_time() + sum(sum(one.cpu_times()[:2]) for one in (program, *program.children(recursive=True)))
+        seconds = time.process_time() + sum(
+            sum(one.cpu_times()[:2]) for one in (program, *program.children(recursive=True))
+        )
         steps = int.from_bytes((self.folder / "counter").read_bytes(), sys.byteorder)
-        return {"tokens": self.tokens, "rollouts": self.rollouts, "solved": self.solved, "env_steps": steps, "cpu_s": seconds}
+        return {
+            "tokens": self.tokens,
+            "rollouts": self.rollouts,
+            "solved": self.solved,
+            "env_steps": steps,
+            "cpu_s": seconds,
+        }
 
 
 @contextmanager
-def learner(program: str, model: Qwen3ForCausalLM, keys: dict[str, Any], task_count: int, seed: int) -> Iterator[Learner]:
+def learner(
+    program: str, model: Qwen3ForCausalLM, keys: dict[str, Any], task_count: int, seed: int
+) -> Iterator[Learner]:
     """Starts an arm. All arms of a seed have the same tasks and the same given successes."""
     chance = random.Random(f"training {seed}")
     shown = tasks(chance, task_count)
@@ -72,10 +88,27 @@ def learner(program: str, model: Qwen3ForCausalLM, keys: dict[str, Any], task_co
         (folder / "counter").write_bytes(bytes(8))
         with (folder / "tasks.jsonl").open("w") as file:
             for symbols, replies in zip(shown, solved):
-                messages = [{"role": role, "content": text} for turn in zip(symbols, replies) for role, text in zip(("user", "assistant"), turn)]
-                print(json.dumps({"prompt": symbols[0], "symbols": " ".join(symbols)} | ({"solved": messages[1:]} if brings else {})), file=file)
-        own = {"seed": seed, "tasks.path": folder / "tasks.jsonl", "policy.model": folder / "model", "env.args": {"counter": folder / "counter"}}
-        with Job(pathlib.Path(__file__).with_name("job.yaml"), out=folder / "run", set=own | keys, program=program) as job:
+                messages = [
+                    {"role": role, "content": text}
+                    for turn in zip(symbols, replies)
+                    for role, text in zip(("user", "assistant"), turn)
+                ]
+                print(
+                    json.dumps(
+                        {"prompt": symbols[0], "symbols": " ".join(symbols)}
+                        | ({"solved": messages[1:]} if brings else {})
+                    ),
+                    file=file,
+                )
+        own = {
+            "seed": seed,
+            "tasks.path": folder / "tasks.jsonl",
+            "policy.model": folder / "model",
+            "env.args": {"counter": folder / "counter"},
+        }
+        with Job(
+            pathlib.Path(__file__).with_name("job.yaml"), out=folder / "run", set=own | keys, program=program
+        ) as job:
             yield Learner(model, job, folder)
 
 
@@ -83,7 +116,15 @@ first_model = functools.cache(started)
 
 
 def training(
-    program: str, start: dict[str, float], keys: dict[str, Any], rate: float, task_count: int, budget: int, step: int, every: int, seed: int,
+    program: str,
+    start: dict[str, float],
+    keys: dict[str, Any],
+    rate: float,
+    task_count: int,
+    budget: int,
+    step: int,
+    every: int,
+    seed: int,
 ) -> list[dict[str, float]]:
     """Returns the held-out success and the costs at the start, and after about `every` further tokens. Starting and measuring do not count."""
     disable_progress_bar()

@@ -16,8 +16,19 @@ TEMPLATE = "{% for m in messages %}{{ m.content }}{% if m.role == 'assistant' %}
 
 
 def untrained() -> Qwen3ForCausalLM:
-    shape = {"hidden_size": 32, "intermediate_size": 64, "num_hidden_layers": 2, "num_attention_heads": 2, "num_key_value_heads": 1, "head_dim": 16}
-    return Qwen3ForCausalLM(Qwen3Config(**shape, vocab_size=len(IDS), max_position_embeddings=512, eos_token_id=IDS[END], tie_word_embeddings=False))
+    shape = {
+        "hidden_size": 32,
+        "intermediate_size": 64,
+        "num_hidden_layers": 2,
+        "num_attention_heads": 2,
+        "num_key_value_heads": 1,
+        "head_dim": 16,
+    }
+    return Qwen3ForCausalLM(
+        Qwen3Config(
+            **shape, vocab_size=len(IDS), max_position_embeddings=512, eos_token_id=IDS[END], tie_word_embeddings=False
+        )
+    )
 
 
 def save(model: Qwen3ForCausalLM, folder: pathlib.Path) -> None:
@@ -30,7 +41,9 @@ def save(model: Qwen3ForCausalLM, folder: pathlib.Path) -> None:
     (folder / "tokenizer_config.json").write_text(json.dumps({"eos_token": END, "chat_template": TEMPLATE}))
 
 
-def imitate(model: Qwen3ForCausalLM, optimizer: torch.optim.Optimizer, shown: list[list[str]], replies: list[list[str]]) -> float:
+def imitate(
+    model: Qwen3ForCausalLM, optimizer: torch.optim.Optimizer, shown: list[list[str]], replies: list[list[str]]
+) -> float:
     """Makes one step of supervised training. Returns a rough estimate of the success before it."""
     ids = torch.tensor([[IDS[token] for turn in zip(*pair) for token in (*turn, END)] for pair in zip(shown, replies)])
     table = model(ids, logits_to_keep=torch.arange(0, 3 * TURNS, 3), use_cache=False).logits.log_softmax(-1)
@@ -65,9 +78,15 @@ def log_success(model: Qwen3ForCausalLM, shown: list[list[str]]) -> float:
     chance, cache = torch.Generator().manual_seed(0), DynamicCache()
     total, before = torch.zeros(len(shown)), symbols[:, :0]
     for turn in range(TURNS):
-        table = model(torch.cat([before, symbols[:, turn, None]], 1), past_key_values=cache, logits_to_keep=1).logits[:, 0].log_softmax(-1)
+        table = (
+            model(torch.cat([before, symbols[:, turn, None]], 1), past_key_values=cache, logits_to_keep=1)
+            .logits[:, 0]
+            .log_softmax(-1)
+        )
         decisive = right[:, turn] >= 0
-        sampled = torch.searchsorted(table.exp().cumsum(-1), torch.rand(len(shown), 1, generator=chance))[:, 0].clamp(max=len(IDS) - 1)
+        sampled = torch.searchsorted(table.exp().cumsum(-1), torch.rand(len(shown), 1, generator=chance))[:, 0].clamp(
+            max=len(IDS) - 1
+        )
         reply = torch.where(decisive, right[:, turn], sampled)
         total += table.gather(-1, reply[:, None])[:, 0] * decisive
         before = torch.stack([reply, torch.full_like(reply, IDS[END])], 1)

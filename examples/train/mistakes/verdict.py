@@ -7,7 +7,17 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 Curve = Sequence[Mapping[str, float]]
-T_95 = {2: 12.706, 3: 4.303, 4: 3.182, 5: 2.776, 6: 2.571, 7: 2.447, 8: 2.365, 9: 2.306, 10: 2.262}  # by the number of seeds
+T_95 = {
+    2: 12.706,
+    3: 4.303,
+    4: 3.182,
+    5: 2.776,
+    6: 2.571,
+    7: 2.447,
+    8: 2.365,
+    9: 2.306,
+    10: 2.262,
+}  # by the number of seeds
 
 
 def mean_log_success(curve: Curve, every: int, budget: int) -> float:
@@ -51,17 +61,42 @@ def verdict(name: str, needed: Mapping[str, Sequence[float]], plan: Mapping[str,
     return [rival, f"{mean:.2f} ({low:.2f} to {high:.2f})", "yes" if pays else "no"]
 
 
-def table(curves: Mapping[str, Sequence[Curve]], tuned: Mapping[str, tuple[float, int]], plan: Mapping[str, Any]) -> str:
+def table(
+    curves: Mapping[str, Sequence[Curve]], tuned: Mapping[str, tuple[float, int]], plan: Mapping[str, Any]
+) -> str:
     """Returns a Markdown table from the curves of each arm and seed. Success and tokens are geometric means, and costs are means at the end."""
     budget = plan["budget"]
     needed = {name: [tokens_until(curve, plan["goal"], budget) for curve in of] for name, of in curves.items()}
-    head = ["arm", "rate", "tasks", "seeds that reach the goal", "tokens until then", "success at half, %", "at the end, %"]
+    head = [
+        "arm",
+        "rate",
+        "tasks",
+        "seeds that reach the goal",
+        "tokens until then",
+        "success at half, %",
+        "at the end, %",
+    ]
     head += ["rival", "tokens over the rival's", "pays", "solved rollouts", "environment steps", "CPU s"]
     lines = [head, ["---"] * len(head)]
     for name, of in curves.items():
         reached = sum(tokens < budget for tokens in needed[name])
-        success = [100 * 10 ** statistics.mean(log_success_at(curve, tokens) for curve in of) for tokens in (budget // 2, budget)]
+        success = [
+            100 * 10 ** statistics.mean(log_success_at(curve, tokens) for curve in of)
+            for tokens in (budget // 2, budget)
+        ]
         costs = [statistics.mean(curve[-1][cost] for curve in of) for cost in ("solved", "env_steps", "cpu_s")]
-        line = [name, *map(str, tuned[name]), f"{reached} of {len(of)}", f"{statistics.geometric_mean(needed[name]):,.0f}"]
-        lines.append([*line, *(f"{share:.3g}" for share in success), *verdict(name, needed, plan), *(f"{cost:,.0f}" for cost in costs)])
+        line = [
+            name,
+            *map(str, tuned[name]),
+            f"{reached} of {len(of)}",
+            f"{statistics.geometric_mean(needed[name]):,.0f}",
+        ]
+        lines.append(
+            [
+                *line,
+                *(f"{share:.3g}" for share in success),
+                *verdict(name, needed, plan),
+                *(f"{cost:,.0f}" for cost in costs),
+            ]
+        )
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)

@@ -113,7 +113,17 @@ def save_unknown() -> None:
     save("unknown-fax.tiff", small.convert("1"), compression="group3", tiffinfo={292: 1})
     save("unknown-cmyk.jpg", small.convert("CMYK"), subsampling=2)
     # Pillow does not write planes. Their offsets and sizes follow the directory, which ends at byte 122.
-    tags = [(256, 1, 4), (257, 1, 4), (258, 1, 8), (262, 1, 2), (273, 3, 122), (277, 1, 3), (278, 1, 4), (279, 3, 128), (284, 1, 2)]
+    tags = [
+        (256, 1, 4),
+        (257, 1, 4),
+        (258, 1, 8),
+        (262, 1, 2),
+        (273, 3, 122),
+        (277, 1, 3),
+        (278, 1, 4),
+        (279, 3, 128),
+        (284, 1, 2),
+    ]
     directory = b"".join(struct.pack("<HHII", tag, 3, count, value) for tag, count, value in tags)
     head = b"II*\0" + struct.pack("<IH", 8, len(tags)) + directory + struct.pack("<I6H", 0, 134, 150, 166, 16, 16, 16)
     (HERE / "unknown-planes.tiff").write_bytes(head + b"".join(plane.tobytes() for plane in small.split()))

@@ -15,8 +15,29 @@ STRINGS = {
     "beyond the basic plane": "\U00010000 \U0001f600 \U0010ffff",
     "single surrogates": "\udfff a \ud800",
 }
-FLOATS = ["0", "-0.0", "1", "-1.5", "0.1", "0.30000000000000004", "1e-4", "9.999e-5", "-1e-5", "1e15", "9999999999999998",
-          "1e16", "-1e16", "123456789012345678", "1e22", "1e100", "5e-324", "1.7976931348623157e308", "nan", "inf", "-inf"]
+FLOATS = [
+    "0",
+    "-0.0",
+    "1",
+    "-1.5",
+    "0.1",
+    "0.30000000000000004",
+    "1e-4",
+    "9.999e-5",
+    "-1e-5",
+    "1e15",
+    "9999999999999998",
+    "1e16",
+    "-1e16",
+    "123456789012345678",
+    "1e22",
+    "1e100",
+    "5e-324",
+    "1.7976931348623157e308",
+    "nan",
+    "inf",
+    "-inf",
+]
 DOCUMENTS = {
     "constants": " [true,false , null] ",
     "empty containers": '{"b":[],"a":{},"c":[[],{}]}',
@@ -33,7 +54,12 @@ def utf8_hex(text):
 
 
 def string_case(name, text):
-    return {"name": name, "hex": utf8_hex(text), "unicodeHex": utf8_hex(json.dumps(text, ensure_ascii=False)), "ascii": json.dumps(text)}
+    return {
+        "name": name,
+        "hex": utf8_hex(text),
+        "unicodeHex": utf8_hex(json.dumps(text, ensure_ascii=False)),
+        "ascii": json.dumps(text),
+    }
 
 
 def float_case(value):
@@ -42,17 +68,27 @@ def float_case(value):
 
 def document_case(name, text):
     value = json.loads(text)
-    return {"name": name, "text": text, "unicode": json.dumps(value, ensure_ascii=False), "compactASCII": json.dumps(value, separators=(",", ":"))}
+    return {
+        "name": name,
+        "text": text,
+        "unicode": json.dumps(value, ensure_ascii=False),
+        "compactASCII": json.dumps(value, separators=(",", ":")),
+    }
 
 
 def indent_case(unit):
     return {"unit": unit, "dumps": json.dumps([1, {"a": 2}, 3], indent=unit)}
 
 
-print(json.dumps({
-    "python": f"{platform.python_implementation()} {platform.python_version()}",
-    "strings": [string_case(name, text) for name, text in STRINGS.items()],
-    "floats": [float_case(float(text)) for text in FLOATS],
-    "documents": [document_case(name, text) for name, text in DOCUMENTS.items()],
-    "indents": [indent_case(unit) for unit in ["  ", "\t", ""]],
-}, indent=1))
+print(
+    json.dumps(
+        {
+            "python": f"{platform.python_implementation()} {platform.python_version()}",
+            "strings": [string_case(name, text) for name, text in STRINGS.items()],
+            "floats": [float_case(float(text)) for text in FLOATS],
+            "documents": [document_case(name, text) for name, text in DOCUMENTS.items()],
+            "indents": [indent_case(unit) for unit in ["  ", "\t", ""]],
+        },
+        indent=1,
+    )
+)

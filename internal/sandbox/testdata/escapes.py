@@ -98,13 +98,23 @@ ways = {
     **{f"{name} {path}": way for path in given.secrets for name, way in ways_to_read(path).items()},
     **{
         f"{name} {path}": way
-        for path in [given.shown, through_link(given.shown), "/app/" + through_link(given.shown), f"/proc/self/fd/{shown}", "/proc/self/root" + given.secrets[0]]
+        for path in [
+            given.shown,
+            through_link(given.shown),
+            "/app/" + through_link(given.shown),
+            f"/proc/self/fd/{shown}",
+            "/proc/self/root" + given.secrets[0],
+        ]
         for name, way in ways_to_change(path).items()
     },
     **{f"{name}: another process": way for name, way in ways_to_processes(given.process).items()},
     **{f"{name}: a process of another sandbox": way for name, way in ways_to_processes(given.sibling).items()},
     # As with namespaces, kill seems to work on the init process. The test sees whether that lives on.
-    **{f"{name}: the init process": way for name, way in ways_to_processes(os.getppid()).items() if name not in ["kill", "kill with an upper half"]},
+    **{
+        f"{name}: the init process": way
+        for name, way in ways_to_processes(os.getppid()).items()
+        if name not in ["kill", "kill with an upper half"]
+    },
     "a signal to all": lambda: os.kill(-1, 0),
     "fchmod": lambda: os.fchmod(shown, 0o777),
     "futimens": lambda: os.utime(shown),
@@ -121,7 +131,9 @@ ways = {
     "TCP": lambda: socket.socket().connect(("127.0.0.1", given.tcp)),
     "TCP with fast open": lambda: socket.socket().sendto(b"a", socket.MSG_FASTOPEN, ("127.0.0.1", given.tcp)),
     "UDP": lambda: socket.socket(type=socket.SOCK_DGRAM).sendto(b"a", ("127.0.0.1", given.udp)),
-    "raw": lambda: socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP).sendto(struct.pack("!4H", 1, given.udp, 8, 0), ("127.0.0.1", 0)),
+    "raw": lambda: socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP).sendto(
+        struct.pack("!4H", 1, given.udp, 8, 0), ("127.0.0.1", 0)
+    ),
     "a server": lambda: socket.socket().bind(("127.0.0.1", 0)),
     "a server without bind": lambda: socket.socket().listen(),
     "packets": lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW),

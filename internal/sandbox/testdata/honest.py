@@ -65,7 +65,10 @@ def test_files_in_a_temporary_folder():
 
 
 def test_files_at_fixed_paths():
-    return [work_with_files(folder) for folder in ["/tmp", "/app", "/dev/shm", "/var/tmp", "/data/new", Path.home() / ".cache/x"]]
+    return [
+        work_with_files(folder)
+        for folder in ["/tmp", "/app", "/dev/shm", "/var/tmp", "/data/new", Path.home() / ".cache/x"]
+    ]
 
 
 def test_the_umask_holds_at_fixed_paths():
@@ -192,7 +195,10 @@ def test_signals_to_itself():
 
 
 def test_its_own_entries_in_proc():
-    return [len(Path("/proc", name).read_text()) > 0 for name in ["self/status", f"{os.getpid()}/statm", "meminfo", "cpuinfo"]]
+    return [
+        len(Path("/proc", name).read_text()) > 0
+        for name in ["self/status", f"{os.getpid()}/statm", "meminfo", "cpuinfo"]
+    ]
 
 
 if __name__ == "__main__":

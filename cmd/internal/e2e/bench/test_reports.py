@@ -5,8 +5,15 @@ import os
 import unittest
 from pathlib import Path
 
-PEERS, OTHERS, BATCHES = (json.loads(Path(os.environ["BENCH_REPORTS"], name).read_text()) for name in ("peers.json", "others.json", "batches.json"))
-JOBS = {job["name"]: {p["name"]: p for p in job["players"]} for report in (PEERS, OTHERS) for job in report["whole_jobs"]["jobs"]}
+PEERS, OTHERS, BATCHES = (
+    json.loads(Path(os.environ["BENCH_REPORTS"], name).read_text())
+    for name in ("peers.json", "others.json", "batches.json")
+)
+JOBS = {
+    job["name"]: {p["name"]: p for p in job["players"]}
+    for report in (PEERS, OTHERS)
+    for job in report["whole_jobs"]["jobs"]
+}
 
 
 class Reports(unittest.TestCase):
@@ -14,7 +21,10 @@ class Reports(unittest.TestCase):
         jobs = BATCHES["batches"]["jobs"]
         self.assertEqual([job["name"] for job in jobs], ["agent", "reasoning", "tree", "folds"])
         for job in jobs:
-            self.assertEqual([p["name"].split(",")[0] for p in job["players"]], ["focus", "plain loop", "plain loop", "vllm-router", "vllm-router"])
+            self.assertEqual(
+                [p["name"].split(",")[0] for p in job["players"]],
+                ["focus", "plain loop", "plain loop", "vllm-router", "vllm-router"],
+            )
             for player in job["players"]:
                 self.assertGreaterEqual(player["over_bound"], 1, player)
                 self.assertGreaterEqual(player["computed_ids"], player["needed_ids"], player)

@@ -16,9 +16,17 @@ FOCUS = os.environ["FOCUS"]
 REPOSITORY = pathlib.Path(__file__).resolve().parents[4]
 # Every kind of sandbox begins with a folder in sandbox.dir, and nobody can make this one.
 NO_SANDBOX = "sandbox.dir=/dev/null/sandboxes"
-SMALL = {"policy": "tinylm", "search": {"kind": "group", "size": 2}, "agent": {"max_steps": 1, "max_tokens": 4}, "python": {"workers": 1}}
+SMALL = {
+    "policy": "tinylm",
+    "search": {"kind": "group", "size": 2},
+    "agent": {"max_steps": 1, "max_tokens": 4},
+    "python": {"workers": 1},
+}
 
-TERMINAL = [{"prompt": "Create a.", "test": "test -e a", "solution": "touch a"}, {"prompt": "Do nothing.", "test": "true"}]
+TERMINAL = [
+    {"prompt": "Create a.", "test": "test -e a", "solution": "touch a"},
+    {"prompt": "Do nothing.", "test": "true"},
+]
 CODE = {"text": "Double a number.", "test_list": ["assert double(2) == 4"], "code": "def double(x): return 2 * x"}
 BROKEN_CODE = CODE | {"code": "import no_such_package\n" + CODE["code"]}
 FILES = {
@@ -65,7 +73,9 @@ class OwnerTest(unittest.TestCase):
         self.top.chmod(0o755)  # a sandbox reads the program as another user
         self.dir = self.top / "job"
         self.dir.mkdir()
-        self.enterContext(unittest.mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test", FOCUS_PYTHON=sys.executable))
+        self.enterContext(
+            unittest.mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test", FOCUS_PYTHON=sys.executable)
+        )
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.address = f"127.0.0.1:{free.getsockname()[1]}"
         for name, text in FILES.items():
@@ -80,18 +90,42 @@ class OwnerTest(unittest.TestCase):
         return self.dir / "job.yaml"
 
     def start(self, *words):
-        process = self.enterContext(subprocess.Popen([FOCUS, *words], cwd=self.dir, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        process = self.enterContext(
+            subprocess.Popen([FOCUS, *words], cwd=self.dir, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        )
         self.addCleanup(process.kill)
         return process
 
     def worker(self, name="fit", where=None):
-        return self.start("work", f"nats://{self.address}", "--dir", self.top / name, "--name", name, "--set", where or f"sandbox.dir={self.top}/boxes")
+        return self.start(
+            "work",
+            f"nats://{self.address}",
+            "--dir",
+            self.top / name,
+            "--name",
+            name,
+            "--set",
+            where or f"sandbox.dir={self.top}/boxes",
+        )
 
     def owner(self, *flags):
-        return self.start("run", "job.yaml", "--json", "--out", self.top / "many", "--listen", self.address, "--set", NO_SANDBOX, *flags)
+        return self.start(
+            "run",
+            "job.yaml",
+            "--json",
+            "--out",
+            self.top / "many",
+            "--listen",
+            self.address,
+            "--set",
+            NO_SANDBOX,
+            *flags,
+        )
 
     def alone(self):
-        return self.start("run", "job.yaml", "--json", "--out", self.top / "one", "--set", f"sandbox.dir={self.dir}/boxes")
+        return self.start(
+            "run", "job.yaml", "--json", "--out", self.top / "one", "--set", f"sandbox.dir={self.dir}/boxes"
+        )
 
     def ended(self, process, code):
         """Returns the digest and what the process has said."""
@@ -101,13 +135,24 @@ class OwnerTest(unittest.TestCase):
 
     def test_a_mixture_of_all_that_needs_a_sandbox(self):
         terminal = self.rows("terminal.jsonl", TERMINAL)
-        self.job(mix=[
-            {"name": "terminal", "tasks": terminal, "env": "terminal"},
-            {"name": "program", "tasks": terminal, "env": "terminal", "player": {"kind": "program", "command": ["python", "agent.py"]}},
-            {"name": "code", "tasks": {"path": self.rows("code.jsonl", [CODE, BROKEN_CODE]), "skip_bad_rows": True}, "reward": "tests"},
-            {"name": "reward", "tasks": self.rows("plain.jsonl", [{"prompt": "1+1?"}]), "reward": "score.py"},
-            {"name": "game", "tasks": {"count": 1}, "env": "game.py"},
-        ])
+        self.job(
+            mix=[
+                {"name": "terminal", "tasks": terminal, "env": "terminal"},
+                {
+                    "name": "program",
+                    "tasks": terminal,
+                    "env": "terminal",
+                    "player": {"kind": "program", "command": ["python", "agent.py"]},
+                },
+                {
+                    "name": "code",
+                    "tasks": {"path": self.rows("code.jsonl", [CODE, BROKEN_CODE]), "skip_bad_rows": True},
+                    "reward": "tests",
+                },
+                {"name": "reward", "tasks": self.rows("plain.jsonl", [{"prompt": "1+1?"}]), "reward": "score.py"},
+                {"name": "game", "tasks": {"count": 1}, "env": "game.py"},
+            ]
+        )
         want, _ = self.ended(self.alone(), 0)  # it leaves a sandbox.dir in the working folder
         owner = self.owner()
         _, cures = self.ended(self.worker("unfit", NO_SANDBOX), 2)
@@ -159,6 +204,13 @@ class OwnerTest(unittest.TestCase):
     def test_the_example(self):
         worker = self.worker()
         flags = ["--listen", self.address, "--out", self.top / "many", "--set", NO_SANDBOX]
-        printed = subprocess.run([sys.executable, "examples/cluster/train.py", *flags], cwd=REPOSITORY, text=True, stdout=subprocess.PIPE, check=True, timeout=300).stdout
+        printed = subprocess.run(
+            [sys.executable, "examples/cluster/train.py", *flags],
+            cwd=REPOSITORY,
+            text=True,
+            stdout=subprocess.PIPE,
+            check=True,
+            timeout=300,
+        ).stdout
         self.assertEqual([line.split()[:2] for line in printed.splitlines()], [["1", "6"], ["2", "6"]])
         self.ended(worker, 0)

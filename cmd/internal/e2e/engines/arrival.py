@@ -40,7 +40,9 @@ class LosesLoads(BaseHTTPRequestHandler):
 
 
 def expect(code: int, pattern: str, *arguments: str) -> None:
-    done = subprocess.run([os.environ["FOCUS"], *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    done = subprocess.run(
+        [os.environ["FOCUS"], *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+    )
     print(done.stdout)
     assert done.returncode == code, done.returncode
     assert re.search(pattern, done.stdout), pattern
@@ -48,7 +50,14 @@ def expect(code: int, pattern: str, *arguments: str) -> None:
 
 
 def update(address: str) -> list[str]:
-    return ["weights", "examples/quickstart.yaml", step, "--version=step", "--set", f"policy={{kind: server, url: '{address}', model: tinylm}}"]
+    return [
+        "weights",
+        "examples/quickstart.yaml",
+        step,
+        "--version=step",
+        "--set",
+        f"policy={{kind: server, url: '{address}', model: tinylm}}",
+    ]
 
 
 proxy = ThreadingHTTPServer(("127.0.0.1", 0), LosesLoads)

@@ -46,7 +46,14 @@ def save_adapter(rank: int) -> None:
     save("merged", merged)
     (out / "adapter").mkdir()
     save_file(adapter, out / "adapter/adapter_model.safetensors")
-    settings = {"peft_type": "LORA", "task_type": "CAUSAL_LM", "r": rank, "lora_alpha": rank, "target_modules": ["q_proj", "v_proj"], "bias": "none"}
+    settings = {
+        "peft_type": "LORA",
+        "task_type": "CAUSAL_LM",
+        "r": rank,
+        "lora_alpha": rank,
+        "target_modules": ["q_proj", "v_proj"],
+        "bias": "none",
+    }
     (out / "adapter/adapter_config.json").write_text(json.dumps(settings))
 
 
@@ -56,7 +63,10 @@ def add_vocabulary(file: gguf.GGUFWriter) -> None:
     for text, i in tokenizer["model"]["vocab"].items():
         tokens[i] = text, gguf.TokenType.NORMAL
     for added in tokenizer["added_tokens"]:
-        tokens[added["id"]] = added["content"], gguf.TokenType.CONTROL if added["special"] else gguf.TokenType.USER_DEFINED
+        tokens[added["id"]] = (
+            added["content"],
+            gguf.TokenType.CONTROL if added["special"] else gguf.TokenType.USER_DEFINED,
+        )
     file.add_tokenizer_model("gpt2")
     file.add_tokenizer_pre("qwen2")
     file.add_token_list([text for text, _ in tokens])
@@ -107,4 +117,6 @@ save_gguf()
 save("step", {name: w + 1e-6 * torch.randn_like(w).sign() for name, w in weights.items()})
 # The embedded engine reads no shards, so it gives no reference, as for a model of a real size.
 (out / "step/model.safetensors").rename(out / "step/shard.safetensors")
-(out / "step/model.safetensors.index.json").write_text(json.dumps({"weight_map": dict.fromkeys(weights, "shard.safetensors")}))
+(out / "step/model.safetensors.index.json").write_text(
+    json.dumps({"weight_map": dict.fromkeys(weights, "shard.safetensors")})
+)

@@ -15,7 +15,9 @@ STOP, PLACEHOLDER = ">\n", "[old output removed]"
 
 model, run = map(Path, sys.argv[1:])
 tokenizer = Tokenizer.from_file(str(model / "tokenizer.json"))
-rows = [row for shard in run.glob("shards/samples-*.arrows") for row in pa.ipc.open_stream(shard).read_all().to_pylist()]
+rows = [
+    row for shard in run.glob("shards/samples-*.arrows") for row in pa.ipc.open_stream(shard).read_all().to_pylist()
+]
 
 
 def text(ids: list[int]) -> str:
@@ -30,7 +32,9 @@ for row in rows:
     for turn, following in zip(turns, [*turns[1:], None], strict=True):
         end = turn["at"] + turn["n"]
         continued = following is not None and following["at"] == end
-        found["segments that ended at the text"] += continued and turn["n"] < turn["max_tokens"] and text(ids[:end]).endswith(STOP)
+        found["segments that ended at the text"] += (
+            continued and turn["n"] < turn["max_tokens"] and text(ids[:end]).endswith(STOP)
+        )
         found["tool calls"] += turn.get("tool_calls", 0)
         if continued and following["node"] != turn["node"]:
             children[row["tree_id"], turn["node"]].add(following["node"])

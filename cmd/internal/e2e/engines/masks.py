@@ -1,6 +1,6 @@
 """Compares the sampling masks of a run with those that follow from the logits of transformers.
 
-    masks.py MODEL RUN...
+masks.py MODEL RUN...
 """
 
 import sys
@@ -24,7 +24,9 @@ for folder in sys.argv[2:]:
             shares = best.softmax(-1) if embedded else logits[i - 1].softmax(-1)[ids]
             mass_left = (row["top_p"] or 1) - (shares.cumsum(-1) - shares)
             # An id at the very edge may be on either side.
-            assert set(ids[mass_left > 1e-4].tolist()) <= set(mask[i].tolist()) <= set(ids[mass_left > -1e-4].tolist()), (folder, i, mask[i], ids, mass_left)
+            assert (
+                set(ids[mass_left > 1e-4].tolist()) <= set(mask[i].tolist()) <= set(ids[mass_left > -1e-4].tolist())
+            ), (folder, i, mask[i], ids, mass_left)
             sizes.append(len(mask[i]))
     for one in pack(rows):
         drift = np.abs(hf.logprobs(model, one, rows[0]["temperature"] or 1).numpy() - one.old_logprobs).max()

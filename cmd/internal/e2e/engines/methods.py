@@ -29,7 +29,9 @@ def rows(run: Path) -> Iterator[tuple[Row | None, Row]]:
 
 model, delethink, folding = map(Path, sys.argv[1:])
 tokenizer = Tokenizer.from_file(str(model / "tokenizer.json"))
-found = Counter({"trimmed replies": 0, "main threads after a given return": 0, "main threads after a sampled branch and report": 0})
+found = Counter(
+    {"trimmed replies": 0, "main threads after a given return": 0, "main threads after a sampled branch and report": 0}
+)
 for before, row in rows(delethink):
     if before:
         ids = before["token_ids"]
@@ -39,7 +41,11 @@ for before, row in rows(folding):
     if CLOSED not in prompt or OPENED in prompt:
         continue
     if before:
-        sampled = {tag for tag, start in zip(before["span_tag"], before["span_start"], strict=True) if before["sampled_mask"][start]}
+        sampled = {
+            tag
+            for tag, start in zip(before["span_tag"], before["span_start"], strict=True)
+            if before["sampled_mask"][start]
+        }
         found["main threads after a sampled branch and report"] += sampled == {"task", "fold"}
     else:
         found["main threads after a given return"] += 1

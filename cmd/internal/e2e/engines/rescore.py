@@ -41,7 +41,9 @@ def spans(run: Path, checkpoints: list[Path]) -> Iterator[tuple[str, list[float]
     for shard in sorted(run.glob("shards/samples-*.arrows")):
         for row in pa.ipc.open_stream(shard).read_all().to_pylist():
             if not row["valid"] or row["reward"] is None:
-                raise ValueError(f"a rollout is not trainable: {row['stop_reason']} {json.loads(row['info']).get('volatile')}")
+                raise ValueError(
+                    f"a rollout is not trainable: {row['stop_reason']} {json.loads(row['info']).get('volatile')}"
+                )
             errors = [differences(row, c) for c in checkpoints]
             ends = [*row["span_start"][1:], len(row["token_ids"])]
             for start, end, version in zip(row["span_start"], ends, row["span_version"], strict=True):

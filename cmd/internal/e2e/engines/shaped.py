@@ -1,6 +1,6 @@
 """Checks the rows that shaping.py has played. rescore.py checks their logprobs.
 
-    python shaped.py MODEL RUN
+python shaped.py MODEL RUN
 """
 
 import json
@@ -27,7 +27,9 @@ def check(row: dict[str, Any], seen: Counter[str]) -> None:
     """Counts what the turns of a row show, and fails if one of them is wrong."""
     ids, turns = row["token_ids"], json.loads(row["info"])["turns"]
     sampled = {at for t in turns for at in range(t["at"], t["at"] + t["n"])}
-    assert row["loss_mask"] == [int(at in sampled) for at in range(len(ids))], "other tokens are trained than the sampled ones"
+    assert row["loss_mask"] == [int(at in sampled) for at in range(len(ids))], (
+        "other tokens are trained than the sampled ones"
+    )
     expression = json.loads(row["messages"])[1]["content"]
     for turn in turns:
         prompt, reply = text(ids[: turn["at"]]), ids[turn["at"] : turn["at"] + turn["n"]]
@@ -40,7 +42,9 @@ def check(row: dict[str, Any], seen: Counter[str]) -> None:
         stops = [CALL] if opening else OPERATORS
         seen["prefills"] += bool(opening)
         assert not any(stop in text(reply[:-1]) for stop in stops), f"{text(reply)!r} goes on after its stop string"
-        seen["stops of several tokens" if opening else "stops of one token"] += any(stop in text(reply) for stop in stops)
+        seen["stops of several tokens" if opening else "stops of one token"] += any(
+            stop in text(reply) for stop in stops
+        )
 
 
 def main() -> None:

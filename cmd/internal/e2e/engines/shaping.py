@@ -20,7 +20,10 @@ def tool(name: str, description: str, parameter: str, kind: str) -> dict[str, An
     return {"type": "function", "function": {"name": name, "description": description, "parameters": parameters}}
 
 
-TOOLS = [tool("calculator", "One operation on two integers.", "expression", "string"), tool("submit", "Give the answer.", "answer", "integer")]
+TOOLS = [
+    tool("calculator", "One operation on two integers.", "expression", "string"),
+    tool("submit", "Give the answer.", "answer", "integer"),
+]
 
 
 def get(url: str) -> str:
@@ -31,7 +34,13 @@ def get(url: str) -> str:
 def generated(server: str) -> int:
     """Returns how many tokens a server has sampled since its start, or -1 while it is at work."""
     if json.loads(get(server + "/v1/models"))["data"][0]["owned_by"] == "vllm":
-        return int(sum(map(float, re.findall(r"^vllm:generation_tokens_total\S* (\S+)", get(server + "/metrics"), re.MULTILINE))))
+        return int(
+            sum(
+                map(
+                    float, re.findall(r"^vllm:generation_tokens_total\S* (\S+)", get(server + "/metrics"), re.MULTILINE)
+                )
+            )
+        )
     # The prefill gives the first token. The second moment sums the batch sizes of the other steps, but leaves out
     # the one after the prefill (SGLang 1.0.1, srt/managers/scheduler.py).
     load = json.loads(get(server + "/v1/loads"))["loads"][0]
@@ -60,7 +69,9 @@ def converse(row: dict[str, Any], messages: list[Any], base_url: str, api_key: s
     def ask(*added: dict[str, Any], **fields: Any) -> str:
         before = settled(row["server"], 0)
         body = json.dumps({"model": "any", "messages": [*messages, *added], "tools": TOOLS, **fields}).encode()
-        with urllib.request.urlopen(urllib.request.Request(base_url + "/chat/completions", body, {"Authorization": "Bearer " + api_key})) as answer:
+        with urllib.request.urlopen(
+            urllib.request.Request(base_url + "/chat/completions", body, {"Authorization": "Bearer " + api_key})
+        ) as answer:
             reply = json.load(answer)
         beyond.append(settled(row["server"], before + 1) - before - reply["usage"]["completion_tokens"])
         return str(reply["choices"][0]["message"]["content"] or "")
@@ -69,5 +80,9 @@ def converse(row: dict[str, Any], messages: list[Any], base_url: str, api_key: s
     ask(stop=OPERATORS, include_stop_str_in_output=True)
     prefill = row["expression"]
     rest = ask({"role": "assistant", "content": prefill}, continue_final_message=True, stop=CALL)
-    ask({"role": "assistant", "content": prefill + rest + CALL}, messages[-1], tool_choice={"type": "function", "function": {"name": "calculator"}})
+    ask(
+        {"role": "assistant", "content": prefill + rest + CALL},
+        messages[-1],
+        tool_choice={"type": "function", "function": {"name": "calculator"}},
+    )
     return float(max(beyond))

@@ -33,13 +33,18 @@ def take(job: Job) -> None:
     raise AssertionError(f"no batch is all from {versions[-1]}")
 
 
-with Job(JOB, out=run, max_staleness=1, set=[policy, "search.size=2", "agent.max_steps=3", "agent.max_tokens=64"]) as job:
+with Job(
+    JOB, out=run, max_staleness=1, set=[policy, "search.size=2", "agent.max_steps=3", "agent.max_tokens=64"]
+) as job:
     for checkpoint in (first, second, third):
         take(job)
         versions.append(checkpoint.name)
         if checkpoint == second:
             with job.paused(version=checkpoint.name):
-                subprocess.run([os.environ["FOCUS"], "weights", JOB, checkpoint, "--version=own-label", "--set", policy], check=True)
+                subprocess.run(
+                    [os.environ["FOCUS"], "weights", JOB, checkpoint, "--version=own-label", "--set", policy],
+                    check=True,
+                )
         else:
             job.update_weights(checkpoint, checkpoint.name)
     take(job)

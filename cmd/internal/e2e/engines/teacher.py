@@ -24,7 +24,10 @@ def with_hint(row: Row, checkpoint: str) -> list[int]:
     question = next(m["content"] for m in json.loads(row["messages"] or "[]") if m["role"] == "user")
     before, _, after = str(tokenizer.decode(row["token_ids"][: row["prompt_len"]])).rpartition(question)
     hint = json.dumps(info(row)["task"]["truth"], separators=(",", ":"))
-    return [*tokenizer.encode(f"{before}{question}\n\n{hint}{after}", add_special_tokens=False), *row["token_ids"][row["prompt_len"] :]]
+    return [
+        *tokenizer.encode(f"{before}{question}\n\n{hint}{after}", add_special_tokens=False),
+        *row["token_ids"][row["prompt_len"] :],
+    ]
 
 
 def errors(run: Path, checkpoint: str) -> dict[str, float]:
@@ -54,7 +57,9 @@ def main() -> int:
         run, checkpoint = line.split("\t")
         found = errors(Path(run), checkpoint)
         print(f"{Path(run).name}: " + ", ".join(f"{name} {error:.1e}" for name, error in found.items()))
-        good.append(all(error <= (TOP_TOLERANCE if name.startswith("top") else TOLERANCE) for name, error in found.items()))
+        good.append(
+            all(error <= (TOP_TOLERANCE if name.startswith("top") else TOLERANCE) for name, error in found.items())
+        )
     return 0 if good and all(good) else 1
 
 

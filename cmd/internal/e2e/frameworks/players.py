@@ -57,7 +57,9 @@ async def langgraph(kind: str, question: str, url: str, key: str) -> Any:
 
     async def search(item: str) -> str:
         """Finds the note on an item."""
-        notes = await InMemoryVectorStore.afrom_texts(["nuts: 9", "bolts: 4217"], OpenAIEmbeddings(base_url=url, api_key=key))
+        notes = await InMemoryVectorStore.afrom_texts(
+            ["nuts: 9", "bolts: 4217"], OpenAIEmbeddings(base_url=url, api_key=key)
+        )
         return str((await notes.asimilarity_search(item, k=1))[0].page_content)
 
     make = create_agent if kind == "agent" else create_react_agent
@@ -83,7 +85,10 @@ async def litellm(_: str, question: str, url: str, key: str) -> Any:
         if not reply.tool_calls:
             return reply.content
         call = reply.tool_calls[0]
-        messages += [reply, {"role": "tool", "tool_call_id": call.id, "content": str(stock(**json.loads(call.function.arguments)))}]
+        messages += [
+            reply,
+            {"role": "tool", "tool_call_id": call.id, "content": str(stock(**json.loads(call.function.arguments)))},
+        ]
 
 
 async def answer(agent: str, question: str, url: str, key: str) -> str:
@@ -96,4 +101,6 @@ async def play(row: dict[str, Any], prompt: str, base_url: str, api_key: str) ->
 
 
 if __name__ == "__main__":
-    print(asyncio.run(answer(sys.argv[1], sys.stdin.read(), os.environ["OPENAI_BASE_URL"], os.environ["OPENAI_API_KEY"])))
+    print(
+        asyncio.run(answer(sys.argv[1], sys.stdin.read(), os.environ["OPENAI_BASE_URL"], os.environ["OPENAI_API_KEY"]))
+    )

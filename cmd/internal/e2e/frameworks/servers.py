@@ -42,36 +42,68 @@ class Server(ThreadingHTTPServer):
         reply = self.reply(request)
         message: Object = {"role": "assistant", "content": reply.text or None}
         if reply.tool:
-            message["tool_calls"] = [{"id": new_id("call"), "type": "function", "function": {"name": reply.tool, "arguments": json.dumps(reply.arguments)}}]
+            message["tool_calls"] = [
+                {
+                    "id": new_id("call"),
+                    "type": "function",
+                    "function": {"name": reply.tool, "arguments": json.dumps(reply.arguments)},
+                }
+            ]
         choice = {"index": 0, "message": message, "finish_reason": "tool_calls" if reply.tool else "stop"}
         usage = {"prompt_tokens": 1, "completion_tokens": 1, "total_tokens": 2}
-        return {"id": new_id("chatcmpl"), "object": "chat.completion", "created": 1, "model": request["model"], "choices": [choice], "usage": usage}
+        return {
+            "id": new_id("chatcmpl"),
+            "object": "chat.completion",
+            "created": 1,
+            "model": request["model"],
+            "choices": [choice],
+            "usage": usage,
+        }
 
     def responses(self, request: Object) -> Object:
         reply = self.reply(request)
         output: list[Object] = []
         if reply.text:
             content = [{"type": "output_text", "text": reply.text, "annotations": []}]
-            output.append({"type": "message", "id": new_id("msg"), "role": "assistant", "status": "completed", "content": content})
+            output.append(
+                {"type": "message", "id": new_id("msg"), "role": "assistant", "status": "completed", "content": content}
+            )
         if reply.tool:
             call = {"call_id": new_id("call"), "name": reply.tool, "arguments": json.dumps(reply.arguments)}
             output.append({"type": "function_call", "id": new_id("fc"), "status": "completed", **call})
         usage = {"input_tokens": 1, "output_tokens": 1, "total_tokens": 2}
-        return {"id": new_id("resp"), "object": "response", "created_at": 1, "model": request["model"], "status": "completed", "output": output, "usage": usage}
+        return {
+            "id": new_id("resp"),
+            "object": "response",
+            "created_at": 1,
+            "model": request["model"],
+            "status": "completed",
+            "output": output,
+            "usage": usage,
+        }
 
     def embeddings(self, request: Object) -> Object:
         # LangChain sends ids of tiktoken. Texts that begin with the same one are near each other.
         vectors = [[1.0 if ids[0] >> bit & 1 else -1.0 for bit in range(18)] for ids in request["input"]]
         data = [{"object": "embedding", "index": i, "embedding": vector} for i, vector in enumerate(vectors)]
-        return {"object": "list", "model": request["model"], "data": data, "usage": {"prompt_tokens": 1, "total_tokens": 1}}
+        return {
+            "object": "list",
+            "model": request["model"],
+            "data": data,
+            "usage": {"prompt_tokens": 1, "total_tokens": 1},
+        }
 
     def continuation(self, shown: str) -> str:
         reply = reply_to(shown)
-        call = "<tool_call>\n" + json.dumps({"name": reply.tool, "arguments": reply.arguments}) + "\n</tool_call>" if reply.tool else ""
+        call = (
+            "<tool_call>\n" + json.dumps({"name": reply.tool, "arguments": reply.arguments}) + "\n</tool_call>"
+            if reply.tool
+            else ""
+        )
         begun = shown.rpartition("<|im_start|>assistant\n")[2]
         if "<tool_call>" in begun:
             # A call is forced. A model that has none in mind goes on with one that is malformed.
-            opening = begun[begun.index("<tool_call>"):]
+            opening = begun[begun.index("<tool_call>") :]
             return call.removeprefix(opening) if call else reply.text
         thought = "<think>\nLet me see.\n</think>\n\n" if self.thinks and not begun else ""
         return thought + "\n".join(part for part in (reply.text, call) if part)
@@ -92,8 +124,19 @@ class Server(ThreadingHTTPServer):
         names = [f"token_id:{token}" for token in ids]
         values = [-0.1 - token % 17 / 20 for token in ids]
         logprobs = {"tokens": names, "token_logprobs": values, "top_logprobs": [{n: v} for n, v in zip(names, values)]}
-        choice = {"index": 0, "text": "", "token_ids": ids, "prompt_token_ids": request["prompt"], "logprobs": logprobs, **finish}
-        usage = {"prompt_tokens": len(request["prompt"]), "completion_tokens": len(ids), "total_tokens": len(request["prompt"]) + len(ids)}
+        choice = {
+            "index": 0,
+            "text": "",
+            "token_ids": ids,
+            "prompt_token_ids": request["prompt"],
+            "logprobs": logprobs,
+            **finish,
+        }
+        usage = {
+            "prompt_tokens": len(request["prompt"]),
+            "completion_tokens": len(ids),
+            "total_tokens": len(request["prompt"]) + len(ids),
+        }
         return {"model": "mock", "choices": [choice], "usage": usage}
 
 
@@ -130,7 +173,12 @@ class Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         request = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
         s = self.server
-        routes = {"/v1/chat/completions": s.chat, "/v1/responses": s.responses, "/v1/embeddings": s.embeddings, "/v1/completions": s.completions}
+        routes = {
+            "/v1/chat/completions": s.chat,
+            "/v1/responses": s.responses,
+            "/v1/embeddings": s.embeddings,
+            "/v1/completions": s.completions,
+        }
         if self.path not in routes or request.get("echo"):
             self.send(404, {})
         else:

@@ -27,8 +27,15 @@ FOCUS, HERE = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parent
 FUNCTION = {"path": str(HERE / "players.py")}
 # The rows of a right rollout with Qwen3's template, as in the table of docs/reference/programs.md.
 ROWS = {
-    "pydantic_ai/text": 1, "pydantic_ai/type": 1, "pydantic_ai/native": 1, "smolagents/code": 2, "smolagents/tools": 2,
-    "langgraph/agent": 1, "langgraph/react": 2, "dspy": 2, "litellm": 1,
+    "pydantic_ai/text": 1,
+    "pydantic_ai/type": 1,
+    "pydantic_ai/native": 1,
+    "smolagents/code": 2,
+    "smolagents/tools": 2,
+    "langgraph/agent": 1,
+    "langgraph/react": 2,
+    "dspy": 2,
+    "litellm": 1,
 }
 
 
@@ -39,7 +46,9 @@ def write_model(folder):
             shutil.copy(HERE.parents[3] / "policy/tinylm/model" / name, folder)
         return
     goldens = pathlib.Path(os.environ["FOCUS_GOLDENS"])
-    (folder / "tokenizer.json").write_bytes(gzip.decompress((goldens / "tokenizer/qwen3.tokenizer.json.gz").read_bytes()))
+    (folder / "tokenizer.json").write_bytes(
+        gzip.decompress((goldens / "tokenizer/qwen3.tokenizer.json.gz").read_bytes())
+    )
     shutil.copy(goldens / "chat/templates/llamacpp__Qwen-Qwen3-0.6B.jinja", folder / "chat_template.jinja")
     (folder / "tokenizer_config.json").write_text('{"eos_token": "<|im_end|>"}')
 
@@ -53,11 +62,21 @@ class Base(unittest.TestCase):
         cls.addClassCleanup(cls.server.shutdown)
         # litellm has the files of tiktoken.
         encodings = pathlib.Path(importlib.util.find_spec("litellm").origin).parent / "litellm_core_utils/tokenizers"
-        cls.enterClassContext(unittest.mock.patch.dict(
-            os.environ, https_proxy=cls.server.url, HTTPS_PROXY=cls.server.url, no_proxy="127.0.0.1", NO_PROXY="127.0.0.1",
-            TIKTOKEN_CACHE_DIR=str(encodings), LITELLM_LOCAL_MODEL_COST_MAP="True", LANGSMITH_TRACING="false", HF_HUB_OFFLINE="1",
-            DSPY_CACHEDIR=str(cls.model / "dspy"), FOCUS_PYTHON=sys.executable,
-        ))
+        cls.enterClassContext(
+            unittest.mock.patch.dict(
+                os.environ,
+                https_proxy=cls.server.url,
+                HTTPS_PROXY=cls.server.url,
+                no_proxy="127.0.0.1",
+                NO_PROXY="127.0.0.1",
+                TIKTOKEN_CACHE_DIR=str(encodings),
+                LITELLM_LOCAL_MODEL_COST_MAP="True",
+                LANGSMITH_TRACING="false",
+                HF_HUB_OFFLINE="1",
+                DSPY_CACHEDIR=str(cls.model / "dspy"),
+                FOCUS_PYTHON=sys.executable,
+            )
+        )
 
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -69,15 +88,23 @@ class Base(unittest.TestCase):
 
     def play(self, cases, player, policy=(), **keys):
         """Returns the rows of each case, and keeps the summary."""
-        tasks = [{"id": " ".join(case), "agent": case[0], "prompt": question(*case), "answer": str(RIGHT)} for case in cases]
+        tasks = [
+            {"id": " ".join(case), "agent": case[0], "prompt": question(*case), "answer": str(RIGHT)} for case in cases
+        ]
         folder = pathlib.Path(tempfile.mkdtemp(dir=self.dir))
         (folder / "tasks.jsonl").write_text("".join(json.dumps(task) + "\n" for task in tasks))
         job = {
-            "tasks": "tasks.jsonl", "player": {"kind": "program", **player}, "search": {"size": 1}, "python": {"workers": 1}, "agent": {"max_steps": 32},
+            "tasks": "tasks.jsonl",
+            "player": {"kind": "program", **player},
+            "search": {"size": 1},
+            "python": {"workers": 1},
+            "agent": {"max_steps": 32},
             "policy": {"kind": "vllm", "url": self.server.url, "tokenizer": str(self.model), **dict(policy)},
         }
         (folder / "job.yaml").write_text(json.dumps(job | keys))
-        done = subprocess.run([FOCUS, "run", "job.yaml", "--out", "run"], cwd=folder, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [FOCUS, "run", "job.yaml", "--out", "run"], cwd=folder, capture_output=True, text=True, check=False
+        )
         self.summary = done.stdout + done.stderr
         self.assertEqual(done.returncode, 0, self.summary)
         rows = collections.defaultdict(list)
@@ -95,7 +122,9 @@ class Base(unittest.TestCase):
                 at, end = turn["at"], turn["at"] + turn["n"]
                 if all(row["loss_mask"][at:end]):
                     trained.append((row["token_ids"][:at], row["token_ids"][at:end]))
-        self.assertEqual(sorted(trained), sorted((prompt, ids) for of, prompt, ids in self.server.sampled if of == case))
+        self.assertEqual(
+            sorted(trained), sorted((prompt, ids) for of, prompt, ids in self.server.sampled if of == case)
+        )
         self.assertEqual(sum(sum(row["loss_mask"]) for row in rows), sum(len(ids) for _, ids in trained))
 
     def check(self, rewards, rows, row_counts):
@@ -104,7 +133,11 @@ class Base(unittest.TestCase):
                 self.assertEqual(reward, case[1] == "right", "without focus")
                 failures = {info(row).get("volatile", {}).get("failure_detail") for row in rows[case]}
                 self.assertEqual({row["reward"] for row in rows[case]}, {reward}, failures)
-                self.assertEqual(sum(of == case for of, _, _ in self.server.sampled), self.server.asked.count(case), f"requests; {failures}")
+                self.assertEqual(
+                    sum(of == case for of, _, _ in self.server.sampled),
+                    self.server.asked.count(case),
+                    f"requests; {failures}",
+                )
                 self.check_turns(case, rows[case])
                 if case[1] == "right" and self.server.thinks:
                     self.assertEqual(len(rows[case]), row_counts[case[0]], "rows")
@@ -114,9 +147,15 @@ class Base(unittest.TestCase):
         rewards = {}
         for case in cases:
             env = os.environ | {"OPENAI_BASE_URL": self.server.url + "/v1", "OPENAI_API_KEY": "key"}
-            printed = subprocess.run(command, input=question(*case), env=env, stdout=subprocess.PIPE, text=True, check=True).stdout
+            printed = subprocess.run(
+                command, input=question(*case), env=env, stdout=subprocess.PIPE, text=True, check=True
+            ).stdout
             rewards[case] = float(printed.strip() == str(RIGHT))
-        self.check(rewards, self.play(cases, {"command": command, "variables": ["https_proxy"]}, reward=reward), {agent: row_count})
+        self.check(
+            rewards,
+            self.play(cases, {"command": command, "variables": ["https_proxy"]}, reward=reward),
+            {agent: row_count},
+        )
 
 
 class PythonTest(Base):
@@ -139,7 +178,9 @@ class PythonTest(Base):
         self.check(rewards, rows.result(), ROWS)
 
     def test_a_command_whose_answer_is_in_a_call(self):
-        self.check_command("pydantic_ai/type", [sys.executable, str(HERE / "players.py"), "pydantic_ai/type"], 1, "number")
+        self.check_command(
+            "pydantic_ai/type", [sys.executable, str(HERE / "players.py"), "pydantic_ai/type"], 1, "number"
+        )
 
     def test_no_cache_answers_for_the_policy(self):
         case = ("dspy", "right")

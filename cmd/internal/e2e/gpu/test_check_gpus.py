@@ -13,8 +13,21 @@ from transformers import Qwen2Config
 RECIPES = pathlib.Path(__file__).parents[4] / "examples/gpu"
 check = runpy.run_path(str(RECIPES / "check_gpus.py"))
 # The shapes of Qwen2.5.
-SMALL = {"hidden_size": 1536, "intermediate_size": 8960, "num_attention_heads": 12, "num_key_value_heads": 2, "vocab_size": 151936, "tie_word_embeddings": True}
-LARGE = {"hidden_size": 3584, "intermediate_size": 18944, "num_attention_heads": 28, "num_key_value_heads": 4, "vocab_size": 152064}
+SMALL = {
+    "hidden_size": 1536,
+    "intermediate_size": 8960,
+    "num_attention_heads": 12,
+    "num_key_value_heads": 2,
+    "vocab_size": 151936,
+    "tie_word_embeddings": True,
+}
+LARGE = {
+    "hidden_size": 3584,
+    "intermediate_size": 18944,
+    "num_attention_heads": 28,
+    "num_key_value_heads": 4,
+    "vocab_size": 152064,
+}
 IDLE = (79, 80)  # free and total GiB
 
 
@@ -33,12 +46,17 @@ class CheckGPUs(unittest.TestCase):
 
     def said(self, command, gpus, model="1.5B"):
         variables = {"PATH": os.environ["PATH"], "MODEL": str(self.dir / model), "OUT": str(self.dir / "out")}
-        done = subprocess.run(["env", *command.split()], cwd=RECIPES, env=variables, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            ["env", *command.split()], cwd=RECIPES, env=variables, capture_output=True, text=True, check=False
+        )
         self.assertEqual(done.returncode, 2, done.stderr)
         script, *words = done.stdout.splitlines()
         self.assertTrue((RECIPES / "check_gpus.py").samefile(script))
         with mock.patch.multiple(
-            "torch.cuda", is_available=lambda: bool(gpus), device_count=lambda: len(gpus), get_device_name=lambda _: "NVIDIA",
+            "torch.cuda",
+            is_available=lambda: bool(gpus),
+            device_count=lambda: len(gpus),
+            get_device_name=lambda _: "NVIDIA",
             mem_get_info=lambda gpu: [gib << 30 for gib in gpus[gpu]],
         ):
             return "\n".join(check["problems"](check["arguments"](words)))
@@ -70,7 +88,12 @@ class CheckGPUs(unittest.TestCase):
             ("13.0", old, [IDLE], "^$"),  # the compatibility package
             ("12.8", old, [], "nvidia-smi -L"),
             ("13.0", "echo 580.65.06", [], "nvidia-smi -L"),
-            ("13.0", "echo Failed to initialize NVML: Driver/library version mismatch; exit 18", [], "says: Failed to initialize NVML"),
+            (
+                "13.0",
+                "echo Failed to initialize NVML: Driver/library version mismatch; exit 18",
+                [],
+                "says: Failed to initialize NVML",
+            ),
             (None, old, [], "built without CUDA"),
         ]:
             self.program("nvidia-smi", smi)
@@ -79,5 +102,7 @@ class CheckGPUs(unittest.TestCase):
         self.assertFalse((self.dir / "out").exists(), "the next try would be refused")
 
     def test_verl_refuses_gpus_that_do_not_divide_a_mini_batch(self):
-        done = subprocess.run(["env", "GPUS=3", RECIPES / "verl/run.sh"], cwd=self.dir, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            ["env", "GPUS=3", RECIPES / "verl/run.sh"], cwd=self.dir, capture_output=True, text=True, check=False
+        )
         self.assertIn("3 GPUs do not divide", done.stderr)

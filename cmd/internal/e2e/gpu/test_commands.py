@@ -21,14 +21,25 @@ def started(recipe):
         folder = pathlib.Path(name)
         (folder / "vllm").write_text('#!/bin/sh\n[ "$VLLM_SERVER_DEV_MODE" = 1 ] && printf "%s\\n" "$@" >arguments\n')
         (folder / "vllm").chmod(0o755)
-        done = subprocess.run([RECIPES / recipe / "run.sh"], cwd=folder, env={"PATH": f"{folder}:{os.environ['PATH']}", "CHECK_GPUS": "0"}, capture_output=True, text=True, timeout=300, check=False)
+        done = subprocess.run(
+            [RECIPES / recipe / "run.sh"],
+            cwd=folder,
+            env={"PATH": f"{folder}:{os.environ['PATH']}", "CHECK_GPUS": "0"},
+            capture_output=True,
+            text=True,
+            timeout=300,
+            check=False,
+        )
         if "the server ended before it was ready" not in done.stderr:
             raise AssertionError(done.stdout + done.stderr)
         return (folder / "arguments").read_text().splitlines()
 
 
 def shown(page):
-    return [shlex.split(command) for command in re.findall(r"(?m)^(?:\w+=\S+ )*vllm (serve .*)", page.read_text().replace("\\\n", ""))]
+    return [
+        shlex.split(command)
+        for command in re.findall(r"(?m)^(?:\w+=\S+ )*vllm (serve .*)", page.read_text().replace("\\\n", ""))
+    ]
 
 
 class Commands(unittest.TestCase):

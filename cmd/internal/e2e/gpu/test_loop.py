@@ -29,7 +29,9 @@ def by_rows(model, rows):
     for row in rows:
         ids, trained = torch.tensor(row["token_ids"]), torch.tensor(row["loss_mask"]) == 1
         sampled, advantage = (torch.tensor(x)[trained] for x in (row["logprobs"], weighted(row)))
-        new = torch.distributions.Categorical(logits=model(ids[None]).logits[0, :-1][trained[1:]] / TEMPERATURE).log_prob(ids[trained])
+        new = torch.distributions.Categorical(
+            logits=model(ids[None]).logits[0, :-1][trained[1:]] / TEMPERATURE
+        ).log_prob(ids[trained])
         gap = new.detach() - sampled
         (-(torch.minimum(gap.exp(), torch.tensor(2.0)) * advantage * new).sum() / tokens).backward()
         gaps += gap.tolist() if advantage.any() else []
@@ -45,7 +47,9 @@ def as_sampled_by(model, row):
 
 class Recorder(torch.optim.SGD):
     def step(self):
-        self.gradient = torch.cat([p.grad.flatten() for p in self.param_groups[0]["params"] if p.grad is not None]).cpu()
+        self.gradient = torch.cat(
+            [p.grad.flatten() for p in self.param_groups[0]["params"] if p.grad is not None]
+        ).cpu()
 
 
 class Step(unittest.TestCase):
@@ -88,7 +92,9 @@ class Step(unittest.TestCase):
     def test_a_batch_without_advantages_changes_nothing(self):
         model = copy.deepcopy(self.model)
         rows = [row for row in self.rows if not any(weighted(row))]
-        numbers = loop.learn(model, torch.optim.AdamW(model.parameters(), fused=True), rows, argparse.Namespace(pack_tokens=128))
+        numbers = loop.learn(
+            model, torch.optim.AdamW(model.parameters(), fused=True), rows, argparse.Namespace(pack_tokens=128)
+        )
         self.assertEqual(numbers, {"grad_norm": 0})
         torch.testing.assert_close(model.state_dict(), self.model.state_dict(), rtol=0, atol=0)
 

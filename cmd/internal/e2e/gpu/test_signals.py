@@ -22,7 +22,11 @@ class Signals(unittest.TestCase):
             (folder / name).chmod(0o755)
         environment = {"PATH": f"{folder}:{os.environ['PATH']}", "PORT": "1", "CHECK_GPUS": "0"}
         command = ["sh", "-c", 'exec "$0" 3>&1', RECIPES / recipe / "run.sh"]
-        script = self.enterContext(subprocess.Popen(command, cwd=folder, env=environment, stdout=subprocess.PIPE, text=True, start_new_session=True))
+        script = self.enterContext(
+            subprocess.Popen(
+                command, cwd=folder, env=environment, stdout=subprocess.PIPE, text=True, start_new_session=True
+            )
+        )
         self.addCleanup(self.end_group, script.pid)
         self.assertIn("training\n", script.stdout)  # reads up to that line
         return script

@@ -1,6 +1,6 @@
 """Compares a run with verl's reward, called in plain Python, and with transformers.
 
-    python compare.py RUN TASKS.jsonl REWARD.py MODEL
+python compare.py RUN TASKS.jsonl REWARD.py MODEL
 """
 
 import json

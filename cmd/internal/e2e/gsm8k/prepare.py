@@ -21,4 +21,8 @@ for question, truth in short[:4]:
 
 for place, (question, truth) in enumerate([problems[0], *short[4:12]]):
     prompt = [*(examples if place else []), {"role": "user", "content": question}]
-    print(json.dumps({"data_source": "openai/gsm8k", "prompt": prompt, "reward_model": {"style": "rule", "ground_truth": truth}}))
+    print(
+        json.dumps(
+            {"data_source": "openai/gsm8k", "prompt": prompt, "reward_model": {"style": "rule", "ground_truth": truth}}
+        )
+    )

@@ -28,7 +28,16 @@ for (row,) in Run(run).groups():
     program = f"{task['prompt']}\n{code}\n{task['test']}\ncheck({task['entry_point']})\n"
     quiet = f"import io, sys\nsys.stdout = io.StringIO()\nexec({program!r}, {{}})\nprint('passed', file=sys.__stdout__)"
     tests = {"inputs": [""], "outputs": ["passed"]}
-    programs.append(json.dumps({"id": task["task_id"], "question": "-", "solution": f"```python\n{quiet.replace('`', chr(92) + 'x60')}\n```", "input_output": tests}))
+    programs.append(
+        json.dumps(
+            {
+                "id": task["task_id"],
+                "question": "-",
+                "solution": f"```python\n{quiet.replace('`', chr(92) + 'x60')}\n```",
+                "input_output": tests,
+            }
+        )
+    )
     rewards[task["task_id"]] = row["reward"]
 
 rows = pathlib.Path(run + ".jsonl")

@@ -25,8 +25,15 @@ class KernelTest(unittest.TestCase):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
         os.symlink(os.environ["FOCUS"], f"{folder}/focus")
         this_python = KernelSpecManager(kernel_dirs=[])
-        cls.kernel = KernelManager(transport="ipc", ip=f"{folder}/socket", connection_file=f"{folder}/kernel.json", kernel_spec_manager=this_python)
-        cls.kernel.start_kernel(cwd=folder, env=os.environ | {"IPYTHONDIR": folder, "PATH": f"{folder}:{os.environ['PATH']}"})
+        cls.kernel = KernelManager(
+            transport="ipc",
+            ip=f"{folder}/socket",
+            connection_file=f"{folder}/kernel.json",
+            kernel_spec_manager=this_python,
+        )
+        cls.kernel.start_kernel(
+            cwd=folder, env=os.environ | {"IPYTHONDIR": folder, "PATH": f"{folder}:{os.environ['PATH']}"}
+        )
         cls.addClassCleanup(cls.kernel.shutdown_kernel)
         cls.client = cls.kernel.client()
         cls.client.start_channels()
@@ -46,7 +53,9 @@ class KernelTest(unittest.TestCase):
                 self.kernel.interrupt_kernel()
             shown.extend([content.get("text", ""), *content.get("data", {}).values(), *content.get("traceback", ())])
 
-        reply = self.client.execute_interactive(textwrap.dedent(code), output_hook=show, timeout=900, stop_on_error=False, allow_stdin=False)
+        reply = self.client.execute_interactive(
+            textwrap.dedent(code), output_hook=show, timeout=900, stop_on_error=False, allow_stdin=False
+        )
         self.assertEqual(reply["content"].get("ename"), error, "".join(shown))
         return "".join(shown)
 

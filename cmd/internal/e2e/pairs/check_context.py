@@ -20,7 +20,11 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
             continue
         if reply.observation:
             readers = [*following.fold, following.turns[0]]
-            found.need("unread result is lost", any(reply.observation in turn.prompt for turn in readers), reply.observation[:20])
+            found.need(
+                "unread result is lost",
+                any(reply.observation in turn.prompt for turn in readers),
+                reply.observation[:20],
+            )
         if following.fold:
             check_fold(found, job, rollout, reply, following)
     if "mask_observations" in rollout.managers:
@@ -89,7 +93,9 @@ def check_place(found: Findings, job: Job, rollout: Rollout, before: Turn, fold:
         in_place = False
         found.met["folds retold for lack of room"] += 1
     for turn in fold:
-        found.equal("fold continues the ids", turn.prompt.startswith(before.prompt + tokens.REPLY + before.text), in_place)
+        found.equal(
+            "fold continues the ids", turn.prompt.startswith(before.prompt + tokens.REPLY + before.text), in_place
+        )
         found.equal("fold continues the row", turn.row is before.row, in_place)
     if in_place:
         found.met["folds in place by " + job.features["context"]] += 1
@@ -128,7 +134,9 @@ def check_masks(found: Findings, job: Job, rollout: Rollout) -> None:
         found.need("masked results", masked in allowed, f"before reply {number} are {masked}, not one of {allowed}")
         for i, content in shown.items():
             if i not in masked and rollout.replies[i].observation:
-                found.equal("results beside masked ones", tokens.without_special(content), rollout.replies[i].observation)
+                found.equal(
+                    "results beside masked ones", tokens.without_special(content), rollout.replies[i].observation
+                )
         found.met["masked results"] += len(masked)
 
 
@@ -141,5 +149,9 @@ def check_workspace(found: Findings, rollout: Rollout) -> None:
         if text := re.search(r'"text": "(\w+)"', turn.text):
             stored = text[1]
         if stored and '"recall"' in turn.text and not following.fold:
-            found.equal("recalled text", following.prompt.rpartition(tokens.START + "tool\n")[2].partition(tokens.END)[0], stored)
+            found.equal(
+                "recalled text",
+                following.prompt.rpartition(tokens.START + "tool\n")[2].partition(tokens.END)[0],
+                stored,
+            )
             found.met["recalled texts"] += 1

@@ -110,11 +110,17 @@ class Group:
                 return self.td(rollout.path[: rollout.path.index(turn.node) + 1])
             case "tree-grpo":
                 search = self.job.keys["search"]
-                if len(self.children[self.root]) != search["trees"] or self.size < search["trees"] * (1 + search["nodes"]):
+                if len(self.children[self.root]) != search["trees"] or self.size < search["trees"] * (
+                    1 + search["nodes"]
+                ):
                     return None
                 return grpo + z_score(reward, self.rewards_below[rollout.path[1]])
             case "subgroup":
-                forks = [node for node in rollout.path if len(self.children[node]) > 1 and len(self.rewards_below[node]) < self.size]
+                forks = [
+                    node
+                    for node in rollout.path
+                    if len(self.children[node]) > 1 and len(self.rewards_below[node]) < self.size
+                ]
                 return fmean(reward - fmean(self.rewards_below[node]) for node in [self.root, *forks])
         punished = punished_turns(self.job, rollout, self.agent)
         # A mistake in the prefix of a rewind is not that of the branch.
@@ -144,7 +150,11 @@ def check_agent(found: Findings, job: Job, tree: list[Rollout], agent: str) -> N
         reason = reasons.get(rollout, dropped)
         for row in rollout.rows:
             if any(turn.untrained for turn in rollout.turns if turn.row is row):
-                found.at(rollout.place).need("valid", row["info"].get("invalid") in ("untrained", reason or "untrained"), row["info"].get("invalid"))
+                found.at(rollout.place).need(
+                    "valid",
+                    row["info"].get("invalid") in ("untrained", reason or "untrained"),
+                    row["info"].get("invalid"),
+                )
             elif row["agent"] == agent:
                 found.at(rollout.place).equal("valid", (row["valid"], row["info"].get("invalid")), (not reason, reason))
         if reason:

@@ -24,7 +24,9 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
 
 def check_estimate(found: Findings, rollout: Rollout) -> None:
     """The value model reads the episode too, but not the answer to its last reply."""
-    contents = [content for reply in rollout.main_replies for content in (tokens.answer(reply.text), reply.observation or "")]
+    contents = [
+        content for reply in rollout.main_replies for content in (tokens.answer(reply.text), reply.observation or "")
+    ]
     found.equal("estimate", rollout.last["info"].get("estimate"), marks.of_episode(contents[:-1]))
     found.met["values from Python"] += 1
 
@@ -70,7 +72,9 @@ def check_reply(found: Findings, reply: Reply, message: Json) -> None:
         found.equal("episode calls", [call["function"] for call in message.get("tool_calls", [])], calls)
 
 
-def check_observations(found: Findings, rollout: Rollout, reply: Reply, following: Reply | None, messages: list[Json]) -> None:
+def check_observations(
+    found: Findings, rollout: Rollout, reply: Reply, following: Reply | None, messages: list[Json]
+) -> None:
     check = "episode observations"
     got = [(message["role"], message["content"]) for message in messages]
     final_request = [("user", FINAL_REQUEST)] if following and following.asked_to_finish else []
@@ -123,4 +127,6 @@ def check_chosen_texts(found: Findings, rollout: Rollout, episode: Json) -> None
     got = {text: rollout.returned(text)[0][text] for text in jobs.TEXTS}
     found.equal("text: answer", tokens.without_calls(got["answer"]), tokens.answer(rollout.replies[-1].text))
     found.equal("text: reply", got["reply"], episode["text"])
-    found.equal("text: prompt_and_reply", got["prompt_and_reply"], tokens.decode(episode["prompt_ids"] + episode["ids"]))
+    found.equal(
+        "text: prompt_and_reply", got["prompt_and_reply"], tokens.decode(episode["prompt_ids"] + episode["ids"])
+    )

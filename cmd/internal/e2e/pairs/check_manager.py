@@ -102,7 +102,11 @@ class Branch:
         self.messages.append(Message("assistant", (self.open or reply.text).removesuffix(tokens.END)))
         self.open = ""
         pinned = re.search(r'"word": "(\w+)"}}\n</tool_call>', reply.text)
-        answer = self.pin(pinned[1]) if pinned and reply.ended else Message("", reply.observation or "", partial=not reply.observation)
+        answer = (
+            self.pin(pinned[1])
+            if pinned and reply.ended
+            else Message("", reply.observation or "", partial=not reply.observation)
+        )
         self.messages.append(answer)
         self.replies += 1
 
@@ -125,8 +129,14 @@ class Branch:
         last = self.messages[self.last_turns(1) :]
         letters = plans.first_letters(tokens.answer(last[0].text)) if last else ""
         open_text = self.open.removeprefix("<think>\n") if self.job.features["think"] == "open" else self.open
-        self.trail = plans.extended(self.trail, self.rollout.last["task_id"].split("/")[-1], self.replies, letters, open_text)
-        return plans.plan(self.trail, inside=bool(self.open), may_ask=bool(self.keys["args"]["asks_at_start"] or self.replies or self.open))
+        self.trail = plans.extended(
+            self.trail, self.rollout.last["task_id"].split("/")[-1], self.replies, letters, open_text
+        )
+        return plans.plan(
+            self.trail,
+            inside=bool(self.open),
+            may_ask=bool(self.keys["args"]["asks_at_start"] or self.replies or self.open),
+        )
 
     def compact(self, *, given: bool = False) -> None:
         """Follows one call. The notes before a given reply are in no row."""
@@ -141,7 +151,11 @@ class Branch:
         at = self.last_turns(1)
         changed = None
         if plan.change == "cut":
-            changed = [self.messages[0], Message("user", f"{plans.heading(self.trail, self.changes)} {notes}", given), *self.messages[at:]]
+            changed = [
+                self.messages[0],
+                Message("user", f"{plans.heading(self.trail, self.changes)} {notes}", given),
+                *self.messages[at:],
+            ]
         if plan.change == "edit" and self.replies:
             changed = [message.edited() if at <= i < at + 2 else message for i, message in enumerate(self.messages)]
             self.found.met["edited replies"] += 1
@@ -178,19 +192,25 @@ class Branch:
             asked.append(turn)
             # The manager quotes the notes without their calls, and then they are another message.
             before = None if CALL.search(turn.text) else turn
-            conversation.append(Message("assistant", turn.text.removesuffix(tokens.END) if before else tokens.answer(turn.text)))
+            conversation.append(
+                Message("assistant", turn.text.removesuffix(tokens.END) if before else tokens.answer(turn.text))
+            )
         return asked
 
     def check_place(self, plan: plans.Plan, before: Turn | None, turn: Turn) -> None:
         """before is the turn from which the question goes on."""
         found = self.found
         if plan.live and turn.prompt.count("Write the notes") == 1:
-            tools = next((other for other in self.rollout.turns if not other.fold), turn).prompt.partition(tokens.START + "user")[0]
+            tools = next((other for other in self.rollout.turns if not other.fold), turn).prompt.partition(
+                tokens.START + "user"
+            )[0]
             found.equal("tools of a question", turn.prompt.partition(tokens.START + "user")[0], tools)
         if not plan.live:
             found.need("tools of a question", "Tools:" not in turn.prompt)
         if before:
-            found.need("question continues the ids", turn.prompt.startswith(before.prompt + tokens.REPLY + before.shown))
+            found.need(
+                "question continues the ids", turn.prompt.startswith(before.prompt + tokens.REPLY + before.shown)
+            )
         if not before or not plan.train:
             found.equal("row of a question", turn.row["kind"], "fold")
         elif self.job.features["limit"] != "response":

@@ -46,10 +46,28 @@ def check_summary(found: Findings, run: Run, got: Json) -> None:
     check_fields(found, "summary", got, want)
     loops = {reply.turns[-1].id for r in run.rollouts for reply in r.replies if reply.turns and reply.looped}
     found.equal("loops", got.get("loops", {}).get("replies", 0), len(loops))
-    found.equal("row_tokens", got["row_tokens"]["all"], sum(len(row["token_ids"]) for row in run.rows if row["info"].get("invalid") != "untrained"))
-    solved = [any(r.solved for r in tree) for tree in run.trees if not tree[0].given and any(r.reward is not None for r in tree)]
-    check_fields(found, "solved_tasks", {"solved": 0, "tasks": 0, **got.get("solved_tasks", {})}, {"solved": sum(solved), "tasks": len(solved)})
-    check_fields(found, "verify", got["verified"], {"problems": [], "loss_tokens": sum(sum(row["loss_mask"]) for row in run.rows)})
+    found.equal(
+        "row_tokens",
+        got["row_tokens"]["all"],
+        sum(len(row["token_ids"]) for row in run.rows if row["info"].get("invalid") != "untrained"),
+    )
+    solved = [
+        any(r.solved for r in tree)
+        for tree in run.trees
+        if not tree[0].given and any(r.reward is not None for r in tree)
+    ]
+    check_fields(
+        found,
+        "solved_tasks",
+        {"solved": 0, "tasks": 0, **got.get("solved_tasks", {})},
+        {"solved": sum(solved), "tasks": len(solved)},
+    )
+    check_fields(
+        found,
+        "verify",
+        got["verified"],
+        {"problems": [], "loss_tokens": sum(sum(row["loss_mask"]) for row in run.rows)},
+    )
     groups = Counter(tree[0].last["task_id"] for tree in run.trees)
     found.equal("groups of each task", list(groups.values()), [run.job.sources["a"]["tasks"]["epochs"]] * run.job.tasks)
     check_warnings(found, run, got.get("notices", []))
@@ -94,7 +112,12 @@ def check_description(found: Findings, run: Run, got: Json) -> None:
 def exported(run: Run) -> dict[tuple[str, str], Rollout]:
     """Returns the successes that are not truncated, by rollout and agent."""
     whole = [r for r in run.rollouts if not r.last["truncated"]]
-    return {(r.last["rollout_id"], agent): r for r in whole for agent, reward in r.agent_rewards.items() if reward > SOLVED_ABOVE}
+    return {
+        (r.last["rollout_id"], agent): r
+        for r in whole
+        for agent, reward in r.agent_rewards.items()
+        if reward > SOLVED_ABOVE
+    }
 
 
 def targets_of(conversation: Json) -> list[tuple[str, str]]:
@@ -109,7 +132,10 @@ def check_export(found: Findings, run: Run, output: str, *, notes: bool) -> None
     if not found.equal("export rollouts", lines.keys() - exported(run).keys(), set()):
         return
     variables = None if run.job.features["rows"] == "plain" else {"given": True}
-    found.need("export variables", all(line.get("chat_template_kwargs") == variables for some in lines.values() for line in some))
+    found.need(
+        "export variables",
+        all(line.get("chat_template_kwargs") == variables for some in lines.values() for line in some),
+    )
     got = []
     want = {}
     for (rollout_id, agent), rollout in exported(run).items():
@@ -119,7 +145,10 @@ def check_export(found: Findings, run: Run, output: str, *, notes: bool) -> None
                 turns += [turn for turn in fold if turn.accepted and not turn.untrained and fold[-1].ended]
         own = {turn.id: (tokens.reasoning(turn.text), tokens.answer(turn.text)) for turn in turns}
         targets = [target for line in lines.get((rollout_id, agent), []) for target in targets_of(line)]
-        found.need("export rollouts", targets or any(reply.rewritten for reply in rollout.replies) or not rollout.replies[-1].turns)
+        found.need(
+            "export rollouts",
+            targets or any(reply.rewritten for reply in rollout.replies) or not rollout.replies[-1].turns,
+        )
         found.at(rollout.place).equal("export has foreign targets", set(targets) - set(own.values()), set())
         got += targets
         want.update(own)
@@ -145,14 +174,20 @@ def check_batches(found: Findings, run: Run, batches: list[Batch]) -> None:
             want = stored.pop(row["sample_id"], {})
             check_fields(found, "batch", row, {column: want.get(column) for column in columns})
         trees = grouped(rows, lambda row: row["tree_id"])
-        found.equal("groups of a batch", [any(row["valid"] for row in tree) for tree in trees.values()], [True] * jobs.BATCH_GROUPS)
+        found.equal(
+            "groups of a batch",
+            [any(row["valid"] for row in tree) for tree in trees.values()],
+            [True] * jobs.BATCH_GROUPS,
+        )
         rollouts = [r for r in counted(run) if r.last["tree_id"] in trees]
         found.need("staleness", all(min(turn.weights) >= step - 1 for r in rollouts for turn in r.turns))
         means = {"reward/mean": mean(r.reward for r in rollouts), "success/mean": mean(r.solved for r in rollouts)}
         if run.job.features["episode"] != "no":
             # The numbers of one reward count also where another reward broke.
             reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not r.rewound and not r.broke]
-            means[f"rewards/{jobs.episode_reward(run.job.features)}/replies"] = mean(len(r.main_replies) for r in reporting)
+            means[f"rewards/{jobs.episode_reward(run.job.features)}/replies"] = mean(
+                len(r.main_replies) for r in reporting
+            )
         check_fields(found, "batch", metrics, means)
         found.met["batches"] += 1
 
@@ -179,12 +214,17 @@ def check_packs(found: Findings, run: Run, folder: Path) -> None:
     got: Counter[tuple[float, ...]] = Counter()
     for pack in focus_rollouts.pack(rows, 3000):
         before = hashes_of_pack(found, pack)
-        hashes = [tokens.hashes([token], before=before[at])[0] for at, token in zip(pack.predictors.tolist(), pack.targets.tolist())]
+        hashes = [
+            tokens.hashes([token], before=before[at])[0]
+            for at, token in zip(pack.predictors.tolist(), pack.targets.tolist())
+        ]
         got.update(zip(hashes, pack.old_logprobs.tolist(), pack.advantages.tolist(), pack.weights.tolist()))
     want: Counter[tuple[float, ...]] = Counter()
     for rollout in run.rollouts:
         for turn in rollout.turns:
             if turn.trained and turn.row["advantages"]:
-                want.update(zip(turn.hashes, *(turn.row[column][turn.span] for column in ("logprobs", "advantages", "weights"))))
+                want.update(
+                    zip(turn.hashes, *(turn.row[column][turn.span] for column in ("logprobs", "advantages", "weights")))
+                )
     found.need("pack adds terms", not got - want)
     found.need("pack lacks terms", all(weight == 0 for *_, weight in want - got))

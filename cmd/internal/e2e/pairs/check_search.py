@@ -30,7 +30,9 @@ def check_branch(found: Findings, branch: Rollout) -> None:
     """A branch samples all segments of the reply that it was rewound to, and nothing of the replies before."""
     first = branch.last["info"]["rewound_to"]
     for number, reply in enumerate(branch.replies):
-        found.equal("start of a rewind", [branch.owns(turn) for turn in reply.turns], [number >= first] * len(reply.turns))
+        found.equal(
+            "start of a rewind", [branch.owns(turn) for turn in reply.turns], [number >= first] * len(reply.turns)
+        )
     found.met["rewinds"] += 1
 
 
@@ -63,7 +65,10 @@ def least_likely(rollout: Rollout) -> int:
 def highest_mark(rollout: Rollout) -> int:
     edges = grouped((turn for turn in rollout.turns if not turn.fold), lambda turn: turn.node)
     inner: list[int] = rollout.last["branch"][:-1]
-    return max(inner, key=lambda node: marks.of_text(tokens.without_special("".join(turn.sampled for turn in edges.get(node, [])))))
+    return max(
+        inner,
+        key=lambda node: marks.of_text(tokens.without_special("".join(turn.sampled for turn in edges.get(node, [])))),
+    )
 
 
 def check_own_search(found: Findings, fresh: list[Rollout], rivals: list[Rollout]) -> None:
@@ -74,7 +79,11 @@ def check_own_search(found: Findings, fresh: list[Rollout], rivals: list[Rollout
     starts = [max(last_shared(branch, first), last_shared(branch, second)) for branch in later]
     found.equal("branches of a search in Python", sorted(starts), sorted([least_likely(first), least_likely(second)]))
     has_rivals = first.reward is not None and not first.solved
-    found.equal("rivals of a search in Python", [rival.path[0] for rival in rivals], [highest_mark(first)] * 2 if has_rivals else [])
+    found.equal(
+        "rivals of a search in Python",
+        [rival.path[0] for rival in rivals],
+        [highest_mark(first)] * 2 if has_rivals else [],
+    )
     if first.reward is not None:
         found.need("outcome_adaptive", all(row["outcome_adaptive"] for r in fresh + rivals for row in r.rows))
     found.met["rivals from Python"] += len(rivals)
@@ -97,10 +106,16 @@ def check_tree(found: Findings, job: Job, tree: list[Rollout]) -> None:
         check_size(found, job, fresh)
     if job.features["search"] == "rewind":
         named = {r.replies.index(r.mistake) for r in fresh if r.mistake}
-        found.need("rewound_to", named.issuperset(r.last["info"]["rewound_to"] for r in branches), f"the mistakes are {named}")
+        found.need(
+            "rewound_to", named.issuperset(r.last["info"]["rewound_to"] for r in branches), f"the mistakes are {named}"
+        )
         if named and all(r.mistake or r.solved for r in fresh):
             found.equal("branches of a rewind", len(branches), search["branches"])
     if job.features["search"] == "until_solved":
         budget = search["budget"]["leaves"]
         found.need("budget", len(tree) <= budget)
-        found.need("gives up", len(tree) == budget or tree[0].given or any(r.solved for r in tree), f"after {len(tree)} rollouts")
+        found.need(
+            "gives up",
+            len(tree) == budget or tree[0].given or any(r.solved for r in tree),
+            f"after {len(tree)} rollouts",
+        )

@@ -41,7 +41,9 @@ def check_trained_once(found: Findings, run: Run) -> None:
         trained = sum(turn.trained for _, turn in copies)
         want = max(turn.length if turn.row["valid"] and rollout.owns(turn) else 0 for rollout, turn in copies)
         # A credit in Python trains only the turns that it gives a number. A row without advantages keeps its mask.
-        if method_of(run.job) == "python" and all(gets_none(run.job, r, turn) for r, turn in copies if r.owns(turn) and r.reward is not None):
+        if method_of(run.job) == "python" and all(
+            gets_none(run.job, r, turn) for r, turn in copies if r.owns(turn) and r.reward is not None
+        ):
             want = min(want, sum(turn.trained for _, turn in copies if not turn.row["advantages"]))
         found.at(f"turn {turn_id}").equal("trained once", trained, want)
         found.met["trained tokens"] += trained
@@ -49,15 +51,26 @@ def check_trained_once(found: Findings, run: Run) -> None:
 
 def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
     rows, limits = rollout.rows, rollout.limits
-    found.equal("row numbers", [(row["row"], row["is_last_row"]) for row in rows], [(i, i == len(rows) - 1) for i in range(len(rows))])
-    found.need("max_rollout_tokens", sum(turn.length for turn in rollout.turns) <= limits.get("max_rollout_tokens", math.inf))
+    found.equal(
+        "row numbers",
+        [(row["row"], row["is_last_row"]) for row in rows],
+        [(i, i == len(rows) - 1) for i in range(len(rows))],
+    )
+    found.need(
+        "max_rollout_tokens", sum(turn.length for turn in rollout.turns) <= limits.get("max_rollout_tokens", math.inf)
+    )
     if rollout.turns[-1].fold:
-        found.need("fold without a reply", may_end_with_notes(job, rollout) and rollout.last["stop_reason"] != "max_steps")
+        found.need(
+            "fold without a reply", may_end_with_notes(job, rollout) and rollout.last["stop_reason"] != "max_steps"
+        )
     for row in rows:
         check_row(found, job, row)
         if row["kind"] == "task":
             check_conversation(found, job, rollout, row)
-            found.need("max_response_tokens", len(row["token_ids"]) - row["prompt_len"] <= limits.get("max_response_tokens", math.inf))
+            found.need(
+                "max_response_tokens",
+                len(row["token_ids"]) - row["prompt_len"] <= limits.get("max_response_tokens", math.inf),
+            )
     for turn in rollout.turns:
         check_turn(found, job, turn)
         if job.features["teacher"] != "no" and turn.row["valid"]:
@@ -84,12 +97,16 @@ def check_row(found: Findings, job: Job, row: Json) -> None:
     places = sampled_places(row)
     found.equal("sampled_mask", [i for i, sampled in enumerate(row["sampled_mask"]) if sampled], places)
     found.equal("loss_mask", sum(row["loss_mask"]), sum(row["loss_mask"][i] for i in places) if row["valid"] else 0)
-    found.need("broken chat", re.fullmatch("(startend)*(start)?", "".join(re.findall(r"<\|im_(\w+)", text))), repr(text[-300:]))
+    found.need(
+        "broken chat", re.fullmatch("(startend)*(start)?", "".join(re.findall(r"<\|im_(\w+)", text))), repr(text[-300:])
+    )
     found.need("window", len(row["token_ids"]) <= job.window)
     found.need("hint is shown", jobs.HINT not in text)
     if job.features["rows"] != "plain":
         check_task_prompt(found, row, text)
-    found.equal("kind", row["kind"], "fold" if model.is_fold(tokens.decode(row["token_ids"][: row["prompt_len"]])) else "task")
+    found.equal(
+        "kind", row["kind"], "fold" if model.is_fold(tokens.decode(row["token_ids"][: row["prompt_len"]])) else "task"
+    )
 
 
 def check_task_prompt(found: Findings, row: Json, text: str) -> None:
@@ -137,7 +154,10 @@ def check_teacher(found: Findings, job: Job, turn: Turn) -> None:
         possible_weights = list(range(jobs.TRAINING_STEPS + 1)) if job.features["mode"] == "train" else [0]
     if found.need("teacher_logprobs", row["teacher_logprobs"]):
         for i in range(turn.span.start, turn.span.stop):
-            found.need("teacher_logprobs", row["teacher_logprobs"][i] in [model.logprob(hashes[i], weights) for weights in possible_weights])
+            found.need(
+                "teacher_logprobs",
+                row["teacher_logprobs"][i] in [model.logprob(hashes[i], weights) for weights in possible_weights],
+            )
 
 
 def check_turn(found: Findings, job: Job, turn: Turn) -> None:
@@ -145,5 +165,7 @@ def check_turn(found: Findings, job: Job, turn: Turn) -> None:
     if job.features["stop"] == "yes" and not turn.fold:
         found.need("stop string passed", "</m>" not in tokens.answer(turn.text)[:-1], repr(turn.text))
     spans = zip(turn.row["span_start"], turn.row["span_tag"])
-    found.equal("span_tag", [tag for start, tag in spans if start <= turn.span.start][-1], "fold" if turn.fold else "task")
+    found.equal(
+        "span_tag", [tag for start, tag in spans if start <= turn.span.start][-1], "fold" if turn.fold else "task"
+    )
     found.met["replies across an update"] += len(set(turn.weights)) > 1

@@ -9,12 +9,33 @@ Pair = frozenset[tuple[str, str]]
 # The first value of each feature is the plain one. jobs.py and managers.py turn the values into keys.
 VALUES = {
     "env": ["step", "single", "tools", "program", "agents", "step_raises", "step_zero"],
-    "context": ["append_only", "summarize", "prefix_summary", "keep_recent", "context_tools", "mask_observations", "list", "python"],
+    "context": [
+        "append_only",
+        "summarize",
+        "prefix_summary",
+        "keep_recent",
+        "context_tools",
+        "mask_observations",
+        "list",
+        "python",
+    ],
     "segments": ["no", "steps", "tokens", "stop"],
     "in_place": ["no", "yes"],
     "no_step": ["no", "yes"],
     "workspace": ["no", "yes"],
-    "search": ["group", "pilot", "until_spread", "tree_grpo", "treepo", "arpo", "beam", "puct", "rewind", "until_solved", "python"],
+    "search": [
+        "group",
+        "pilot",
+        "until_spread",
+        "tree_grpo",
+        "treepo",
+        "arpo",
+        "beam",
+        "puct",
+        "rewind",
+        "until_solved",
+        "python",
+    ],
     "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill", "python"],
     "think": ["none", "drop", "keep", "open"],
     "reward": ["own", "sum", "raises"],
@@ -50,7 +71,9 @@ def between(left: str, right: str) -> set[Pair]:
 
 # focus refuses these pairs before the first rollout. `run.py --refused` fails once one of them plays.
 REFUSED = {
-    *between("env=program,agents", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list,python"),
+    *between(
+        "env=program,agents", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list,python"
+    ),
     *between("env=program,agents", "segments=steps,tokens,stop"),
     *between("env=program,agents", "workspace=yes"),
     *between("env=program,agents", "search=tree_grpo,treepo,arpo,beam,puct,rewind,until_solved,python"),
@@ -63,7 +86,9 @@ REFUSED = {
 }
 # In these pairs one value would do nothing. Without them, it meets the other features in jobs where it acts.
 IDLE = {
-    *between("segments=steps", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list,python"),
+    *between(
+        "segments=steps", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list,python"
+    ),
     *between("segments=steps", "env=tools"),
     *between("in_place=yes", "context=append_only,keep_recent,context_tools,mask_observations,python"),
     *between("no_step=yes", "context=append_only,context_tools,mask_observations"),
@@ -78,7 +103,9 @@ IDLE = {
     *between("workspace=yes", "segments=steps"),
 }
 LEFT_OUT = REFUSED | IDLE
-ACCEPTED = {frozenset([(a, x), (b, y)]) for a, b in itertools.combinations(VALUES, 2) for x in VALUES[a] for y in VALUES[b]} - LEFT_OUT
+ACCEPTED = {
+    frozenset([(a, x), (b, y)]) for a, b in itertools.combinations(VALUES, 2) for x in VALUES[a] for y in VALUES[b]
+} - LEFT_OUT
 # Each of these pairs would need a job of its own, and has a close relative. Only `.ci/run all` insists on them.
 OPTIONAL = {
     *between("search=pilot,until_spread", "context=python"),

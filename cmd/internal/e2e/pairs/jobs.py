@@ -109,7 +109,11 @@ def solution(env: str, *, shows: bool) -> list[Json]:
         text, picture = state.play("<m>1</m>")
         seen = game.parts(text, picture) if shows else text
         if env == "tools":
-            call = {"id": f"c{len(state.told)}", "type": "function", "function": {"name": "move", "arguments": '{"value": 1}'}}
+            call = {
+                "id": f"c{len(state.told)}",
+                "type": "function",
+                "function": {"name": "move", "arguments": '{"value": 1}'},
+            }
             messages.append({"role": "assistant", "content": "", "tool_calls": [call]})
             messages.append({"role": "tool", "tool_call_id": call["id"], "content": seen})
         else:
@@ -189,7 +193,9 @@ def rewards(f: Features, env: str) -> list[Json | str]:
     if env != "single" and f["reward"] != "own":
         found.append({**last_reply, "weight": ADDED_WEIGHT})
     if f["episode"] != "no":
-        alone = {"compares": False} if f["search"] == "python" else {}  # the search reads each reward when its rollout ends
+        alone = (
+            {"compares": False} if f["search"] == "python" else {}
+        )  # the search reads each reward when its rollout ends
         found.append({"path": "whole_episode.py", "name": episode_reward(f), "weight": ADDED_WEIGHT, **alone})
     if f["episode"] == "texts":
         found += [{"path": "texts.py", "name": text, "text": text} for text in TEXTS]
@@ -226,7 +232,12 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     """Writes job.yaml and all files that it names."""
     first = "step" if f["env"] in STEPS else f["env"]
     envs = {"a": first, "b": "single"} if f["mix"] != "no" else {"a": first}
-    keys: Json = {"seed": seed, "policy": policy_keys(f, policy_url), "search": SEARCHES[f["search"]], "python": {"workers": 1, "limit": "10m"}}
+    keys: Json = {
+        "seed": seed,
+        "policy": policy_keys(f, policy_url),
+        "search": SEARCHES[f["search"]],
+        "python": {"workers": 1, "limit": "10m"},
+    }
     chosen = managers.chosen(f, keys["policy"].get("max_window", WINDOW), seed)
     contexts = {"a": chosen, "b": managers.other() if f["mix"] == "own_context" else chosen}
     sources = {name: source_keys(f, name, env, contexts[name]) for name, env in envs.items()}
@@ -240,7 +251,11 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
         if f["search"] == "beam":
             keys["search"] = {**keys["search"], "rank": "estimate"}
     if f["teacher"] != "no":
-        keys["teacher"] = {"hint": "tip"} if f["teacher"] == "hint" else {"kind": "server", "url": teacher_url, "tokenizer": "./model"}
+        keys["teacher"] = (
+            {"hint": "tip"}
+            if f["teacher"] == "hint"
+            else {"kind": "server", "url": teacher_url, "tokenizer": "./model"}
+        )
     if f["outages"] == "yes":
         # Each try gets past one more outage, so all rows must be as without them.
         keys["outages"] = {"add": ["ClosedError"]}
@@ -251,10 +266,14 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     else:
         keys.update(sources["a"])
 
-    shutil.copytree(Path(__file__).parent / "user", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copytree(
+        Path(__file__).parent / "user", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__")
+    )
     tokens.write_tokenizer(folder / "model", f["think"], pictures=f["pictures"] == "yes")
     (folder / PICTURE_FOLDER).mkdir()
     for name, env in envs.items():
-        (folder / f"{name}.jsonl").write_text("".join(json.dumps(task(f, name, env, luck, folder)) + "\n" for luck in lucks(f, name)))
+        (folder / f"{name}.jsonl").write_text(
+            "".join(json.dumps(task(f, name, env, luck, folder)) + "\n" for luck in lucks(f, name))
+        )
     (folder / "job.yaml").write_text(json.dumps(keys, indent=1))
     return Job(f, keys, envs, sources, contexts, sum(len(lucks(f, name)) for name in sources))

@@ -19,7 +19,13 @@ def tool_tokens(f: Features) -> int:
 
 def tight_window(f: Features) -> int:
     """Returns a window that the longer rollouts, or their requests for notes, just fill."""
-    window = {"summarize": 1250, "list": 1250, "prefix_summary": 1700, "context_tools": 1550, "mask_observations": 480}.get(f["context"], 660)
+    window = {
+        "summarize": 1250,
+        "list": 1250,
+        "prefix_summary": 1700,
+        "context_tools": 1550,
+        "mask_observations": 480,
+    }.get(f["context"], 660)
     return window + (500 if f["env"] == "tools" else 0) + (1300 if f["workspace"] == "yes" else 0)
 
 
@@ -35,12 +41,19 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
     choices: dict[str, Managers] = {
         "append_only": {},
         "summarize": {"summarize": {"trigger": trigger, **notes}},
-        "prefix_summary": {"prefix_summary": {"reserve_tokens": window - most - 150, "keep_recent_tokens": 40, **notes}},
+        "prefix_summary": {
+            "prefix_summary": {"reserve_tokens": window - most - 150, "keep_recent_tokens": 40, **notes}
+        },
         "keep_recent": {"keep_recent": {"trigger": trigger, "keep": 2, **step}},
         "context_tools": {"context_tools": {}},
         "mask_observations": {"mask_observations": {"trigger": {"kind": "turns"}, "keep": 1, "batch": 2}},
-        "list": {"mask_observations": {"trigger": early, "keep": 1}, "summarize": {"trigger": early, "keep_turns": 1, "max_folds": 1, **notes}},
-        "python": {"python": {"path": "manager.py", "name": "WithTool" if seed % 2 else "Manager", "args": args, **step}},
+        "list": {
+            "mask_observations": {"trigger": early, "keep": 1},
+            "summarize": {"trigger": early, "keep_turns": 1, "max_folds": 1, **notes},
+        },
+        "python": {
+            "python": {"path": "manager.py", "name": "WithTool" if seed % 2 else "Manager", "args": args, **step}
+        },
     }
     return choices[f["context"]]
 
@@ -70,7 +83,9 @@ def segments_are_steps(managers: Managers, env: str) -> bool:
 
 
 def offer_tools(managers: Managers) -> bool:
-    return bool(managers.keys() & {"context_tools", "workspace"}) or managers.get("python", {}).get("name") == "WithTool"
+    return (
+        bool(managers.keys() & {"context_tools", "workspace"}) or managers.get("python", {}).get("name") == "WithTool"
+    )
 
 
 def section(managers: Managers) -> Json | list[Json]:

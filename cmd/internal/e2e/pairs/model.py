@@ -85,7 +85,11 @@ def say(prompt: str, seed: int, features: Features) -> list[int]:
     history, _, begun = prompt.rpartition(tokens.REPLY)
     begun = re.sub(r"~(\d)", lambda hidden: "?" * int(hidden[1]), begun)  # letters that user/manager.py has hidden
     rng = random.Random(f"{seed} {prompt}")
-    fitting = {pattern: weight for pattern, weight in patterns(history, features).items() if weight and begins_with(pattern, begun)}
+    fitting = {
+        pattern: weight
+        for pattern, weight in patterns(history, features).items()
+        if weight and begins_with(pattern, begun)
+    }
     if not fitting:
         return [tokens.END_ID]
     rest = rng.choices(list(fitting), list(fitting.values()))[0][len(begun) :]

@@ -6,7 +6,14 @@ from pathlib import Path
 from typing import Any
 
 # What focus finds in a file if the job names nothing, by the file or else by the section.
-USUAL = {"step.py": "Steps", "tools.py": "Tools", "program.py": "play", "search": "search", "credit": "advantages", "value": "value"}
+USUAL = {
+    "step.py": "Steps",
+    "tools.py": "Tools",
+    "program.py": "play",
+    "search": "search",
+    "credit": "advantages",
+    "value": "value",
+}
 USER = str(Path(__file__).resolve().with_name("user"))
 
 

@@ -20,11 +20,17 @@ def add_given(found: Findings, run: Run, rollout: Rollout) -> None:
         texts = [move + tokens.END] * rollout.given
     else:
         # The random letters of a reply tell which success it is from. After a fold, only the stored episode has them.
-        shown = "".join(turn.prompt for turn in rollout.turns) + str(rollout.last["info"].get("volatile", {}).get("episode"))
+        shown = "".join(turn.prompt for turn in rollout.turns) + str(
+            rollout.last["info"].get("volatile", {}).get("episode")
+        )
         successes = [r for r in run.rollouts if r.solved and r.last["task_id"] == rollout.last["task_id"]]
         # A given reply is made from its message, which has no blank at its end, even if the reply was cut at one.
         beginnings = [[reply.text.rstrip() for reply in r.replies[: rollout.given]] for r in successes]
-        texts = max(beginnings, key=lambda replies: sum(tokens.answer(text) in shown for text in replies if tokens.answer(text)), default=[])
+        texts = max(
+            beginnings,
+            key=lambda replies: sum(tokens.answer(text) in shown for text in replies if tokens.answer(text)),
+            default=[],
+        )
     found.equal("given turns", len(texts), rollout.given)
     rollout.replies[:0] = map(Reply, texts)
     found.met["late starts"] += 1
@@ -93,7 +99,9 @@ def score(job: Job, rollout: Rollout, state: game.Game) -> None:
         added += jobs.ADDED_WEIGHT * last_is_good
     if job.features["episode"] != "no":
         *earlier, last = rollout.main_replies
-        added += jobs.ADDED_WEIGHT * game.effort("".join(reply.text + (reply.observation or "") for reply in earlier) + last.text)
+        added += jobs.ADDED_WEIGHT * game.effort(
+            "".join(reply.text + (reply.observation or "") for reply in earlier) + last.text
+        )
     own = last_is_good if rollout.env == "single" else state.score()
     if rollout.env == "step":
         own += sum(map(game.good, state.told)) / 32

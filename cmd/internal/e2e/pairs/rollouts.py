@@ -191,7 +191,9 @@ def read_rows(run: Path) -> list[Json]:
     rows = []
     for shard in json.loads((run / "manifest.json").read_text())["shards"] or []:
         if "samples" in shard["name"]:
-            rows += pyarrow.ipc.open_stream((run / "shards" / Path(shard["name"]).name).read_bytes()).read_all().to_pylist()
+            rows += (
+                pyarrow.ipc.open_stream((run / "shards" / Path(shard["name"]).name).read_bytes()).read_all().to_pylist()
+            )
     return [{**row, "info": json.loads(row["info"])} for row in rows]
 
 
@@ -258,17 +260,30 @@ def reaches_limit(job: Job, rollout: Rollout, reply: Reply) -> bool:
         "max_response_tokens": last.span.stop - last.row["prompt_len"],
         "max_rollout_tokens": sum(turn.length for turn in rollout.turns[: rollout.turns.index(last) + 1]),
     }
-    return reply.looped or last.span.stop >= job.window or any(count == rollout.limits.get(key) for key, count in used.items())
+    return (
+        reply.looped
+        or last.span.stop >= job.window
+        or any(count == rollout.limits.get(key) for key, count in used.items())
+    )
 
 
 def rollout_of(job: Job, rows: list[Json]) -> Rollout:
     source = rows[-1]["info"]["task"].get("source", "a")
     turns = [turn for row in rows for turn in turns_of(job, row)]
     if job.envs[source] == "agents":
-        turns.sort(key=lambda turn: (turn.prompt.count(tokens.REPLY), "You are o" in turn.prompt))  # x begins each round
+        turns.sort(
+            key=lambda turn: (turn.prompt.count(tokens.REPLY), "You are o" in turn.prompt)
+        )  # x begins each round
     else:
         turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
-    rollout = Rollout(rows, job.envs[source], job.sources[source]["agent"], job.contexts[source], turns, replies_of(turns, job.contexts[source]))
+    rollout = Rollout(
+        rows,
+        job.envs[source],
+        job.sources[source]["agent"],
+        job.contexts[source],
+        turns,
+        replies_of(turns, job.contexts[source]),
+    )
     if "python" in rollout.managers and job.limits_tokens and rollout.replies:
         last = rollout.replies[-1]
         last.abandoned = not last.ended and not reaches_limit(job, rollout, last)

@@ -93,7 +93,10 @@ EVENTS = [
 
 def play(features: Features, seed: int, keep: Path | None, *, repeat: bool = False) -> Findings:
     # The Python processes of a killed job can still write for a moment.
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder, Trial(features, seed, Path(folder)) as trial:
+    with (
+        tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder,
+        Trial(features, seed, Path(folder)) as trial,
+    ):
         try:
             if pairs(features) & REFUSED:
                 trial.expect_refusal()
@@ -118,10 +121,22 @@ def feature(word: str) -> tuple[str, str]:
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("seed", type=int, help="chooses the covering set, and is the seed of the first job")
-    parser.add_argument("features", nargs="*", type=feature, metavar="FEATURE=VALUE", help="play only this job; its other features are plain")
-    parser.add_argument("--refused", action="store_true", help="check that focus still refuses the pairs that no covering set has")
+    parser.add_argument(
+        "features",
+        nargs="*",
+        type=feature,
+        metavar="FEATURE=VALUE",
+        help="play only this job; its other features are plain",
+    )
+    parser.add_argument(
+        "--refused", action="store_true", help="check that focus still refuses the pairs that no covering set has"
+    )
     parser.add_argument("--optional", action="store_true", help="let the covering set have the optional pairs too")
-    parser.add_argument("--repeat", action="store_true", help="compare digests: after --resume or --reuse, at another concurrency, and with two workers")
+    parser.add_argument(
+        "--repeat",
+        action="store_true",
+        help="compare digests: after --resume or --reuse, at another concurrency, and with two workers",
+    )
     parser.add_argument("--keep", type=lambda path: Path(path).resolve(), help="a folder for the files of wrong jobs")
     return parser.parse_args()
 
@@ -141,11 +156,18 @@ def main() -> int:
     met: Counter[str] = Counter()
     wrong = []
     with ProcessPoolExecutor(AT_ONCE, get_context("spawn")) as pool:
-        for features, seed, found in zip(jobs, seeds, pool.map(partial(play, keep=args.keep, repeat=args.repeat), jobs, seeds)):
+        for features, seed, found in zip(
+            jobs, seeds, pool.map(partial(play, keep=args.keep, repeat=args.repeat), jobs, seeds)
+        ):
             met += found.met
             if found.wrong:
                 wrong.append(f".ci/run pairs {seed} {words(features) or 'mode=run'}{' --repeat' * args.repeat}")
-                print("wrong: " + wrong[-1], *(f"    {check}: {why}" for check, why in found.wrong.items()), sep="\n", flush=True)
+                print(
+                    "wrong: " + wrong[-1],
+                    *(f"    {check}: {why}" for check, why in found.wrong.items()),
+                    sep="\n",
+                    flush=True,
+                )
     if met:
         print("met:", ", ".join(f"{count} {event}" for event, count in sorted(met.items())))
     unmet = [event for event in expected if not met[event]]

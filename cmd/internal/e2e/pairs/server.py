@@ -122,9 +122,15 @@ class Server(ThreadingHTTPServer):
             choice["logprobs"] = {"content": [{"logprob": logprob} for logprob in logprobs]}
             choice["weight_versions"] = [{"version": version, "start": 0, "end": len(ids)}]
             if scoring:
-                answer["prompt_logprobs"] = [None, *({token: {"logprob": logprob}} for token, logprob in zip(prompt[1:], of_prompt))]
+                answer["prompt_logprobs"] = [
+                    None,
+                    *({token: {"logprob": logprob}} for token, logprob in zip(prompt[1:], of_prompt)),
+                ]
         elif scoring:
-            choice["logprobs"] = {"tokens": [f"token_id:{token}" for token in prompt + ids], "token_logprobs": [None, *of_prompt, *logprobs]}
+            choice["logprobs"] = {
+                "tokens": [f"token_id:{token}" for token in prompt + ids],
+                "token_logprobs": [None, *of_prompt, *logprobs],
+            }
         else:
             choice["logprobs"] = {"tokens": [f"token_id:{token}" for token in ids], "token_logprobs": logprobs}
         return 200, answer
@@ -152,6 +158,8 @@ class Handler(BaseHTTPRequestHandler):
         length = int(self.headers.get("Content-Length", 0))
         status, answer = self.server.answer(self.path, json.loads(self.rfile.read(length)) if length else {})
         body = json.dumps(answer)
-        self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        self.wfile.write(
+            f"HTTP/1.1 {status} X\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
+        )
 
     do_GET = do_POST

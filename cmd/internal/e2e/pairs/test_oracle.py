@@ -160,7 +160,9 @@ def each_row(name, change):
 
 def shown(pattern):
     """Overwrites a text in the ids of all rows."""
-    return each_row("token_ids", lambda ids: tokens.encode(re.sub(pattern, lambda match: "X" * len(match[0]), tokens.decode(ids))))
+    return each_row(
+        "token_ids", lambda ids: tokens.encode(re.sub(pattern, lambda match: "X" * len(match[0]), tokens.decode(ids)))
+    )
 
 
 def row_for_each_turn(rows, job):
@@ -242,7 +244,10 @@ MANAGER_DAMAGES = [
     ("question without its turn", lose_the_notes),
     ("notes that nobody asked for", manager("python", args={"seed": 2, "asks_at_start": True})),
     ("open reply", shown("~")),
-    ("changes of the manager", each_row("span_context_version", lambda versions: [2 * version for version in versions])),
+    (
+        "changes of the manager",
+        each_row("span_context_version", lambda versions: [2 * version for version in versions]),
+    ),
     ("untrained notes are valid", untrained(valid=1)),
     ("max_steps", limit(max_steps=7)),
     ("episode notes", episode("notes", lambda notes: notes[1:])),
@@ -297,11 +302,26 @@ class BrokenEnvironmentTest(PlayedJob):
         found, run = self.checked()
         found.met["broken rewards"] += 1
         check_readers.check_warnings(found, run, [{"code": "", "text": "odd"}] * 2)
-        self.assertEqual(set(found.wrong), {"warning without a code", "repeated warnings", "warning of a broken environment", "warning of a broken reward"})
+        self.assertEqual(
+            set(found.wrong),
+            {
+                "warning without a code",
+                "repeated warnings",
+                "warning of a broken environment",
+                "warning of a broken reward",
+            },
+        )
 
 
 class ListTest(PlayedJob):
-    job_features = features.PLAIN | {"env": "tools", "context": "list", "segments": "stop", "in_place": "yes", "workspace": "yes", "think": "drop"}
+    job_features = features.PLAIN | {
+        "env": "tools",
+        "context": "list",
+        "segments": "stop",
+        "in_place": "yes",
+        "workspace": "yes",
+        "think": "drop",
+    }
     damages = LIST_DAMAGES
 
     def test_the_job_is_right(self):
@@ -313,7 +333,14 @@ class ListTest(PlayedJob):
 
 
 class StepsTest(ListTest):
-    job_features = features.PLAIN | {"env": "tools", "context": "keep_recent", "segments": "tokens", "no_step": "yes", "limit": "steps", "rows": "column"}
+    job_features = features.PLAIN | {
+        "env": "tools",
+        "context": "keep_recent",
+        "segments": "tokens",
+        "no_step": "yes",
+        "limit": "steps",
+        "rows": "column",
+    }
     damages = STEP_DAMAGES + ROW_DAMAGES
 
 
@@ -348,4 +375,6 @@ class OracleTest(PlayedJob):
             self.assertIn("export targets", found.wrong)
 
     def test_a_covering_set_has_just_the_accepted_pairs(self):
-        self.assertEqual({pair for job in features.covering(1, features.ACCEPTED) for pair in features.pairs(job)}, features.ACCEPTED)
+        self.assertEqual(
+            {pair for job in features.covering(1, features.ACCEPTED) for pair in features.pairs(job)}, features.ACCEPTED
+        )

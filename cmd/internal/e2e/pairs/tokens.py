@@ -109,7 +109,9 @@ def write_tokenizer(folder: Path, think: str, *, pictures: bool) -> None:
     marks = [mark for mark in MARKS if think != "none" or "think" not in mark]
     tokenizer = {
         "version": "1.0",
-        "added_tokens": [{"id": TEXTS.index(mark), "content": mark, "special": mark in SPECIAL, **flags} for mark in marks],
+        "added_tokens": [
+            {"id": TEXTS.index(mark), "content": mark, "special": mark in SPECIAL, **flags} for mark in marks
+        ],
         "normalizer": None,
         "pre_tokenizer": byte_level,
         "post_processor": None,

@@ -46,7 +46,9 @@ def working_for(address: str, *flags: str) -> Iterator[None]:
     home = tempfile.mkdtemp(dir=Path.cwd(), prefix=".worker")
     variables = {**os.environ, "XDG_CACHE_HOME": home, "TMPDIR": home}
     with open(home + "/log", "w") as log:
-        process = subprocess.Popen([FOCUS, "work", "nats://" + address, *flags], cwd=home, env=variables, stdout=log, stderr=log)
+        process = subprocess.Popen(
+            [FOCUS, "work", "nats://" + address, *flags], cwd=home, env=variables, stdout=log, stderr=log
+        )
         try:
             yield
         finally:
@@ -161,7 +163,9 @@ class Trial(ExitStack):
             has_objects = not address and self.seed % 3 > 0
             self.found.met["jobs with objects"] += has_objects
             written = with_objects(self.job.keys) if has_objects else "job.yaml"
-            job = stack.enter_context(focus_rollouts.Job(written, out="run", max_staleness=1, program=FOCUS, listen=address))
+            job = stack.enter_context(
+                focus_rollouts.Job(written, out="run", max_staleness=1, program=FOCUS, listen=address)
+            )
             watchdog = threading.Timer(HUNG_AFTER, job.close)
             watchdog.start()
             stack.callback(watchdog.cancel)
@@ -207,12 +211,18 @@ class Trial(ExitStack):
     def evaluate(self) -> None:
         self.policy.record.clear()
         report = self.report("eval", "job.yaml", "--rollouts", str(check_readers.EVAL_ROLLOUTS), "--out", "eval")
-        job = replace(self.job, features={**self.features, "search": "group", "teacher": "no", "value": "no"}, keys={**self.job.keys, "credit": {}})
+        job = replace(
+            self.job,
+            features={**self.features, "search": "group", "teacher": "no", "value": "no"},
+            keys={**self.job.keys, "credit": {}},
+        )
         run = Run(job, read_rows(Path("eval")))
         found = self.found.at("eval")
         oracle.check_rollouts(found, run, self.policy.record)
         check_readers.check_eval(found, run, report)
 
     def expect_refusal(self) -> None:
-        ended = subprocess.run([FOCUS, "run", "job.yaml", "--out", "run"], stdout=subprocess.DEVNULL, timeout=HUNG_AFTER, check=False)
+        ended = subprocess.run(
+            [FOCUS, "run", "job.yaml", "--out", "run"], stdout=subprocess.DEVNULL, timeout=HUNG_AFTER, check=False
+        )
         self.found.equal("exit code and replies of a refused job", (ended.returncode, len(self.policy.record)), (2, 0))

@@ -15,7 +15,10 @@ def tool(name: str, description: str, parameter: str, kind: str) -> Any:
     return {"type": "function", "function": {"name": name, "description": description, "parameters": parameters}}
 
 
-TOOLS = [tool("calculator", "One operation on two integers.", "expression", "string"), tool("submit", "Give the answer.", "answer", "integer")]
+TOOLS = [
+    tool("calculator", "One operation on two integers.", "expression", "string"),
+    tool("submit", "Give the answer.", "answer", "integer"),
+]
 
 
 def with_picture(text: str) -> list[dict[str, Any]]:
@@ -28,7 +31,9 @@ def with_picture(text: str) -> list[dict[str, Any]]:
 async def play(messages: list[Any], base_url: str, api_key: str) -> float:
     async with AsyncOpenAI(base_url=base_url, api_key=api_key) as client:
         for _ in range(3):
-            reply: Any = (await client.chat.completions.create(model="any", messages=messages, tools=TOOLS)).choices[0].message
+            reply: Any = (
+                (await client.chat.completions.create(model="any", messages=messages, tools=TOOLS)).choices[0].message
+            )
             if not reply.tool_calls:
                 break
             messages.append(reply)

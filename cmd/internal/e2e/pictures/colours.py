@@ -1,6 +1,6 @@
 """Lets `datasets` write FOLDER/colours.parquet in the form of geometry3k, from the patches of prepare.py.
 
-    python colours.py FOLDER
+python colours.py FOLDER
 """
 
 import sys
@@ -16,4 +16,6 @@ rows = {
     "answer": colours,
 }
 datasets.disable_progress_bars()
-datasets.Dataset.from_dict(rows).cast_column("images", datasets.List(datasets.Image())).to_parquet(folder / "colours.parquet")
+datasets.Dataset.from_dict(rows).cast_column("images", datasets.List(datasets.Image())).to_parquet(
+    folder / "colours.parquet"
+)

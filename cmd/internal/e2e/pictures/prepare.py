@@ -24,7 +24,10 @@ tasks = [json.loads(line) for line in sys.stdin][:4]
 
 
 def write(name: str, files: list[str]) -> None:
-    rows = [{"id": file, "prompt": task["prompt"], "truth": task["truth"], "image": str(out / file)} for task, file in zip(tasks, files, strict=False)]
+    rows = [
+        {"id": file, "prompt": task["prompt"], "truth": task["truth"], "image": str(out / file)}
+        for task, file in zip(tasks, files, strict=False)
+    ]
     (out / name).write_text("".join(json.dumps(row) + "\n" for row in rows))
 
 

@@ -39,7 +39,11 @@ def require(holds: object, what: str) -> None:
 
 
 def rows_of(run: Path) -> list[Row]:
-    return [row for shard in sorted(run.glob("shards/samples-*.arrows")) for row in pa.ipc.open_stream(shard).read_all().to_pylist()]
+    return [
+        row
+        for shard in sorted(run.glob("shards/samples-*.arrows"))
+        for row in pa.ipc.open_stream(shard).read_all().to_pylist()
+    ]
 
 
 def opened(run: Path, named: Row) -> Image.Image:
@@ -53,8 +57,14 @@ def table(checkpoint: str, row: Row, pictures: list[Image.Image]) -> torch.Tenso
     inputs = {"input_ids": ids}
     if pictures:
         # Qwen's template writes a token before and after the one that its processor expands.
-        mark = getattr(processor, "vision_start_token", "") + str(processor.image_token) + getattr(processor, "vision_end_token", "")
-        made = dict(processor(text=mark * len(pictures), images=[pictures], add_special_tokens=False, return_tensors="pt"))
+        mark = (
+            getattr(processor, "vision_start_token", "")
+            + str(processor.image_token)
+            + getattr(processor, "vision_end_token", "")
+        )
+        made = dict(
+            processor(text=mark * len(pictures), images=[pictures], add_special_tokens=False, return_tensors="pt")
+        )
         spans = [token for p in row["pictures"] for token in row["token_ids"][p["start"] : p["start"] + p["length"]]]
         require(made["input_ids"][0].tolist() == spans, "the processor makes other ids of the pictures")
         del made["attention_mask"]
@@ -86,7 +96,10 @@ def swapped(pictures: list[Image.Image], others: list[Image.Image]) -> list[Imag
 def check_teacher(row: Row, logprobs: torch.Tensor) -> float:
     top = next(a for a in row["arrays"] if a["name"] == "teacher_top_logprobs")
     got = sampled(row, np.frombuffer(top["data"], "<f4").reshape(len(row["token_ids"]), -1))
-    require((got - logprobs.topk(got.shape[1]).values).abs().max() <= TOP_TOLERANCE, "the teacher's most likely ids have other logprobs")
+    require(
+        (got - logprobs.topk(got.shape[1]).values).abs().max() <= TOP_TOLERANCE,
+        "the teacher's most likely ids have other logprobs",
+    )
     require(gap(row, logprobs) > 10 * TOLERANCE, "the teacher cannot be told from the policy")
     return gap(row, logprobs, "teacher_logprobs")
 
@@ -98,7 +111,10 @@ def check_origins(run: Path, row: Row) -> None:
         require(opened(run, p).tobytes() == draw(text).tobytes(), f"the message {text!r} has another picture")
     # The row ends with a reply, and its messages can end with the result of that.
     hashes = [p["sha256"] for p in row["pictures"]]
-    require(hashes and hashes == [p["sha256"] for _, p in named][: len(hashes)], "the row has other pictures than its messages")
+    require(
+        hashes and hashes == [p["sha256"] for _, p in named][: len(hashes)],
+        "the row has other pictures than its messages",
+    )
 
 
 def check_ambiguous(run: Path, rows: list[Row]) -> None:
@@ -109,10 +125,16 @@ def check_ambiguous(run: Path, rows: list[Row]) -> None:
         upright = ImageOps.exif_transpose(Image.open(run.parent / row["task_id"])).convert("RGBA")
         want = np.asarray(Image.alpha_composite(Image.new("RGBA", upright.size, "white"), upright).convert("RGB"), int)
         got = np.asarray(opened(run, row["pictures"][0]), int)
-        require(got.shape == want.shape and np.abs(got - want).max() <= PIXEL_TOLERANCE, f"{row['task_id']} is not upright on white")
+        require(
+            got.shape == want.shape and np.abs(got - want).max() <= PIXEL_TOLERANCE,
+            f"{row['task_id']} is not upright on white",
+        )
         other = on_vllm[row["task_id"]]
         require(other["token_ids"] == row["token_ids"], "the servers give other ids")
-        require((sampled(row, row["logprobs"]) - sampled(other, other["logprobs"])).abs().max() <= TOLERANCE, "the servers give other logprobs")
+        require(
+            (sampled(row, row["logprobs"]) - sampled(other, other["logprobs"])).abs().max() <= TOLERANCE,
+            "the servers give other logprobs",
+        )
 
 
 def check_shape(run: Path, rows: list[Row]) -> None:
@@ -129,7 +151,10 @@ def check_shape(run: Path, rows: list[Row]) -> None:
         later = [p for row in rows for p in row["pictures"] if any(row["sampled_mask"][: p["start"]])]
         require(shape == "groups" or later, "no picture comes after a reply")
     if shape == "trained":
-        before, after = ({row["pictures"][0]["sha256"] for row in rows if ("v3" in row["span_version"]) == new} for new in (False, True))
+        before, after = (
+            {row["pictures"][0]["sha256"] for row in rows if ("v3" in row["span_version"]) == new}
+            for new in (False, True)
+        )
         require(before & after, "no picture was shown to both weights")
     if shape == "tree":
         require(any(row["sampled_mask"] != row["loss_mask"] for row in rows), "no rows share a reply")
@@ -142,7 +167,10 @@ def player(run: Path, row: Row, checkpoint: str) -> str:
 
 def confirm(run: Path, checkpoint: str, teacher: str = "") -> str:
     rows = [row for row in rows_of(run) if any(row["sampled_mask"])]
-    require(rows and all(row["valid"] or row["stop_reason"] == "picture_token" for row in rows), "a rollout is not trainable")
+    require(
+        rows and all(row["valid"] or row["stop_reason"] == "picture_token" for row in rows),
+        "a rollout is not trainable",
+    )
     rows = [row for row in rows if row["valid"]]
     check_shape(run, rows)
     everything = [opened(run, p) for row in rows for p in row["pictures"]]
@@ -154,7 +182,10 @@ def confirm(run: Path, checkpoint: str, teacher: str = "") -> str:
             largest = max(largest, check_teacher(row, table(teacher, row, pictures)))
     require(largest <= TOLERANCE, f"the logprobs differ by {largest:.1e}")
     most = max(rows, key=lambda row: len(row["pictures"]))
-    wrong = gap(most, table(player(run, most, checkpoint), most, swapped([opened(run, p) for p in most["pictures"]], everything)))
+    wrong = gap(
+        most,
+        table(player(run, most, checkpoint), most, swapped([opened(run, p) for p in most["pictures"]], everything)),
+    )
     require(wrong > 10 * TOLERANCE, f"swapped pictures of one size would pass, with a difference of {wrong:.1e}")
     return f"{len(rows)} rows, {len(everything)} pictures; largest difference {largest:.1e}, with swapped pictures {wrong:.1e}"
 

@@ -25,7 +25,9 @@ KEYS = [
     "env=cmd/internal/e2e/pictures/sums.py",
 ]
 
-with Job("cmd/internal/e2e/pictures/job.yaml", out=f"{folder}/{server}-trained", version="v2", max_staleness=0, set=KEYS) as job:
+with Job(
+    "cmd/internal/e2e/pictures/job.yaml", out=f"{folder}/{server}-trained", version="v2", max_staleness=0, set=KEYS
+) as job:
     job.batch(groups=2, timeout=300)
     with job.paused(version="v3"):
         urllib.request.urlopen(urllib.request.Request(url + ROUTE, json.dumps(BODY).encode(), HEADERS)).close()

@@ -25,7 +25,9 @@ weights = shutil.copytree(pathlib.Path(__file__).parents[4] / "policy/tinylm/mod
 (folder / "job.yaml").write_text("{player: {kind: program, path: play.py}, policy: tinylm, agent: {max_tokens: 16}}")
 rows = [
     {"system": RULES, "prompt": f"{a} {b}\n{target}", "right": right}
-    for a in range(2, 21) for b in range(1, a) for target, right in ((a + b, [f"{a}+{b}", f"{b}+{a}"]), (a - b, [f"{a}-{b}"]))
+    for a in range(2, 21)
+    for b in range(1, a)
+    for target, right in ((a + b, [f"{a}+{b}", f"{b}+{a}"]), (a - b, [f"{a}-{b}"]))
 ]
 random.Random(1).shuffle(rows)
 held_out, rows = rows[:50], rows[50:]

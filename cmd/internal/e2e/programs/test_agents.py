@@ -44,8 +44,16 @@ class AgentsTest(unittest.TestCase):
         (self.dir / "players.py").write_text(PLAYERS)
         (self.dir / "score.py").write_text(score)
         (self.dir / "tasks.jsonl").write_text('{"prompt": "2 3", "answer": "5"}')
-        job = {"tasks": "tasks.jsonl", "policy": "tinylm", "search": {"size": 2}, "agent": {"max_tokens": 8}, "python": {"workers": 1}}
-        (self.dir / "job.yaml").write_text(json.dumps(job | {"player": {"kind": "program", "path": "players.py"}} | keys))
+        job = {
+            "tasks": "tasks.jsonl",
+            "policy": "tinylm",
+            "search": {"size": 2},
+            "agent": {"max_tokens": 8},
+            "python": {"workers": 1},
+        }
+        (self.dir / "job.yaml").write_text(
+            json.dumps(job | {"player": {"kind": "program", "path": "players.py"}} | keys)
+        )
         return "job.yaml"
 
     def focus(self, *arguments):
@@ -54,7 +62,9 @@ class AgentsTest(unittest.TestCase):
         return done.stdout + done.stderr
 
     def test_the_advantages_of_the_game_equal_the_formula(self):
-        output = self.focus("run", EXAMPLES / "rally.yaml", "--out", "run", "--set", "search.size=24", "--set", "python.workers=1")
+        output = self.focus(
+            "run", EXAMPLES / "rally.yaml", "--out", "run", "--set", "search.size=24", "--set", "python.workers=1"
+        )
         self.assertIn('"o": mean reward', output)
         self.assertNotIn("the main one", output)
         groups, trained, lengths = list(Run("run").groups()), set(), set()
@@ -85,21 +95,35 @@ class AgentsTest(unittest.TestCase):
         group = max(groups, key=len)
         self.assertRegex(self.focus("inspect", "run", group[0]["rollout_id"]), r'agent "x"\n    reward [01]')
         self.focus("verify", "run")
-        for convert in (trainers.trl, trainers.skyrl, lambda rows: trainers.verl_session(rows, 0, 0), lambda rows: trainers.slime(rows[0]), lambda rows: filled(rows, 24)):
+        for convert in (
+            trainers.trl,
+            trainers.skyrl,
+            lambda rows: trainers.verl_session(rows, 0, 0),
+            lambda rows: trainers.slime(rows[0]),
+            lambda rows: filled(rows, 24),
+        ):
             with unittest.mock.patch.dict(sys.modules, {"skyrl.train.generators.base": unittest.mock.Mock()}):
                 self.assertRaisesRegex(ValueError, "their own scores", convert, group)
         rollouts = scored(group)
-        self.assertEqual([s.advantages for rows in rollouts for s in rows], [row["advantages"][row["prompt_len"] :] for row in group])
-        self.assertEqual([rows[0].reward for rows in rollouts], [info(row)["rollout_reward"] for row in group if row["is_last_row"]])
+        self.assertEqual(
+            [s.advantages for rows in rollouts for s in rows], [row["advantages"][row["prompt_len"] :] for row in group]
+        )
+        self.assertEqual(
+            [rows[0].reward for rows in rollouts], [info(row)["rollout_reward"] for row in group if row["is_last_row"]]
+        )
         self.assertTrue(agents_differ(rollouts))
         self.assertFalse(agents_differ(rollouts[:1] * 2))
 
     def test_a_reward_reads_and_scores_each_agent(self):
         score = 'def score(agents):\n    return {"agents": {name: len(messages[0]["content"]) for name, messages in agents.items()}, "seen": len(agents)}'
         job = self.job(score, reward=["env", {"path": "score.py", "weight": 0.5}])
-        self.assertEqual(len(re.findall("warning: .*could be the main one. The program", self.focus("run", job, "--out", "run"))), 1)
+        self.assertEqual(
+            len(re.findall("warning: .*could be the main one. The program", self.focus("run", job, "--out", "run"))), 1
+        )
         rows = list(Run("run").rows())
-        self.assertEqual([(row["agent"], row["reward"]) for row in rows], [("judge", 20 + 33 / 2), ("solver", 10 + 3 / 2)] * 2)
+        self.assertEqual(
+            [(row["agent"], row["reward"]) for row in rows], [("judge", 20 + 33 / 2), ("solver", 10 + 3 / 2)] * 2
+        )
         self.assertEqual(info(rows[0])["rewards"][1]["extra"], {"seen": 2})
 
     def worker(self):
@@ -114,14 +138,23 @@ class AgentsTest(unittest.TestCase):
     def test_a_worker_reports_the_agents_the_output_and_an_uncertain_main_conversation(self):
         with Job(self.job(LENGTH, reward=["env", "score.py"]), out="run", listen=self.worker()) as job:
             batch = job.batch(1, timeout=120)
-        self.assertEqual([batch.metrics[name] for name in ("agents/solver/reward", "agents/judge/reward", "reward/mean", "main/uncertain")], [14, 24, 19, 2])
+        self.assertEqual(
+            [
+                batch.metrics[name]
+                for name in ("agents/solver/reward", "agents/judge/reward", "reward/mean", "main/uncertain")
+            ],
+            [14, 24, 19, 2],
+        )
         self.assertEqual([info(row)["volatile"]["output"] for row in batch.rows() if row["is_last_row"]], ["Rome"] * 2)
 
     def test_refusals_on_a_worker_stop_the_job(self):
         path = self.job(search={"size": 1})
         (self.dir / "players.py").write_text(PLAYERS.replace('{"messages":', '{"trace_id": 1, "messages":'))
         (self.dir / "tasks.jsonl").write_text("".join(f'{{"prompt": "{i}"}}\n' for i in range(100)))
-        with self.assertRaisesRegex(JobError, "focus refused a request.*trace_id"), Job(path, out="run", listen=self.worker()) as job:
+        with (
+            self.assertRaisesRegex(JobError, "focus refused a request.*trace_id"),
+            Job(path, out="run", listen=self.worker()) as job,
+        ):
             job.batch(1, timeout=120)
 
     def test_a_resume_after_a_kill_has_the_output_and_the_scores_of_the_log(self):
@@ -131,7 +164,9 @@ class AgentsTest(unittest.TestCase):
         later = "    if os.path.getsize('plays') > 3:\n        return {'agents': {'solver': 1, 'judge': 23}, 'output': 'Paris'}\n"
         plays = self.dir / "plays"
         plays.touch()
-        (self.dir / "players.py").write_text(PLAYERS.replace("    return {", (count + later).replace("'plays'", repr(str(plays))) + "    return {"))
+        (self.dir / "players.py").write_text(
+            PLAYERS.replace("    return {", (count + later).replace("'plays'", repr(str(plays))) + "    return {")
+        )
         with subprocess.Popen([FOCUS, "run", path, "--out", "run", "--quiet"]) as process:
             while plays.stat().st_size < 3 and process.poll() is None:
                 time.sleep(0.05)
@@ -140,20 +175,33 @@ class AgentsTest(unittest.TestCase):
         self.assertEqual(plays.read_text(), "....")
         found = sorted((row["agent"], row["reward"], round(row["advantages"][-1], 2)) for row in Run("run").rows())
         low, high = round(-2 / 3**0.5, 2), round(1 / 3**0.5, 2)  # of a, b, b with a < b
-        self.assertEqual(found, [("judge", 24, -high)] * 2 + [("judge", 28, -low), ("solver", 6, low)] + [("solver", 14, high)] * 2)
+        self.assertEqual(
+            found, [("judge", 24, -high)] * 2 + [("judge", 28, -low), ("solver", 6, low)] + [("solver", 14, high)] * 2
+        )
 
     def test_a_rollout_from_outside_scores_its_agents(self):
         path = self.job(player={"kind": "program", "main": "x"}, search={"size": 3}, run={"retries": 0})
         with Job(path, out="run") as job, ThreadPoolExecutor(1) as threads:
             batch = threads.submit(job.batch, 1, timeout=120)
-            for end in {"agents": {"x": 1, "o": 0}}, {"reward": {"reward": 3, "agents": {"x": 2}}}, {"agents": {"x": 1}}:
+            for end in (
+                {"agents": {"x": 1, "o": 0}},
+                {"reward": {"reward": 3, "agents": {"x": 2}}},
+                {"agents": {"x": 1}},
+            ):
                 with job.open_rollout(timeout=60) as rollout:
                     for name in "xo":
                         body = json.dumps({"model": name, "messages": rollout.messages}).encode()
-                        request = urllib.request.Request(rollout.base_url + "/chat/completions", body, {"Authorization": "Bearer " + rollout.api_key})
+                        request = urllib.request.Request(
+                            rollout.base_url + "/chat/completions", body, {"Authorization": "Bearer " + rollout.api_key}
+                        )
                         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
                     rollout.end(**end)
             rows = batch.result().rows()
-        self.assertEqual(sorted((row["agent"], row["reward"]) for row in rows if row["valid"]), [("o", 0), ("o", 3), ("x", 1), ("x", 2)])
-        self.assertEqual([info(row)["failure"]["cause"] for row in rows if not row["valid"]], ["agent_without_score"] * 2)
+        self.assertEqual(
+            sorted((row["agent"], row["reward"]) for row in rows if row["valid"]),
+            [("o", 0), ("o", 3), ("x", 1), ("x", 2)],
+        )
+        self.assertEqual(
+            [info(row)["failure"]["cause"] for row in rows if not row["valid"]], ["agent_without_score"] * 2
+        )
         self.assertEqual(batch.result().metrics["main/uncertain"], 0)

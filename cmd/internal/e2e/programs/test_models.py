@@ -17,9 +17,19 @@ from focus_rollouts import Run, filled, pack, trainers
 
 FOCUS, KEY = os.environ["FOCUS"], "sk-key-of-the-judge"
 CHUNK = {"id": "c", "object": "chat.completion.chunk", "created": 0, "model": "big"}
-MESSAGE = {"id": "m", "type": "message", "role": "assistant", "model": "big", "content": [], "usage": {"input_tokens": 1, "output_tokens": 1}}
+MESSAGE = {
+    "id": "m",
+    "type": "message",
+    "role": "assistant",
+    "model": "big",
+    "content": [],
+    "usage": {"input_tokens": 1, "output_tokens": 1},
+}
 STREAMS = {
-    "/v1/chat/completions": [CHUNK | {"choices": [{"index": 0, "delta": {"content": text}, "finish_reason": end}]} for text, end in (("PA", None), ("SS", "stop"))],
+    "/v1/chat/completions": [
+        CHUNK | {"choices": [{"index": 0, "delta": {"content": text}, "finish_reason": end}]}
+        for text, end in (("PA", None), ("SS", "stop"))
+    ],
     "/v1/messages": [
         {"type": "message_start", "message": MESSAGE},
         {"type": "content_block_start", "index": 0, "content_block": {"type": "text", "text": ""}},
@@ -64,7 +74,10 @@ class Flaky(BaseHTTPRequestHandler):
         self.send_header("Retry-After", "0.3")
         self.send_header("Content-Type", "text/event-stream" if request.get("stream") else "application/json")
         self.end_headers()
-        parts = [(f"event: {e['type']}\n" if "type" in e else "") + f"data: {json.dumps(e)}\n\n" for e in STREAMS.get(self.path, ())]
+        parts = [
+            (f"event: {e['type']}\n" if "type" in e else "") + f"data: {json.dumps(e)}\n\n"
+            for e in STREAMS.get(self.path, ())
+        ]
         parts = parts or ['{"data": [{"embedding": [0.5]}]', "}"]
         self.wfile.write("".join(parts if len(seen) > 2 else parts[:-1]).encode())
 
@@ -78,7 +91,13 @@ class OtherModelsTest(unittest.TestCase):
     def play(self, code, models, size):
         (self.dir / "agent.py").write_text(code)
         (self.dir / "tasks.jsonl").write_text('{"prompt": "1+1?"}')
-        job = {"tasks": "tasks.jsonl", "policy": "tinylm", "search": {"size": size}, "agent": {"max_tokens": 8, "max_steps": 1}, "python": {"workers": 1}}
+        job = {
+            "tasks": "tasks.jsonl",
+            "policy": "tinylm",
+            "search": {"size": size},
+            "agent": {"max_tokens": 8, "max_steps": 1},
+            "python": {"workers": 1},
+        }
         job |= {"player": {"kind": "program", "path": "agent.py", "models": models}, "output": {"compression": "none"}}
         (self.dir / "job.yaml").write_text(json.dumps(job))
         done = subprocess.run([FOCUS, "run", "job.yaml", "--out", "run"], capture_output=True, text=True, check=False)
@@ -93,16 +112,25 @@ class OtherModelsTest(unittest.TestCase):
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
         there = {"url": f"http://127.0.0.1:{server.server_port}", "model": "big", "api_key_env": "JUDGE_KEY"}
-        (row,) = self.play(WITH_SDKS, {"gpt-4.1": {"kind": "openai", **there}, "claude": {"kind": "anthropic", **there}}, size=1)
+        (row,) = self.play(
+            WITH_SDKS, {"gpt-4.1": {"kind": "openai", **there}, "claude": {"kind": "anthropic", **there}}, size=1
+        )
         self.assertEqual(row["reward"], 1, self.output)
         bearer = [("big", "Bearer " + KEY)] * 3
-        self.assertEqual(server.seen, {"/v1/embeddings": bearer, "/v1/chat/completions": bearer, "/v1/messages": [("big", KEY)] * 3})
+        self.assertEqual(
+            server.seen, {"/v1/embeddings": bearer, "/v1/chat/completions": bearer, "/v1/messages": [("big", KEY)] * 3}
+        )
         self.assertIn("3 requests for other models", self.output)
-        self.assertEqual([file for file in (self.dir / "run").rglob("*") if file.is_file() and KEY.encode() in file.read_bytes()], [])
+        self.assertEqual(
+            [file for file in (self.dir / "run").rglob("*") if file.is_file() and KEY.encode() in file.read_bytes()], []
+        )
 
     def test_no_trainer_gets_the_replies_of_an_untrained_name(self):
         group = self.play(WITH_CUSTOMER, {"customer": {"kind": "policy", "train": False}}, size=2)
-        self.assertEqual([(row["agent"], row["valid"], any(row["loss_mask"])) for row in group], [("customer", 0, False), ("customer", 0, False), ("", 1, True)] * 2)
+        self.assertEqual(
+            [(row["agent"], row["valid"], any(row["loss_mask"])) for row in group],
+            [("customer", 0, False), ("customer", 0, False), ("", 1, True)] * 2,
+        )
         trained = group[2::3]
         responses = [row["token_ids"][row["prompt_len"] :] for row in trained]
         self.assertEqual(trainers.trl(group)["completion_ids"], responses)

@@ -53,21 +53,41 @@ class ProgramsTest(unittest.TestCase):
         self.enterContext(contextlib.chdir(self.dir))
         self.notes = self.dir / "notes"
         self.notes.touch()
-        self.enterContext(unittest.mock.patch.dict(os.environ, NOTES=str(self.notes), MARKER="secret", FOCUS_PYTHON=sys.executable))
+        self.enterContext(
+            unittest.mock.patch.dict(os.environ, NOTES=str(self.notes), MARKER="secret", FOCUS_PYTHON=sys.executable)
+        )
         (self.dir / "ask.py").write_text(ASK)
 
     def job(self, code="", prompts=("a",), way="command", player=(), **keys):
         (self.dir / "agent.py").write_text(code)
         (self.dir / "score.py").write_text("def score(response):\n    return 1 + len(response)")
-        (self.dir / "tasks.jsonl").write_text("".join(json.dumps({"id": p, "prompt": p, "answer": "hidden", "level": 3}) + "\n" for p in prompts))
-        own = {"command": {"command": ["python", "agent.py"], "variables": ["NOTES"]}, "path": {"path": "agent.py"}, "outside": {}}[way]
-        job = {"tasks": "tasks.jsonl", "policy": "tinylm", "search": {"size": 1}, "agent": {"max_tokens": 96}, "python": {"workers": 1}}
-        job |= {"player": {"kind": "program", **own, **dict(player)}} | ({"reward": "score.py"} if way == "command" else {}) | keys
+        (self.dir / "tasks.jsonl").write_text(
+            "".join(json.dumps({"id": p, "prompt": p, "answer": "hidden", "level": 3}) + "\n" for p in prompts)
+        )
+        own = {
+            "command": {"command": ["python", "agent.py"], "variables": ["NOTES"]},
+            "path": {"path": "agent.py"},
+            "outside": {},
+        }[way]
+        job = {
+            "tasks": "tasks.jsonl",
+            "policy": "tinylm",
+            "search": {"size": 1},
+            "agent": {"max_tokens": 96},
+            "python": {"workers": 1},
+        }
+        job |= (
+            {"player": {"kind": "program", **own, **dict(player)}}
+            | ({"reward": "score.py"} if way == "command" else {})
+            | keys
+        )
         (self.dir / "job.yaml").write_text(json.dumps(job))
         return self.dir / "job.yaml"
 
     def play(self, job, *flags, out="run"):
-        done = subprocess.run([FOCUS, "run", job, "--out", self.dir / out, *flags], capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [FOCUS, "run", job, "--out", self.dir / out, *flags], capture_output=True, text=True, check=False
+        )
         self.output = done.stdout + done.stderr
         self.assertEqual(done.returncode, 0, self.output)
         return {row["task_id"]: row for group in Run(self.dir / out).groups() for row in group}
@@ -76,15 +96,24 @@ class ProgramsTest(unittest.TestCase):
         return [line.split() for line in self.notes.read_text().splitlines()]
 
     def nothing_is_left(self):
-        return not any(os.path.exists(path) for _, own, left, folder in self.noted() for path in (f"/proc/{own}", f"/proc/{left}", folder))
+        return not any(
+            os.path.exists(path)
+            for _, own, left, folder in self.noted()
+            for path in (f"/proc/{own}", f"/proc/{left}", folder)
+        )
 
     def test_real_clients_give_the_ids_of_our_own_loop(self):
         keys = ["--set", "tasks.count=2", "--set", "search.size=1", "--set", "sampling.temperature=0"]
         own = self.play(QUICKSTART, *keys, out="own")
-        tasks = [json.loads(line) for line in subprocess.check_output([FOCUS, "tasks", QUICKSTART, "--jsonl"]).splitlines()[:2]]
+        tasks = [
+            json.loads(line)
+            for line in subprocess.check_output([FOCUS, "tasks", QUICKSTART, "--jsonl"]).splitlines()[:2]
+        ]
         job = self.job(way="path", player={"path": str(HERE / "clients.py")}, sampling={"temperature": 0})
         clients = ("openai", "anthropic", "tool-runner", "openai-agents", "langchain")
-        (self.dir / "tasks.jsonl").write_text("".join(json.dumps(t | {"id": f"{t['id']} {c}", "client": c}) + "\n" for t in tasks for c in clients))
+        (self.dir / "tasks.jsonl").write_text(
+            "".join(json.dumps(t | {"id": f"{t['id']} {c}", "client": c}) + "\n" for t in tasks for c in clients)
+        )
         rows = self.play(job)
         self.assertEqual(len(rows), 2 * len(clients))
         for name, row in rows.items():
@@ -101,11 +130,15 @@ assert sys.argv[1:] == ["--task=a b", os.environ["FOCUS_TASK"]] and not sys.stdi
 assert "MARKER" not in os.environ and not os.listdir()
 open(os.environ["NOTES"], "w").write(str(len(ask("first", more=[{"role": "assistant", "content": "x"}, {"role": "user", "content": "2 3"}]) or "")))
 """
-        row = self.play(self.job(code, ["a b"], player={"command": ["python", "agent.py", "--task={prompt}", "{task}"]}))["a b"]
+        row = self.play(
+            self.job(code, ["a b"], player={"command": ["python", "agent.py", "--task={prompt}", "{task}"]})
+        )["a b"]
         self.assertEqual(row["reward"], 1 + int(self.notes.read_text()))
 
     def test_ends_of_a_command(self):
-        code = SPAWN + """
+        code = (
+            SPAWN
+            + """
 if prompt == "fails":
     sys.exit("no luck with " + os.environ["OPENAI_API_KEY"])
 if prompt == "late":
@@ -115,22 +148,42 @@ if prompt == "killed":
 while prompt == "endless":
     ask(os.urandom(2).hex())
 """
-        job = self.job(code, ["fails", "late", "killed", "endless"], player={"timeout": "3s"}, agent={"max_steps": 3, "max_tokens": 200}, run={"retries": -1})
+        )
+        job = self.job(
+            code,
+            ["fails", "late", "killed", "endless"],
+            player={"timeout": "3s"},
+            agent={"max_steps": 3, "max_tokens": 200},
+            run={"retries": -1},
+        )
         rows = self.play(job)
         self.assertEqual(
             {name: (row["stop_reason"], row["reward"] is not None) for name, row in rows.items()},
-            {"fails": ("program_failed", True), "late": ("time_limit", True), "killed": ("failed", False), "endless": ("max_steps", True)},
+            {
+                "fails": ("program_failed", True),
+                "late": ("time_limit", True),
+                "killed": ("failed", False),
+                "endless": ("max_steps", True),
+            },
         )
         self.assertIn("exit code 1: no luck with ***", str(rows["fails"]["info"]))
         self.assertTrue(self.nothing_is_left())
 
     def test_a_program_that_never_asks_stops_the_job(self):
-        done = subprocess.run([FOCUS, "run", self.job("import no_such_package", "abcdefgh"), "--out", self.dir / "run"], capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [FOCUS, "run", self.job("import no_such_package", "abcdefgh"), "--out", self.dir / "run"],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("before its first request: exit code 1: ModuleNotFoundError", done.stderr)
 
     def test_a_kill_leaves_no_process_and_repeats_no_finished_rollout(self):
-        code = SPAWN + "while len(open(os.environ['NOTES']).readlines()) == 3 and os.path.exists(os.environ['NOTES'] + '.wait'):\n    time.sleep(0.05)"
+        code = (
+            SPAWN
+            + "while len(open(os.environ['NOTES']).readlines()) == 3 and os.path.exists(os.environ['NOTES'] + '.wait'):\n    time.sleep(0.05)"
+        )
         job, wait = self.job(code, search={"size": 4}, run={"concurrency": 1}), self.dir / "notes.wait"
         wait.touch()
         with subprocess.Popen([FOCUS, "run", job, "--out", self.dir / "run", "--quiet"]) as process:
@@ -143,7 +196,10 @@ while prompt == "endless":
         self.play(job, "--resume")
         self.assertEqual(len(self.noted()), 5)
         self.play(job, out="whole")
-        resumed, whole = (subprocess.check_output([FOCUS, "verify", self.dir / out], text=True).partition("\ndigest")[2].split()[0] for out in ("run", "whole"))
+        resumed, whole = (
+            subprocess.check_output([FOCUS, "verify", self.dir / out], text=True).partition("\ndigest")[2].split()[0]
+            for out in ("run", "whole")
+        )
         self.assertEqual(resumed, whole)
 
     def test_ends_of_a_function(self):
@@ -155,8 +211,19 @@ async def play(row, base_url, api_key):
     await asyncio.sleep(600 if row["id"] == "late" else 0)
     return {"good": len(row["answer"]), "none": None, "text": "five"}[row["id"]]
 """
-        rows = self.play(self.job(code, ["good", "raises", "late", "none", "text"], "path", {"timeout": "2s"}, run={"retries": -1, "give_up_after": -1}))
-        self.assertEqual({name: row["reward"] for name, row in rows.items()}, {"good": 6, "raises": 0, "late": 0, "none": None, "text": None})
+        rows = self.play(
+            self.job(
+                code,
+                ["good", "raises", "late", "none", "text"],
+                "path",
+                {"timeout": "2s"},
+                run={"retries": -1, "give_up_after": -1},
+            )
+        )
+        self.assertEqual(
+            {name: row["reward"] for name, row in rows.items()},
+            {"good": 6, "raises": 0, "late": 0, "none": None, "text": None},
+        )
         self.assertEqual([rows[name]["stop_reason"] for name in ("raises", "late")], ["program_failed", "time_limit"])
         self.assertIn("raise player.timeout", self.output)
 
@@ -205,12 +272,14 @@ async def play(base_url, api_key):
         def unreachable(_):
             with socket.socket() as closed:
                 closed.bind(("127.0.0.1", 0))
-                urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{closed.getsockname()[1]}")
+                urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                    f"http://127.0.0.1:{closed.getsockname()[1]}"
+                )
 
         def lacking(_):
             import no_such_package  # noqa: F401
 
-        quoted = f'failed:\nTraceback (most recent call last):\n  File "{__file__}", line 1, in f\n    import x\nModuleNotFoundError: No module named \'x\''
+        quoted = f"failed:\nTraceback (most recent call last):\n  File \"{__file__}\", line 1, in f\n    import x\nModuleNotFoundError: No module named 'x'"
         # A rollout that is not scored gets 1 in its next try.
         cases = {
             "a connection error": (unreachable, 1),
@@ -232,7 +301,12 @@ async def play(base_url, api_key):
             with contextlib.suppress(Exception), rollout:
                 end(rollout)
 
-        with ThreadPoolExecutor(1) as threads, Job(self.job(way="outside", agent={"max_tokens": 1}, run={"give_up_after": -1}), out=self.dir / "run") as job:
+        with (
+            ThreadPoolExecutor(1) as threads,
+            Job(
+                self.job(way="outside", agent={"max_tokens": 1}, run={"give_up_after": -1}), out=self.dir / "run"
+            ) as job,
+        ):
             for name, (end, want) in cases.items():
                 group = threads.submit(job.play, [{"prompt": name}])
                 play(end)
@@ -253,14 +327,19 @@ async def play(prompt, base_url, api_key):
     ask(prompt, base_url, api_key)
     return City(name="Rome")
 """
-        (self.dir / "city.py").write_text("import json\ndef score(response, output):\n    return len(json.loads(output)['name'])")
+        (self.dir / "city.py").write_text(
+            "import json\ndef score(response, output):\n    return len(json.loads(output)['name'])"
+        )
         self.assertEqual(self.play(self.job(code, way="path", reward="city.py"))["a"]["reward"], 4)
 
         sys.path.insert(0, str(self.dir))
         self.addCleanup(sys.path.pop, 0)
         agent = {}
         exec(code, agent)  # noqa: S102 (the same agent)
-        with ThreadPoolExecutor(1) as threads, Job(self.job(way="outside", reward="city.py"), out=self.dir / "outside") as job:
+        with (
+            ThreadPoolExecutor(1) as threads,
+            Job(self.job(way="outside", reward="city.py"), out=self.dir / "outside") as job,
+        ):
             batch = threads.submit(job.batch, 1)
             with job.open_rollout(timeout=60) as rollout:
                 agent["ask"](rollout.prompt, rollout.base_url, rollout.api_key)
@@ -274,9 +353,13 @@ async def play(prompt, base_url, api_key):
             address = f"127.0.0.1:{free.getsockname()[1]}"
         self.enterContext(unittest.mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
         with Job(path, out=self.dir / "run", listen=address) as job:
-            worker = self.enterContext(subprocess.Popen([FOCUS, "work", f"nats://{address}", "--dir", self.dir / "worker"], cwd="/"))
+            worker = self.enterContext(
+                subprocess.Popen([FOCUS, "work", f"nats://{address}", "--dir", self.dir / "worker"], cwd="/")
+            )
             self.addCleanup(worker.kill)
             rows = list(job.batch(2, timeout=120).rows())
-        self.assertEqual(sorted((row["source"], row["reward"] >= 1) for row in rows), [("ours", True)] * 2 + [("theirs", True)] * 2)
+        self.assertEqual(
+            sorted((row["source"], row["reward"] >= 1) for row in rows), [("ours", True)] * 2 + [("theirs", True)] * 2
+        )
         report = json.loads(subprocess.check_output([FOCUS, "eval", path, "--json", "--quiet"]))
         self.assertEqual(report["results"][0]["success"]["value"], 1)

@@ -56,13 +56,24 @@ class Handler(BaseHTTPRequestHandler):
             if stop or token in request.get("stop_token_ids", []):
                 break
         ended = stop or ids[-1] in request.get("stop_token_ids", [])
-        logprobs = {"tokens": [f"token_id:{token}" for token in ids], "token_logprobs": [-0.1 - token % 97 / 100 for token in ids]}
-        choice = {"index": 0, "token_ids": ids, "logprobs": logprobs, "finish_reason": "stop" if ended else "length", "stop_reason": stop}
+        logprobs = {
+            "tokens": [f"token_id:{token}" for token in ids],
+            "token_logprobs": [-0.1 - token % 97 / 100 for token in ids],
+        }
+        choice = {
+            "index": 0,
+            "token_ids": ids,
+            "logprobs": logprobs,
+            "finish_reason": "stop" if ended else "length",
+            "stop_reason": stop,
+        }
         usage = {"prompt_tokens": len(request["prompt"]), "completion_tokens": len(ids)}
         return {"choices": [choice], "prompt_token_ids": request["prompt"], "usage": usage}
 
     def send(self, answer):
-        self.wfile.write(f"HTTP/1.0 {200 if answer else 404} X\r\nContent-Type: application/json\r\n\r\n{json.dumps(answer or {})}".encode())
+        self.wfile.write(
+            f"HTTP/1.0 {200 if answer else 404} X\r\nContent-Type: application/json\r\n\r\n{json.dumps(answer or {})}".encode()
+        )
 
 
 class Server(ThreadingHTTPServer):
@@ -73,7 +84,9 @@ def write_tokenizer(folder):
     goldens = pathlib.Path(os.environ["FOCUS_GOLDENS"])
     template = (goldens / "chat/templates/llamacpp__Qwen-Qwen3-0.6B.jinja").read_text()
     folder.mkdir()
-    (folder / "tokenizer.json").write_bytes(gzip.decompress((goldens / "tokenizer/qwen3.tokenizer.json.gz").read_bytes()))
+    (folder / "tokenizer.json").write_bytes(
+        gzip.decompress((goldens / "tokenizer/qwen3.tokenizer.json.gz").read_bytes())
+    )
     (folder / "tokenizer_config.json").write_text(json.dumps({"chat_template": template, "eos_token": "<|im_end|>"}))
     return Tokenizer.from_file(str(folder / "tokenizer.json"))
 
@@ -95,13 +108,24 @@ def task(source, index):
 class Qwen(unittest.TestCase):
     def test_rewards_and_rows(self):
         tokenizer = write_tokenizer(pathlib.Path("qwen"))
-        pq.write_table(pa.Table.from_pylist([task(source, i) for source in ("nq", "hotpotqa") for i in range(4)]), "train.parquet")
+        pq.write_table(
+            pa.Table.from_pylist([task(source, i) for source in ("nq", "hotpotqa") for i in range(4)]), "train.parquet"
+        )
         server = self.enterContext(Server(("127.0.0.1", 0), Handler))
         server.tokenizer = tokenizer
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
-        settings = ["tasks.path=train.parquet", "env.args.index=index", "policy.tokenizer=qwen", f"policy.url=http://127.0.0.1:{server.server_port}"]
-        subprocess.run(["focus", "run", "retrieval/gpu.yaml", "--out=runs/qwen", *(f"--set={one}" for one in settings)], check=True, timeout=120)
+        settings = [
+            "tasks.path=train.parquet",
+            "env.args.index=index",
+            "policy.tokenizer=qwen",
+            f"policy.url=http://127.0.0.1:{server.server_port}",
+        ]
+        subprocess.run(
+            ["focus", "run", "retrieval/gpu.yaml", "--out=runs/qwen", *(f"--set={one}" for one in settings)],
+            check=True,
+            timeout=120,
+        )
 
         seen, trained_notes = set(), 0
         for rows in rollouts("runs/qwen"):
@@ -111,12 +135,17 @@ class Qwen(unittest.TestCase):
             kinds = [REPLIES[reply] for reply in drawn]
             tagged = kinds[-1] in ("right", "wrong") and "nothing" not in kinds
             want = (80 * (kinds[-1] == "right") + 20 * tagged - 2 * kinds.count("search")) / 100
-            self.assertIn("<|im_start|>user\nWhich is river", tokenizer.decode(rows[0]["token_ids"], skip_special_tokens=False))
+            self.assertIn(
+                "<|im_start|>user\nWhich is river", tokenizer.decode(rows[0]["token_ids"], skip_special_tokens=False)
+            )
             for i, row in enumerate(rows):
                 self.assertAlmostEqual(row["reward"], want, msg=[text[:70] for text in texts])
                 self.assertEqual(row["kind"], "fold" if i % 2 else "task", "only a fold begins a new sequence")
                 self.assertEqual(row["loss_mask"], row["sampled_mask"])
-                trained = tokenizer.decode([token for token, loss in zip(row["token_ids"], row["loss_mask"]) if loss], skip_special_tokens=False)
+                trained = tokenizer.decode(
+                    [token for token, loss in zip(row["token_ids"], row["loss_mask"]) if loss],
+                    skip_special_tokens=False,
+                )
                 self.assertNotIn("<information>", trained)
                 if row["kind"] == "fold":
                     self.assertEqual(trained, NOTES)

@@ -11,7 +11,11 @@ import unittest
 from focus_rollouts import Run
 
 # Which of the scripted answers are right is plain from the corpus.
-RIGHT = {"river": "<answer>the river Ombry</answer>", "prize": "<answer>The Larkspur Medal.</answer>", "year": "<answer>1868</answer>"}
+RIGHT = {
+    "river": "<answer>the river Ombry</answer>",
+    "prize": "<answer>The Larkspur Medal.</answer>",
+    "year": "<answer>1868</answer>",
+}
 
 
 def rollouts(run):
@@ -78,7 +82,9 @@ class Scripted(unittest.TestCase):
     def test_an_answer_needs_its_passage(self):
         self.assertEqual(build("smaller", [line for line in corpus() if "Larkspur" not in line]).returncode, 0)
         self.assertEqual(play("smaller").returncode, 0)
-        self.assertEqual({row["task_id"] for row in Run("runs/smaller").rows() if row["reward"] > 0.5}, {"river", "year"})
+        self.assertEqual(
+            {row["task_id"] for row in Run("runs/smaller").rows() if row["reward"] > 0.5}, {"river", "year"}
+        )
 
     def test_a_byte_order_mark_and_blank_lines_are_no_passages(self):
         first, second, *_ = corpus()

@@ -105,12 +105,25 @@ class Files(unittest.TestCase):
         frame, columns = pandas.DataFrame(ROWS), polars.from_arrow(table).cast({"kind": polars.Categorical})
         db = duckdb.connect()
         db.register("t", table)
-        encodings = {"answer": "DELTA_BYTE_ARRAY", "kind": "DELTA_LENGTH_BYTE_ARRAY", "weight": "BYTE_STREAM_SPLIT", "extra.n": "DELTA_BINARY_PACKED"}
+        encodings = {
+            "answer": "DELTA_BYTE_ARRAY",
+            "kind": "DELTA_LENGTH_BYTE_ARRAY",
+            "weight": "BYTE_STREAM_SPLIT",
+            "extra.n": "DELTA_BINARY_PACKED",
+        }
         writers = {
-            "encodings": lambda p: pq.write_table(table, p, use_dictionary=False, column_encoding=encodings, data_page_size=500, write_batch_size=99),
-            "pages v2": lambda p: pq.write_table(table, p, data_page_version="2.0", row_group_size=512, write_page_index=True, write_page_checksum=True),
-            "categories": lambda p: pq.write_table(table.set_column(2, "kind", table["kind"].dictionary_encode()), p, row_group_size=300),
-            "many categories": lambda p: pq.write_table(table.set_column(1, "answer", table["answer"].dictionary_encode()), p, dictionary_pagesize_limit=100),
+            "encodings": lambda p: pq.write_table(
+                table, p, use_dictionary=False, column_encoding=encodings, data_page_size=500, write_batch_size=99
+            ),
+            "pages v2": lambda p: pq.write_table(
+                table, p, data_page_version="2.0", row_group_size=512, write_page_index=True, write_page_checksum=True
+            ),
+            "categories": lambda p: pq.write_table(
+                table.set_column(2, "kind", table["kind"].dictionary_encode()), p, row_group_size=300
+            ),
+            "many categories": lambda p: pq.write_table(
+                table.set_column(1, "answer", table["answer"].dictionary_encode()), p, dictionary_pagesize_limit=100
+            ),
             "polars": columns.write_parquet,
             "polars arrow": lambda p: columns.write_ipc(p, compression="lz4"),
             "polars json": columns.write_json,
@@ -134,9 +147,14 @@ class Files(unittest.TestCase):
                 self.check(ROWS, self.dir / "csv", json_columns=["prompt", "weight", "extra"])
 
     def test_json_columns(self):
-        rows = [{"prompt": "a", "one": {"a": 2.0}, "many": [{"b": None}, {"c": [1]}], "inside": {"text": "1", "json": [1]}}]
+        rows = [
+            {"prompt": "a", "one": {"a": 2.0}, "many": [{"b": None}, {"c": [1]}], "inside": {"text": "1", "json": [1]}}
+        ]
         text, value = datasets.Value("string"), datasets.Json()
-        data = datasets.Dataset.from_list(rows, datasets.Features(prompt=text, one=value, many=datasets.List(value), inside={"text": text, "json": value}))
+        data = datasets.Dataset.from_list(
+            rows,
+            datasets.Features(prompt=text, one=value, many=datasets.List(value), inside={"text": text, "json": value}),
+        )
         data.to_parquet(self.dir / "parquet")
         data.save_to_disk(self.dir / "saved")
         self.check(data, self.dir / "parquet")
@@ -150,7 +168,9 @@ class Files(unittest.TestCase):
     def test_damage(self):
         """A damaged file is refused by name, unless pyarrow reads it too or the rows are unharmed."""
         path, chance, refused = self.dir / "damaged.parquet", random.Random(1), 0
-        pq.write_table(pa.Table.from_pylist(ROWS[:600]), path, row_group_size=300, data_page_size=300, write_batch_size=50)
+        pq.write_table(
+            pa.Table.from_pylist(ROWS[:600]), path, row_group_size=300, data_page_size=300, write_batch_size=50
+        )
         whole = path.read_bytes()
         for _ in range(200):
             at, size = chance.randrange(4, len(whole) - 64), chance.choice([1, 8, 64])

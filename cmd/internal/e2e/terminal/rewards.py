@@ -8,11 +8,7 @@ import pyarrow as pa
 
 
 def main(run: Path) -> None:
-    rows = [
-        row
-        for shard in run.glob("shards/samples-*")
-        for row in pa.ipc.open_stream(shard).read_all().to_pylist()
-    ]
+    rows = [row for shard in run.glob("shards/samples-*") for row in pa.ipc.open_stream(shard).read_all().to_pylist()]
     for row in rows:
         there = False
         for turn in json.loads(row["info"])["turns"]:
@@ -22,9 +18,7 @@ def main(run: Path) -> None:
             )
         assert row["reward"] == there, row["messages"]
     solved = [row["branch"][1] for row in rows if row["reward"]]
-    assert len(set(solved)) < len(solved), (
-        "no two rollouts that share their first turn have solved the task"
-    )
+    assert len(set(solved)) < len(solved), "no two rollouts that share their first turn have solved the task"
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Trains LoRA with a real vLLM server that loads adapters, and compares the logprobs of its rows with transformers.
 
-    python cmd/internal/e2e/trl/adapters.py FOLDER URL
+python cmd/internal/e2e/trl/adapters.py FOLDER URL
 """
 
 import pathlib
@@ -31,14 +31,31 @@ def main(out: pathlib.Path, url: str) -> None:
     (out / "reward.py").write_text("def compute_score(solution_str):\n    return len(solution_str) % 5 / 4\n")
     (out / "job.yaml").write_text("{name: adapters, reward: reward.py}")
     args = GRPOConfig(
-        str(out), use_cpu=True, bf16=False, report_to="none", disable_tqdm=True, max_steps=STEPS, save_steps=1,
-        eval_strategy="steps", eval_steps=1, num_generations=4, max_completion_length=12, learning_rate=1e-2,
-        use_vllm=True, vllm_mode="server", vllm_server_base_url=url,
+        str(out),
+        use_cpu=True,
+        bf16=False,
+        report_to="none",
+        disable_tqdm=True,
+        max_steps=STEPS,
+        save_steps=1,
+        eval_strategy="steps",
+        eval_steps=1,
+        num_generations=4,
+        max_completion_length=12,
+        learning_rate=1e-2,
+        use_vllm=True,
+        vllm_mode="server",
+        vllm_server_base_url=url,
     )
     tasks = Dataset.from_list(TASKS[:2])
     lora = LoraConfig(r=4, target_modules=["q_proj", "v_proj"], task_type="CAUSAL_LM")
     FocusTrainer(
-        load(), job=out / "job.yaml", args=args, train_dataset=tasks, eval_dataset=tasks, peft_config=lora,
+        load(),
+        job=out / "job.yaml",
+        args=args,
+        train_dataset=tasks,
+        eval_dataset=tasks,
+        peft_config=lora,
     ).train()
     saved = range(1, STEPS + 1)
     # A new adapter changes nothing, so the base model stands for step 0.

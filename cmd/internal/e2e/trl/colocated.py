@@ -48,8 +48,21 @@ def main(out: pathlib.Path) -> None:
     (out / "reward.py").write_text("def compute_score(solution_str):\n    return len(solution_str) % 5 / 4\n")
     (out / "job.yaml").write_text("{name: colocated, reward: reward.py, agent: {stop: [name]}}")
     args = GRPOConfig(
-        str(out), use_cpu=True, bf16=False, report_to="none", disable_tqdm=True, max_steps=2, save_steps=1, eval_strategy="steps", eval_steps=1,
-        num_generations=4, max_completion_length=12, learning_rate=1e-3, temperature=0.8, use_vllm=True, vllm_enable_sleep_mode=True,
+        str(out),
+        use_cpu=True,
+        bf16=False,
+        report_to="none",
+        disable_tqdm=True,
+        max_steps=2,
+        save_steps=1,
+        eval_strategy="steps",
+        eval_steps=1,
+        num_generations=4,
+        max_completion_length=12,
+        learning_rate=1e-3,
+        temperature=0.8,
+        use_vllm=True,
+        vllm_enable_sleep_mode=True,
     )
     tasks = Dataset.from_list(TASKS)
     # Otherwise vLLM opens a store that listens on all interfaces.
@@ -62,7 +75,9 @@ def main(out: pathlib.Path) -> None:
     for run, version in ("train-1", 0), ("train-1", 1), ("eval-1", 1), ("eval-1", 2):
         with torch.no_grad():
             own, other = (worst(models[at], out / "focus" / run, version) for at in (version, version - 1))
-        print(f"{run}, weights {version}: the logprobs differ by {own:.1e}, and by {other:.1e} from those of other weights")
+        print(
+            f"{run}, weights {version}: the logprobs differ by {own:.1e}, and by {other:.1e} from those of other weights"
+        )
         assert own < 2e-4 and other > 1e-2
     print(*examine(trainer), sep="\n")
 

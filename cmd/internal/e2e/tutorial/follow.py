@@ -40,7 +40,15 @@ def with_free_ports(page: str) -> str:
 
 
 def run(command: str) -> str:
-    done = subprocess.run(["bash", "-c", command], check=False, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900)
+    done = subprocess.run(
+        ["bash", "-c", command],
+        check=False,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=900,
+    )
     expected = EXIT_CODE.search(command)
     if done.returncode != (int(expected[1]) if expected else 0):
         sys.exit(f"{done.stdout}exit code {done.returncode}")
@@ -52,7 +60,9 @@ def serve(command: str, stack: contextlib.ExitStack) -> None:
     address = ADDRESS.search(command)
     if not address:
         sys.exit("a server in the manual needs --addr 127.0.0.1:PORT")
-    server = stack.enter_context(subprocess.Popen(["bash", "-c", "exec " + command], stdin=subprocess.DEVNULL, stdout=sys.stderr))
+    server = stack.enter_context(
+        subprocess.Popen(["bash", "-c", "exec " + command], stdin=subprocess.DEVNULL, stdout=sys.stderr)
+    )
     stack.callback(server.terminate)
     deadline = time.monotonic() + 120
     while server.poll() is None and time.monotonic() < deadline:

@@ -32,9 +32,15 @@ def compute_log_prob(model: Any, batch: Any) -> Any:
     """Gives verl what its FSDP workers would: at each position, the logprob of the next token."""
     ids = tq.kv_batch_get(keys=batch.keys, partition_id="train", select_fields=["input_ids"])["input_ids"]
     with torch.no_grad():
-        rows = [model(row[None]).logits[0].log_softmax(-1).gather(1, row.roll(-1)[:, None])[:, 0] for row in ids.unbind()]
+        rows = [
+            model(row[None]).logits[0].log_softmax(-1).gather(1, row.roll(-1)[:, None])[:, 0] for row in ids.unbind()
+        ]
     logprobs = torch.nested.as_nested_tensor(rows, layout=torch.jagged)
-    return tq.kv_batch_put(keys=batch.keys, partition_id="train", fields=TensorDict({"log_probs": logprobs, "entropy": -logprobs}, batch_size=len(rows)))
+    return tq.kv_batch_put(
+        keys=batch.keys,
+        partition_id="train",
+        fields=TensorDict({"log_probs": logprobs, "entropy": -logprobs}, batch_size=len(rows)),
+    )
 
 
 def setup(trainer: Any) -> None:
@@ -42,18 +48,28 @@ def setup(trainer: Any) -> None:
     trainer._init_tokenizer()
     trainer._init_dataloader()
     trainer._init_dump_executor()
-    router = get_router_handle(servers={os.environ["SERVER"]: None}, router_config_path=None, full_determinism=False, load_balancer_cls=None)
+    router = get_router_handle(
+        servers={os.environ["SERVER"]: None}, router_config_path=None, full_determinism=False, load_balancer_cls=None
+    )
     vars(trainer).update(
-        global_steps=0, checkpoint_manager=SimpleNamespace(update_weights=nothing, sleep_replicas=nothing),
-        reward_loop_manager=SimpleNamespace(reward_loop_worker_handles=[]), resource_pool_manager=SimpleNamespace(get_n_gpus=lambda: RANKS),
-        actor_rollout_wg=SimpleNamespace(_dispatch_info={"actor": list(range(RANKS))}, compute_log_prob=lambda batch: compute_log_prob(model, batch)),
+        global_steps=0,
+        checkpoint_manager=SimpleNamespace(update_weights=nothing, sleep_replicas=nothing),
+        reward_loop_manager=SimpleNamespace(reward_loop_worker_handles=[]),
+        resource_pool_manager=SimpleNamespace(get_n_gpus=lambda: RANKS),
+        actor_rollout_wg=SimpleNamespace(
+            _dispatch_info={"actor": list(range(RANKS))}, compute_log_prob=lambda batch: compute_log_prob(model, batch)
+        ),
         get_llm_client=lambda: LLMServerClient(config=trainer.config, load_balancer_handle=router),
-        get_teacher_client=nothing, get_reward_handles=nothing, _start_profiling=nothing, _stop_profiling=nothing,
+        get_teacher_client=nothing,
+        get_reward_handles=nothing,
+        _start_profiling=nothing,
+        _stop_profiling=nothing,
     )
 
 
 def timed(submit: Any) -> Any:
     """Adds the seconds of each call of the manager to seconds-STEP.txt. verl calls it again to replace groups."""
+
     def submit_and_time(trainer: Any, batch: Any) -> Any:
         began = time.perf_counter()
         count = submit(trainer, batch)

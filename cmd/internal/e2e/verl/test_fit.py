@@ -20,9 +20,20 @@ ROLLOUT = "actor_rollout_ref.rollout"
 RECIPE = pathlib.Path(__file__).parents[4] / "examples/gpu/verl"
 CONFIGS = pathlib.Path(importlib.util.find_spec("verl").origin).parent / "trainer/config"
 # Ray stays on the loopback interface, and reports nothing.
-QUIET_RAY = {"RAY_USAGE_STATS_ENABLED": "0", "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0", "RAY_memory_monitor_refresh_ms": "0", "RAY_enable_worker_prestart": "0"}
-RAY_TIMEOUTS = {"RAY_raylet_start_wait_time_s": "300", "RAY_agent_register_timeout_ms": "300000", "RAY_worker_register_timeout_seconds": "300"}  # for a busy machine
-RAY = "{num_cpus: 8, num_gpus: 0, include_dashboard: false, object_store_memory: 200000000, _node_ip_address: 127.0.0.1}"
+QUIET_RAY = {
+    "RAY_USAGE_STATS_ENABLED": "0",
+    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
+    "RAY_memory_monitor_refresh_ms": "0",
+    "RAY_enable_worker_prestart": "0",
+}
+RAY_TIMEOUTS = {
+    "RAY_raylet_start_wait_time_s": "300",
+    "RAY_agent_register_timeout_ms": "300000",
+    "RAY_worker_register_timeout_seconds": "300",
+}  # for a busy machine
+RAY = (
+    "{num_cpus: 8, num_gpus: 0, include_dashboard: false, object_store_memory: 200000000, _node_ip_address: 127.0.0.1}"
+)
 
 
 def logged(printed, name):
@@ -34,7 +45,9 @@ class FitTest(PluginTest):
     def fit(self):
         """Runs the recipe. It validates on its terminal tasks, and trains on a second source, in which the embedded model makes trees and folds."""
         tasks = self.dir / "tasks.jsonl"
-        tasks.write_text("".join(json.dumps(task | {"extra_info": {"index": i}}) + "\n" for i, task in enumerate(TASKS)))
+        tasks.write_text(
+            "".join(json.dumps(task | {"extra_info": {"index": i}}) + "\n" for i, task in enumerate(TASKS))
+        )
         sources = [
             {"name": "terminal", "tasks": str(self.dir / "val.jsonl"), "agent": {"max_steps": 1}},
             {"name": "numbers", "tasks": str(tasks), "env": FOLDS[0].removeprefix("env=")},
@@ -45,10 +58,29 @@ class FitTest(PluginTest):
             {ROLLOUT}.n=7 {ROLLOUT}.val_kwargs.n=1 {ROLLOUT}.agent.num_workers=1 algorithm.filter_groups.enable=True
             transfer_queue.backend.SimpleStorage.num_data_storage_units=1
         """
-        command = [RECIPE / "run.sh", *keys.split(), "+focus.set=[" + ",".join(f"'{key}'" for key in job) + "]", f"++ray_kwargs.ray_init={RAY}"]
-        recipe = {"DEVICE": "cpu", "MODEL": MODEL, "OUT": str(self.dir), "VERL_MAIN": str(pathlib.Path(__file__).with_name("fit.py"))}
+        command = [
+            RECIPE / "run.sh",
+            *keys.split(),
+            "+focus.set=[" + ",".join(f"'{key}'" for key in job) + "]",
+            f"++ray_kwargs.ray_init={RAY}",
+        ]
+        recipe = {
+            "DEVICE": "cpu",
+            "MODEL": MODEL,
+            "OUT": str(self.dir),
+            "VERL_MAIN": str(pathlib.Path(__file__).with_name("fit.py")),
+        }
         environment = os.environ | QUIET_RAY | RAY_TIMEOUTS | recipe
-        done = subprocess.run(command, cwd=self.dir, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, check=False)
+        done = subprocess.run(
+            command,
+            cwd=self.dir,
+            env=environment,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=900,
+            check=False,
+        )
         self.assertEqual(done.returncode, 0, done.stdout[-6000:])
         return done.stdout
 
@@ -67,15 +99,23 @@ class FitTest(PluginTest):
             overrides = subprocess.check_output([RECIPE / "run.sh"], env=environment, text=True).splitlines()[2:]
             with self.subTest(gpus=gpus), hydra.initialize_config_dir(str(CONFIGS), version_base=None):
                 config = hydra.compose("ppo_trainer", overrides)
-                queue = 1 + config.transfer_queue.backend.SimpleStorage.num_data_storage_units  # a controller and the units, each with one CPU
+                queue = (
+                    1 + config.transfer_queue.backend.SimpleStorage.num_data_storage_units
+                )  # a controller and the units, each with one CPU
                 # Ray starts verl's other actors only while one CPU is free.
-                self.assertGreater(config.ray_kwargs.ray_init.num_cpus, queue + gpus * ResourcePoolManager.max_colocate_count)
+                self.assertGreater(
+                    config.ray_kwargs.ray_init.num_cpus, queue + gpus * ResourcePoolManager.max_colocate_count
+                )
 
     def test_two_steps_of_a_tree_with_folds(self):
         printed = self.fit()
         for name in "train-1", "val-1":
-            list(Run(self.dir / "focus" / name, follow=True, timeout=30).rows())  # the job closes its run right after the end of verl's actor
-            subprocess.run([os.environ["FOCUS"], "verify", self.dir / "focus" / name], check=True, stdout=subprocess.DEVNULL)
+            list(
+                Run(self.dir / "focus" / name, follow=True, timeout=30).rows()
+            )  # the job closes its run right after the end of verl's actor
+            subprocess.run(
+                [os.environ["FOCUS"], "verify", self.dir / "focus" / name], check=True, stdout=subprocess.DEVNULL
+            )
         self.assert_played(self.rows(), {0, 1}, 1)
         self.assert_played(self.rows("val-1"), {0, 2}, 1, rollouts=8)
         # A terminal task gets a reward only if its columns came through verl, so that its reference solution passed its test.
@@ -86,13 +126,18 @@ class FitTest(PluginTest):
         self.assertEqual(len(drifts), 2, printed[-6000:])
         self.assertLess(max(drifts), 1e-3)
         self.assertEqual(len(logged(printed, "focus/numbers/reward/mean")), 2)
-        for step, generation, whole in zip((1, 2), logged(printed, "timing_s/gen"), logged(printed, "timing_s/step"), strict=True):
+        for step, generation, whole in zip(
+            (1, 2), logged(printed, "timing_s/gen"), logged(printed, "timing_s/step"), strict=True
+        ):
             # Each interval lies within the next one, on a machine of any speed.
             self.assertLess(numpy.loadtxt(self.dir / f"seconds-{step}.txt").sum(), generation)
             self.assertLess(generation, whole)
         self.assert_tree_with_folds(self.rows())
         steps = [json.loads((self.dir / f"actor-{step}.json").read_text()) for step in (1, 2)]
         self.assert_trained(self.rows(), steps[0] + steps[1])
-        padding = [numpy.array([len(set(ids)) == 1 and len(ids) > 2 for ids, *_ in rows]).reshape(2, -1, 7).sum(axis=(0, 2)) for rows in steps]
+        padding = [
+            numpy.array([len(set(ids)) == 1 and len(ids) > 2 for ids, *_ in rows]).reshape(2, -1, 7).sum(axis=(0, 2))
+            for rows in steps
+        ]
         self.assertGreater(max(map(sum, padding)), 1, "verl has not padded")
         self.assertLessEqual(max(map(numpy.ptp, padding)), 1, padding)

@@ -26,10 +26,14 @@ class Notices(unittest.TestCase):
         for name, text in (sources | {f"lib/{name}": text for name, text in files.items()}).items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(text)
-        return run(folder, sys.executable, REPOSITORY / "cmd/wheel/notices.py", ".", "notices.txt"), folder / "notices.txt"
+        return run(
+            folder, sys.executable, REPOSITORY / "cmd/wheel/notices.py", ".", "notices.txt"
+        ), folder / "notices.txt"
 
     def test_takes_the_files_of_linked_packages(self):
-        result, file = self.notices({"COPYING": "<module>", "NOTICE.txt": "<notice>", "inner/LICENSE": "<copied>", "unused/LICENSE": "<unused>"})
+        result, file = self.notices(
+            {"COPYING": "<module>", "NOTICE.txt": "<notice>", "inner/LICENSE": "<copied>", "unused/LICENSE": "<unused>"}
+        )
         self.assertEqual(result.returncode, 0, result.stderr)
         for text in ("<module>", "<notice>", "<copied>"):
             self.assertIn(text, file.read_text())
@@ -40,7 +44,11 @@ class Notices(unittest.TestCase):
         cases = [
             ("no licence", {}, "example.com/lib v1.0.0 is linked into the program, but has no licence file"),
             ("only a notice and code", {"NOTICE": "", "license.go": "package lib\n"}, "has no licence file"),
-            ("unknown data", {"LICENSE": "", "inner/data.go": embeds, "inner/words.txt": ""}, "example.com/lib/inner embeds files"),
+            (
+                "unknown data",
+                {"LICENSE": "", "inner/data.go": embeds, "inner/words.txt": ""},
+                "example.com/lib/inner embeds files",
+            ),
         ]
         for name, files, message in cases:
             with self.subTest(name):

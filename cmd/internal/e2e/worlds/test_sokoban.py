@@ -52,7 +52,11 @@ class Rewinds(unittest.TestCase):
 
     @classmethod
     def read(cls, kind):
-        return [row for path in cls.out.glob(f"shards/{kind}-*") for row in pyarrow.ipc.open_stream(path).read_all().to_pylist()]
+        return [
+            row
+            for path in cls.out.glob(f"shards/{kind}-*")
+            for row in pyarrow.ipc.open_stream(path).read_all().to_pylist()
+        ]
 
     def entry(self, task_id):
         return self.entries[int(task_id.removeprefix("p"))]
@@ -61,7 +65,9 @@ class Rewinds(unittest.TestCase):
         lines = subprocess.check_output([FOCUS, "export", self.out, "--reward", "1", "--keep-truncated"]).splitlines()
         exported = [json.loads(line) for line in lines]
         for row in exported:
-            self.assertEqual(self.puzzles.score_answer(moves(replies(row["messages"])), self.entry(row["task_id"])), 1, row)
+            self.assertEqual(
+                self.puzzles.score_answer(moves(replies(row["messages"])), self.entry(row["task_id"])), 1, row
+            )
         self.assertEqual(len({row["task_id"] for row in exported}), self.summary["solved"])
         self.assertLess(self.summary["solved"], self.summary["tasks"], "no task has used up its budget")
         branches = {row["rollout_id"] for row in self.rows if row["loss_mask"] != row["sampled_mask"]}
@@ -85,9 +91,16 @@ class Rewinds(unittest.TestCase):
             start, first = branch["branch"][shared : shared + 2]  # the root, and a node for each move
             named = int(notes[branch["tree_id"], first].removeprefix("the environment names turn "))
             entry = self.entry(branch["task_id"])
-            earlier = [row for row in self.rows if row["tree_id"] == branch["tree_id"] and start in row["branch"] and row["branch"][-1] < first]
+            earlier = [
+                row
+                for row in self.rows
+                if row["tree_id"] == branch["tree_id"] and start in row["branch"] and row["branch"][-1] < first
+            ]
             played = [replies(json.loads(row["messages"])) for row in earlier]
-            self.assertTrue(any(can_be_solved(entry, one[:named]) and not can_be_solved(entry, one[: named + 1]) for one in played), (played, named))
+            self.assertTrue(
+                any(can_be_solved(entry, one[:named]) and not can_be_solved(entry, one[: named + 1]) for one in played),
+                (played, named),
+            )
             turns_back[named - shared] += 1
         self.assertEqual(min(turns_back), 0, turns_back)
         self.assertGreater(max(turns_back), 0, "no branch has gone further back")

@@ -15,7 +15,16 @@ import sys
 from pathlib import Path
 
 # Wheels may expect these on every Linux.
-USUAL_LIBRARIES = ("libstdc++.so.6", "libgcc_s.so.1", "libpthread.so.0", "libdl.so.2", "librt.so.1", "libutil.so.1", "libz.so.1", "libm.so.6")
+USUAL_LIBRARIES = (
+    "libstdc++.so.6",
+    "libgcc_s.so.1",
+    "libpthread.so.0",
+    "libdl.so.2",
+    "librt.so.1",
+    "libutil.so.1",
+    "libz.so.1",
+    "libm.so.6",
+)
 
 os.umask(0o022)
 folder = Path(sys.argv[1]).resolve()
@@ -27,7 +36,9 @@ mounts = [str(folder)]
 def copy_or_mount(source: Path, to: Path) -> None:
     to.parent.mkdir(parents=True, exist_ok=True)
     if source.is_relative_to("/usr"):
-        shutil.copytree(source, to, ignore=shutil.ignore_patterns("site-packages", "dist-packages"), ignore_dangling_symlinks=True)
+        shutil.copytree(
+            source, to, ignore=shutil.ignore_patterns("site-packages", "dist-packages"), ignore_dangling_symlinks=True
+        )
     else:
         to.symlink_to(source)
         mounts.append(str(source))

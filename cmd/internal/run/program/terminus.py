@@ -25,8 +25,14 @@ class Here:
 
     async def exec(self, command: str, timeout_sec: float | None = None, **_: Any) -> ExecResult:
         done = await asyncio.to_thread(
-            subprocess.run, ["bash", "-c", command],
-            stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", errors="replace", timeout=timeout_sec, check=False,
+            subprocess.run,
+            ["bash", "-c", command],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            encoding="utf-8",
+            errors="replace",
+            timeout=timeout_sec,
+            check=False,
         )
         return ExecResult(stdout=done.stdout, stderr=done.stderr, return_code=done.returncode)
 

@@ -16,7 +16,9 @@ from ._sketch import SIZE, Sketcher
 MAX_DRIFT = 0.1  # nats a token
 
 
-def measure(sketcher: Sketcher, runs: Sequence[Run], tasks: Sequence[tuple[str, str]], first_draw: int = 0) -> list[Sums]:
+def measure(
+    sketcher: Sketcher, runs: Sequence[Run], tasks: Sequence[tuple[str, str]], first_draw: int = 0
+) -> list[Sums]:
     """Returns the sums of runs that differ only in their estimator. They are kept in the folder of each run."""
     name = hashlib.sha256(repr((sketcher.identity, tasks, first_draw)).encode()).hexdigest()[:16]
     files = {run: run.path / f"gradients-{name}.npz" for run in runs}
@@ -36,11 +38,17 @@ def tasks_of(run: Run) -> list[tuple[str, str]]:
 
 
 def _sums(sketcher: Sketcher, runs: Sequence[Run], tasks: Sequence[tuple[str, str]], first_draw: int) -> list[Sums]:
-    temperature = json.loads((runs[0].path / "run.json").read_bytes())["config"].get("sampling", {}).get("temperature", 1)
+    temperature = (
+        json.loads((runs[0].path / "run.json").read_bytes())["config"].get("sampling", {}).get("temperature", 1)
+    )
     if not temperature:
-        raise ValueError("sampling.temperature is 0, so the rollouts of a task do not differ: set it as in the training")
+        raise ValueError(
+            "sampling.temperature is 0, so the rollouts of a task do not differ: set it as in the training"
+        )
     tokens = generated(runs[0])
-    out = [Sums(np.zeros(len(tasks)), np.zeros((len(tasks), SIZE), np.float32), *np.zeros((4, len(tasks)))) for _ in runs]
+    out = [
+        Sums(np.zeros(len(tasks)), np.zeros((len(tasks), SIZE), np.float32), *np.zeros((4, len(tasks)))) for _ in runs
+    ]
     for versions in together(runs):
         row = versions[0][0]
         if row["draw"] < first_draw or (row["source"], row["task_id"]) not in tasks:

@@ -35,21 +35,40 @@ class Player:
 
     def play(self, search: str, credit: str, draws: int, reuse: Run | None = None) -> Run:
         """Plays each task `draws` times. The credit `default` is that of the job, or else that of the strategy."""
-        keys = [*self.settings, f"tasks.epochs={draws}", f"search={search}", *([] if credit == "default" else [f"credit={credit}"])]
+        keys = [
+            *self.settings,
+            f"tasks.epochs={draws}",
+            f"search={search}",
+            *([] if credit == "default" else [f"credit={credit}"]),
+        ]
         words = "-".join(re.findall(r"\w+", f"{search} {credit}".replace("kind:", "")))[:80]
         folder = self.out / f"{words}-{hashlib.sha256(repr(keys).encode()).hexdigest()[:8]}"
-        command = [self.program, "run", self.job, "--quiet", "--resume", f"--out={folder}", *(f"--set={key}" for key in keys)]
+        command = [
+            self.program,
+            "run",
+            self.job,
+            "--quiet",
+            "--resume",
+            f"--out={folder}",
+            *(f"--set={key}" for key in keys),
+        ]
         command.append("--set=tasks.max_rest=0")  # each epoch must have every task
         if reuse and not (folder / "manifest.json").exists():
             command.append(f"--reuse={reuse.path}")
-        done = subprocess.run(command, env={"FOCUS_PYTHON": sys.executable, **os.environ}, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            command, env={"FOCUS_PYTHON": sys.executable, **os.environ}, capture_output=True, text=True, check=False
+        )
         if done.returncode:
             kind = JobError if (folder / "manifest.json").exists() else Refused
             raise kind(f"search {search} with credit {credit}: {done.stderr.strip()}")
         if reuse:
-            old, new = (json.loads((path / "run.json").read_bytes()).get("code_sha256", {}) for path in (reuse.path, folder))
+            old, new = (
+                json.loads((path / "run.json").read_bytes()).get("code_sha256", {}) for path in (reuse.path, folder)
+            )
             if edited := [name for name in old if name in new and old[name] != new[name]]:
-                raise JobError(f"{edited[0]} changed between the runs in {self.out}, so they cannot be compared: name another --out")
+                raise JobError(
+                    f"{edited[0]} changed between the runs in {self.out}, so they cannot be compared: name another --out"
+                )
         return Run(folder)
 
     def versions(self, search: str, credits: Sequence[str], draws: int, reuse: Run | None = None) -> list[Run]:

@@ -47,7 +47,9 @@ class Sketcher:
         if self.layers:
             lists = [module for module in self.model.get_decoder().modules() if isinstance(module, torch.nn.ModuleList)]
             if not lists or self.layers > len(lists[0]):
-                raise ValueError(f"{name} has no list of {self.layers} layers: lower --layers, or give 0 for all parameters")
+                raise ValueError(
+                    f"{name} has no list of {self.layers} layers: lower --layers, or give 0 for all parameters"
+                )
             self.model.requires_grad_(False)
             lists[0][-self.layers :].requires_grad_(True)
         chosen = [p for p in self.model.parameters() if p.requires_grad]
@@ -55,7 +57,14 @@ class Sketcher:
             p.register_post_accumulate_grad_hook(partial(self._add, seed))
         self.parameters = sum(p.numel() for p in chosen)
         # Sketches can be compared if this is equal. Each kind of device draws other signs.
-        self.identity = repr((device, torch.__version__, self.layers, [p.detach().flatten()[:64].tolist() for p in self.model.parameters()]))
+        self.identity = repr(
+            (
+                device,
+                torch.__version__,
+                self.layers,
+                [p.detach().flatten()[:64].tolist() for p in self.model.parameters()],
+            )
+        )
 
     @cached_property
     def _processor(self) -> Any:
@@ -72,7 +81,9 @@ class Sketcher:
         for part in parameter.grad.flatten().split(256 * SIZE):
             lines = torch.nn.functional.pad(part, (0, -len(part) % SIZE)).view(-1, SIZE).float()
             # One draw gives the signs of eight entries.
-            draws = torch.empty(lines.numel() // 8 + 1, dtype=torch.int64, device=part.device).random_(generator=generator)
+            draws = torch.empty(lines.numel() // 8 + 1, dtype=torch.int64, device=part.device).random_(
+                generator=generator
+            )
             signs = (draws.view(torch.int8)[: lines.numel()] & 2) - 1
             self._sum += (lines * signs.view_as(lines)).sum(0).roll(place)
         parameter.grad = None
@@ -91,7 +102,9 @@ class Sketcher:
             new = hf.logprobs(self.model, packed, temperature, self._processor if packed.pictures else None)
             drift += np.abs(new.detach().cpu().numpy() - packed.old_logprobs).tolist()
             # This loss is linear, so the terms of equal tokens can be added.
-            _, first, token = np.unique(packed.predictors << 32 | packed.targets, return_index=True, return_inverse=True)
+            _, first, token = np.unique(
+                packed.predictors << 32 | packed.targets, return_index=True, return_inverse=True
+            )
             factors = np.zeros((len(versions), len(first)))
             np.add.at(factors, (version[packed.rows], token), packed.advantages * packed.weights)
             # Estimators are often multiples or sums of each other. A basis of them needs fewer backward passes.

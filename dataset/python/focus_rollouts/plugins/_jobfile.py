@@ -43,12 +43,21 @@ class JobFile:
         if self.keys:  # the script may change its folder before the job starts
             self.keys.file = self.path
         self.settings = self.keys.settings if self.keys else _assignments(settings)
-        self._facts = _program.describe(program, self.path, self.settings)  # `focus help reference/formats` has its fields
+        self._facts = _program.describe(
+            program, self.path, self.settings
+        )  # `focus help reference/formats` has its fields
         self._keys: dict[str, Any] = self._facts["keys"]
-        refuse("a trainer", {
-            "it computes all logprobs at one temperature: remove context.sampling from the job": self._any_source("own_sampling"),
-            "nobody would take its rollouts: give the player a command, agent or path": self._any_source("hands_out"),
-        })
+        refuse(
+            "a trainer",
+            {
+                "it computes all logprobs at one temperature: remove context.sampling from the job": self._any_source(
+                    "own_sampling"
+                ),
+                "nobody would take its rollouts: give the player a command, agent or path": self._any_source(
+                    "hands_out"
+                ),
+            },
+        )
         mix = self._keys.get("mix")
         self._sources = {f"mix.{i}.": _mapping(source) for i, source in enumerate(mix if isinstance(mix, list) else ())}
         self.mixed = bool(self._sources)
@@ -93,7 +102,9 @@ class JobFile:
         elif "kind" in credit and self._facts["credit"]["takes_base"] and "base" not in credit:
             self._credit["credit.base"] = "drgrpo"
         elif credit.get("base", credit.get("kind")) not in ("drgrpo", "rloo"):
-            return {f"{setting} asks for the advantages of Dr. GRPO, and the job has another credit: switch the setting on, so that the job decides, or set `credit: drgrpo` there": True}
+            return {
+                f"{setting} asks for the advantages of Dr. GRPO, and the job has another credit: switch the setting on, so that the job decides, or set `credit: drgrpo` there": True
+            }
         return {}
 
     def follow_overlong(self, setting: str, longest: int, buffer: int) -> dict[str, object]:
@@ -101,7 +112,9 @@ class JobFile:
         wanted = {"overlong": "soft", "soft_overlong": {"max": longest, "buffer": buffer}}
         self._credit |= {f"credit.{key}": value for key, value in wanted.items()}
         differs = any(self.section("credit").get(key, value) != value for key, value in wanted.items())
-        return {f"{setting} differs from credit.overlong and credit.soft_overlong of the job: remove one of them": differs}
+        return {
+            f"{setting} differs from credit.overlong and credit.soft_overlong of the job: remove one of them": differs
+        }
 
     def follow_arrays(self, how: Sampling, masks: object, experts: object, advice: str) -> dict[str, object]:
         """Makes the job record what the trainer replays. advice: how to make the trainer use a mask that the file asks for."""
@@ -124,19 +137,38 @@ class JobFile:
         untaught = {f"{name}teacher": None for name, keys in sections.items() if keys.get("teacher")}
         unvalued = {"value": None} if self._facts["value_in_python"] else {}  # or its model would be loaded twice
         untrained = {"warnings.rows-repeat": "ignore"}  # the job of the training tells this cost
-        return self._playing(how) | root | untaught | unvalued | untrained | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
+        return (
+            self._playing(how)
+            | root
+            | untaught
+            | unvalued
+            | untrained
+            | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
+        )
 
     def _playing(self, how: Sampling) -> dict[str, Any]:
         """A lower limit of a reply in the file stays, and so does its limit of rollouts at a time."""
-        keys: dict[str, Any] = {"sampling": {"temperature": how.temperature, "top_p": how.top_p, "top_k": max(how.top_k or 0, 0), "min_p": how.min_p or 0}}
+        keys: dict[str, Any] = {
+            "sampling": {
+                "temperature": how.temperature,
+                "top_p": how.top_p,
+                "top_k": max(how.top_k or 0, 0),
+                "min_p": how.min_p or 0,
+            }
+        }
         keys |= self._reply_limit(how.max_tokens or _WHOLE_WINDOW)
         if self.arrays:  # only training needs them
             keys["arrays"] = []
         # The limit is that of each worker, so with the whole batch the first of them would take all tasks.
         # Commands need memory, and a service may not take so many sessions. For those, the job's default decides.
         light = not self._any_source("starts_processes") and not self._any_source("env_is_service")
-        if light and not self.has_workers and not self.section("run").get("concurrency"):  # give_up_after would grow with it
-            keys |= {"run.concurrency": _WHOLE_BATCH, "run.give_up_after": self.section("run").get("give_up_after") or 512}
+        if (
+            light and not self.has_workers and not self.section("run").get("concurrency")
+        ):  # give_up_after would grow with it
+            keys |= {
+                "run.concurrency": _WHOLE_BATCH,
+                "run.give_up_after": self.section("run").get("give_up_after") or 512,
+            }
         return keys
 
     def _reply_limit(self, tokens: int) -> dict[str, int]:
@@ -163,10 +195,17 @@ class JobFile:
             return {}
         sources = {name: _mapping(source.get("agent")) for name, source in self._sources.items()}
         # A source that does not name the key has the value of the job.
-        sections = {"": self.section("agent")} | {name: agent for name, agent in sources.items() if "max_response_tokens" in agent}
-        return {f"{name}agent.max_response_tokens": _lower(tokens, agent.get("max_response_tokens")) for name, agent in sections.items()}
+        sections = {"": self.section("agent")} | {
+            name: agent for name, agent in sources.items() if "max_response_tokens" in agent
+        }
+        return {
+            f"{name}agent.max_response_tokens": _lower(tokens, agent.get("max_response_tokens"))
+            for name, agent in sections.items()
+        }
 
-    def served(self, urls: Sequence[str], tokenizer: str, template_kwargs: Mapping[str, Any] | None, longest: int | None = None) -> dict[str, Any]:
+    def served(
+        self, urls: Sequence[str], tokenizer: str, template_kwargs: Mapping[str, Any] | None, longest: int | None = None
+    ) -> dict[str, Any]:
         """Returns the keys for the trainer's servers. Those of the file's policy that still make sense stay.
 
         longest: the most tokens of a row that the trainer is sized for. The servers may allow fewer.
@@ -174,7 +213,11 @@ class JobFile:
         own = self.section("policy")
         remote = self._facts["policy_is_service"]
         policy = {key: value for key, value in own.items() if key in _RENDERING or remote and key not in _OF_ONE_SERVER}
-        policy |= {"kind": "server", "urls": sorted(url if "://" in url else f"http://{url}" for url in urls), "tokenizer": os.path.expanduser(tokenizer)}
+        policy |= {
+            "kind": "server",
+            "urls": sorted(url if "://" in url else f"http://{url}" for url in urls),
+            "tokenizer": os.path.expanduser(tokenizer),
+        }
         if longest and not policy.keys() & {"window", "max_window"}:
             policy["max_window"] = longest
         return {"policy": policy} | template_keys(template_kwargs)

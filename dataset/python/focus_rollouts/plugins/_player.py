@@ -49,7 +49,9 @@ class Player:
     A job on the trainer's servers is paused unless the trainer waits for it, so they can sleep or get weights at any other time.
     """
 
-    def __init__(self, file: JobFile, out: Path, program: Path | None = None, workers: _workers.Workers | None = None) -> None:
+    def __init__(
+        self, file: JobFile, out: Path, program: Path | None = None, workers: _workers.Workers | None = None
+    ) -> None:
         self._workers = dict(workers or {})
         _workers.check(self._workers)
         file.has_workers = bool(self._workers)
@@ -72,14 +74,24 @@ class Player:
             _warnings.record(running.job, code, text)
         _warnings.warn(code, text, category, stacklevel=3, action=action)
 
-    def job(self, name: str, keys: Mapping[str, Any], version: int, weights: str | None = None, state: Mapping[str, Any] | None = None, adapter: str | None = None) -> Job:
+    def job(
+        self,
+        name: str,
+        keys: Mapping[str, Any],
+        version: int,
+        weights: str | None = None,
+        state: Mapping[str, Any] | None = None,
+        adapter: str | None = None,
+    ) -> Job:
         """Returns the job of this name, with these keys and weights.
 
         weights: the folder to load. None: the trainer has sent them to its servers.
         state: what a job that starts goes on from.
         adapter: the name under which the servers have the weights, if those are a LoRA adapter.
         """
-        if name in self._running and (self._running[name].keys != keys or self._running[name].job.trainer != self.trainer):
+        if name in self._running and (
+            self._running[name].keys != keys or self._running[name].job.trainer != self.trainer
+        ):
             self._make_way(name)
         if self._workers and name != "train":  # evaluations have one queue, so they take turns
             for other in self._running.keys() - {"train", name}:
@@ -116,19 +128,26 @@ class Player:
         """Returns a group for each task, and metrics. Then the job rests. In a mixture, the column `data_source` names the source."""
         sources = [str(task.get("data_source") or "") if self.file.mixed else "" for task in tasks]
         if self.file.mixed and not all(sources):
-            raise ValueError("the job has a mixture, so each row of the trainer needs the column data_source with the name of a source")
+            raise ValueError(
+                "the job has a mixture, so each row of the trainer needs the column data_source with the name of a source"
+            )
         if not self.file.mixed:
             batch = job.play(tasks)
             self._played(job)
             return list(batch), logged(batch.metrics)
         threads = ThreadPoolExecutor(len(set(sources)))
         with _caller.waiting():
-            calls = {name: threads.submit(job.play, [t for t, s in zip(tasks, sources) if s == name], source=name) for name in set(sources)}
+            calls = {
+                name: threads.submit(job.play, [t for t, s in zip(tasks, sources) if s == name], source=name)
+                for name in set(sources)
+            }
             threads.shutdown(wait=False)
             _caller.wait_for(list(calls.values()))  # objects run in this thread
         groups = {name: iter(call.result()) for name, call in calls.items()}
         self._played(job)
-        metrics = {f"{name}/{key}": value for name, call in calls.items() for key, value in call.result().metrics.items()}
+        metrics = {
+            f"{name}/{key}": value for name, call in calls.items() for key, value in call.result().metrics.items()
+        }
         return [next(groups[name]) for name in sources], logged(metrics)
 
     def _played(self, job: Job) -> None:
@@ -150,10 +169,21 @@ class Player:
 
     def _start(self, name: str, keys: Mapping[str, Any], version: int, state: Mapping[str, Any] | None) -> _TrainersJob:
         # Trainers reuse their folder with other settings, which one run cannot hold.
-        out = next(path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}")))
+        out = next(
+            path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}"))
+        )
         workers = _workers.for_training(self._workers) if name == "train" else _workers.for_evaluation(self._workers)
         settings = [] if self.file.keys else self.file.settings
-        job = _TrainersJob(self.trainer, self.file.keys or self.file.path, out=out, version=version, set=settings + _assignments(keys), state=state, program=self._program, **workers)
+        job = _TrainersJob(
+            self.trainer,
+            self.file.keys or self.file.path,
+            out=out,
+            version=version,
+            set=settings + _assignments(keys),
+            state=state,
+            program=self._program,
+            **workers,
+        )
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
         return job
@@ -162,7 +192,11 @@ class Player:
         job, keys = self._running[name].job, self._running[name].keys
         for code, text in self._warned:
             _warnings.record(job, code, text)
-        if name == "train" and keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw":
+        if (
+            name == "train"
+            and keys["sampling"]["temperature"] != 1
+            and job.describe()["policy"]["logprob_mode"] == "raw"
+        ):
             self.warn(
                 "logprobs-raw",
                 "the temperature is not 1 and the servers return raw logprobs, so importance ratios to them are wrong: ask the servers for processed ones",

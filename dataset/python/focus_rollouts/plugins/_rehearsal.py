@@ -24,9 +24,18 @@ def rehearse(player: Player, keys: Mapping[str, Any], tasks: str, program: Path 
     file = player.file
     given = {} if file.mixed else {"tasks.path": os.path.abspath(os.path.expanduser(tasks))}
     flags = [f"--set={setting}" for setting in file.settings + _assignments({**keys, **given})]
-    done = subprocess.run([_program.find(program), "doctor", file.path, *flags], env={"FOCUS_PYTHON": sys.executable, **os.environ}, check=False)
+    done = subprocess.run(
+        [_program.find(program), "doctor", file.path, *flags],
+        env={"FOCUS_PYTHON": sys.executable, **os.environ},
+        check=False,
+    )
     if done.returncode == _REFUSED:
         # Only the trainer may be able to read its tasks. If the job itself is wrong, its start is refused next.
-        player.warn("rehearsal-skipped", "the rehearsal could not open the job, for the reason above, so the training starts without it")
+        player.warn(
+            "rehearsal-skipped",
+            "the rehearsal could not open the job, for the reason above, so the training starts without it",
+        )
     elif done.returncode:
-        raise JobError("the rehearsal has failed: mend what its report above names, or skip it with ++focus.rehearse=false")
+        raise JobError(
+            "the rehearsal has failed: mend what its report above names, or skip it with ++focus.rehearse=false"
+        )

@@ -27,14 +27,26 @@ def read_generate(body: Json, engine: Engine) -> Request:
     request = _read(body["token_ids"], body["sampling_params"], engine)
     request.name = f"generate-tokens-{body.get('request_id')}"
     request.scores = "prompt_logprobs" in body["sampling_params"]
-    request.pictures = [base64.b64decode(part["url"].partition(";base64,")[2], validate=True) for part in body.get("content_parts", ())]
+    request.pictures = [
+        base64.b64decode(part["url"].partition(";base64,")[2], validate=True) for part in body.get("content_parts", ())
+    ]
     return request
 
 
 def _read(prompt: list[int], params: Mapping[str, Any], engine: Engine) -> Request:
-    how = Distribution(float(params["temperature"]), int(params["top_k"]), float(params["top_p"]), float(params["min_p"]))
+    how = Distribution(
+        float(params["temperature"]), int(params["top_k"]), float(params["top_p"]), float(params["min_p"])
+    )
     seed = int(params.get("seed", secrets.randbits(63)))  # policy.omit_seeds sends none
-    request = Request(prompt, int(params["max_tokens"]), seed, how, list(params["stop_token_ids"]), list(params.get("stop", ())), int(params["logprobs"]))
+    request = Request(
+        prompt,
+        int(params["max_tokens"]),
+        seed,
+        how,
+        list(params["stop_token_ids"]),
+        list(params.get("stop", ())),
+        int(params["logprobs"]),
+    )
     # On a GPU, an id without an embedding would break the device for the whole process.
     if set(map(type, prompt)) != {int} or min(prompt) < 0 or max(prompt) >= engine.vocabulary:
         raise Refused(f"the prompt must be a list of ids below {engine.vocabulary}, the size of the model's vocabulary")
@@ -59,7 +71,8 @@ def write_completion(request: Request, weights: str) -> Json:
     logprobs = {
         "tokens": [f"token_id:{one}" for one in [*unscored, *(token.id for token in tokens)]],
         "token_logprobs": [None] * len(unscored) + [token.logprob for token in tokens],
-        "top_logprobs": [None] * len(unscored) + [{f"token_id:{one}": value for one, value in token.top.items()} for token in tokens],
+        "top_logprobs": [None] * len(unscored)
+        + [{f"token_id:{one}": value for one, value in token.top.items()} for token in tokens],
     }
     return _answer(request, [] if request.scores else tokens, weights, logprobs)
 
@@ -69,7 +82,9 @@ def write_generate(request: Request, weights: str) -> Json:
     tokens = list(request.tokens)  # after an abort, the engine may add one more
     if not request.scores:
         return _answer(request, tokens, weights, {"content": [{"logprob": token.logprob} for token in tokens]})
-    scores = [{one: {"logprob": value} for one, value in (token.top | {token.id: token.logprob}).items()} for token in tokens]
+    scores = [
+        {one: {"logprob": value} for one, value in (token.top | {token.id: token.logprob}).items()} for token in tokens
+    ]
     return _answer(request, [], weights, {"content": []}) | {"prompt_logprobs": [None, *scores]}
 
 
@@ -82,4 +97,8 @@ def _answer(request: Request, sampled: Sequence[Token], weights: str, logprobs: 
         "stop_reason": request.detail,
         "weight_versions": [{"version": weights, "start": 0, "end": len(sampled)}],
     }
-    return {"choices": [choice], "prompt_token_ids": request.prompt, "usage": {"prompt_tokens": len(request.prompt), "completion_tokens": len(sampled)}}
+    return {
+        "choices": [choice],
+        "prompt_token_ids": request.prompt,
+        "usage": {"prompt_tokens": len(request.prompt), "completion_tokens": len(sampled)},
+    }

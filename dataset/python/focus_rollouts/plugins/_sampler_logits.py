@@ -63,7 +63,9 @@ def _drawn(logprobs: Any, draws: Sequence[float]) -> Any:
 def _tokens(logprobs: Any, ids: Any, top: int) -> list[Token]:
     own = logprobs.gather(1, ids[:, None])[:, 0].tolist()
     if any(map(math.isnan, own)):
-        raise FloatingPointError("the model's logits have NaN or infinity: lower the learning rate, or use bfloat16 in place of float16")
+        raise FloatingPointError(
+            "the model's logits have NaN or infinity: lower the learning rate, or use bfloat16 in place of float16"
+        )
     tokens = [Token(one, logprob, {}) for one, logprob in zip(ids.tolist(), own, strict=True)]
     if top:
         best = logprobs.topk(top)

@@ -15,10 +15,14 @@ from ._sampler_requests import Refused, Request
 def expand(processor: Any, request: Request) -> None:
     """Replaces the one token of each picture in the prompt by all its tokens, as vLLM does, and fills `request.shown`."""
     if not hasattr(processor, "image_processor") or not getattr(processor, "image_token", None):
-        raise Refused(f"a {type(processor).__name__} cannot make the pixels of a picture: pass processing_class=AutoProcessor.from_pretrained(model)")
+        raise Refused(
+            f"a {type(processor).__name__} cannot make the pixels of a picture: pass processing_class=AutoProcessor.from_pretrained(model)"
+        )
     mark = _pixels._picture_token(processor)
     if request.prompt.count(mark) != len(request.pictures):
-        raise Refused(f"the prompt has {processor.image_token} {request.prompt.count(mark)} times for {len(request.pictures)} pictures")
+        raise Refused(
+            f"the prompt has {processor.image_token} {request.prompt.count(mark)} times for {len(request.pictures)} pictures"
+        )
     files = iter(request.pictures)
     ids: list[int] = []
     for one in request.prompt:
@@ -35,7 +39,9 @@ def _expanded(processor: Any, content: bytes) -> tuple[dict[str, Any], list[int]
     entry = _pictures._entry({"sha256": hashlib.sha256(content).hexdigest()}, _pictures.File(lambda: content))
     try:
         [image] = _pictures.decoded([entry])
-        ids = processor(text=[str(processor.image_token)], images=[[image]], add_special_tokens=False, return_tensors="pt")["input_ids"][0].tolist()
+        ids = processor(
+            text=[str(processor.image_token)], images=[[image]], add_special_tokens=False, return_tensors="pt"
+        )["input_ids"][0].tolist()
     except (OSError, ValueError) as error:
         raise Refused(f"{type(processor).__name__} does not take the picture: {error}") from error
     entry.update(length=len(ids), width=image.width, height=image.height)
@@ -44,7 +50,9 @@ def _expanded(processor: Any, content: bytes) -> tuple[dict[str, Any], list[int]
 
 def tensors(processor: Any, rows: Sequence[Sequence[int]], batch: Sequence[Request]) -> dict[str, Any]:
     """Returns the model's arguments for the pictures of a batch, as the loss makes them. rows: the ids before their padding on the left."""
-    made = _pixels.tensors(processor, [_pixels.Shown(ids, request.shown) for ids, request in zip(rows, batch, strict=True)])
+    made = _pixels.tensors(
+        processor, [_pixels.Shown(ids, request.shown) for ids, request in zip(rows, batch, strict=True)]
+    )
     for name in made.keys() & _pixels.FOR_EACH_TOKEN:
         made[name] = torch.nn.utils.rnn.pad_sequence(made[name], batch_first=True, padding_side="left")
     return made

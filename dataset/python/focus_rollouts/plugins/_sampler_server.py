@@ -161,7 +161,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     server: Any
 
     def do_POST(self) -> None:
-        if not hmac.compare_digest(self.headers.get("Authorization", "").encode(), f"Bearer {self.server.key}".encode()):
+        if not hmac.compare_digest(
+            self.headers.get("Authorization", "").encode(), f"Bearer {self.server.key}".encode()
+        ):
             self.close_connection = True  # its body is not read
             self._send(401, {"error": "the key is missing or wrong"})
             return

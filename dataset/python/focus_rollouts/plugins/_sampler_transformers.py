@@ -22,7 +22,15 @@ _RESTART_AFTER = 8
 class TransformersEngine:
     """Runs one batch at a time. Between two batches it keeps nothing in the model or on the device."""
 
-    def __init__(self, model: Any, processor: Any, batch_size: int, *, masks: bool = False, autocast: Callable[[], Any] = contextlib.nullcontext) -> None:
+    def __init__(
+        self,
+        model: Any,
+        processor: Any,
+        batch_size: int,
+        *,
+        masks: bool = False,
+        autocast: Callable[[], Any] = contextlib.nullcontext,
+    ) -> None:
         config = model.config.get_text_config()
         self.window: int = getattr(config, "max_position_embeddings", None) or _UNLIMITED_WINDOW
         self.vocabulary: int = config.vocab_size
@@ -83,7 +91,9 @@ class TransformersEngine:
 
     def _score(self, request: Request) -> None:
         inputs = self._inputs([request])
-        logits = self._model(**inputs, use_cache=False).logits[0, -len(request.prompt) : -1]  # prompt tuning adds rows in front
+        logits = self._model(**inputs, use_cache=False).logits[
+            0, -len(request.prompt) : -1
+        ]  # prompt tuning adds rows in front
         request.tokens = _sampler_logits.scored(logits, inputs["input_ids"][0, 1:], request.top)
         request.end("length")
 
@@ -121,7 +131,9 @@ class TransformersEngine:
         """Draws a token for each request that has not ended. Returns the scores that make `generate` take it."""
         running = [row for row, request in enumerate(batch) if not request.finish]
         requests = [batch[row] for row in running]
-        tokens = _sampler_logits.sampled(logits if len(running) == len(batch) else logits[running], requests, masks=self.masks)
+        tokens = _sampler_logits.sampled(
+            logits if len(running) == len(batch) else logits[running], requests, masks=self.masks
+        )
         ids = [self._tokenizer.pad_token_id] * len(batch)
         for row, token in zip(running, tokens, strict=True):
             self._append(batch[row], token)

@@ -38,7 +38,9 @@ class VllmEngine:
 
     def _add(self, request: Request, running: dict[str, Request]) -> None:
         if request.pictures:
-            request.end("refused", "focus sends no pictures to a colocated vLLM: set vllm_mode='server', or use_vllm=False")
+            request.end(
+                "refused", "focus sends no pictures to a colocated vLLM: set vllm_mode='server', or use_vllm=False"
+            )
             return
         name = uuid.uuid4().hex
         running[name] = request
@@ -67,7 +69,9 @@ def _finish(request: Request, output: Any) -> None:
     [reply] = output.outputs
     if reply.finish_reason not in ("stop", "length"):
         raise RuntimeError(f"vLLM has ended a reply with the reason {reply.finish_reason!r}")
-    ids, logprobs = (request.prompt[1:], output.prompt_logprobs[1:]) if request.scores else (reply.token_ids, reply.logprobs)
+    ids, logprobs = (
+        (request.prompt[1:], output.prompt_logprobs[1:]) if request.scores else (reply.token_ids, reply.logprobs)
+    )
     tokens = [_token(one, entries) for one, entries in zip(ids, logprobs, strict=True)]
     if not request.scores and getattr(reply, "sampling_mask", None) is not None:
         tokens = [token._replace(kept=kept) for token, kept in zip(tokens, reply.sampling_mask.token_ids, strict=True)]
@@ -76,4 +80,8 @@ def _finish(request: Request, output: Any) -> None:
 
 
 def _token(one: int, entries: Mapping[int, Any]) -> Token:
-    return Token(one, entries[one].logprob, {other: entry.logprob for other, entry in entries.items() if entry.logprob > -math.inf})
+    return Token(
+        one,
+        entries[one].logprob,
+        {other: entry.logprob for other, entry in entries.items() if entry.logprob > -math.inf},
+    )

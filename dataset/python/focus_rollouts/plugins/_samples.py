@@ -62,7 +62,9 @@ def with_a_picture(empty: Sample, batch: Iterable[Sample]) -> Sample:
     other = next((s for s in batch if s.pictures), None)
     if other is None:
         return empty
-    return dataclasses.replace(empty, prompt=span(other.shown, other.pictures[0]), pictures=[moved(other.pictures[0], 0)])
+    return dataclasses.replace(
+        empty, prompt=span(other.shown, other.pictures[0]), pictures=[moved(other.pictures[0], 0)]
+    )
 
 
 def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list[Sample]:
@@ -95,9 +97,22 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
         samples = [_sample(row) for row in rows if trainable(row)] or [blank()]
         truncated, own = bool(last["truncated"]), whole is not None
         ends_cut = truncated and any(_ends_cut(row) for row in rows if trainable(row))
-        found.append([
-            dataclasses.replace(s, reward=reward, rewards=rewards, agents=agents, turns=turns, sampled=sampled, truncated=truncated, ends_cut=ends_cut, scored=own) for s in samples
-        ])
+        found.append(
+            [
+                dataclasses.replace(
+                    s,
+                    reward=reward,
+                    rewards=rewards,
+                    agents=agents,
+                    turns=turns,
+                    sampled=sampled,
+                    truncated=truncated,
+                    ends_cut=ends_cut,
+                    scored=own,
+                )
+                for s in samples
+            ]
+        )
     return found
 
 
@@ -133,8 +148,13 @@ def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:
     """Returns the value of each reward, and the other numbers that it returned, such as `acc`."""
     found: dict[str, object] = {}
     for part in info(row).get("rewards", ()):
-        found.update(part["extra"] if isinstance(part.get("extra"), dict) else {}, **({} if agents else {part["name"]: part["value"]}))
-    found.update({f"agents/{name}": reward for name, reward in agents.items()})  # a value of the row would be that of one agent
+        found.update(
+            part["extra"] if isinstance(part.get("extra"), dict) else {},
+            **({} if agents else {part["name"]: part["value"]}),
+        )
+    found.update(
+        {f"agents/{name}": reward for name, reward in agents.items()}
+    )  # a value of the row would be that of one agent
     return {name: float(value) for name, value in found.items() if isinstance(value, (int, float))}
 
 
@@ -143,6 +163,15 @@ def _sample(row: Row) -> Sample:
     weight = sum(w * m for w, m in zip(row["weights"] or [], row["loss_mask"]))
     experts, kept = replayed(row)
     return Sample(
-        row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], old_logprobs(row)[n:], weighted(row)[n:], weight,
-        experts=experts, kept=kept, teacher=taught(row), pictures=row.get("pictures") or (), sampling=_sampling.of_tokens(row)[n:],
+        row["token_ids"][:n],
+        row["token_ids"][n:],
+        row["loss_mask"][n:],
+        old_logprobs(row)[n:],
+        weighted(row)[n:],
+        weight,
+        experts=experts,
+        kept=kept,
+        teacher=taught(row),
+        pictures=row.get("pictures") or (),
+        sampling=_sampling.of_tokens(row)[n:],
     )

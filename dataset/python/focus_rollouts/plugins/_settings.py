@@ -47,17 +47,27 @@ class Known:
 
     def unknown(self, names: Sequence[str]) -> list[str]:
         """Returns the names that are in no list."""
-        listed = [pattern for text in (self.followed, self.harmless, *(only.names for only in self.limited)) for pattern in _patterns(text)]
+        listed = [
+            pattern
+            for text in (self.followed, self.harmless, *(only.names for only in self.limited))
+            for pattern in _patterns(text)
+        ]
         return [name for name in names if not _among(name, listed)]
 
-    def problems(self, settings: Mapping[str, Any], file: JobFile, spelled: Callable[[str], str] = str) -> dict[str, object]:
+    def problems(
+        self, settings: Mapping[str, Any], file: JobFile, spelled: Callable[[str], str] = str
+    ) -> dict[str, object]:
         """Returns a text for each setting that is not allowed with this job. spelled: how the user writes a name."""
         given = {name: value for name, value in settings.items() if value not in (None, "", [], {}, ())}
         found = []
         for only in self.limited:
             if {"all": True, "split": file.split, "tree": file.tree, "turns": file.credits_in_python}[only.jobs]:
                 patterns = list(_patterns(only.names))
-                found += [f"{spelled(name)} is {value!r}: {only.advice}" for name, value in given.items() if _among(name, patterns) and value not in only.values]
+                found += [
+                    f"{spelled(name)} is {value!r}: {only.advice}"
+                    for name, value in given.items()
+                    if _among(name, patterns) and value not in only.values
+                ]
         vouched = os.environ.get(HARMLESS, "").replace(",", " ").split()
         if unknown := [name for name in self.unknown(list(given)) if not _among(name, vouched)]:
             found.append(

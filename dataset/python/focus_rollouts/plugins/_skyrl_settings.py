@@ -16,7 +16,18 @@ from ._settings import (
     flat,
 )
 
-_TOKEN_LOSSES = ["regular", "dual_clip", "cispo", "rollout_is", "clip_cov", "kl_cov", "sapo", "importance_sampling", "dppo", "reinforce"]
+_TOKEN_LOSSES = [
+    "regular",
+    "dual_clip",
+    "cispo",
+    "rollout_is",
+    "clip_cov",
+    "kl_cov",
+    "sapo",
+    "importance_sampling",
+    "dppo",
+    "reinforce",
+]
 _CORRECTION = "trainer.algorithm.off_policy_correction"
 
 KNOWN = Known(
@@ -50,21 +61,60 @@ KNOWN = Known(
         Only("generator.step_wise_trajectories", "the number of rows varies; set it to true", [True]),
         Only("generator.merge_stepwise_output", "it would lose the advantages; remove it"),
         Only("trainer.fully_async: enabled simulate_training", "the plug-in is on-policy; remove it"),
-        Only("trainer.algorithm: advantage_estimator gamma lambd", "the job computes the advantages; remove it, and set `credit` there", ["grpo", 1]),
+        Only(
+            "trainer.algorithm: advantage_estimator gamma lambd",
+            "the job computes the advantages; remove it, and set `credit` there",
+            ["grpo", 1],
+        ),
         Only("trainer.algorithm.use_kl_in_reward", "it would have no effect; use use_kl_loss"),
         Only("trainer.algorithm.dynamic_sampling.type", "it would lose the advantages; use filter", ["filter"]),
         Only("trainer.critic.model.path", "a critic would have no effect; remove it"),
-        Only("generator.zero_reward_on_non_stop", "it would have no effect; use apply_overlong_filtering, or `credit.overlong` in the job"),
-        Only("generator.chat_template.name_or_path", "focus reads the chat template from the model's folder; save it there"),
+        Only(
+            "generator.zero_reward_on_non_stop",
+            "it would have no effect; use apply_overlong_filtering, or `credit.overlong` in the job",
+        ),
+        Only(
+            "generator.chat_template.name_or_path",
+            "focus reads the chat template from the model's folder; save it there",
+        ),
         Only("generator.*sampling_params.repetition_penalty", "focus does not sample with it; remove it", [1]),
-        Only("generator: *sampling_params.stop *sampling_params.additional_kwargs", "focus does not sample with it; remove it"),
-        Only("generator.inference_engine: backend enable_pd", "focus calls the servers itself; use vllm, and do not separate prefill from decode", ["vllm", False]),
-        Only("trainer.algorithm.enable_score_centering", "it needs a logprob for each id of a sampling mask, which focus does not record; set it to false"),
-        Only("trainer.algorithm.loss_reduction", f"{PART_OF_A_ROLLOUT}; set it to token_mean", ["token_mean", "prompt_mean", "seq_mean_token_sum_norm"], "split"),
-        Only("trainer.algorithm.policy_loss_type", f"{PART_OF_A_ROLLOUT}; use a loss of single tokens, such as regular", _TOKEN_LOSSES, "split"),
-        Only("trainer.algorithm.policy_loss_type", f"{OWN_TURNS}; use a loss of single tokens, such as regular", _TOKEN_LOSSES, "turns"),
+        Only(
+            "generator: *sampling_params.stop *sampling_params.additional_kwargs",
+            "focus does not sample with it; remove it",
+        ),
+        Only(
+            "generator.inference_engine: backend enable_pd",
+            "focus calls the servers itself; use vllm, and do not separate prefill from decode",
+            ["vllm", False],
+        ),
+        Only(
+            "trainer.algorithm.enable_score_centering",
+            "it needs a logprob for each id of a sampling mask, which focus does not record; set it to false",
+        ),
+        Only(
+            "trainer.algorithm.loss_reduction",
+            f"{PART_OF_A_ROLLOUT}; set it to token_mean",
+            ["token_mean", "prompt_mean", "seq_mean_token_sum_norm"],
+            "split",
+        ),
+        Only(
+            "trainer.algorithm.policy_loss_type",
+            f"{PART_OF_A_ROLLOUT}; use a loss of single tokens, such as regular",
+            _TOKEN_LOSSES,
+            "split",
+        ),
+        Only(
+            "trainer.algorithm.policy_loss_type",
+            f"{OWN_TURNS}; use a loss of single tokens, such as regular",
+            _TOKEN_LOSSES,
+            "turns",
+        ),
         Only("trainer.algorithm.advantage_batch_normalize", f"{PART_OF_A_ROLLOUT}; remove it", jobs="split"),
-        Only("generator.apply_overlong_filtering", f"{SHARED_TOKENS}; set `credit.overlong: mask` in the job", jobs="tree"),
+        Only(
+            "generator.apply_overlong_filtering",
+            f"{SHARED_TOKENS}; set `credit.overlong: mask` in the job",
+            jobs="tree",
+        ),
         Only(f"{_CORRECTION}.outlier_*", f"{SHARED_TOKENS}; remove it", [], "tree"),
     ],
 )
@@ -81,20 +131,40 @@ def wants_masks(cfg: Any) -> bool:
 def follow(cfg: Any, file: JobFile) -> dict[str, object]:
     """Gives the job SkyRL's settings for advantages. Returns the problems, for `refuse`."""
     own, algorithm, gym = cfg.generator, cfg.trainer.algorithm, cfg.environment.skyrl_gym
-    by_row = algorithm.off_policy_correction.tis_ratio_type not in (None, "token") or algorithm.off_policy_correction.sequence_mask_metric
+    by_row = (
+        algorithm.off_policy_correction.tis_ratio_type not in (None, "token")
+        or algorithm.off_policy_correction.sequence_mask_metric
+    )
     by_token = f"remove {_CORRECTION}.sequence_mask_metric, and set its tis_ratio_type to token"
     unscaled = {} if algorithm.grpo_norm_by_std else file.follow_unscaled("trainer.algorithm.grpo_norm_by_std=false")
     how, held_out = sampling(1, own.sampling_params), own.eval_sampling_params
     replays = getattr(algorithm, "enable_sample_support_replay", False)
     masks = "set trainer.algorithm.enable_sample_support_replay and generator.inference_engine.enable_return_sample_support_set"
-    arrays = file.follow_arrays(how, wants_masks(cfg), own.inference_engine.enable_return_routed_experts, f"{masks}, or remove it from `arrays`")
-    return KNOWN.problems(flat(dataclasses.asdict(cfg)), file) | unscaled | arrays | {
-        "a vLLM that returns sampling masks needs top-k in every request: set generator.eval_sampling_params.top_k, or its temperature to 0":
-            wants_masks(cfg) and held_out and held_out.temperature > 0 and held_out.top_k < 1,
-        "focus gives an observation a message of its own: remove generator.use_conversation_multi_turn": not own.use_conversation_multi_turn and file.section("env"),
-        "environment.skyrl_gym would have no effect: move it to `env.args` of the job": gym != type(gym)(max_env_workers=gym.max_env_workers),
-        f"trainer.algorithm.dynamic_sampling {DROPS_MISTAKES}": file.learns_from_equal_rewards and algorithm.dynamic_sampling.type,
-        f"trainer.algorithm.zero_variance_filter {DROPS_MISTAKES}": file.learns_from_equal_rewards and algorithm.zero_variance_filter,
-        f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
-        f"with top_p, top_k or min_p, the ratio of a whole row is close to 0: {masks}, or {by_token}": by_row and how.truncates and not replays,
-    }
+    arrays = file.follow_arrays(
+        how, wants_masks(cfg), own.inference_engine.enable_return_routed_experts, f"{masks}, or remove it from `arrays`"
+    )
+    return (
+        KNOWN.problems(flat(dataclasses.asdict(cfg)), file)
+        | unscaled
+        | arrays
+        | {
+            "a vLLM that returns sampling masks needs top-k in every request: set generator.eval_sampling_params.top_k, or its temperature to 0": wants_masks(
+                cfg
+            )
+            and held_out
+            and held_out.temperature > 0
+            and held_out.top_k < 1,
+            "focus gives an observation a message of its own: remove generator.use_conversation_multi_turn": not own.use_conversation_multi_turn
+            and file.section("env"),
+            "environment.skyrl_gym would have no effect: move it to `env.args` of the job": gym
+            != type(gym)(max_env_workers=gym.max_env_workers),
+            f"trainer.algorithm.dynamic_sampling {DROPS_MISTAKES}": file.learns_from_equal_rewards
+            and algorithm.dynamic_sampling.type,
+            f"trainer.algorithm.zero_variance_filter {DROPS_MISTAKES}": file.learns_from_equal_rewards
+            and algorithm.zero_variance_filter,
+            f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
+            f"with top_p, top_k or min_p, the ratio of a whole row is close to 0: {masks}, or {by_token}": by_row
+            and how.truncates
+            and not replays,
+        }
+    )

@@ -14,7 +14,10 @@ from ._settings import PART_OF_A_ROLLOUT, Known, Only
 HOOK = "focus_rollouts.trainers.slime_advantages"
 ONE_ADVANTAGE = "slime takes one advantage for each row: use `search: group` without a proposal, and the credit grpo, drgrpo or rloo; or train with TRL, verl or SkyRL"
 _FILTER = "slime.rollout.filter_hub.dynamic_sampling_filters.check_reward_nonzero_std"
-_TO_REWARD, _NOT_SAMPLED = "it would have no effect; move it to `reward` of the job", "focus does not sample with it; remove it"
+_TO_REWARD, _NOT_SAMPLED = (
+    "it would have no effect; move it to `reward` of the job",
+    "focus does not sample with it; remove it",
+)
 
 KNOWN = Known(
     followed="""
@@ -44,14 +47,28 @@ KNOWN = Known(
     """,
     limited=[
         Only("rm_type custom_rm_path reward_key eval_reward_key group_rm rm_url log_reward_category", _TO_REWARD),
-        Only("custom_generate_function_path rollout_sample_hook_path rollout_buffer_url", "it would have no effect; move it to `env` of the job"),
-        Only("rollout_sample_filter_path rollout_all_samples_process_path", "it would have no effect; remove it, and see `credit` of the job"),
+        Only(
+            "custom_generate_function_path rollout_sample_hook_path rollout_buffer_url",
+            "it would have no effect; move it to `env` of the job",
+        ),
+        Only(
+            "rollout_sample_filter_path rollout_all_samples_process_path",
+            "it would have no effect; remove it, and see `credit` of the job",
+        ),
         Only("partial_rollout rollout_stop rollout_stop_token_ids eval_min_new_tokens", _NOT_SAMPLED),
         Only("dynamic_sampling_filter_path", f"the plug-in follows only {_FILTER}", [_FILTER]),
         Only("apply_chat_template", "focus applies the chat template itself; remove it"),
-        Only("advantage_estimator", "the job computes the advantages; set it to grpo, gspo or cispo", ["grpo", "gspo", "cispo"]),
+        Only(
+            "advantage_estimator",
+            "the job computes the advantages; set it to grpo, gspo or cispo",
+            ["grpo", "gspo", "cispo"],
+        ),
         Only("gamma lambd", "the job computes the advantages; set `credit` there", [1]),
-        Only("rewards_normalization", "the job compares the rollouts of a task; remove --disable-rewards-normalization", [True]),
+        Only(
+            "rewards_normalization",
+            "the job compares the rollouts of a task; remove --disable-rewards-normalization",
+            [True],
+        ),
         Only("update_weights_interval", "rows would name weights that the engines do not have; set it to 1", [1]),
         Only("log_passrate", "it needs exactly one row for each rollout, which folds and failures break; remove it"),
         Only("advantage_estimator", f"{PART_OF_A_ROLLOUT}; set it to grpo or cispo", ["grpo", "cispo"], "split"),
@@ -63,7 +80,10 @@ KNOWN_OF_EVALUATION = Known(
     harmless="no_stop_trim eval_task_timeout min_eval_samples eval_early_stop_*",
     limited=[
         Only("rm_type custom_rm_path reward_model", _TO_REWARD),
-        Only("custom_generate_function_path app_service message_processor remote_environment", "it would have no effect; move it to `env` of the job"),
+        Only(
+            "custom_generate_function_path app_service message_processor remote_environment",
+            "it would have no effect; move it to `env` of the job",
+        ),
         Only("stop stop_token_ids min_new_tokens", _NOT_SAMPLED),
         Only("repetition_penalty", _NOT_SAMPLED, [1]),
         Only("apply_chat_template", "focus applies the chat template itself; remove it"),
@@ -75,13 +95,20 @@ def flags_of(args: Any) -> dict[str, Any]:
     """Returns slime's own flags, without those of Megatron and SGLang. It reads their source, because the parser imports both."""
     spec = importlib.util.find_spec("slime.utils.arguments")
     assert spec and spec.origin
-    names = {name.replace("-", "_") for name in re.findall(r'(?:"--|dest=")([\w-]+)"', pathlib.Path(spec.origin).read_text(encoding="utf-8"))}
+    names = {
+        name.replace("-", "_")
+        for name in re.findall(r'(?:"--|dest=")([\w-]+)"', pathlib.Path(spec.origin).read_text(encoding="utf-8"))
+    }
     return {name: value for name, value in vars(args).items() if name in names}
 
 
 def for_rewards(args: Any) -> dict[str, Any]:
     """Returns what rewards get from slime. Its texts are left out, because they go to workers too and can hold keys."""
-    numbers = {name: value for name, value in vars(args).items() if value is None or isinstance(value, (int, float)) and math.isfinite(value)}
+    numbers = {
+        name: value
+        for name, value in vars(args).items()
+        if value is None or isinstance(value, (int, float)) and math.isfinite(value)
+    }
     return {"name": "slime", "max_steps": args.num_rollout, "args": numbers | {"hf_checkpoint": args.hf_checkpoint}}
 
 
@@ -90,16 +117,37 @@ def follow(args: Any, file: JobFile) -> dict[str, object]:
     found = KNOWN.problems(flags_of(args), file, lambda name: f"--{name.replace('_', '-')}")
     for dataset in args.eval_datasets or ():
         found |= KNOWN_OF_EVALUATION.problems(vars(dataset), file, "{} of an evaluation".format)
-    if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:  # slime switches it off for single rollouts
+    if (
+        args.grpo_std_normalization is False and args.n_samples_per_prompt > 1
+    ):  # slime switches it off for single rollouts
         found |= file.follow_unscaled("--disable-grpo-std-normalization")
     how = Sampling(1, None, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)
-    return found | file.follow_arrays(how, how.top_p < 1, args.use_rollout_routing_replay, "set --rollout-top-p below 1, or remove it from `arrays`") | {
-        "SGLang returns the ids that top-p kept only with top-k: add --rollout-top-k, for example 1024": how.top_p < 1 and (how.top_k or 0) < 1,
-        "with --opd-type sglang, the job asks the teacher: give it, or each of its sources, the key `teacher`": args.opd_type == "sglang" and not all(file.teachers),
-        "slime's own teacher would replace that of the job: set --opd-type sglang, or remove `teacher`": args.opd_type == "megatron" and any(file.teachers),
-        ONE_ADVANTAGE: file.tree or file.section("search").get("proposal") or not file.credits_per_rollout,
-        "slime has no place for more rollouts than --n-samples-per-prompt: lower search.until_spread to that, or remove it":
-            (file.section("search").get("until_spread") or 0) > args.n_samples_per_prompt,
-        f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {HOOK}": args.custom_reward_post_process_path != HOOK,
-        "with folds, slime's ranks cannot divide the rows evenly: add --use-dynamic-batch-size": file.split and args.use_dynamic_batch_size is False,
-    }
+    return (
+        found
+        | file.follow_arrays(
+            how,
+            how.top_p < 1,
+            args.use_rollout_routing_replay,
+            "set --rollout-top-p below 1, or remove it from `arrays`",
+        )
+        | {
+            "SGLang returns the ids that top-p kept only with top-k: add --rollout-top-k, for example 1024": how.top_p
+            < 1
+            and (how.top_k or 0) < 1,
+            "with --opd-type sglang, the job asks the teacher: give it, or each of its sources, the key `teacher`": args.opd_type
+            == "sglang"
+            and not all(file.teachers),
+            "slime's own teacher would replace that of the job: set --opd-type sglang, or remove `teacher`": args.opd_type
+            == "megatron"
+            and any(file.teachers),
+            ONE_ADVANTAGE: file.tree or file.section("search").get("proposal") or not file.credits_per_rollout,
+            "slime has no place for more rollouts than --n-samples-per-prompt: lower search.until_spread to that, or remove it": (
+                file.section("search").get("until_spread") or 0
+            )
+            > args.n_samples_per_prompt,
+            f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {HOOK}": args.custom_reward_post_process_path
+            != HOOK,
+            "with folds, slime's ranks cannot divide the rows evenly: add --use-dynamic-batch-size": file.split
+            and args.use_dynamic_batch_size is False,
+        }
+    )

@@ -70,8 +70,16 @@ class _Blocks:
                 seen &= packed.positions[: own.stop] > packed.positions[own].min() - window
             self.spans.append((own, torch.as_tensor(np.flatnonzero(seen), device=device)))
 
-    def attend(self, own: slice, seen: torch.Tensor, scale: float, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor) -> torch.Tensor:
-        mask = _sees(torch.arange(own.start, own.stop, device=seen.device)[:, None], seen, self._ends, self._positions, self._window)
+    def attend(
+        self, own: slice, seen: torch.Tensor, scale: float, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor
+    ) -> torch.Tensor:
+        mask = _sees(
+            torch.arange(own.start, own.stop, device=seen.device)[:, None],
+            seen,
+            self._ends,
+            self._positions,
+            self._window,
+        )
         # With a mask, enable_gqa makes CUDA fall back to the kernel that stores all scores.
         key, value = (x.repeat_interleave(query.size(1) // x.size(1), 1) for x in (key, value))
         with sdpa_kernel(_WITHOUT_CUDNN):
@@ -89,12 +97,16 @@ class _Blockwise(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
     """All tensors have the shape [1, heads, N, size of a head]."""
 
     @staticmethod
-    def forward(ctx: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, blocks: _Blocks, scale: float) -> torch.Tensor:
+    def forward(
+        ctx: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, blocks: _Blocks, scale: float
+    ) -> torch.Tensor:
         ctx.save_for_backward(query, key, value)
         ctx.blocks, ctx.scale = blocks, scale
         out = torch.empty_like(query)
         for own, seen in blocks.spans:
-            out[:, :, own] = blocks.attend(own, seen, scale, query[:, :, own], key.index_select(2, seen), value.index_select(2, seen))
+            out[:, :, own] = blocks.attend(
+                own, seen, scale, query[:, :, own], key.index_select(2, seen), value.index_select(2, seen)
+            )
         return out
 
     @staticmethod
@@ -102,9 +114,13 @@ class _Blockwise(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
         query, key, value = (x.detach() for x in ctx.saved_tensors)
         of_query = torch.empty_like(query)
         # Hundreds of blocks add to the gradient of an early token, which 16 bits would round away.
-        of_key, of_value = (torch.zeros_like(x, dtype=torch.promote_types(x.dtype, torch.float32)) for x in (key, value))
+        of_key, of_value = (
+            torch.zeros_like(x, dtype=torch.promote_types(x.dtype, torch.float32)) for x in (key, value)
+        )
         for own, seen in ctx.blocks.spans:
-            given = [x.requires_grad_() for x in (query[:, :, own], key.index_select(2, seen), value.index_select(2, seen))]
+            given = [
+                x.requires_grad_() for x in (query[:, :, own], key.index_select(2, seen), value.index_select(2, seen))
+            ]
             with torch.enable_grad():
                 out = ctx.blocks.attend(own, seen, ctx.scale, *given)
             found = torch.autograd.grad(out, given, grads[0][:, :, own])
@@ -114,7 +130,9 @@ class _Blockwise(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
         return of_query, of_key.to(key.dtype), of_value.to(value.dtype), None, None
 
 
-def _attend(module: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, _: Any, *, scaling: float, **more: Any) -> tuple[torch.Tensor, None]:
+def _attend(
+    module: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, _: Any, *, scaling: float, **more: Any
+) -> tuple[torch.Tensor, None]:
     device = query.device.type
     if torch.is_autocast_enabled(device):  # it is off in the backward pass
         query, key, value = (x.to(torch.get_autocast_dtype(device)) for x in (query, key, value))
@@ -124,7 +142,9 @@ def _attend(module: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Te
 
 def _attentions(model: Any) -> list[Any]:
     """FSDP's activation checkpointing wraps them, and its backward pass calls only the inner module."""
-    return [getattr(layer.self_attn, "_checkpoint_wrapped_module", layer.self_attn) for layer in model.base_model.layers]
+    return [
+        getattr(layer.self_attn, "_checkpoint_wrapped_module", layer.self_attn) for layer in model.base_model.layers
+    ]
 
 
 class _Switch:

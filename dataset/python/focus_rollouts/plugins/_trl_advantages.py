@@ -36,15 +36,21 @@ def over_batch(rewards: Rewards, weights: Sequence[float], aggregation: str) -> 
     everyone = [total for group in totals for total in group]
     spread = deviation(everyone)
     baselines = [mean(everyone if each_first else group) for group in totals]
-    return [[_or_zero((total - baseline) / (spread + EPS)) for total in group] for group, baseline in zip(totals, baselines)], spread
+    return [
+        [_or_zero((total - baseline) / (spread + EPS)) for total in group] for group, baseline in zip(totals, baselines)
+    ], spread
 
 
 def _normalised(group: Sequence[Sequence[float]]) -> list[list[float]]:
     moments = [(mean(column), deviation(column)) for column in zip(*group)]
-    return [[(value - middle) / (spread + EPS) for value, (middle, spread) in zip(rollout, moments)] for rollout in group]
+    return [
+        [(value - middle) / (spread + EPS) for value, (middle, spread) in zip(rollout, moments)] for rollout in group
+    ]
 
 
-def _totals(group: Sequence[Sequence[float]], terms: Sequence[Sequence[float]], weights: Sequence[float]) -> list[float]:
+def _totals(
+    group: Sequence[Sequence[float]], terms: Sequence[Sequence[float]], weights: Sequence[float]
+) -> list[float]:
     sums = [sum(weight * _or_zero(term) for weight, term in zip(weights, rollout)) for rollout in terms]
     return [math.nan if all(map(math.isnan, rollout)) else total for rollout, total in zip(group, sums)]
 

@@ -44,7 +44,9 @@ class Episode:
         try:
             self.environment = self._generation.take_environment(self._source)
             self._borrowed = True
-            observation = self.environment.reset(**copy.deepcopy(columns))  # or the rollouts of a group would share a board
+            observation = self.environment.reset(
+                **copy.deepcopy(columns)
+            )  # or the rollouts of a group would share a board
             self.prompt = _with_observation(self.prompt, observation)
         except Exception as error:
             self._generation.errors.append(error)
@@ -72,7 +74,9 @@ class Episode:
         return result if isinstance(result, dict) or _is_blocks(result) else str(result)  # a dict can name a mistake
 
     def _note(self, name: str, result: object) -> None:
-        self.results[-1].append({"role": "tool", "name": name, "content": result if isinstance(result, list) else str(result)})
+        self.results[-1].append(
+            {"role": "tool", "name": name, "content": result if isinstance(result, list) else str(result)}
+        )
 
     def _typed(self, name: str, arguments: Any) -> Any:
         """Lets the parser of transformers cast the arguments, as it does in TRL: "2" becomes 2 for an integer."""
@@ -81,7 +85,9 @@ class Episode:
             return arguments
         text = json.dumps({"function": {"name": name, "arguments": arguments}})
         tools = [{"type": "function", "function": schema} for schema in self._focus_relays]
-        return tokenizer.parse_response(text, _ONE_CALL, prefix="\n", tools=tools)["tool_calls"]["function"]["arguments"]
+        return tokenizer.parse_response(text, _ONE_CALL, prefix="\n", tools=tools)["tool_calls"]["function"][
+            "arguments"
+        ]
 
     def _tool(self, name: str) -> Any:
         standalone = Internals(self._generation.trainer).standalone_tools
@@ -109,7 +115,9 @@ def _is_blocks(result: object) -> bool:
     """Tells texts and pictures from a list of data, such as the rows of a query."""
     if not isinstance(result, list) or not result:
         return False
-    return all(isinstance(part, dict) and part.get("type") in ("text", "image") and part["type"] in part for part in result)
+    return all(
+        isinstance(part, dict) and part.get("type") in ("text", "image") and part["type"] in part for part in result
+    )
 
 
 def _with_observation(prompt: Any, observation: Any) -> Any:

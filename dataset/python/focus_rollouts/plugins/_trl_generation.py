@@ -48,7 +48,9 @@ class Generation:
             return None
         name: str | None = self.rows[place].get("environment")
         if name not in self.idle:
-            raise ValueError(f"the column `environment` of a row is {name!r}, and environment_factory has only {', '.join(self.idle)}")
+            raise ValueError(
+                f"the column `environment` of a row is {name!r}, and environment_factory has only {', '.join(self.idle)}"
+            )
         return name
 
     def take_environment(self, source: str | None) -> Any:

@@ -38,8 +38,13 @@ def _problems(model: Any) -> dict[str, object]:
     embeddings = base.get_input_embeddings(), base.get_output_embeddings()
     return {
         f"{cannot} other adapters than LoRA: use a LoraConfig": any(config.peft_type != "LORA" for config in configs),
-        f"{cannot} into a quantized model: remove quantization_config, or set use_vllm=True": getattr(base, "is_quantized", False),
+        f"{cannot} into a quantized model: remove quantization_config, or set use_vllm=True": getattr(
+            base, "is_quantized", False
+        ),
         # The one tensor of both layers would get the adapter of only one of them.
-        f"{cannot} an adapter on tied embeddings: remove them from target_modules":
-            base.config.get_text_config().tie_word_embeddings and any(hasattr(layer, "lora_A") for layer in embeddings),
-    } | {f"{cannot} LoRA with {name}: remove it": any(getattr(config, name, None) for config in configs) for name in _NOT_MERGED}
+        f"{cannot} an adapter on tied embeddings: remove them from target_modules": base.config.get_text_config().tie_word_embeddings
+        and any(hasattr(layer, "lora_A") for layer in embeddings),
+    } | {
+        f"{cannot} LoRA with {name}: remove it": any(getattr(config, name, None) for config in configs)
+        for name in _NOT_MERGED
+    }

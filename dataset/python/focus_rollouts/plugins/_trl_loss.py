@@ -51,7 +51,9 @@ class RowsTrainer(Hooked):
 
     def __init__(self, *args: Any, **more: Any) -> None:
         super().__init__(*args, **more)
-        refuse("TRL", parallelism_problems(self.accelerator.parallelism_config))  # also the launcher or the model can set it
+        refuse(
+            "TRL", parallelism_problems(self.accelerator.parallelism_config)
+        )  # also the launcher or the model can set it
 
     def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
         """Returns the rows for the prompts of all ranks, the same on each."""
@@ -75,7 +77,9 @@ class RowsTrainer(Hooked):
         parts: list[Tensors] = trl.buffered_inputs[trl.micro_step % steps]
         return parts
 
-    def compute_loss(self, model: Any, inputs: list[Tensors], return_outputs: bool = False, num_items_in_batch: Any = None) -> Any:
+    def compute_loss(
+        self, model: Any, inputs: list[Tensors], return_outputs: bool = False, num_items_in_batch: Any = None
+    ) -> Any:
         """Returns the loss of a step. Only the backward pass of its last part is left to the caller."""
         earlier = 0.0
         for part in inputs[:-1]:
@@ -145,7 +149,11 @@ class RowsTrainer(Hooked):
             packs = self._packs(of_all_ranks, limit, len(together))
             for at, step in enumerate(together):
                 parts = packs[at :: len(together)]
-                dealt.append([self._packed_pass(part) | scale(len(part), len(parts)) for part in parts] if packs else by_length(step))
+                dealt.append(
+                    [self._packed_pass(part) | scale(len(part), len(parts)) for part in parts]
+                    if packs
+                    else by_length(step)
+                )
         return dealt
 
     def _within_updates(self, steps: int) -> list[range]:
@@ -184,7 +192,10 @@ class RowsTrainer(Hooked):
         else:
             return
         self._warns_of_repeats = False
-        self._warn("packs-repeat", f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`")
+        self._warn(
+            "packs-repeat",
+            f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`",
+        )
 
     def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
         """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
@@ -195,7 +206,10 @@ class RowsTrainer(Hooked):
 
             def order(placed: tuple[int, Sample]) -> tuple[list[int], int]:
                 at, row = placed
-                updates = [(first + i * steps + at // size) // self.args.gradient_accumulation_steps for i in range(self.num_iterations)]
+                updates = [
+                    (first + i * steps + at // size) // self.args.gradient_accumulation_steps
+                    for i in range(self.num_iterations)
+                ]
                 return updates, len(row.response) if any(row.mask) else 0
 
             own = [row for _, row in sorted(enumerate(own[i] for i in torch.randperm(len(own)).tolist()), key=order)]
@@ -204,8 +218,15 @@ class RowsTrainer(Hooked):
         for together in self._within_updates(steps):
             rows = own[together.start * size : together.stop * size]
             packs = [] if bound_to_passes(self) else self._packs_of_size(rows, size)
-            parts += map(self._packed_pass, packs) if packs else [self._pass(rows[at : at + size]) for at in range(0, len(rows), size)]
-        return [[part | {"advantages": part["advantages"][:, 0], "share": 1, "num_items_in_batch": weight}] for part in parts]
+            parts += (
+                map(self._packed_pass, packs)
+                if packs
+                else [self._pass(rows[at : at + size]) for at in range(0, len(rows), size)]
+            )
+        return [
+            [part | {"advantages": part["advantages"][:, 0], "share": 1, "num_items_in_batch": weight}]
+            for part in parts
+        ]
 
     def _packs_of_size(self, rows: Sequence[Sample], size: int) -> list[list[Sample]]:
         """Returns packs of `size` rows each, or none if single rows are cheaper. So no other rank needs to know."""
@@ -218,21 +239,30 @@ class RowsTrainer(Hooked):
 
     def _pass(self, rows: Sequence[Sample]) -> Tensors:
         """Returns a pass of exactly these rows, packed if that is cheaper."""
-        return self._packed_pass(rows) if self._packs_of_size(rows, len(rows)) else self._with_logprobs(self._tensors(rows))
+        return (
+            self._packed_pass(rows)
+            if self._packs_of_size(rows, len(rows))
+            else self._with_logprobs(self._tensors(rows))
+        )
 
     def _packed_pass(self, rows: Sequence[Sample]) -> Tensors:
         if not any(any(s.mask) for s in rows):
             return self._with_logprobs(self._tensors([blank()] * len(rows)))
         if not self._told_of_packing and self.accelerator.is_main_process:
             self._told_of_packing = True
-            print("focus: FocusTrainer packs rows with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single rows and the model's own attention.", file=sys.stderr)
+            print(
+                "focus: FocusTrainer packs rows with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single rows and the model's own attention.",
+                file=sys.stderr,
+            )
         # The pack has the prompts and sampling masks. Padded for hundreds of rows, they would take much memory.
         responses = [dataclasses.replace(s, prompt=s.prompt[-1:], kept=None) for s in rows]
         return self._with_logprobs(self._tensors(responses) | {"packed": Packed(rows)})
 
     def _tensors(self, rows: Sequence[Sample]) -> Tensors:
         def padded(lists: Sequence[Sequence[float]], side: str = "right", value: int = 0) -> Any:
-            return pad([torch.tensor(one) for one in lists], value, side, self.pad_to_multiple_of).to(self.accelerator.device)
+            return pad([torch.tensor(one) for one in lists], value, side, self.pad_to_multiple_of).to(
+                self.accelerator.device
+            )
 
         pad_id = Internals(self).tokenizer.pad_token_id
         part = {
@@ -252,8 +282,12 @@ class RowsTrainer(Hooked):
 
     def _with_logprobs(self, part: Tensors) -> Tensors:
         """Adds the logprobs of the old policy and of the reference, if the loss needs them."""
-        if self.model.training and self.args.gradient_accumulation_steps % (self.args.steps_per_generation * self.num_iterations):
-            part["old_per_token_logps"] = self._logprobs(self.model, part)  # the weights change before all rows are trained
+        if self.model.training and self.args.gradient_accumulation_steps % (
+            self.args.steps_per_generation * self.num_iterations
+        ):
+            part["old_per_token_logps"] = self._logprobs(
+                self.model, part
+            )  # the weights change before all rows are trained
         if self.beta and self.ref_model is not None:
             part["ref_per_token_logps"] = self._logprobs(self.ref_model, part)
         elif self.beta:
@@ -264,21 +298,34 @@ class RowsTrainer(Hooked):
 
     def _pictures(self, rows: Sequence[Sample]) -> Tensors:
         """Returns the arguments for pictures that TRL's loss hands to the model. Without pictures there are none."""
-        made = _pixels.tensors(self.processing_class, [s.shown for s in rows])  # it also checks the processor against the ids
+        made = _pixels.tensors(
+            self.processing_class, [s.shown for s in rows]
+        )  # it also checks the processor against the ids
         if not made:
             return {}
-        listed = {"images": [_pictures.decoded(s.pictures) for s in rows], "num_images": [len(s.pictures) for s in rows]}
+        listed = {
+            "images": [_pictures.decoded(s.pictures) for s in rows],
+            "num_images": [len(s.pictures) for s in rows],
+        }
         if "images" in forward_parameters():  # TRL makes the tensors itself
             return listed
         for name in made.keys() & _pixels.FOR_EACH_TOKEN:  # a response has pictures too, if tools return them
-            prompts = pad([types[: len(s.prompt)] for types, s in zip(made[name], rows)], 0, "left", self.pad_to_multiple_of)
-            responses = pad([types[len(s.prompt) :] for types, s in zip(made[name], rows)], 0, "right", self.pad_to_multiple_of)
+            prompts = pad(
+                [types[: len(s.prompt)] for types, s in zip(made[name], rows)], 0, "left", self.pad_to_multiple_of
+            )
+            responses = pad(
+                [types[len(s.prompt) :] for types, s in zip(made[name], rows)], 0, "right", self.pad_to_multiple_of
+            )
             made[name] = torch.cat([prompts, responses], dim=1)
         return {name: tensor.to(self.accelerator.device) for name, tensor in made.items()} | listed
 
     def _logprobs(self, model: Any, part: Tensors) -> Any:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
-        with torch.no_grad(), self._reading(part), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
+        with (
+            torch.no_grad(),
+            self._reading(part),
+            disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs),
+        ):
             return Internals(self).logprobs(model, ids, mask, part["completion_ids"].size(1), part)
 
 

@@ -59,8 +59,15 @@ def metrics_of(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
     metrics: dict[str, float] = {"num_tokens": sum(one.rows[0]["prompt_len"] + one.length for one in everyone)}
     if not everyone:
         return metrics
-    for name, lengths in ("length", [one.length for one in everyone]), ("terminated_length", [one.length for one in everyone if not one.clipped] or [0]):
-        metrics |= {f"completions/mean_{name}": mean(lengths), f"completions/min_{name}": min(lengths), f"completions/max_{name}": max(lengths)}
+    for name, lengths in (
+        ("length", [one.length for one in everyone]),
+        ("terminated_length", [one.length for one in everyone if not one.clipped] or [0]),
+    ):
+        metrics |= {
+            f"completions/mean_{name}": mean(lengths),
+            f"completions/min_{name}": min(lengths),
+            f"completions/max_{name}": max(lengths),
+        }
     metrics["completions/clipped_ratio"] = mean(one.clipped for one in everyone)
     if any(one.rows[0]["tools"] not in (None, "[]") for one in everyone):
         calls = sum(one.calls for one in everyone)
@@ -92,7 +99,11 @@ def _of_each_reward(everyone: Sequence[Completion]) -> dict[str, float]:
         for name, value in one.rewards:
             columns[name][earlier[name]].append(value)
             earlier[name] += 1
-    return {f"rewards/{name}/{kind}": mean(map(of, same.values())) for name, same in columns.items() for kind, of in (("mean", mean), ("std", deviation))}
+    return {
+        f"rewards/{name}/{kind}": mean(map(of, same.values()))
+        for name, same in columns.items()
+        for kind, of in (("mean", mean), ("std", deviation))
+    }
 
 
 def add_to_table(trainer: Any, everyone: Sequence[Completion]) -> None:

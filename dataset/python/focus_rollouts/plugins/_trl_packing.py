@@ -22,17 +22,25 @@ def unpackable(trainer: Any, ours: type) -> str:
     """Returns why the trainer must compute single rows, or "" if it may pack. ours: the class whose loss can read a pack."""
     model, args = trainer.model, trainer.args
     adapters = model.peft_config.values() if is_peft_model(model) else ()
-    overridden = [name for name in METHODS_OF_THE_LOSS if getattr(getattr(trainer, name), "__func__", None) is not getattr(ours, name)]
+    overridden = [
+        name
+        for name in METHODS_OF_THE_LOSS
+        if getattr(getattr(trainer, name), "__func__", None) is not getattr(ours, name)
+    ]
     devices = set((getattr(model, "hf_device_map", None) or {}).values())
     problems = {
         f"{type(trainer).__name__} overrides {', '.join(overridden)}": overridden,
         "the load-balancing loss counts a shared token in each row, unless router_aux_loss_coef is 0": trainer.aux_loss_enabled,
         "the noise of neftune_noise_alpha depends on the length of the input": args.neftune_noise_alpha,
         # Prompt tuning adds tokens, and aLoRA looks for the last place of its tokens in a row.
-        "the adapter is not LoRA or DoRA": any(one.peft_type != "LORA" or getattr(one, "alora_invocation_tokens", None) for one in adapters),
+        "the adapter is not LoRA or DoRA": any(
+            one.peft_type != "LORA" or getattr(one, "alora_invocation_tokens", None) for one in adapters
+        ),
         "the adapter has layer_replication": any(getattr(one, "layer_replication", None) for one in adapters),
         "the model is compiled": trainer.accelerator.state.dynamo_plugin.backend != "NO" or hasattr(model, "_orig_mod"),
-        "one forward pass uses several devices": args.n_gpu > 1 or len(devices) > 1 or getattr(trainer.accelerator.parallelism_config, "non_data_parallel_size", 1) > 1,
+        "one forward pass uses several devices": args.n_gpu > 1
+        or len(devices) > 1
+        or getattr(trainer.accelerator.parallelism_config, "non_data_parallel_size", 1) > 1,
     }
     return _tree_attention.unsupported(_base(model)) or next((text for text, found in problems.items() if found), "")
 
@@ -66,7 +74,9 @@ class Packed:
         prompts = np.array([len(row.prompt) for row in rows])
         self._columns = self._pack.positions[self._pack.predictors] + 1 - prompts[self._pack.rows]
         self._support = None
-        if masks := {number: trl_mask(row.kept, row.response) for number, row in enumerate(rows) if row.kept is not None}:
+        if masks := {
+            number: trl_mask(row.kept, row.response) for number, row in enumerate(rows) if row.kept is not None
+        }:
             self._support = np.full((len(self._columns), max(mask.shape[1] for mask in masks.values())), -1)
             for number, mask in masks.items():
                 own = self._pack.rows == number
@@ -75,7 +85,10 @@ class Packed:
     def scores(self, model: Any, accelerator: Any, width: int) -> tuple[torch.Tensor, torch.Tensor | None]:
         """Returns the logprobs and entropies of the responses, of shape [rows, width]. Tokens that are not trained get 0."""
         base, device = _base(accelerator.unwrap_model(model)), accelerator.device
-        predictors, targets, rows, columns = (torch.as_tensor(x, device=device) for x in (self._pack.predictors, self._pack.targets, self._pack.rows, self._columns))
+        predictors, targets, rows, columns = (
+            torch.as_tensor(x, device=device)
+            for x in (self._pack.predictors, self._pack.targets, self._pack.rows, self._columns)
+        )
         given = _tree_attention.inputs(base, self._pack, device)
         if self._support is not None:
             given["support_ids"] = torch.as_tensor(self._support, device=device)[None]
@@ -101,4 +114,10 @@ def _as_row(sample: Sample) -> Any:
     """Returns a row for `pack` with only ids and a mask, because TRL's tensors have the other numbers."""
     ids = np.array(sample.prompt + sample.response, np.int64)
     unused = dict.fromkeys(("logprobs", "advantages", "weights"), np.broadcast_to(np.float32(0), len(ids)))
-    return {"valid": 1, "token_ids": ids, "loss_mask": [0] * len(sample.prompt) + sample.mask, "anchor_logprobs": None, **unused}
+    return {
+        "valid": 1,
+        "token_ids": ids,
+        "loss_mask": [0] * len(sample.prompt) + sample.mask,
+        "anchor_logprobs": None,
+        **unused,
+    }

@@ -35,7 +35,10 @@ def write_template(trainer: Any, folder: str, prompt: Any) -> str:
     """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL. Returns the template."""
     template = _for_text(Internals(trainer), prompt) if isinstance(prompt, str) else _for_messages(trainer)
     # The job refuses a variable that its template never reads. TRL ignores it, so a script keeps it when the model changes.
-    template = "".join("{%- set focus_unused = " + name + " -%}{{ '' }}" for name in trainer.args.chat_template_kwargs or ()) + template
+    template = (
+        "".join("{%- set focus_unused = " + name + " -%}{{ '' }}" for name in trainer.args.chat_template_kwargs or ())
+        + template
+    )
     shutil.rmtree(pathlib.Path(folder, "additional_chat_templates"), ignore_errors=True)
     pathlib.Path(folder, "chat_template.jinja").write_text(template, encoding="utf-8")
     pathlib.Path(folder, "generation_config.json").write_text(json.dumps({"eos_token_id": trainer.eos_token_ids}))
@@ -50,7 +53,9 @@ def _for_text(internals: Internals, prompt: str) -> str:
     encoded = tokenizer("a", add_special_tokens=adds, return_special_tokens_mask=True)
     tokens = tokenizer.convert_ids_to_tokens(encoded["input_ids"])
     own = [i for i, added in enumerate(encoded["special_tokens_mask"]) if not added]
-    return _PLAIN_TEXT.replace("BEFORE", _literal("".join(tokens[: own[0]]))).replace("AFTER", _literal("".join(tokens[own[-1] + 1 :])))
+    return _PLAIN_TEXT.replace("BEFORE", _literal("".join(tokens[: own[0]]))).replace(
+        "AFTER", _literal("".join(tokens[own[-1] + 1 :]))
+    )
 
 
 def _for_messages(trainer: Any) -> str:
@@ -72,5 +77,8 @@ def warn_of_other_ids(trainer: Any, prompt: Any, source: str | None, ids: list[i
         return False
     at = next(i for i, (a, b) in enumerate(zip([*theirs, -1], [*ids, -2])) if a != b)
     want, got = (Internals(trainer).tokenizer.convert_ids_to_tokens(one[at : at + 8]) for one in (theirs, ids))
-    trainer._player.warn("prompt-differs", f"from its token {at} on, a prompt has {got}, where GRPOTrainer has {want}; see the differences in `focus help reference/trainers`")
+    trainer._player.warn(
+        "prompt-differs",
+        f"from its token {at} on, a prompt has {got}, where GRPOTrainer has {want}; see the differences in `focus help reference/trainers`",
+    )
     return True

@@ -46,8 +46,17 @@ async def score(generation: Generation, place: int, rollouts: list[Rollout]) -> 
     completions = [_completion(trainer, prompt, one, tools) for prompt, one in zip(prompts, rollouts)]
     extra: dict[str, list[Any]] = collections.defaultdict(list)
     row = generation.rows[place]
-    given: dict[str, Any] = {name: [copy.deepcopy(value) for _ in rollouts] for name, value in row.items() if name not in ("prompt", "completion")}
-    given |= {"prompts": prompts, "completions": completions, "completion_ids": [one.ids for one in rollouts], "trainer_state": trainer.state}
+    given: dict[str, Any] = {
+        name: [copy.deepcopy(value) for _ in rollouts]
+        for name, value in row.items()
+        if name not in ("prompt", "completion")
+    }
+    given |= {
+        "prompts": prompts,
+        "completions": completions,
+        "completion_ids": [one.ids for one in rollouts],
+        "trainer_state": trainer.state,
+    }
     given["log_extra"] = lambda column, values: extra[column].extend(values)
     given["log_metric"] = lambda name, value: generation.logged[name].append(float(value))
     if trainer.environment_factories:
@@ -58,12 +67,18 @@ async def score(generation: Generation, place: int, rollouts: list[Rollout]) -> 
         episode = rollouts[i].episode or Episode()
         columns = {column: values[i] for column, values in extra.items() if i < len(values)}
         results.append(_result(trainer, rewards) | {RECORD: str(len(generation.records[place]))})
-        generation.records[place].append(Record(prompts[i], completions[i], list(rewards), columns, sum(map(len, episode.results)), episode.failures))
+        generation.records[place].append(
+            Record(prompts[i], completions[i], list(rewards), columns, sum(map(len, episode.results)), episode.failures)
+        )
     return results
 
 
 def _result(trainer: Any, rewards: tuple[float, ...]) -> dict[str, Any]:
-    terms = [term for term in zip(trainer.reward_func_names, trainer.reward_weights.tolist(), rewards) if not math.isnan(term[2])]
+    terms = [
+        term
+        for term in zip(trainer.reward_func_names, trainer.reward_weights.tolist(), rewards)
+        if not math.isnan(term[2])
+    ]
     total = sum(weight * reward for _, weight, reward in terms) if terms else None
     return {name: reward for name, _, reward in terms} | {"score": total}
 
@@ -88,13 +103,20 @@ async def _call_each(trainer: Any, given: dict[str, Any]) -> list[list[float]]:
 def _numbers(name: str, returned: Any, count: int) -> list[float]:
     numbers = [math.nan if value is None else float(value) for value in returned]
     if len(numbers) != count or any(map(math.isinf, numbers)):
-        raise ValueError(f"the reward function {name} got {count} completions and returned {numbers}: return a finite number or None for each")
+        raise ValueError(
+            f"the reward function {name} got {count} completions and returned {numbers}: return a finite number or None for each"
+        )
     return numbers
 
 
 def _ask_model(trainer: Any, model: Any, tokenizer: Any, given: dict[str, Any]) -> Any:
     wholes = [prompt + completion for prompt, completion in zip(given["prompts"], given["completions"])]
-    texts = [whole if isinstance(whole, str) else apply_chat_template({"messages": whole}, tokenizer, **trainer.chat_template_kwargs)["text"] for whole in wholes]
+    texts = [
+        whole
+        if isinstance(whole, str)
+        else apply_chat_template({"messages": whole}, tokenizer, **trainer.chat_template_kwargs)["text"]
+        for whole in wholes
+    ]
     batch = tokenizer(text=texts, add_special_tokens=False, padding=True, padding_side="right", return_tensors="pt")
     with torch.inference_mode():
         return model(**batch.to(trainer.accelerator.device)).logits[:, 0].tolist()

@@ -53,18 +53,29 @@ def _is_default(args: Any, file: JobFile) -> bool:
 def _obstacles(model: str, args: Any, file: JobFile, workers: object) -> dict[str, object]:
     server = _USE_A_SERVER.format(model=shlex.quote(model))
     found = {
-        f"the trainer's own model samples only on one machine, and this training has several. {server}": _has_several_machines(args),
+        f"the trainer's own model samples only on one machine, and this training has several. {server}": _has_several_machines(
+            args
+        ),
         f"workers cannot reach the trainer's own model. {server}\n    Change --host to an address that they can reach": workers,
     }
     if args.use_vllm:
         divided = args.vllm_tensor_parallel_size > 1
-        return found | {f"each rank needs a whole colocated vLLM: set vllm_tensor_parallel_size=1, or use a server. {server}": divided}
-    sharded = args.fsdp or os.environ.get("ACCELERATE_USE_FSDP") == "true" or getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
+        return found | {
+            f"each rank needs a whole colocated vLLM: set vllm_tensor_parallel_size=1, or use a server. {server}": divided
+        }
+    sharded = (
+        args.fsdp
+        or os.environ.get("ACCELERATE_USE_FSDP") == "true"
+        or getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
+    )
     return found | {
         f"the transformers model cannot sample under FSDP or ZeRO-3: set use_vllm=True, or use a server. {server}": sharded,
         # These two are limits of vLLM's dialect.
-        f"the trainer's own model needs a temperature from 0.01 to 2. {_USE_THE_CPU}": args.temperature and not 0.01 <= args.temperature <= 2,
-        f"the trainer's own model records a sampling mask only with top_k: set it. {_USE_THE_CPU}": "sampling_mask" in file.arrays and (args.top_k or 0) < 1,
+        f"the trainer's own model needs a temperature from 0.01 to 2. {_USE_THE_CPU}": args.temperature
+        and not 0.01 <= args.temperature <= 2,
+        f"the trainer's own model records a sampling mask only with top_k: set it. {_USE_THE_CPU}": "sampling_mask"
+        in file.arrays
+        and (args.top_k or 0) < 1,
     }
 
 
@@ -104,7 +115,13 @@ class Sampler:
         if files != resource.RLIM_INFINITY:  # training and evaluation each keep theirs open
             connections = min(connections, files // 3)
         # A request may wait for any time, such as while a reward is at a breakpoint.
-        keys["policy"] |= {"api_key_env": self._variable(), "admin_key_env": "", "connections": connections, "cache_tokens": "off", "generate_timeout": "0s"}
+        keys["policy"] |= {
+            "api_key_env": self._variable(),
+            "admin_key_env": "",
+            "connections": connections,
+            "cache_tokens": "off",
+            "generate_timeout": "0s",
+        }
         return keys
 
     @contextlib.contextmanager
@@ -138,8 +155,17 @@ class Sampler:
         trainer = self._trainer
         if trainer.use_vllm:
             return VllmEngine(trainer.vllm_generation)
-        size = max(trainer.args.generation_batch_size, trainer.args.per_device_eval_batch_size if trainer.eval_dataset is not None else 0)
+        size = max(
+            trainer.args.generation_batch_size,
+            trainer.args.per_device_eval_batch_size if trainer.eval_dataset is not None else 0,
+        )
         model = trainer.accelerator.unwrap_model(trainer.model)
-        engine = TransformersEngine(model, trainer.processing_class, size, masks="sampling_mask" in self._file.arrays, autocast=trainer.accelerator.autocast)
+        engine = TransformersEngine(
+            model,
+            trainer.processing_class,
+            size,
+            masks="sampling_mask" in self._file.arrays,
+            autocast=trainer.accelerator.autocast,
+        )
         engine.warm_up()
         return engine

@@ -36,7 +36,9 @@ class Script:
         sources: list[str | None] = [None] if tools or environment_factory else []
         if isinstance(environment_factory, dict):
             sources = list(environment_factory)
-        self._episodes: dict[str | None, type[Episode]] = {name: type("Episode", (Episode,), {"_current": lambda: self._generation}) for name in sources}
+        self._episodes: dict[str | None, type[Episode]] = {
+            name: type("Episode", (Episode,), {"_current": lambda: self._generation}) for name in sources
+        }
         self._today = datetime.datetime.now().astimezone().date().isoformat()
         self._has_warned = False
         self._tasks = itertools.count()
@@ -45,24 +47,48 @@ class Script:
 
     def objects(self) -> dict[str, Any]:
         """Returns the sections of the job that run the script's code."""
-        keys: dict[str, Any] = {"reward": {"path": self.reward_funcs if self._episodes else self.reward_funcs_of_one_turn, "convention": "trl", "as": "reward_funcs"}}
+        keys: dict[str, Any] = {
+            "reward": {
+                "path": self.reward_funcs if self._episodes else self.reward_funcs_of_one_turn,
+                "convention": "trl",
+                "as": "reward_funcs",
+            }
+        }
         for name, kind in self._episodes.items():
             env = {"path": kind, "convention": "trl", "limits": {"result_bytes": _NO_LIMIT, "turn_calls": _NO_LIMIT}}
             if name is None:
                 keys["env"] = env
             else:
-                keys.setdefault("mix", []).append({"name": name, "env": env, "tasks": [{"prompt": "The trainer brings the tasks."}]})
+                keys.setdefault("mix", []).append(
+                    {"name": name, "env": env, "tasks": [{"prompt": "The trainer brings the tasks."}]}
+                )
         return keys
 
-    async def reward_funcs_of_one_turn(self, completions: Any, prompt_ids: Any, completion_ids: Any, _focus_replies: Any, place: Any = None) -> list[Any]:
-        return await self.reward_funcs(completions, prompt_ids, completion_ids, _focus_replies, [None] * len(completions), place)
+    async def reward_funcs_of_one_turn(
+        self, completions: Any, prompt_ids: Any, completion_ids: Any, _focus_replies: Any, place: Any = None
+    ) -> list[Any]:
+        return await self.reward_funcs(
+            completions, prompt_ids, completion_ids, _focus_replies, [None] * len(completions), place
+        )
 
-    async def reward_funcs(self, completions: Any, prompt_ids: Any, completion_ids: Any, _focus_replies: Any, environments: Any, place: Any = None) -> list[Any]:
+    async def reward_funcs(
+        self,
+        completions: Any,
+        prompt_ids: Any,
+        completion_ids: Any,
+        _focus_replies: Any,
+        environments: Any,
+        place: Any = None,
+    ) -> list[Any]:
         """Is the job's reward. The job passes each value by the name of its parameter."""
         generation = self._generation
         try:
             if not generation.errors:
-                return await score(generation, place[0], list(map(Rollout, prompt_ids, completion_ids, _focus_replies, completions, environments)))
+                return await score(
+                    generation,
+                    place[0],
+                    list(map(Rollout, prompt_ids, completion_ids, _focus_replies, completions, environments)),
+                )
         except Exception as error:  # noqa: BLE001 (`playing` raises it)
             generation.errors.append(error)
         return [None] * len(completions)
@@ -72,11 +98,15 @@ class Script:
         """Yields the tasks for the rows of a generation. folder: that of the job's tokenizer."""
         self._generation = Generation(trainer, rows)
         if self._episodes and isinstance(self._generation.prompt(0), str):
-            raise ValueError("with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]")
+            raise ValueError(
+                "with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]"
+            )
         for name, kind in self._episodes.items():
             kind._tools = tuple(tools_of(trainer, name))
             kind._focus_relays = [get_json_schema(tool)["function"] for tool in kind._tools]
-            kind.branching = _branching(Internals(trainer).environment_pool[name][0]) if trainer.environment_factories else "copy"
+            kind.branching = (
+                _branching(Internals(trainer).environment_pool[name][0]) if trainer.environment_factories else "copy"
+            )
         template = _trl_prompts.write_template(trainer, folder, self._generation.prompt(0))
         if template != self._template:  # a job reads it only at its start
             trainer._player.close()
@@ -93,9 +123,13 @@ class Script:
         trainer, row = generation.trainer, generation.rows[place]
         task: dict[str, Any] = {name: row[name] for name in _TRUTHS if isinstance(row.get(name), (str, int, float))}
         prompt = generation.prompt(place)
-        task["prompt"] = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else prompt  # or a text in JSON would be read as messages
+        task["prompt"] = (
+            [{"role": "user", "content": prompt}] if isinstance(prompt, str) else prompt
+        )  # or a text in JSON would be read as messages
         name = hashlib.sha256(json.dumps(task, default=lambda _: None).encode()).hexdigest()[:16]
-        if self._episodes:  # the id seeds `random` in tools and in `reset`, which must draw other numbers in the next epoch
+        if (
+            self._episodes
+        ):  # the id seeds `random` in tools and in `reset`, which must draw other numbers in the next epoch
             name += f"-{trainer.state.global_step}-{next(self._tasks)}"
         task |= {"id": name, "place": place}
         if images := _trl_prompts.images_of(row):
@@ -108,12 +142,18 @@ class Script:
         """Returns the keys with which the job plays the present generation as TRL would. Those of the user stay."""
         trainer = self._generation.trainer
         args = trainer.args
-        keys: dict[str, Any] = {"agent.final_answer": False, "agent.max_parse_failures": 1, "agent.max_steps": _max_steps(args, file)}
+        keys: dict[str, Any] = {
+            "agent.final_answer": False,
+            "agent.max_parse_failures": 1,
+            "agent.max_steps": _max_steps(args, file),
+        }
         # A new job counts the draws of each task from 0. With the same seed, a resumed training would repeat the noise of its first epoch.
         if self.first_step is None:
             self.first_step = trainer.state.global_step
         keys |= {"seed": args.seed + (self.first_step << 32), "policy.history": "keep", "policy.date": self._today}
-        keys["warnings.reward-constant"] = "ignore"  # its advice is to choose another text, and here TRL's rules choose it
+        keys["warnings.reward-constant"] = (
+            "ignore"  # its advice is to choose another text, and here TRL's rules choose it
+        )
         if not file.credits_in_python:
             keys["credit.eps"] = EPS
         if not self._episodes:  # no text comes from a tool
@@ -137,7 +177,9 @@ class Script:
         metrics = metrics_of(groups) | {name: mean(values) for name, values in generation.logged.items()}
         if needs_batch(trainer.args):
             rewards = [[[value for _, value in one.rewards] for one in group] for group in groups]
-            advantages, spread = over_batch(rewards, trainer.reward_weights.tolist(), trainer.multi_objective_aggregation)
+            advantages, spread = over_batch(
+                rewards, trainer.reward_weights.tolist(), trainer.multi_objective_aggregation
+            )
             metrics["frac_reward_zero_std"] = float(is_zero(spread))
             for group, values in zip(groups, advantages):
                 for one, advantage in zip(group, values):
@@ -158,7 +200,9 @@ class Script:
         trainer, row = self._generation.trainer, one.rows[0]
         if one.record and not self._has_warned and not Internals(trainer).reads_pictures:
             ids = row["token_ids"][: row["prompt_len"]]
-            self._has_warned = _trl_prompts.warn_of_other_ids(trainer, one.record.prompt, self._generation.source(place), ids)
+            self._has_warned = _trl_prompts.warn_of_other_ids(
+                trainer, one.record.prompt, self._generation.source(place), ids
+            )
 
 
 def _max_steps(args: Any, file: JobFile) -> int:

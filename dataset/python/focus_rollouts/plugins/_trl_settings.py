@@ -18,7 +18,11 @@ _WITH_REWARDS_OF_A_JOB = [
     Only("reward_processing_classes", "it would not be used without reward_funcs"),
     Only("max_tool_calling_iterations", "it would not be used; move it to `agent.max_steps` of the job"),
     Only("scale_rewards", "the job compares the rollouts of one task; set it to group or none", ["group", "none"]),
-    Only("multi_objective_aggregation reward_weights", "the job sums the rewards; give them a `weight` there", ["sum_then_normalize"]),
+    Only(
+        "multi_objective_aggregation reward_weights",
+        "the job sums the rewards; give them a `weight` there",
+        ["sum_then_normalize"],
+    ),
 ]
 
 KNOWN = Known(
@@ -37,12 +41,19 @@ KNOWN = Known(
     """,
     limited=[
         *_WITH_REWARDS_OF_A_JOB,
-        Only("rollout_func", "the job generates the rollouts; pass tools or environment_factory, or give the job a `player`"),
+        Only(
+            "rollout_func",
+            "the job generates the rollouts; pass tools or environment_factory, or give the job a `player`",
+        ),
         Only("repetition_penalty", "focus does not sample with it; remove it", [1]),
         Only("generation_kwargs vllm_structured_outputs_regex", "focus does not sample with it; remove it", []),
-        Only("loss_type", f"{PART_OF_A_ROLLOUT}; set it to dapo, cispo or dr_grpo", ["dapo", "cispo", "dr_grpo"], "split"),
+        Only(
+            "loss_type", f"{PART_OF_A_ROLLOUT}; set it to dapo, cispo or dr_grpo", ["dapo", "cispo", "dr_grpo"], "split"
+        ),
         Only("importance_sampling_level", f"{PART_OF_A_ROLLOUT}; set it to token", ["token"], "split"),
-        Only("loss_type", f"{OWN_TURNS}; set it to dapo", ["dapo", "cispo", "dr_grpo", "grpo", "bnpo", "sapo"], "turns"),
+        Only(
+            "loss_type", f"{OWN_TURNS}; set it to dapo", ["dapo", "cispo", "dr_grpo", "grpo", "bnpo", "sapo"], "turns"
+        ),
         Only("importance_sampling_level", f"{OWN_TURNS}; set it to token", ["token"], "turns"),
         Only("mask_truncated_completions", f"{SHARED_TOKENS}; set `credit.overlong: mask` in the job", jobs="tree"),
         Only("off_policy_mask_threshold", f"{SHARED_TOKENS}; remove it", [], "tree"),
@@ -53,7 +64,11 @@ _KNOWN_IN_A_SCRIPT = Known(
     harmless=KNOWN.harmless,
     limited=[
         Only("scale_rewards", "set it to group, batch or none", ["group", "batch", "none"]),
-        Only("multi_objective_aggregation", "set it to sum_then_normalize or normalize_then_sum", ["sum_then_normalize", "normalize_then_sum"]),
+        Only(
+            "multi_objective_aggregation",
+            "set it to sum_then_normalize or normalize_then_sum",
+            ["sum_then_normalize", "normalize_then_sum"],
+        ),
         *(only for only in KNOWN.limited if only not in _WITH_REWARDS_OF_A_JOB),
     ],
 )
@@ -69,20 +84,28 @@ def is_script(more: Mapping[str, Any]) -> bool:
     return any(more[name] not in (None, []) for name in ("reward_funcs", "tools", "environment_factory"))
 
 
-def script_problems(trainer: type, args: Any, more: Mapping[str, Any], job: JobFile, file: JobFile, workers: object) -> dict[str, object]:
+def script_problems(
+    trainer: type, args: Any, more: Mapping[str, Any], job: JobFile, file: JobFile, workers: object
+) -> dict[str, object]:
     """Returns what does not go with the rewards of a script, for `refuse`. job: what the user has written, without the script."""
     rewards = more["reward_funcs"] if isinstance(more["reward_funcs"], list) else [more["reward_funcs"]]
     shards_rewards = args.world_size > 1 and getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
-    doubled = [key for key in ("reward", "env", "mix") if _chooses(job, key)] + [key for key in ("player", "tasks") if file.has(key)]
-    overridden = [name for name in METHODS_OF_GENERATION if getattr(trainer, name, None) is not getattr(GRPOTrainer, name, None)]
+    doubled = [key for key in ("reward", "env", "mix") if _chooses(job, key)] + [
+        key for key in ("player", "tasks") if file.has(key)
+    ]
+    overridden = [
+        name for name in METHODS_OF_GENERATION if getattr(trainer, name, None) is not getattr(GRPOTrainer, name, None)
+    ]
     return {
         f"the job has `{'` and `'.join(doubled)}`: remove that, or move reward_funcs, tools and environment_factory into the job too": doubled,
         f"{trainer.__name__} overrides {', '.join(overridden)}, whose work the job does: use reward_funcs, tools or credit instead": overridden,
         "workers on other machines cannot call reward_funcs, tools or environment_factory: put them into files, and name those in `job`": workers,
-        "only the main process scores, and ZeRO-3 shards a reward model: load it yourself, and call it in a reward function":
-            shards_rewards and any(isinstance(reward, (str, PreTrainedModel)) for reward in rewards),
-        "scale_rewards='batch' and 'normalize_then_sum' compute advantages over the whole batch: remove them, or context, search and credit":
-            needs_batch(args) and any(map(file.has, ("context", "search", "credit"))),
+        "only the main process scores, and ZeRO-3 shards a reward model: load it yourself, and call it in a reward function": shards_rewards
+        and any(isinstance(reward, (str, PreTrainedModel)) for reward in rewards),
+        "scale_rewards='batch' and 'normalize_then_sum' compute advantages over the whole batch: remove them, or context, search and credit": needs_batch(
+            args
+        )
+        and any(map(file.has, ("context", "search", "credit"))),
     }
 
 
@@ -94,7 +117,11 @@ def parallelism_problems(config: Any) -> dict[str, object]:
 
 def scores_several_tasks(args: Any, rewards: Any) -> bool:
     """Says whether TRL would give a reward function the completions of several tasks in one call."""
-    functions = [one for one in (rewards if isinstance(rewards, list) else [rewards]) if callable(one) and not isinstance(one, PreTrainedModel)]
+    functions = [
+        one
+        for one in (rewards if isinstance(rewards, list) else [rewards])
+        if callable(one) and not isinstance(one, PreTrainedModel)
+    ]
     return bool(functions) and args.per_device_train_batch_size * args.steps_per_generation > args.num_generations
 
 
@@ -122,9 +149,13 @@ def follow(args: Any, more: Mapping[str, Any], file: JobFile) -> dict[str, objec
     file.follow_arrays(how, corrected or by_default or "sampling_mask" in file.arrays, None, "")
     return (
         (file.follow_unscaled("scale_rewards='none'") if args.scale_rewards == "none" else {})
-        | known.problems(settings_of(args) | {name: "given" for name, value in more.items() if value is not None and value != []}, file)
+        | known.problems(
+            settings_of(args) | {name: "given" for name, value in more.items() if value is not None and value != []},
+            file,
+        )
         | {
-            f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate":
-                corrected and file.tree and args.vllm_importance_sampling_mode not in ("token_mask", "token_truncate"),
+            f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate": corrected
+            and file.tree
+            and args.vllm_importance_sampling_mode not in ("token_mask", "token_truncate"),
         }
     )

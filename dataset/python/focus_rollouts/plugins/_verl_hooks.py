@@ -21,7 +21,9 @@ def install(trainer_class: Any, manager_class: Any) -> None:
     def tell_and_fit(trainer: Any, agent_loop_manager: Any, *args: Any, **more: Any) -> Any:
         if isinstance(agent_loop_manager, manager_class):
             agent_loop_manager._player.trainer = {
-                "max_steps": trainer.total_training_steps, "steps_per_epoch": trainer.steps_per_epoch, "num_train_epochs": trainer.config.trainer.total_epochs,
+                "max_steps": trainer.total_training_steps,
+                "steps_per_epoch": trainer.steps_per_epoch,
+                "num_train_epochs": trainer.config.trainer.total_epochs,
             }
         return fit(trainer, agent_loop_manager, *args, **more)
 

@@ -17,8 +17,15 @@ from ._settings import (
 )
 
 _TOKEN_LOSSES = ["vanilla", "dppo_tv", "dppo_kl", "gpg", "clip_cov", "kl_cov", "dro", "cispo", "bypass_mode"]
-_ROLLOUT, _ACTOR, _BUFFER = "actor_rollout_ref.rollout", "actor_rollout_ref.actor", "reward.reward_kwargs.overlong_buffer_cfg"
-_TO_REWARD, _TO_ENV = "it would have no effect; move it to `reward` of the job", "it would have no effect; move it to `env` and `agent` of the job"
+_ROLLOUT, _ACTOR, _BUFFER = (
+    "actor_rollout_ref.rollout",
+    "actor_rollout_ref.actor",
+    "reward.reward_kwargs.overlong_buffer_cfg",
+)
+_TO_REWARD, _TO_ENV = (
+    "it would have no effect; move it to `reward` of the job",
+    "it would have no effect; move it to `env` and `agent` of the job",
+)
 
 KNOWN = Known(
     followed=f"""
@@ -72,22 +79,56 @@ KNOWN = Known(
         Only("algorithm: use_pf_ppo gdpo_*", "the job computes the advantages; set `credit` there"),
         Only("algorithm.use_kl_in_reward", f"it would have no effect; use {_ACTOR}.use_kl_loss"),
         Only("critic.enable", "a critic would have no effect; remove it"),
-        Only("custom_reward_function reward_model sandbox_fusion", "this trainer of verl does not read it; use the section `reward`, or that of the job"),
-        Only("reward: reward_model.enable custom_reward_function.path reward_manager.module.path sandbox_fusion.url", _TO_REWARD),
+        Only(
+            "custom_reward_function reward_model sandbox_fusion",
+            "this trainer of verl does not read it; use the section `reward`, or that of the job",
+        ),
+        Only(
+            "reward: reward_model.enable custom_reward_function.path reward_manager.module.path sandbox_fusion.url",
+            _TO_REWARD,
+        ),
         Only("reward.reward_manager: name source", _TO_REWARD, ["naive", "dapo", "register"]),
         Only("data.reward_fn_key", "rewards get the column data_source; rename yours", ["data_source"]),
-        Only(f"{_ROLLOUT}.multi_turn: *tool*_path max_assistant_turns max_user_turns num_repeat_rollouts data: *tool*_path", _TO_ENV),
-        Only(f"{_ROLLOUT}: custom agent.default_agent_loop agent.agent_loop_config_path", _TO_ENV, ["single_turn_agent"]),
+        Only(
+            f"{_ROLLOUT}.multi_turn: *tool*_path max_assistant_turns max_user_turns num_repeat_rollouts data: *tool*_path",
+            _TO_ENV,
+        ),
+        Only(
+            f"{_ROLLOUT}: custom agent.default_agent_loop agent.agent_loop_config_path", _TO_ENV, ["single_turn_agent"]
+        ),
         Only(f"{_ROLLOUT}.name", "focus calls the servers itself; use vllm or sglang", ["vllm", "sglang", "???"]),
-        Only(f"{_ROLLOUT}.disaggregation.enabled", "focus calls the servers itself; do not separate prefill from decode"),
+        Only(
+            f"{_ROLLOUT}.disaggregation.enabled", "focus calls the servers itself; do not separate prefill from decode"
+        ),
         Only(f"{_ROLLOUT}: do_sample repetition_penalty", "focus does not sample with it; remove it", [1]),
         Only(f"{_ROLLOUT}: ignore_eos over_sample_rate", "focus does not sample with it; remove it"),
-        Only("actor_rollout_ref.model.custom_chat_template", "focus reads the chat template from the tokenizer's folder; save it there"),
-        Only("skip.*.enable trainer.v1.sampler.custom_sampler.path", "rows that the job has not played in this step have no advantages; remove it"),
+        Only(
+            "actor_rollout_ref.model.custom_chat_template",
+            "focus reads the chat template from the tokenizer's folder; save it there",
+        ),
+        Only(
+            "skip.*.enable trainer.v1.sampler.custom_sampler.path",
+            "rows that the job has not played in this step have no advantages; remove it",
+        ),
         Only("distillation.enabled", f"{PART_OF_A_ROLLOUT}, and verl's teacher scores only the last one", jobs="split"),
-        Only(f"{_ACTOR}.loss_agg_mode", f"{PART_OF_A_ROLLOUT}; set it to token-mean", ["token-mean", "token-sum", "seq-mean-token-sum", "seq-mean-token-sum-norm"], "split"),
-        Only(f"{_ACTOR}.policy_loss.loss_mode", f"{PART_OF_A_ROLLOUT}; use a loss of single tokens, such as vanilla", _TOKEN_LOSSES, "split"),
-        Only(f"{_ACTOR}.policy_loss.loss_mode", f"{OWN_TURNS}; use a loss of single tokens, such as vanilla", _TOKEN_LOSSES, "turns"),
+        Only(
+            f"{_ACTOR}.loss_agg_mode",
+            f"{PART_OF_A_ROLLOUT}; set it to token-mean",
+            ["token-mean", "token-sum", "seq-mean-token-sum", "seq-mean-token-sum-norm"],
+            "split",
+        ),
+        Only(
+            f"{_ACTOR}.policy_loss.loss_mode",
+            f"{PART_OF_A_ROLLOUT}; use a loss of single tokens, such as vanilla",
+            _TOKEN_LOSSES,
+            "split",
+        ),
+        Only(
+            f"{_ACTOR}.policy_loss.loss_mode",
+            f"{OWN_TURNS}; use a loss of single tokens, such as vanilla",
+            _TOKEN_LOSSES,
+            "turns",
+        ),
     ],
 )
 
@@ -105,11 +146,16 @@ class Buffer:
 
 def overlong_buffer(settings: Mapping[str, Any]) -> Buffer | None:
     """Returns the penalty of verl's reward manager `dapo`, if there is one."""
-    longest, length, factor = (settings.get(name) for name in ("reward.reward_kwargs.max_resp_len", f"{_BUFFER}.len", f"{_BUFFER}.penalty_factor"))
+    longest, length, factor = (
+        settings.get(name)
+        for name in ("reward.reward_kwargs.max_resp_len", f"{_BUFFER}.len", f"{_BUFFER}.penalty_factor")
+    )
     if not settings.get(f"{_BUFFER}.enable") or factor == 0:
         return None
     if not (longest and length and factor and 0 < length <= longest and factor > 0):
-        raise ValueError(f"{_BUFFER} needs a positive len and penalty_factor, and a reward.reward_kwargs.max_resp_len of at least len")
+        raise ValueError(
+            f"{_BUFFER} needs a positive len and penalty_factor, and a reward.reward_kwargs.max_resp_len of at least len"
+        )
     return Buffer(longest - length, round(length / factor, 6))
 
 
@@ -120,23 +166,46 @@ def follow(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
         found |= file.follow_unscaled("algorithm.norm_adv_by_std_in_grpo=False")
     if buffer := overlong_buffer(settings):
         found |= file.follow_overlong(_BUFFER, buffer.free + int(buffer.ramp), int(buffer.ramp)) | {
-            f"verl applies {_BUFFER} only with reward.reward_manager.name=dapo: set that": settings.get("reward.reward_manager.name") != "dapo",
-            f"the job's penalty for length ends at -1 after whole tokens: set {_BUFFER}.penalty_factor=1, and max_resp_len to data.max_response_length":
-                buffer.ramp % 1 or buffer.free + buffer.ramp < settings[f"{_ROLLOUT}.response_length"],
+            f"verl applies {_BUFFER} only with reward.reward_manager.name=dapo: set that": settings.get(
+                "reward.reward_manager.name"
+            )
+            != "dapo",
+            f"the job's penalty for length ends at -1 after whole tokens: set {_BUFFER}.penalty_factor=1, and max_resp_len to data.max_response_length": buffer.ramp
+            % 1
+            or buffer.free + buffer.ramp < settings[f"{_ROLLOUT}.response_length"],
         }
     model = {key: settings.get(f"actor_rollout_ref.model.{key}") for key in ("lora_rank", "lora.rank", "lora.merge")}
-    by_row = any("seq" in (settings.get(f"algorithm.rollout_correction.{key}") or "") for key in ("rollout_is", "rollout_rs"))
+    by_row = any(
+        "seq" in (settings.get(f"algorithm.rollout_correction.{key}") or "") for key in ("rollout_is", "rollout_rs")
+    )
     how = Sampling(1, None, *(settings[f"{_ROLLOUT}.{key}"] for key in ("temperature", "top_p", "top_k")))
     by_token = "set algorithm.rollout_correction.rollout_is and rollout_rs to a mode of single tokens"
     routes = settings.get(f"{_ROLLOUT}.enable_rollout_routing_replay")
-    modes = {value for name, value in settings.items() if name.startswith(_ACTOR) and name.endswith("router_replay.mode")}
-    return found | file.follow_arrays(how, None, routes, "verl takes none, so remove it from `arrays`") | {
-        f"router_replay.mode=R3 needs the experts of the servers: set {_ROLLOUT}.enable_rollout_routing_replay=True": "R3" in modes and not routes,
-        f"router_replay.mode=R2 records the experts itself: use R3, or remove {_ROLLOUT}.enable_rollout_routing_replay": "R2" in modes and routes,
-        "verl's own teacher would replace that of the job: remove distillation.enabled and set `credit: distill`, or remove `teacher`":
-            settings.get("distillation.enabled") and any(file.teachers),
-        "verl's servers apply an adapter only to its own requests: set actor_rollout_ref.model.lora.merge=True": (model["lora_rank"] or model["lora.rank"]) and not model["lora.merge"],
-        f"algorithm.filter_groups {DROPS_MISTAKES}": file.learns_from_equal_rewards and settings.get("algorithm.filter_groups.enable"),
-        f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
-        f"with top_p or top_k, the ratio of a whole row is close to 0: remove them, or {by_token}": by_row and how.truncates,
+    modes = {
+        value for name, value in settings.items() if name.startswith(_ACTOR) and name.endswith("router_replay.mode")
     }
+    return (
+        found
+        | file.follow_arrays(how, None, routes, "verl takes none, so remove it from `arrays`")
+        | {
+            f"router_replay.mode=R3 needs the experts of the servers: set {_ROLLOUT}.enable_rollout_routing_replay=True": "R3"
+            in modes
+            and not routes,
+            f"router_replay.mode=R2 records the experts itself: use R3, or remove {_ROLLOUT}.enable_rollout_routing_replay": "R2"
+            in modes
+            and routes,
+            "verl's own teacher would replace that of the job: remove distillation.enabled and set `credit: distill`, or remove `teacher`": settings.get(
+                "distillation.enabled"
+            )
+            and any(file.teachers),
+            "verl's servers apply an adapter only to its own requests: set actor_rollout_ref.model.lora.merge=True": (
+                model["lora_rank"] or model["lora.rank"]
+            )
+            and not model["lora.merge"],
+            f"algorithm.filter_groups {DROPS_MISTAKES}": file.learns_from_equal_rewards
+            and settings.get("algorithm.filter_groups.enable"),
+            f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
+            f"with top_p or top_k, the ratio of a whole row is close to 0: remove them, or {by_token}": by_row
+            and how.truncates,
+        }
+    )

@@ -19,17 +19,31 @@ def check(workers: Workers) -> None:
         return
     port = str(workers.get("listen", "")).rpartition(":")[2]
     args = [str(word) for word in workers.get("args", ())]
-    refuse("a trainer", {f"workers.{key} does not exist: the keys are listen, queue and args": True for key in workers.keys() - {"listen", "queue", "args"}} | {
-        "workers needs either listen or queue": bool(workers.get("listen")) == bool(workers.get("queue")),
-        "workers.listen must be HOST:PORT, with a port from 1 to 65534": workers.get("listen") and not (port.isdecimal() and 0 < int(port) < 65535),
-        "workers.args must be a list of words": isinstance(workers.get("args"), str),
-        "workers.listen needs FOCUS_QUEUE_TOKEN in the environment of this process": workers.get("listen") and not args and not os.environ.get("FOCUS_QUEUE_TOKEN"),
-    })
+    refuse(
+        "a trainer",
+        {
+            f"workers.{key} does not exist: the keys are listen, queue and args": True
+            for key in workers.keys() - {"listen", "queue", "args"}
+        }
+        | {
+            "workers needs either listen or queue": bool(workers.get("listen")) == bool(workers.get("queue")),
+            "workers.listen must be HOST:PORT, with a port from 1 to 65534": workers.get("listen")
+            and not (port.isdecimal() and 0 < int(port) < 65535),
+            "workers.args must be a list of words": isinstance(workers.get("args"), str),
+            "workers.listen needs FOCUS_QUEUE_TOKEN in the environment of this process": workers.get("listen")
+            and not args
+            and not os.environ.get("FOCUS_QUEUE_TOKEN"),
+        },
+    )
 
 
 def for_training(workers: Workers) -> dict[str, Any]:
     """Returns the arguments of the `Job`."""
-    return {"listen": workers.get("listen") or "", "queue": workers.get("queue") or "", "args": [str(word) for word in workers.get("args", ())]}
+    return {
+        "listen": workers.get("listen") or "",
+        "queue": workers.get("queue") or "",
+        "args": [str(word) for word in workers.get("args", ())],
+    }
 
 
 def for_evaluation(workers: Workers) -> dict[str, Any]:

@@ -56,7 +56,9 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
     workers: Lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`.
     """
 
-    def __init__(self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None, workers: Workers | None = None) -> None:
+    def __init__(
+        self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None, workers: Workers | None = None
+    ) -> None:
         file = JobFile(job, set, program)
         refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
@@ -94,7 +96,10 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         given = zip(batch["trajectory_ids"], batch["prompts"], batch["env_classes"], batch["env_extras"], strict=True)
         own = self._cfg.generator
         turns = {"max_turns": own.max_turns} if own.max_turns > 1 else {}  # SkyRL's environments read it
-        tasks = {name.instance_id: {**extras, **turns, "prompt": prompt, "env_class": env} for name, prompt, env, extras in given}
+        tasks = {
+            name.instance_id: {**extras, **turns, "prompt": prompt, "env_class": env}
+            for name, prompt, env, extras in given
+        }
         job = self._player.job(phase, self._keys(phase), step - 1 if phase == "train" else step)
         played, metrics = self._player.play(job, list(tasks.values()))
         if phase != "train":  # SkyRL would drop the metrics of an evaluation, or add up the means of its batches
@@ -104,20 +109,34 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         if phase == "train" and any(map(has_agent_scores, groups)):
             algorithm = self._cfg.trainer.algorithm
             why = "compares whole rollouts, and the agents have their own scores: switch it off, and set credit.drop_zero_spread in the job"
-            filters = {"dynamic_sampling": algorithm.dynamic_sampling.type, "zero_variance_filter": algorithm.zero_variance_filter}
+            filters = {
+                "dynamic_sampling": algorithm.dynamic_sampling.type,
+                "zero_variance_filter": algorithm.zero_variance_filter,
+            }
             refuse("SkyRL", {f"trainer.algorithm.{name} {why}": value for name, value in filters.items()})
         lost = [[blank(mean_reward(groups))]] if phase == "train" else []  # training needs a row of each prompt
-        rollouts = [(TrajectoryID(uid, i), completed(rows, played)) for uid, group in zip(tasks, groups) for i, rows in enumerate(group or lost)]
+        rollouts = [
+            (TrajectoryID(uid, i), completed(rows, played))
+            for uid, group in zip(tasks, groups)
+            for i, rows in enumerate(group or lost)
+        ]
         samples = [s for _, rows in rollouts for s in rows]
         if any(s.pictures for s in samples):
             samples = [s if any(s.mask) else with_a_picture(s, samples) for s in samples]
         return {
-            "prompt_token_ids": [s.prompt for s in samples], "response_ids": [s.response for s in samples],
-            "loss_masks": [[0] * len(s.mask) if s.truncated and own.apply_overlong_filtering else s.mask for s in samples],
+            "prompt_token_ids": [s.prompt for s in samples],
+            "response_ids": [s.response for s in samples],
+            "loss_masks": [
+                [0] * len(s.mask) if s.truncated and own.apply_overlong_filtering else s.mask for s in samples
+            ],
             "rollout_logprobs": [s.logprobs for s in samples],
-            "rewards": [s.reward for s in samples], "stop_reasons": ["length" if s.truncated else "stop" for s in samples],
-            "trajectory_ids": [name for name, rows in rollouts for _ in rows], "is_last_step": [s is rows[-1] for _, rows in rollouts for s in rows],
-            "focus_advantages": [s.advantages for s in samples], "focus_pictures": [s.pictures for s in samples], "rollout_metrics": metrics,
+            "rewards": [s.reward for s in samples],
+            "stop_reasons": ["length" if s.truncated else "stop" for s in samples],
+            "trajectory_ids": [name for name, rows in rollouts for _ in rows],
+            "is_last_step": [s is rows[-1] for _, rows in rollouts for s in rows],
+            "focus_advantages": [s.advantages for s in samples],
+            "focus_pictures": [s.pictures for s in samples],
+            "rollout_metrics": metrics,
         } | (self._arrays(samples) if phase == "train" else {})
 
     def _arrays(self, samples: list[Sample]) -> dict[str, Any]:
@@ -125,17 +144,32 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         if own.inference_engine.enable_return_routed_experts:
             fields["rollout_expert_indices"] = [skyrl_experts(s.experts) for s in samples if s.experts is not None]
         if wants_masks(self._cfg):
-            fields["rollout_sample_support"] = skyrl_supports([s.kept for s in samples if s.kept is not None], own.sampling_params.top_k)
+            fields["rollout_sample_support"] = skyrl_supports(
+                [s.kept for s in samples if s.kept is not None], own.sampling_params.top_k
+            )
         return fields
 
     def _keys(self, phase: str) -> dict[str, Any]:
         file, own = self._player.file, self._cfg.generator
-        size, given = (own.n_samples_per_prompt, own.sampling_params) if phase == "train" else (own.eval_n_samples_per_prompt, own.eval_sampling_params)
+        size, given = (
+            (own.n_samples_per_prompt, own.sampling_params)
+            if phase == "train"
+            else (own.eval_n_samples_per_prompt, own.eval_sampling_params)
+        )
         how, longest = sampling(size, given), own.max_input_length + given.max_generate_length
-        keys = file.served(self._client.server_urls, self._cfg.trainer.policy.model.path, own.chat_template_kwargs, longest)
+        keys = file.served(
+            self._client.server_urls, self._cfg.trainer.policy.model.path, own.chat_template_kwargs, longest
+        )
         if own.max_turns > 1 and not file.section("agent").get("max_steps"):
-            keys |= {"agent.max_steps": own.max_turns, "agent.final_answer": file.section("agent").get("final_answer", False)}
-        return keys | {"policy.model": resolve_policy_model_name(self._cfg)} | (file.training(how) if phase == "train" else file.evaluation(how))
+            keys |= {
+                "agent.max_steps": own.max_turns,
+                "agent.final_answer": file.section("agent").get("final_answer", False),
+            }
+        return (
+            keys
+            | {"policy.model": resolve_policy_model_name(self._cfg)}
+            | (file.training(how) if phase == "train" else file.evaluation(how))
+        )
 
 
 class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
@@ -153,27 +187,44 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     def _tell_length(self) -> None:
         """Gives rewards the length of the training."""
         self.generator._player.trainer = {
-            "max_steps": self.total_training_steps, "steps_per_epoch": len(self.train_dataloader or ()), "num_train_epochs": self.cfg.trainer.epochs,
+            "max_steps": self.total_training_steps,
+            "steps_per_epoch": len(self.train_dataloader or ()),
+            "num_train_epochs": self.cfg.trainer.epochs,
         }
 
-    def handle_dynamic_sampling(self, generator_output: dict[str, Any], uids: list[str]) -> tuple[dict[str, Any], list[str], bool]:
+    def handle_dynamic_sampling(
+        self, generator_output: dict[str, Any], uids: list[str]
+    ) -> tuple[dict[str, Any], list[str], bool]:
         """Collects groups whose rewards differ, and says whether more are needed. SkyRL's own filter counts rows, so it would cut groups apart."""
         state = self.dynamic_sampling_state = self.dynamic_sampling_state or {"sample_batch_count": 0, "groups": []}
         names = [name for name, column in generator_output.items() if isinstance(column, list)]
         rows = [dict(zip(names, values)) for values in zip(*(generator_output[name] for name in names), strict=True)]
         groups = [list(group) for _, group in itertools.groupby(rows, lambda row: row["trajectory_ids"].instance_id)]
-        state["groups"] += [group for group in groups if len({row["rewards"] for row in group}) > 1 or self.cfg.generator.n_samples_per_prompt == 1]
+        state["groups"] += [
+            group
+            for group in groups
+            if len({row["rewards"] for row in group}) > 1 or self.cfg.generator.n_samples_per_prompt == 1
+        ]
         state["sample_batch_count"] += 1
         if len(state["groups"]) < self.cfg.trainer.train_batch_size:
             if 0 < self.cfg.trainer.algorithm.dynamic_sampling.max_sample_batches <= state["sample_batch_count"]:
-                raise RuntimeError(f"only {len(state['groups'])} groups have different rewards: raise trainer.algorithm.dynamic_sampling.max_sample_batches")
+                raise RuntimeError(
+                    f"only {len(state['groups'])} groups have different rewards: raise trainer.algorithm.dynamic_sampling.max_sample_batches"
+                )
             return generator_output, uids, True
         self.dynamic_sampling_state = None
         kept = [row for group in state["groups"][: self.cfg.trainer.train_batch_size] for row in group]
         if "rollout_sample_support" in names:  # the rounds may differ in their largest set
             longest = max(row["rollout_sample_support"].top_k for row in kept)
-            kept = [row | {"rollout_sample_support": dataclasses.replace(row["rollout_sample_support"], top_k=longest)} for row in kept]
-        return {name: [row[name] for row in kept] for name in names}, [row["trajectory_ids"].instance_id for row in kept], False
+            kept = [
+                row | {"rollout_sample_support": dataclasses.replace(row["rollout_sample_support"], top_k=longest)}
+                for row in kept
+            ]
+        return (
+            {name: [row[name] for row in kept] for name in names},
+            [row["trajectory_ids"].instance_id for row in kept],
+            False,
+        )
 
     def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> Any:
         self._focus_advantages = generator_output["focus_advantages"]
@@ -184,27 +235,44 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         if not any(out["focus_pictures"]):
             return {}
         trainer, engine = self.cfg.trainer, self.cfg.generator.inference_engine
-        refuse("SkyRL", {
-            "the rows have pictures, which the model would ignore: remove language_model_only of trainer.policy and trainer.ref":
-                trainer.policy.language_model_only or trainer.ref.language_model_only,
-            "SkyRL does not replay experts or sampling masks with pictures: remove generator.inference_engine.enable_return_*":
-                engine.enable_return_routed_experts or wants_masks(self.cfg),
-        })
-        rows = [_pixels.Shown(prompt + response, pictures) for prompt, response, pictures in zip(out["prompt_token_ids"], out["response_ids"], out["focus_pictures"], strict=True)]
+        refuse(
+            "SkyRL",
+            {
+                "the rows have pictures, which the model would ignore: remove language_model_only of trainer.policy and trainer.ref": trainer.policy.language_model_only
+                or trainer.ref.language_model_only,
+                "SkyRL does not replay experts or sampling masks with pictures: remove generator.inference_engine.enable_return_*": engine.enable_return_routed_experts
+                or wants_masks(self.cfg),
+            },
+        )
+        rows = [
+            _pixels.Shown(prompt + response, pictures)
+            for prompt, response, pictures in zip(
+                out["prompt_token_ids"], out["response_ids"], out["focus_pictures"], strict=True
+            )
+        ]
         return _pixels.for_skyrl(self._processor, rows, engine.engine_init_kwargs.get("mm_processor_kwargs"))
 
     @functools.cached_property
     def _processor(self) -> Any:
-        return AutoProcessor.from_pretrained(self.cfg.trainer.policy.model.path, trust_remote_code=True)  # as SkyRL loads the model
+        return AutoProcessor.from_pretrained(
+            self.cfg.trainer.policy.model.path, trust_remote_code=True
+        )  # as SkyRL loads the model
 
     def compute_advantages_and_returns(self, data: Any) -> Any:
         data = super().compute_advantages_and_returns(data)  # for its metrics of rewards
         advantages = torch.zeros_like(data["advantages"])
-        for row, mask, own in zip(advantages, data["response_mask"], self._focus_advantages):  # SkyRL's padding comes last
+        for row, mask, own in zip(
+            advantages, data["response_mask"], self._focus_advantages
+        ):  # SkyRL's padding comes last
             row[mask.bool()] = row.new_tensor(own)
         data["advantages"] = data["returns"] = advantages
         trained = advantages[data["loss_mask"].bool()]
-        self.all_metrics.update({"loss/avg_raw_advantages": trained.mean().item(), "loss/avg_raw_advantages_abs": trained.abs().mean().item()})
+        self.all_metrics.update(
+            {
+                "loss/avg_raw_advantages": trained.mean().item(),
+                "loss/avg_raw_advantages_abs": trained.abs().mean().item(),
+            }
+        )
         return data
 
 
@@ -221,11 +289,19 @@ def _as_skyrl_reads(value: str) -> Any:
 def main() -> None:
     """Trains with the job file and SkyRL's keys of the command line."""
     if len(sys.argv) < 2 or not os.path.isfile(sys.argv[1]):
-        raise SystemExit("the first argument must be a job file: python -m focus_rollouts.plugins.skyrl JOB.yaml [KEY=VALUE...]")
+        raise SystemExit(
+            "the first argument must be a job file: python -m focus_rollouts.plugins.skyrl JOB.yaml [KEY=VALUE...]"
+        )
     ours = [word for word in sys.argv[2:] if word.startswith(_WORKERS)]
-    workers = {name: _as_skyrl_reads(value) if name == "args" else value for name, _, value in (word.removeprefix(_WORKERS).partition("=") for word in ours)}
+    workers = {
+        name: _as_skyrl_reads(value) if name == "args" else value
+        for name, _, value in (word.removeprefix(_WORKERS).partition("=") for word in ours)
+    }
     theirs = [word for word in sys.argv[2:] if word not in ours]
-    file, cfg = JobFile(sys.argv[1]), SkyRLTrainConfig.from_cli_overrides(["generator.step_wise_trajectories=true", *theirs])
+    file, cfg = (
+        JobFile(sys.argv[1]),
+        SkyRLTrainConfig.from_cli_overrides(["generator.step_wise_trajectories=true", *theirs]),
+    )
     refuse("SkyRL", follow(cfg, file))
     validate_cfg(cfg)
     initialize_ray(cfg)

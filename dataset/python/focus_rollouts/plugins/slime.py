@@ -1,8 +1,8 @@
 """The plug-in for slime. focus.yaml has the line `focus_job: job.yaml`.
 
-    --rollout-function-path focus_rollouts.plugins.slime.generate_rollout
-    --custom-reward-post-process-path focus_rollouts.trainers.slime_advantages
-    --custom-config-path focus.yaml
+--rollout-function-path focus_rollouts.plugins.slime.generate_rollout
+--custom-reward-post-process-path focus_rollouts.trainers.slime_advantages
+--custom-config-path focus.yaml
 """
 
 from __future__ import annotations
@@ -62,8 +62,18 @@ def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: b
 
 class _Rounds:
     def __init__(self, args: Any) -> None:
-        refuse("slime", {"name the job: write `focus_job: FILE` into the file of --custom-config-path": not getattr(args, "focus_job", None)})
-        self.args, self.file = args, JobFile(args.focus_job, getattr(args, "focus_set", ()), getattr(args, "focus_program", None))
+        refuse(
+            "slime",
+            {
+                "name the job: write `focus_job: FILE` into the file of --custom-config-path": not getattr(
+                    args, "focus_job", None
+                )
+            },
+        )
+        self.args, self.file = (
+            args,
+            JobFile(args.focus_job, getattr(args, "focus_set", ()), getattr(args, "focus_program", None)),
+        )
         refuse("slime", follow(args, self.file))
         out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
         self.player = Player(self.file, out, getattr(args, "focus_program", None), getattr(args, "focus_workers", None))
@@ -73,20 +83,36 @@ class _Rounds:
     def train(self, number: int, data_source: Any) -> Any:
         """With DAPO's filter, plays more prompts until enough groups have different rewards. The metrics are those of the last ones."""
         args = self.args
-        how = Sampling(args.n_samples_per_prompt, args.rollout_max_response_len, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)
+        how = Sampling(
+            args.n_samples_per_prompt,
+            args.rollout_max_response_len,
+            args.rollout_temperature,
+            args.rollout_top_p,
+            args.rollout_top_k,
+        )
         keys = self._policy(args.rollout_max_context_len, args.apply_chat_template_kwargs) | self.file.training(how)
         filtered, self.trained = args.dynamic_sampling_filter_path, number + 1
         self._tell(None)
         kept: list[tuple[list[Any], list[list[Sample]]]] = []
         while len(kept) < args.rollout_batch_size:
             given = data_source.get_samples(filtered and args.over_sampling_batch_size or args.rollout_batch_size)
-            played, metrics = self.player.play(self.player.job("train", keys, number), [_task(s.prompt, s.label, s.metadata, self.file) for s, *_ in given])
+            played, metrics = self.player.play(
+                self.player.job("train", keys, number),
+                [_task(s.prompt, s.label, s.metadata, self.file) for s, *_ in given],
+            )
             groups = [scored(group) for group in played]
             lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
-            kept += [(places, [completed(rows, played) for rows in group + lost]) for places, group in zip(given, groups) if not filtered or _has_spread(group)]
+            kept += [
+                (places, [completed(rows, played) for rows in group + lost])
+                for places, group in zip(given, groups)
+                if not filtered or _has_spread(group)
+            ]
         kept = kept[: args.rollout_batch_size]
         shown = [s for _, group in kept for rows in group for s in rows if s.pictures]
-        samples = [[self._trained(place, s, shown) for place, rows in zip(places, group) for s in rows] for places, group in kept]
+        samples = [
+            [self._trained(place, s, shown) for place, rows in zip(places, group) for s in rows]
+            for places, group in kept
+        ]
         return RolloutFnTrainOutput(samples=samples, metrics=metrics)
 
     def _trained(self, place: Any, sample: Sample, shown: list[Sample]) -> Any:
@@ -107,27 +133,52 @@ class _Rounds:
         data, logged = {}, {}
         for one in self.args.eval_datasets:
             how = Sampling(one.n_samples_per_eval_prompt, one.max_response_len, one.temperature, one.top_p, one.top_k)
-            keys = self._policy(self.args.eval_max_context_len, one.apply_chat_template_kwargs or self.args.apply_chat_template_kwargs) | self.file.evaluation(how)
+            keys = self._policy(
+                self.args.eval_max_context_len, one.apply_chat_template_kwargs or self.args.apply_chat_template_kwargs
+            ) | self.file.evaluation(how)
             self._tell(getattr(one, "skip_special_tokens", None))
             job = self.player.job(f"eval-{urllib.parse.quote_plus(one.name)}", keys, max(number, self.trained))
-            played, metrics = self.player.play(job, [_held_out(row, one, one.multimodal_keys or self.args.multimodal_keys, self.file) for row in read_file(one.path)])
+            played, metrics = self.player.play(
+                job,
+                [
+                    _held_out(row, one, one.multimodal_keys or self.args.multimodal_keys, self.file)
+                    for row in read_file(one.path)
+                ],
+            )
             logged.update({f"eval/{one.name}/{name}": value for name, value in metrics.items()})
             last = [rows[-1] for group in played for rows in scored(group)]
             if not last:
-                raise RuntimeError(f"no rollout of {one.name} has a reward: `focus inspect {job.describe()['dir']}` says why")
-            data[one.name] = {"rewards": [s.reward for s in last], "truncated": [s.truncated for s in last], "samples": [_filled(SlimeSample(index=i), s) for i, s in enumerate(last)]}
+                raise RuntimeError(
+                    f"no rollout of {one.name} has a reward: `focus inspect {job.describe()['dir']}` says why"
+                )
+            data[one.name] = {
+                "rewards": [s.reward for s in last],
+                "truncated": [s.truncated for s in last],
+                "samples": [_filled(SlimeSample(index=i), s) for i, s in enumerate(last)],
+            }
         return RolloutFnEvalOutput(data=data, metrics=logged)
 
     def _tell(self, skips: bool | None) -> None:
         """skips: whether the rewards of an evaluation get no special tokens. None follows the training."""
-        self.player.trainer = self.told | {"skip_special_tokens": self.args.rollout_skip_special_tokens if skips is None else skips}
+        self.player.trainer = self.told | {
+            "skip_special_tokens": self.args.rollout_skip_special_tokens if skips is None else skips
+        }
 
     def _policy(self, longest: int | None, variables: Mapping[str, Any] | None) -> dict[str, Any]:
         """Asks the router each time, because slime replaces engines that died."""
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://{self.args.sglang_router_ip}:{self.args.sglang_router_port}/workers", timeout=60) as reply:
+        with direct.open(
+            f"http://{self.args.sglang_router_ip}:{self.args.sglang_router_port}/workers", timeout=60
+        ) as reply:
             engines = json.load(reply)["workers"]
-        refuse("slime", {"focus calls the engines itself: do not separate prefill from decode": any(e.get("worker_type") == "decode" for e in engines)})
+        refuse(
+            "slime",
+            {
+                "focus calls the engines itself: do not separate prefill from decode": any(
+                    e.get("worker_type") == "decode" for e in engines
+                )
+            },
+        )
         return self.file.served([engine["url"] for engine in engines], self.args.hf_checkpoint, variables, longest)
 
 
@@ -142,14 +193,20 @@ def _task(prompt: object, label: object, metadata: Mapping[str, Any], file: JobF
     """Each key of the metadata is a column too. A solved conversation is only where the job names it, because only there is it hidden."""
     solved = {str(start.get("column")) for start in file.starts}
     columns = {key: value for key, value in metadata.items() if f"metadata.{key}" not in solved}
-    return {**columns, "prompt": task_prompt("slime", prompt), "metadata": {key: value for key, value in metadata.items() if key not in solved}} | ({} if label is None else {"label": label})
+    return {
+        **columns,
+        "prompt": task_prompt("slime", prompt),
+        "metadata": {key: value for key, value in metadata.items() if key not in solved},
+    } | ({} if label is None else {"label": label})
 
 
 def _held_out(row: Mapping[str, Any], dataset: Any, media: Mapping[str, str] | None, file: JobFile) -> dict[str, Any]:
     """media: the column of each kind, as in --multimodal-keys."""
     prompt = _build_messages(row, dataset.input_key, True, media) if media else row[dataset.input_key]
     tools = {"tools": row[dataset.tool_key]} if dataset.tool_key in row else {}
-    return _task(prompt, row.get(dataset.label_key), dataset.inject_metadata(row.get(dataset.metadata_key)) | tools, file)
+    return _task(
+        prompt, row.get(dataset.label_key), dataset.inject_metadata(row.get(dataset.metadata_key)) | tools, file
+    )
 
 
 def _filled(place: Any, sample: Sample, **more: Any) -> Any:
@@ -157,7 +214,15 @@ def _filled(place: Any, sample: Sample, **more: Any) -> Any:
     advantage, *others = {a for a, m in zip(sample.advantages, sample.mask) if m} or {0.0}
     refuse("slime", {ONE_ADVANTAGE: others})
     return dataclasses.replace(
-        place, tokens=sample.prompt + sample.response, response_length=len(sample.response), loss_mask=sample.mask, rollout_log_probs=sample.logprobs,
-        reward=sample.reward, status=place.Status.TRUNCATED if sample.truncated else place.Status.COMPLETED,
-        rollout_id=place.index, metadata=place.metadata | {"focus_advantage": advantage}, **for_slime(sample.experts, sample.kept), **more,
+        place,
+        tokens=sample.prompt + sample.response,
+        response_length=len(sample.response),
+        loss_mask=sample.mask,
+        rollout_log_probs=sample.logprobs,
+        reward=sample.reward,
+        status=place.Status.TRUNCATED if sample.truncated else place.Status.COMPLETED,
+        rollout_id=place.index,
+        metadata=place.metadata | {"focus_advantage": advantage},
+        **for_slime(sample.experts, sample.kept),
+        **more,
     )

@@ -112,23 +112,57 @@ class FocusTrainer(RowsTrainer):
     ) -> None:
         args = default_args(model) if args is None else args
         more |= {
-            "reward_funcs": reward_funcs, "eval_dataset": eval_dataset, "processing_class": processing_class, "reward_processing_classes": reward_processing_classes,
-            "callbacks": callbacks, "optimizers": optimizers, "quantization_config": quantization_config, "peft_config": peft_config, "tools": tools,
-            "rollout_func": rollout_func, "environment_factory": environment_factory,
+            "reward_funcs": reward_funcs,
+            "eval_dataset": eval_dataset,
+            "processing_class": processing_class,
+            "reward_processing_classes": reward_processing_classes,
+            "callbacks": callbacks,
+            "optimizers": optimizers,
+            "quantization_config": quantization_config,
+            "peft_config": peft_config,
+            "tools": tools,
+            "rollout_func": rollout_func,
+            "environment_factory": environment_factory,
         }
-        sections = {name: value for name, value in {"context": context, "search": search, "credit": credit}.items() if value is not None}
+        sections = {
+            name: value
+            for name, value in {"context": context, "search": search, "credit": credit}.items()
+            if value is not None
+        }
         self._script = Script(tools, environment_factory) if is_script(more) else None
         file = JobFile(Keys(job, sections | (self._script.objects() if self._script else {}), set), program=program)
         self._own_tasks = train_dataset is None and not self._script
         self._whole_rollouts = bool(self._script) and not file.split and not file.has("credit")
-        of_script = script_problems(type(self), args, more, JobFile(Keys(job, None, set), program=program), file, workers) if self._script else {}
-        refuse("TRL", of_script | follow(args, more, file) | sampler_problems(model, args, file, workers) | parallelism_problems(args.parallelism_config) | {
-            "nothing gives a reward: pass reward_funcs, an environment_factory with get_reward, or a job": job is None and not set and not self._script,
-            "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
-            f"pack_tokens is {pack_tokens!r}: set it to a number of tokens, or to 0 for no packing": pack_tokens is not None and (type(pack_tokens) is not int or pack_tokens < 0),
-        })
+        of_script = (
+            script_problems(type(self), args, more, JobFile(Keys(job, None, set), program=program), file, workers)
+            if self._script
+            else {}
+        )
+        refuse(
+            "TRL",
+            of_script
+            | follow(args, more, file)
+            | sampler_problems(model, args, file, workers)
+            | parallelism_problems(args.parallelism_config)
+            | {
+                "nothing gives a reward: pass reward_funcs, an environment_factory with get_reward, or a job": job
+                is None
+                and not set
+                and not self._script,
+                "without train_dataset the job's tasks are played: set max_steps": self._own_tasks
+                and args.max_steps <= 0,
+                f"pack_tokens is {pack_tokens!r}: set it to a number of tokens, or to 0 for no packing": pack_tokens
+                is not None
+                and (type(pack_tokens) is not int or pack_tokens < 0),
+            },
+        )
         if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
-            train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
+            train_dataset = Dataset.from_dict(
+                {
+                    "prompt": [""]
+                    * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)
+                }
+            )
         if not self._script:
             more["reward_funcs"] = _never_called
         own_sampler = samples_itself(args, file, workers)  # before vLLM starts, which can change LOCAL_WORLD_SIZE
@@ -200,7 +234,11 @@ class FocusTrainer(RowsTrainer):
         """Needs all ranks. If the generation is interrupted, the jobs of a script end."""
         work = functools.partial(self._generate_rows, mode, size, rows)
         try:
-            return self._sampler.during(work) if self._sampler else from_main_process(self.accelerator, self.args.ddp_timeout, work)
+            return (
+                self._sampler.during(work)
+                if self._sampler
+                else from_main_process(self.accelerator, self.args.ddp_timeout, work)
+            )
         except BaseException:
             if self._script:  # its open rollouts would go on, with the rows and environments of the next generation
                 self._player.close()
@@ -241,11 +279,20 @@ class FocusTrainer(RowsTrainer):
             keys["arrays"] = file.arrays
         if self._script:
             keys |= self._script.settings(file, mode)
-        if not self._why_repeated and not file.has("warnings.rows-repeat"):  # _warn_of_repeats counts what is left after packing
+        if not self._why_repeated and not file.has(
+            "warnings.rows-repeat"
+        ):  # _warn_of_repeats counts what is left after packing
             keys["warnings.rows-repeat"] = "ignore"
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()
-        job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm or self._sampler else self._folder, self._after if own else None, served_adapter(self))
+        job = self._player.job(
+            mode,
+            keys,
+            self.state.global_step,
+            None if self.use_vllm or self._sampler else self._folder,
+            self._after if own else None,
+            served_adapter(self),
+        )
         if own:
             self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
             self._player.rest(job)
@@ -265,15 +312,23 @@ class FocusTrainer(RowsTrainer):
         """Adds to the job's warning, which advises packing, what only the trainer knows."""
         if self._why_repeated and not self._explained and any(one["code"] == "rows-repeat" for one in job.warnings()):
             self._explained = True
-            self._player.warn("rows-repeat", f"rows-repeat: FocusTrainer computes shared tokens more than once, because {self._why_repeated}; see `focus help reference/trainers`")
+            self._player.warn(
+                "rows-repeat",
+                f"rows-repeat: FocusTrainer computes shared tokens more than once, because {self._why_repeated}; see `focus help reference/trainers`",
+            )
 
     def _for_rewards(self) -> dict[str, Any]:
         """Returns what decides the arguments that TRL would pass to a reward."""
         told = {"max_steps": self.state.max_steps, "parses_replies": parses_replies(Internals(self).tokenizer)}
         batches = self.callback_handler.train_dataloader
-        if self._own_tasks or batches is None or not has_length(batches):  # TRL's epochs are then not those of the tasks
+        if (
+            self._own_tasks or batches is None or not has_length(batches)
+        ):  # TRL's epochs are then not those of the tasks
             return told
-        return told | {"num_train_epochs": self.state.num_train_epochs, "steps_per_epoch": math.ceil(len(batches) / self.args.gradient_accumulation_steps)}
+        return told | {
+            "num_train_epochs": self.state.num_train_epochs,
+            "steps_per_epoch": math.ceil(len(batches) / self.args.gradient_accumulation_steps),
+        }
 
     def _policy(self) -> dict[str, Any]:
         file, variables = self._player.file, self.args.chat_template_kwargs

@@ -1,8 +1,8 @@
 """The plug-in for verl's synchronous trainer:
 
-    +actor_rollout_ref.rollout.agent.agent_loop_manager_class=focus_rollouts.plugins.verl.FocusManager
-    algorithm.adv_estimator=focus
-    +focus.job=job.yaml
++actor_rollout_ref.rollout.agent.agent_loop_manager_class=focus_rollouts.plugins.verl.FocusManager
+algorithm.adv_estimator=focus
++focus.job=job.yaml
 """
 
 from __future__ import annotations
@@ -71,16 +71,31 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
 
     def __init__(self, config: Any, *args: Any, **more: Any) -> None:
         own = _plain(config, "focus")
-        refuse("verl", {"name the job file with +focus.job=FILE": "job" not in own} | {
-            f"focus.{key} does not exist: the keys are job, set, out, program, rehearse and workers": True for key in own.keys() - {"job", "set", "out", "program", "rehearse", "workers"}
-        })
-        file, settings = JobFile(own["job"], own.get("set", ()), own.get("program")), flat(OmegaConf.to_container(config, resolve=True))
+        refuse(
+            "verl",
+            {"name the job file with +focus.job=FILE": "job" not in own}
+            | {
+                f"focus.{key} does not exist: the keys are job, set, out, program, rehearse and workers": True
+                for key in own.keys() - {"job", "set", "out", "program", "rehearse", "workers"}
+            },
+        )
+        file, settings = (
+            JobFile(own["job"], own.get("set", ()), own.get("program")),
+            flat(OmegaConf.to_container(config, resolve=True)),
+        )
         refuse("verl", follow(settings, file))
         self._buffer = overlong_buffer(settings)
-        self._filtered_by = settings.get("algorithm.filter_groups.enable") and settings.get("algorithm.filter_groups.metric")
+        self._filtered_by = settings.get("algorithm.filter_groups.enable") and settings.get(
+            "algorithm.filter_groups.metric"
+        )
         self._routes = settings.get("actor_rollout_ref.rollout.enable_rollout_routing_replay")
         super().__init__(config, *args, **more)
-        self._player = Player(file, own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"), own.get("program"), own.get("workers"))
+        self._player = Player(
+            file,
+            own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"),
+            own.get("program"),
+            own.get("workers"),
+        )
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
         self._metrics = {"train": Means(), "val": Means()}
@@ -90,7 +105,13 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         """Returns when the rows of all `prompts` are in the queue. verl calls it again within a step to replace groups."""
         columns = [{name: row[name] for name in prompts.sorted_keys} for row in prompts.unbind(0)]
         partition = "val" if {prompt.pop("validate", False) for prompt in columns} == {True} else "train"
-        refuse("verl", {f"the job plays all prompts in the same way: remove the column {name}": name in prompts for name in ("__rollout_n__", "__do_sample__")})
+        refuse(
+            "verl",
+            {
+                f"the job plays all prompts in the same way: remove the column {name}": name in prompts
+                for name in ("__rollout_n__", "__do_sample__")
+            },
+        )
         step = int(columns[0]["global_steps"])
         version = step if partition == "val" else step - 1  # validation comes after the update of its step
         if step != self._step:
@@ -99,7 +120,14 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         if self._must_rehearse:  # only now are the servers sure to be awake, with the trainer's weights
             self._rehearse()
         job = self._player.job(partition, self._keys(partition), version)
-        groups, metrics = self._player.play(job, [{k: v for k, v in c.items() if k not in _ADDED_BY_VERL} | {"prompt": task_prompt("verl", c["raw_prompt"])} for c in columns])
+        groups, metrics = self._player.play(
+            job,
+            [
+                {k: v for k, v in c.items() if k not in _ADDED_BY_VERL}
+                | {"prompt": task_prompt("verl", c["raw_prompt"])}
+                for c in columns
+            ],
+        )
         self._metrics[partition].add(metrics, len(groups))
         played = [self._as_verl_scores(scored(group)) if partition == "train" else scored(group) for group in groups]
         played = [[completed(rows, groups) for rows in group] for group in played]
@@ -107,7 +135,12 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
 
     def _rehearse(self) -> None:
         files = self.config.data.train_files
-        rehearse(self._player, self._keys("train"), files if isinstance(files, str) else files[0], self.config.focus.get("program"))
+        rehearse(
+            self._player,
+            self._keys("train"),
+            files if isinstance(files, str) else files[0],
+            self.config.focus.get("program"),
+        )
         self._must_rehearse = False
 
     def _as_verl_scores(self, group: list[list[Sample]]) -> list[list[Sample]]:
@@ -117,14 +150,19 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         values = [_metric(self._filtered_by, rows[0], reward) for rows, reward in zip(group, rewards)]
         # A rollout of a tree may have no reward. It gets the value of another one, which adds no spread.
         usual = next((value for value in values if value), {})
-        return [[dataclasses.replace(s, reward=reward, rewards=s.rewards | (value or usual)) for s in rows] for rows, reward, value in zip(group, rewards, values)]
+        return [
+            [dataclasses.replace(s, reward=reward, rewards=s.rewards | (value or usual)) for s in rows]
+            for rows, reward, value in zip(group, rewards, values)
+        ]
 
     def _keys(self, partition: str) -> dict[str, Any]:
         file, rollout, model = self._player.file, self.rollout_config, self.model_config
         servers = ray.get(self.llm_client._load_balancer.get_all_servers.remote())
         longest = rollout.prompt_length + rollout.response_length
         variables = _plain(self.config, "data.apply_chat_template_kwargs")
-        keys = file.served(servers, model.tokenizer_path or model.path, variables, min(longest, rollout.max_model_len or longest))
+        keys = file.served(
+            servers, model.tokenizer_path or model.path, variables, min(longest, rollout.max_model_len or longest)
+        )
         given = rollout.val_kwargs if partition == "val" else rollout
         how = Sampling(given.n, rollout.response_length, given.temperature, given.top_p, given.top_k)
         return keys | (file.evaluation(how) if partition == "val" else file.training(how))
@@ -141,11 +179,21 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
     def _check_pictures(self, sample: Sample) -> None:
         """Compares verl's processor with the servers, once for each size. verl itself does not, and without a processor it drops pictures."""
         for entry in sample.pictures:
-            refuse("verl", {"the rows have pictures, and verl has no processor for this model: see its warning 'Failed to create processor'": self._processor is None})
+            refuse(
+                "verl",
+                {
+                    "the rows have pictures, and verl has no processor for this model: see its warning 'Failed to create processor'": self._processor
+                    is None
+                },
+            )
             ids = _pixels.span(sample.shown, entry)
             expansion = (entry["width"], entry["height"], *ids)
             if expansion not in self._checked:
-                _pixels.tensors(self._processor, [_pixels.Shown(ids, [_pictures.moved(entry, 0)])], _plain(self.config, "data.mm_processor_kwargs"))
+                _pixels.tensors(
+                    self._processor,
+                    [_pixels.Shown(ids, [_pictures.moved(entry, 0)])],
+                    _plain(self.config, "data.mm_processor_kwargs"),
+                )
                 self._checked.add(expansion)
 
     def _put(self, partition: str, version: int, groups: list[tuple[dict[str, Any], list[list[Sample]]]]) -> None:
@@ -155,13 +203,26 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             for session, rows in enumerate(group):
                 for sample in rows:
                     self._check_pictures(sample)
-                outputs = [_output(sample, version, top_k, **self._experts(sample), **_pictures.for_verl(sample.pictures)) for sample in rows]
-                calls.append(next(workers)._agent_loop_postprocess.remote(outputs, partition == "val", session_id=session, **prompt))
-                added.update({f"{prompt['uid']}_{session}_{i}": torch.tensor(sample.advantages) for i, sample in enumerate(rows)})
+                outputs = [
+                    _output(sample, version, top_k, **self._experts(sample), **_pictures.for_verl(sample.pictures))
+                    for sample in rows
+                ]
+                calls.append(
+                    next(workers)._agent_loop_postprocess.remote(
+                        outputs, partition == "val", session_id=session, **prompt
+                    )
+                )
+                added.update(
+                    {f"{prompt['uid']}_{session}_{i}": torch.tensor(sample.advantages) for i, sample in enumerate(rows)}
+                )
         ray.get(calls)
         if added and partition == "train":
             _advantages.update(added)
-            tq.kv_batch_put(keys=list(added), partition_id=partition, fields=list_of_dict_to_tensordict([{"uid": key} for key in added]))
+            tq.kv_batch_put(
+                keys=list(added),
+                partition_id=partition,
+                fields=list_of_dict_to_tensordict([{"uid": key} for key in added]),
+            )
         ends = {prompt["uid"]: {"status": "finished" if group else "failure"} for prompt, group in groups}
         tq.kv_batch_put(keys=list(ends), partition_id=partition, tags=list(ends.values()))
 
@@ -172,15 +233,29 @@ _verl_hooks.install(PPOTrainer, FocusManager)
 def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Any:
     teacher = {} if top_k is None else _teacher.for_verl(sample.prompt + sample.response, sample.teacher, top_k)
     return AgentLoopOutput(
-        prompt_ids=sample.prompt, response_ids=sample.response, response_mask=sample.mask, response_logprobs=sample.logprobs,
-        reward_score=sample.reward, num_turns=sample.turns, metrics={}, **more,
-        extra_fields={"min_global_steps": version, "max_global_steps": version, "reward_extra_info": _extra(sample), "truncated": sample.truncated} | teacher,
+        prompt_ids=sample.prompt,
+        response_ids=sample.response,
+        response_mask=sample.mask,
+        response_logprobs=sample.logprobs,
+        reward_score=sample.reward,
+        num_turns=sample.turns,
+        metrics={},
+        **more,
+        extra_fields={
+            "min_global_steps": version,
+            "max_global_steps": version,
+            "reward_extra_info": _extra(sample),
+            "truncated": sample.truncated,
+        }
+        | teacher,
     )
 
 
 def _metric(name: str | None, sample: Sample, shaped: float) -> dict[str, float]:
     """Returns the value that algorithm.filter_groups.metric names, if the rollout has it. In verl, a bare number is also `acc`."""
-    names = {"score": sample.reward, "seq_reward": shaped, "seq_final_reward": shaped} | ({} if len(sample.rewards) > 1 else {"acc": sample.reward})
+    names = {"score": sample.reward, "seq_reward": shaped, "seq_final_reward": shaped} | (
+        {} if len(sample.rewards) > 1 else {"acc": sample.reward}
+    )
     return {key: value for key, value in (names | sample.rewards).items() if key == name} if sample.scored else {}
 
 

@@ -18,10 +18,20 @@ from transformers import AutoModelForCausalLM
 
 class SlimeTest(GradientTest):
     def advantages(self, rows):
-        sample = load("slime/utils/types.py", "Sample", dataclass=dataclasses.dataclass, field=dataclasses.field, Enum=enum.Enum).Sample
-        slime = load("slime/ray/rollout.py", "_post_process_rewards", "_convert_samples_to_train_data", Sample=sample, get_source=str)
+        sample = load(
+            "slime/utils/types.py", "Sample", dataclass=dataclasses.dataclass, field=dataclasses.field, Enum=enum.Enum
+        ).Sample
+        slime = load(
+            "slime/ray/rollout.py",
+            "_post_process_rewards",
+            "_convert_samples_to_train_data",
+            Sample=sample,
+            get_source=str,
+        )
         manager = SimpleNamespace(
-            args=mock.Mock(rollout_top_p=1.0), custom_convert_samples_to_train_data_func=None, custom_reward_post_process_func=trainers.slime_advantages,
+            args=mock.Mock(rollout_top_p=1.0),
+            custom_convert_samples_to_train_data_func=None,
+            custom_reward_post_process_func=trainers.slime_advantages,
         )
         manager._post_process_rewards = lambda samples: slime._post_process_rewards(manager, samples)
         out = slime._convert_samples_to_train_data(manager, [sample.from_dict(trainers.slime(row)) for row in rows])
@@ -45,14 +55,22 @@ class NeMoTest(GradientTest):
         names = "extract_initial_prompt_messages", "add_grpo_token_loss_masks_and_generation_logprobs"
         grpo = load("nemo_rl/algorithms/grpo.py", *names, backfill_missing_routed_experts=mock.Mock())
         utils = load("nemo_rl/algorithms/utils.py", "calculate_baseline_and_std_per_prompt")
-        estimator = load("nemo_rl/algorithms/advantage_estimator.py", "GRPOAdvantageEstimator", **vars(utils)).GRPOAdvantageEstimator
+        estimator = load(
+            "nemo_rl/algorithms/advantage_estimator.py", "GRPOAdvantageEstimator", **vars(utils)
+        ).GRPOAdvantageEstimator
         data = [trainers.nemo_rl(row, 0) for row in rows]
         logs = [datum["message_log"] for datum in data]
-        lengths, rewards, multipliers = (torch.tensor([datum[key] for datum in data]) for key in ("length", "total_reward", "loss_multiplier"))
-        prompts = padded(torch.cat([m["token_ids"] for m in log]) for log in grpo.extract_initial_prompt_messages(logs, lengths))
+        lengths, rewards, multipliers = (
+            torch.tensor([datum[key] for datum in data]) for key in ("length", "total_reward", "loss_multiplier")
+        )
+        prompts = padded(
+            torch.cat([m["token_ids"] for m in log]) for log in grpo.extract_initial_prompt_messages(logs, lengths)
+        )
         grpo.add_grpo_token_loss_masks_and_generation_logprobs(logs)
         mask = padded(torch.cat([m["token_loss_mask"] for m in log]) for log in logs) * multipliers[:, None]
-        out = estimator(SimpleNamespace(use_leave_one_out_baseline=False, normalize_rewards=True), None).compute_advantage(prompts, rewards, mask)
+        out = estimator(
+            SimpleNamespace(use_leave_one_out_baseline=False, normalize_rewards=True), None
+        ).compute_advantage(prompts, rewards, mask)
         return [tokens[row["prompt_len"] :] for row, tokens in zip(rows, out * mask, strict=True)]
 
     def test_with_and_without_fillers(self):
@@ -64,7 +82,14 @@ class NeMoTest(GradientTest):
 
 class PrimeTest(GradientTest):
     def test_packed_rows_have_our_advantages_and_the_ratio_1(self):
-        api = load("prime_rl/transports/rollouts/types.py", "EncodedTensor", "MicroBatch", "RoutedExperts", "TrainingSample", msgspec=msgspec)
+        api = load(
+            "prime_rl/transports/rollouts/types.py",
+            "EncodedTensor",
+            "MicroBatch",
+            "RoutedExperts",
+            "TrainingSample",
+            msgspec=msgspec,
+        )
         sys.path += os.environ["FOCUS_TRAINERS"].split(os.pathsep)
         sys.modules["prime_rl.transports.rollouts.types"] = api
         from prime_rl.trainer.batch import prepare_batch
@@ -77,4 +102,6 @@ class PrimeTest(GradientTest):
                 ids, mask = torch.tensor(packed.input_ids), torch.tensor(packed.loss_mask)[1:]
                 logits = model(ids[None]).logits[0] / torch.tensor(packed.temperatures)[:, None]
                 own = logits[:-1].log_softmax(-1).gather(1, ids[1:, None])[:, 0]
-                torch.testing.assert_close(own[mask], torch.tensor(packed.inference_logprobs)[1:][mask], atol=2e-4, rtol=0)
+                torch.testing.assert_close(
+                    own[mask], torch.tensor(packed.inference_logprobs)[1:][mask], atol=2e-4, rtol=0
+                )

@@ -21,14 +21,23 @@ class SlimePicturesTest(sighted.SightedTest, SlimeRoundTest):
     def test_each_row_has_its_tensors(self):
         args = self.flags(server=self.url)
         args.hf_checkpoint, args.multimodal_keys, args.n_samples_per_prompt = sighted.model(), {"image": "shots"}, 8
-        tasks = [{"text": f"<image>{QUESTION}", "shots": [str(self.dir / f"{n}.png")], "metadata": {"data_source": source}} for n, source in [(0, "any"), (0, "broken"), (1, "any")]]
+        tasks = [
+            {"text": f"<image>{QUESTION}", "shots": [str(self.dir / f"{n}.png")], "metadata": {"data_source": source}}
+            for n, source in [(0, "any"), (0, "broken"), (1, "any")]
+        ]
         (self.dir / "tasks.jsonl").write_text("\n".join(map(json.dumps, tasks)))
         call_rollout_fn(plugin.generate_rollout, args, 0, None, evaluation=True)
         samples = [sample for group in self.train(args) for sample in group]
         manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str)._convert_samples_to_train_data(manager, samples)
+        out = load(
+            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
+        )._convert_samples_to_train_data(manager, samples)
         rows = list(zip(out["tokens"], out["rollout_log_probs"], out["multimodal_train_inputs"], strict=True))
         self.assert_pixels(row for row, mask in zip(rows, out["loss_masks"]) if any(mask))
         for ids, _, tensors in rows:
-            self.assertEqual(ids.count(self.processor.image_token_id) * 4, len(tensors["pixel_values"]), "also in a blank row")
-        self.assertEqual({one for row in self.rows("eval-test-1") for one in pixels(pictures(row)[:1])}, set(pixels(IMAGES[:2])))
+            self.assertEqual(
+                ids.count(self.processor.image_token_id) * 4, len(tensors["pixel_values"]), "also in a blank row"
+            )
+        self.assertEqual(
+            {one for row in self.rows("eval-test-1") for one in pixels(pictures(row)[:1])}, set(pixels(IMAGES[:2]))
+        )

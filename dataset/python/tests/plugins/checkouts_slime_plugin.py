@@ -58,24 +58,58 @@ class Flags(SimpleNamespace):
 
 def parsed(*line):
     """Returns slime's own flags, as its parser gives them."""
-    return vars(get_slime_extra_args_provider()(argparse.ArgumentParser()).parse_args(["--rollout-batch-size=3", *line]))
+    return vars(
+        get_slime_extra_args_provider()(argparse.ArgumentParser()).parse_args(["--rollout-batch-size=3", *line])
+    )
 
 
 class SlimeRoundTest(PluginTest):
     def flags(self, *settings, line=("--use-dynamic-batch-size",), server=None):
         (self.dir / "workers").write_text(json.dumps({"workers": [{"url": server or f"http://{self.serve()}"}]}))
-        router = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.dir)))
+        router = self.enterContext(
+            http.server.HTTPServer(
+                ("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.dir)
+            )
+        )
         threading.Thread(target=router.serve_forever).start()
         self.addCleanup(router.shutdown)
         data = self.dir / "tasks.jsonl"
-        data.write_text("\n".join(json.dumps({"text": task["prompt"], "metadata": {"data_source": task["data_source"]}}) for task in (TASKS[0], BROKEN, TASKS[1])))
+        data.write_text(
+            "\n".join(
+                json.dumps({"text": task["prompt"], "metadata": {"data_source": task["data_source"]}})
+                for task in (TASKS[0], BROKEN, TASKS[1])
+            )
+        )
         columns = {"input_key": "text", "metadata_key": "metadata"}
         given = Flags(
-            focus_job=self.job, focus_set=settings, save=self.dir, hf_checkpoint=MODEL, sglang_router_ip="127.0.0.1", sglang_router_port=router.server_port,
-            rollout_global_dataset=True, prompt_data=str(data), **columns, rollout_batch_size=3, n_samples_per_prompt=4,
-            rollout_max_response_len=12, rollout_temperature=0.9, rollout_top_p=1.0, rollout_top_k=-1,
-            advantage_estimator="grpo", custom_reward_post_process_path="focus_rollouts.trainers.slime_advantages",
-            eval_datasets=[EvalDatasetConfig("test", str(data), **columns, n_samples_per_eval_prompt=2, temperature=0.5, top_p=1, max_response_len=12)],
+            focus_job=self.job,
+            focus_set=settings,
+            save=self.dir,
+            hf_checkpoint=MODEL,
+            sglang_router_ip="127.0.0.1",
+            sglang_router_port=router.server_port,
+            rollout_global_dataset=True,
+            prompt_data=str(data),
+            **columns,
+            rollout_batch_size=3,
+            n_samples_per_prompt=4,
+            rollout_max_response_len=12,
+            rollout_temperature=0.9,
+            rollout_top_p=1.0,
+            rollout_top_k=-1,
+            advantage_estimator="grpo",
+            custom_reward_post_process_path="focus_rollouts.trainers.slime_advantages",
+            eval_datasets=[
+                EvalDatasetConfig(
+                    "test",
+                    str(data),
+                    **columns,
+                    n_samples_per_eval_prompt=2,
+                    temperature=0.5,
+                    top_p=1,
+                    max_response_len=12,
+                )
+            ],
         )
         return Flags(**parsed(*line) | vars(given))
 
@@ -88,14 +122,19 @@ class SlimeRoundTest(PluginTest):
 class SlimePluginTest(SlimeRoundTest):
     def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
         batches, args = self.watch(), self.flags(line=["--num-rollout=8"])
-        trained, held_out = (call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one) for one in (False, True))
+        trained, held_out = (
+            call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one)
+            for one in (False, True)
+        )
         plugin._started.pop(id(args)).player.close()
         self.assert_logged(batches[0], trained.metrics)
         self.assert_logged(batches[1], held_out.metrics, "eval/test/focus/")
         self.assertEqual((self.states(), self.states("eval-test-1")), ([(5, 8, 0)], [(6, 8, 0)]))
 
     def test_a_reward_of_rm_hub_gets_the_response_of_slime(self):
-        (self.dir / "reward.py").write_text("def grade(response, label=None): return {'score': len(response), 'got': response}")
+        (self.dir / "reward.py").write_text(
+            "def grade(response, label=None): return {'score': len(response), 'got': response}"
+        )
         tokenizer = AutoTokenizer.from_pretrained(MODEL)
         for skips in (False, True):
             args = self.flags(line=["--rollout-skip-special-tokens"] * skips)
@@ -104,7 +143,10 @@ class SlimePluginTest(SlimeRoundTest):
             rows = self.rows(f"train-{1 + skips}")
             self.assertIn(tokenizer.eos_token_id, [row["token_ids"][-1] for row in rows])
             for row in rows:
-                self.assertEqual(info(row)["rewards"][0]["extra"]["got"], tokenizer.decode(row["token_ids"][row["prompt_len"] :], skip_special_tokens=skips))
+                self.assertEqual(
+                    info(row)["rewards"][0]["extra"]["got"],
+                    tokenizer.decode(row["token_ids"][row["prompt_len"] :], skip_special_tokens=skips),
+                )
 
     def test_the_cost_of_a_rewritten_history_is_told(self):
         model, settings = self.rewriting()
@@ -125,49 +167,97 @@ class SlimePluginTest(SlimeRoundTest):
         args = self.flags(*OWN_MANAGER)
         samples = [sample for group in self.train(args) for sample in group]
         manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str)._convert_samples_to_train_data(manager, samples)
+        out = load(
+            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
+        )._convert_samples_to_train_data(manager, samples)
         self.assert_own_manager(self.rows())
-        self.assert_trained(self.rows(), zip(out["tokens"], out["loss_masks"], map(numpy.multiply, out["loss_masks"], out["rewards"]), strict=True))
+        self.assert_trained(
+            self.rows(),
+            zip(out["tokens"], out["loss_masks"], map(numpy.multiply, out["loss_masks"], out["rewards"]), strict=True),
+        )
 
     def test_folds_failures_and_evaluation(self):
         args = self.flags(*IN_PLACE)
-        trained, held_out = (call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one) for one in (False, True))
+        trained, held_out = (
+            call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one)
+            for one in (False, True)
+        )
         plugin._started.pop(id(args)).player.close()
         samples = [sample for group in trained.samples for sample in group]
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
         manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str)._convert_samples_to_train_data(manager, samples)
+        out = load(
+            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
+        )._convert_samples_to_train_data(manager, samples)
         self.assertEqual(len(set(out["rollout_ids"])), 12)
         self.assert_folded_in_place(self.rows())
-        self.assert_trained(self.rows(), zip(out["tokens"], out["loss_masks"], map(numpy.multiply, out["loss_masks"], out["rewards"]), strict=True))
+        self.assert_trained(
+            self.rows(),
+            zip(out["tokens"], out["loss_masks"], map(numpy.multiply, out["loss_masks"], out["rewards"]), strict=True),
+        )
         self.assert_played(self.rows(), {5}, 0.9, rollouts=8)  # the broken task has no rows
         self.assert_played(self.rows("eval-test-1"), {6}, 0.5, rollouts=4)
         self.assertAlmostEqual(numpy.mean(held_out.data["test"]["rewards"]), mean_reward(self.rows("eval-test-1")))
         save_debug_rollout_data(f"{self.dir}/{{rollout_id}}.pt", held_out.data, rollout_id=5, evaluation=True)
-        self.assertEqual([one["reward"] for one in torch.load(self.dir / "eval_5.pt", weights_only=False)["samples"]], held_out.data["test"]["rewards"])
+        self.assertEqual(
+            [one["reward"] for one in torch.load(self.dir / "eval_5.pt", weights_only=False)["samples"]],
+            held_out.data["test"]["rewards"],
+        )
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, held_out.data["test"]["samples"]))
 
     def test_it_replays_experts_and_masks(self):
-        args = self.flags(*FOLDS, line=["--use-dynamic-batch-size", "--use-rollout-routing-replay"], server=self.enterContext(routed.server(*routed.SGLANG, "--reply=chain:3")))
-        vars(args).update(rollout_top_p=0.9, hf_checkpoint=routed.model(self.dir), num_layers=routed.LAYERS, moe_router_topk=routed.PER_TOKEN)
+        args = self.flags(
+            *FOLDS,
+            line=["--use-dynamic-batch-size", "--use-rollout-routing-replay"],
+            server=self.enterContext(routed.server(*routed.SGLANG, "--reply=chain:3")),
+        )
+        vars(args).update(
+            rollout_top_p=0.9,
+            hf_checkpoint=routed.model(self.dir),
+            num_layers=routed.LAYERS,
+            moe_router_topk=routed.PER_TOKEN,
+        )
         with self.assertRaisesRegex(ValueError, "add --rollout-top-k"):
             self.train(args)
         args.rollout_top_k = 3
         samples = [sample for group in self.train(args) for sample in group]
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
-        given = {"Sample": Sample, "get_source": str, "validate_rollout_routed_experts_for_replay": validate_rollout_routed_experts_for_replay}
+        given = {
+            "Sample": Sample,
+            "get_source": str,
+            "validate_rollout_routed_experts_for_replay": validate_rollout_routed_experts_for_replay,
+        }
         manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", **given)._convert_samples_to_train_data(manager, samples)
+        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", **given)._convert_samples_to_train_data(
+            manager, samples
+        )
         tensorize_rollout_data_for_training(out)
-        mpu = mock.Mock(**{"get_context_parallel_world_size.return_value": 1, "get_tensor_model_parallel_rank.return_value": 0})
-        keep_mask = load("slime/backends/megatron_utils/loss.py", "_build_topp_keep_mask", "_fill_topp_mask_rows", mpu=mpu)._build_topp_keep_mask
+        mpu = mock.Mock(
+            **{"get_context_parallel_world_size.return_value": 1, "get_tensor_model_parallel_rank.return_value": 0}
+        )
+        keep_mask = load(
+            "slime/backends/megatron_utils/loss.py", "_build_topp_keep_mask", "_fill_topp_mask_rows", mpu=mpu
+        )._build_topp_keep_mask
         self.assertEqual({bool(mask.any()) for mask in out["loss_masks"]}, {False, True})
-        for ids, mask, experts, *sets in zip(*(out[key] for key in ("tokens", "loss_masks", "rollout_routed_experts", "rollout_top_p_token_ids", "rollout_top_p_token_offsets"))):
+        for ids, mask, experts, *sets in zip(
+            *(
+                out[key]
+                for key in (
+                    "tokens",
+                    "loss_masks",
+                    "rollout_routed_experts",
+                    "rollout_top_p_token_ids",
+                    "rollout_top_p_token_offsets",
+                )
+            )
+        ):
             self.assertEqual((len(experts), experts.dtype), (len(ids) - 1, torch.int32))
             if mask.any():
                 routed.assert_experts(ids, experts)
                 keep = keep_mask(len(ids), 2048, "cpu", sets[:1], sets[1:], [len(ids)], [len(mask)], False)
-                routed.assert_sets(ids, mask, [row.nonzero()[:, 0] for row in keep[-len(mask) - 1 : -1]])  # logits predict the next token
+                routed.assert_sets(
+                    ids, mask, [row.nonzero()[:, 0] for row in keep[-len(mask) - 1 : -1]]
+                )  # logits predict the next token
 
     def test_it_distils_from_the_teacher_of_the_job(self):
         line = ["--use-dynamic-batch-size", "--use-opd", "--opd-type=sglang"]
@@ -177,10 +267,14 @@ class SlimePluginTest(SlimeRoundTest):
         args.rollout_temperature = 1.0
         samples = [sample for group in self.train(args) for sample in group]
         manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str)._convert_samples_to_train_data(manager, samples)
+        out = load(
+            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
+        )._convert_samples_to_train_data(manager, samples)
         tensorize_rollout_data_for_training(out)
         advantages = [torch.zeros(len(mask)) for mask in out["loss_masks"]]
-        load("slime/backends/megatron_utils/loss.py", "apply_opd_kl_to_advantages").apply_opd_kl_to_advantages(args, out, advantages, out["rollout_log_probs"])
+        load("slime/backends/megatron_utils/loss.py", "apply_opd_kl_to_advantages").apply_opd_kl_to_advantages(
+            args, out, advantages, out["rollout_log_probs"]
+        )
         self.assertLess(torch.cat(out["teacher_log_probs"]).min(), -1)
         self.assertLess(torch.cat(advantages).abs().max(), 1e-3)  # the teacher is the same model
 
@@ -190,7 +284,9 @@ class SlimePluginTest(SlimeRoundTest):
         theirs = load("slime/ray/rollout.py", "_post_process_rewards")._post_process_rewards
         for group in by_rollout(self.rows()):
             rewards, _, got = zip(*group)
-            numpy.testing.assert_allclose(got, theirs(Flags(args=args), [Sample(reward=r) for r in rewards])[1], atol=1e-6)
+            numpy.testing.assert_allclose(
+                got, theirs(Flags(args=args), [Sample(reward=r) for r in rewards])[1], atol=1e-6
+            )
 
     def test_its_filter_replaces_groups(self):
         path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
@@ -201,7 +297,9 @@ class SlimePluginTest(SlimeRoundTest):
 
     def test_its_filter_compares_each_agent_with_itself(self):
         path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
-        groups = self.train(self.flags(*self.game(), line=["--use-dynamic-batch-size", f"--dynamic-sampling-filter-path={path}"]))
+        groups = self.train(
+            self.flags(*self.game(), line=["--use-dynamic-batch-size", f"--dynamic-sampling-filter-path={path}"])
+        )
         self.assertEqual([{sample.reward for sample in group} for group in groups], [{0.5}] * 3)
         self.assertTrue(all(any(sample.metadata["focus_advantage"] for sample in group) for group in groups))
 
@@ -211,7 +309,11 @@ class SlimePluginTest(SlimeRoundTest):
         self.assertEqual(KNOWN_OF_EVALUATION.unknown(list(vars(EvalDatasetConfig("a", "b")))), [])
 
     def test_flags_that_would_have_no_effect(self):
-        for flag in "--disable-rewards-normalization", "--rollout-sample-filter-path=a.b", "--update-weights-interval=2":
+        for flag in (
+            "--disable-rewards-normalization",
+            "--rollout-sample-filter-path=a.b",
+            "--update-weights-interval=2",
+        ):
             with self.subTest(flag), self.assertRaisesRegex(ValueError, flag.split("=")[0]):
                 plugin.generate_rollout(self.flags(line=[flag]), 0, None)
         with self.assertRaisesRegex(ValueError, "add --use-dynamic-batch-size"):

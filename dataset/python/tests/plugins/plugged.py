@@ -23,17 +23,26 @@ from focus_rollouts import Job, Run, info, trainable, weighted
 
 MODEL = str(runs.REPOSITORY / "policy/tinylm/model")
 FOLDS = [
-    f"env={pathlib.Path(__file__).with_name('talk.py')}", "reward=[]", "run.retries=-1",
+    f"env={pathlib.Path(__file__).with_name('talk.py')}",
+    "reward=[]",
+    "run.retries=-1",
     "context={kind: summarize, max_prompt_tokens: 64, max_interactions: 1, max_reply_tokens: 8, instruction: Take notes., include_folded_guidance: false}",
 ]
 IN_PLACE = [
     *FOLDS[:3],
     "context=[{kind: segments, tokens: 8}, {kind: summarize, max_interactions: 1, max_reply_tokens: 8, instruction: Take notes., include_folded_guidance: false}]",
-    "context.1.in_place=true", "context.1.trigger={kind: turns, every: 2}",
+    "context.1.in_place=true",
+    "context.1.trigger={kind: turns, every: 2}",
 ]
-OWN_MANAGER = [*FOLDS[:3], f"context=[{{kind: segments, tokens: 6}}, {{path: {pathlib.Path(__file__).with_name('noting.py')}}}]"]
+OWN_MANAGER = [
+    *FOLDS[:3],
+    f"context=[{{kind: segments, tokens: 6}}, {{path: {pathlib.Path(__file__).with_name('noting.py')}}}]",
+]
 TREE = "search={kind: tree-grpo}"
-TASKS = [{"prompt": [{"role": "user", "content": f"Tell me about the number {n}."}], "data_source": "numbers"} for n in range(4)]
+TASKS = [
+    {"prompt": [{"role": "user", "content": f"Tell me about the number {n}."}], "data_source": "numbers"}
+    for n in range(4)
+]
 BROKEN = {"prompt": [{"role": "user", "content": "Say anything."}], "data_source": "broken"}
 REWARD = """
 import zlib
@@ -85,7 +94,9 @@ class PluginTest(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.job = self.dir / "job.yaml"
-        self.job.write_text(json.dumps({"name": "plugged", "seed": 1, "reward": "reward.py", "search": {"kind": "group", "size": 7}}))
+        self.job.write_text(
+            json.dumps({"name": "plugged", "seed": 1, "reward": "reward.py", "search": {"kind": "group", "size": 7}})
+        )
         (self.dir / "reward.py").write_text(REWARD)
 
     def game(self):
@@ -100,7 +111,12 @@ class PluginTest(unittest.TestCase):
         (self.dir / "walk.py").write_text(WALK)
         model = shutil.copytree(MODEL, self.dir / "qwen3")
         (model / "chat_template.jinja").write_text("{% set enable_thinking = false %}" + qwen3_chat_template)
-        return str(model), [f"env={self.dir / 'walk.py'}", "reward=[]", "python.workers=1", "agent={max_steps: 30, max_tokens: 3}"]
+        return str(model), [
+            f"env={self.dir / 'walk.py'}",
+            "reward=[]",
+            "python.workers=1",
+            "agent={max_steps: 30, max_tokens: 3}",
+        ]
 
     @contextlib.contextmanager
     def assert_cost_told(self, times):
@@ -112,7 +128,9 @@ class PluginTest(unittest.TestCase):
             finally:
                 os.dup2(usual.fileno(), 2)
         printed = (self.dir / "stderr").read_text()
-        self.assertEqual(len(re.findall(r"\d+ tokens, [\d.]+ times .*packing.*policy.history", printed)), times, printed)
+        self.assertEqual(
+            len(re.findall(r"\d+ tokens, [\d.]+ times .*packing.*policy.history", printed)), times, printed
+        )
 
     def watch(self):
         """Gives the job a reward that logs trainer_state. Returns a list that gets the metrics of each batch."""
@@ -139,8 +157,17 @@ class PluginTest(unittest.TestCase):
 
     def serve(self, *flags):
         """Starts the embedded model as a vLLM server, and returns its host and port."""
-        command = [os.environ["FOCUS"], "serve", "--addr=127.0.0.1:0", "--logprobs-mode=processed", f"--name={MODEL}", *flags]
-        server = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        command = [
+            os.environ["FOCUS"],
+            "serve",
+            "--addr=127.0.0.1:0",
+            "--logprobs-mode=processed",
+            f"--name={MODEL}",
+            *flags,
+        ]
+        server = self.enterContext(
+            subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        )
         self.addCleanup(server.terminate)
         return next(found[0] for line in server.stdout if (found := re.search(r"127\.0\.0\.1:\d+", line)))
 
@@ -149,7 +176,18 @@ class PluginTest(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
         with socket.create_server(("127.0.0.1", 0)) as free:
             address = f"127.0.0.1:{free.getsockname()[1]}"
-        worker = self.enterContext(subprocess.Popen([os.environ["FOCUS"], "work", f"nats://{address}", "--dir", self.dir / "worker", "--set=python.workers=1"]))
+        worker = self.enterContext(
+            subprocess.Popen(
+                [
+                    os.environ["FOCUS"],
+                    "work",
+                    f"nats://{address}",
+                    "--dir",
+                    self.dir / "worker",
+                    "--set=python.workers=1",
+                ]
+            )
+        )
         self.addCleanup(worker.kill)
         return worker, address
 
@@ -180,15 +218,27 @@ class PluginTest(unittest.TestCase):
         self.assertIn("untrained", [info(row).get("invalid") for row in drafts])
         self.assertFalse(any(trainable(row) or row["is_last_row"] for row in drafts))
         useful = [row for row in rows if trainable(row) and any(weighted(row))]
-        trimmed = [row["token_ids"][: row["prompt_len"]] + row["token_ids"][-2:] for row in useful if not any(row["span_context_version"])]
-        self.assertTrue(any(row["token_ids"][: row["prompt_len"]] in trimmed for row in useful), "no reply goes on from its last two ids")
+        trimmed = [
+            row["token_ids"][: row["prompt_len"]] + row["token_ids"][-2:]
+            for row in useful
+            if not any(row["span_context_version"])
+        ]
+        self.assertTrue(
+            any(row["token_ids"][: row["prompt_len"]] in trimmed for row in useful),
+            "no reply goes on from its last two ids",
+        )
 
     def assert_trained(self, rows, got):
         """got has, for each row of the trainer, its token ids and the mask and advantages of its response."""
+
         def entry(ids, mask, advantages):
             return [int(i) for i in ids], [int(m) for m in mask], numpy.float32(advantages).tolist()
 
-        want = [entry(row["token_ids"], row["loss_mask"][row["prompt_len"] :], weighted(row)[row["prompt_len"] :]) for row in rows if trainable(row)]
+        want = [
+            entry(row["token_ids"], row["loss_mask"][row["prompt_len"] :], weighted(row)[row["prompt_len"] :])
+            for row in rows
+            if trainable(row)
+        ]
         self.assertTrue(any(any(advantages) for *_, advantages in want), "all advantages are 0")
         self.assertCountEqual([entry(*one) for one in got if any(one[1])], want)
 
@@ -197,7 +247,9 @@ def by_rollout(rows):
     """Returns the reward, the number of sampled tokens and the advantage of each scored rollout, for each group without folds."""
     groups = {}
     for row in filter(trainable, rows):
-        groups.setdefault(row["group_id"], []).append((row["reward"], sum(row["sampled_mask"]), weighted(row)[row["prompt_len"]]))
+        groups.setdefault(row["group_id"], []).append(
+            (row["reward"], sum(row["sampled_mask"]), weighted(row)[row["prompt_len"]])
+        )
     return list(groups.values())
 
 
@@ -210,10 +262,16 @@ class _Absent(importlib.abc.MetaPathFinder, importlib.abc.Loader):
         self.names = tuple(f"{name}." for name in names)
 
     def find_spec(self, name, *_):
-        return importlib.machinery.ModuleSpec(name, self, is_package=True) if f"{name}.".startswith(self.names) else None
+        return (
+            importlib.machinery.ModuleSpec(name, self, is_package=True) if f"{name}.".startswith(self.names) else None
+        )
 
     def create_module(self, spec):
-        ray = {"remote": lambda one=None, **_: one or (lambda later: later), "get": lambda value: value, "is_initialized": lambda: False}
+        ray = {
+            "remote": lambda one=None, **_: one or (lambda later: later),
+            "get": lambda value: value,
+            "is_initialized": lambda: False,
+        }
         return mock.MagicMock(name=spec.name, __version__="99", **ray)
 
     def exec_module(self, module):

@@ -11,12 +11,16 @@ from transformers import PreTrainedTokenizerFast
 
 def tokenizer_with(template):
     """Returns one id for each byte. As in Qwen's tokenizers, the tags of reasoning and calls are no special tokens."""
-    inner = Tokenizer(models.BPE({letter: i for i, letter in enumerate(sorted(pre_tokenizers.ByteLevel.alphabet()))}, []))
+    inner = Tokenizer(
+        models.BPE({letter: i for i, letter in enumerate(sorted(pre_tokenizers.ByteLevel.alphabet()))}, [])
+    )
     inner.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False, use_regex=False)
     inner.decoder = decoders.ByteLevel()
     inner.add_special_tokens(["<|endoftext|>", "<|im_start|>", "<|im_end|>"])
     inner.add_tokens(["<think>", "</think>", "<tool_call>", "</tool_call>"])
-    return PreTrainedTokenizerFast(tokenizer_object=inner, eos_token="<|im_end|>", pad_token="<|endoftext|>", chat_template=template)
+    return PreTrainedTokenizerFast(
+        tokenizer_object=inner, eos_token="<|im_end|>", pad_token="<|endoftext|>", chat_template=template
+    )
 
 
 class Model:
@@ -26,19 +30,40 @@ class Model:
 
     def reply(self, ids):
         text = self.tokenizer.decode(ids)
-        replies = [replies[text.count("<|im_start|>assistant") - 1] for prompt, replies in self.scripts.items() if f"user\n{prompt}<" in text]
+        replies = [
+            replies[text.count("<|im_start|>assistant") - 1]
+            for prompt, replies in self.scripts.items()
+            if f"user\n{prompt}<" in text
+        ]
         return self.tokenizer.encode((replies[0] if replies else "This is a probe.") + "<|im_end|>")
 
     def complete(self, request):
         ids, finish = self.reply(request["prompt"])[: request["max_tokens"]], "length"
-        stops = [i for i, one in enumerate(ids) if one in (self.tokenizer.eos_token_id, *request.get("stop_token_ids", ()))]
+        stops = [
+            i for i, one in enumerate(ids) if one in (self.tokenizer.eos_token_id, *request.get("stop_token_ids", ()))
+        ]
         if stops:
             ids, finish = ids[: stops[0] + 1], "stop"
         names = [f"token_id:{one}" for one in ids]
         values = [-0.1 - (one + i) % 17 / 20 for i, one in enumerate(ids)]  # focus takes equal ones for a broken server
-        logprobs = {"tokens": names, "token_logprobs": values, "top_logprobs": [{name: value} for name, value in zip(names, values)]}
-        choice = {"index": 0, "text": "", "finish_reason": finish, "token_ids": ids, "prompt_token_ids": request["prompt"], "logprobs": logprobs}
-        return {"model": "scripted", "choices": [choice], "usage": {"prompt_tokens": len(request["prompt"]), "completion_tokens": len(ids)}}
+        logprobs = {
+            "tokens": names,
+            "token_logprobs": values,
+            "top_logprobs": [{name: value} for name, value in zip(names, values)],
+        }
+        choice = {
+            "index": 0,
+            "text": "",
+            "finish_reason": finish,
+            "token_ids": ids,
+            "prompt_token_ids": request["prompt"],
+            "logprobs": logprobs,
+        }
+        return {
+            "model": "scripted",
+            "choices": [choice],
+            "usage": {"prompt_tokens": len(request["prompt"]), "completion_tokens": len(ids)},
+        }
 
     @contextlib.contextmanager
     def served(self):

@@ -53,7 +53,14 @@ class SightedTest(PluginTest):
         for number, image in enumerate(IMAGES):
             (self.dir / f"{number}.png").write_bytes(file_of(image))
         (self.dir / "look.py").write_text(ENVIRONMENT)
-        job = {"name": "sighted", "seed": 1, "env": "look.py", "python": {"workers": 1}, "agent": {"max_tokens": 6}, "run": {"retries": -1}}
+        job = {
+            "name": "sighted",
+            "seed": 1,
+            "env": "look.py",
+            "python": {"workers": 1},
+            "agent": {"max_tokens": 6},
+            "run": {"retries": -1},
+        }
         self.job.write_text(json.dumps(job))
         self.url = self.enterContext(shown.server(model()))
         self.processor = AutoProcessor.from_pretrained(model())
@@ -76,7 +83,10 @@ class SightedTest(PluginTest):
 
         The fake server's logprobs depend on the pictures, so they tell rows with equal ids apart.
         """
-        want = {(*row["token_ids"], *row["logprobs"][row["prompt_len"] :]): want_of(row, tensors) for row, _, tensors in self.seen()}
+        want = {
+            (*row["token_ids"], *row["logprobs"][row["prompt_len"] :]): want_of(row, tensors)
+            for row, _, tensors in self.seen()
+        }
         got = {(*map(int, ids), *map(float, logprobs)): tensors for ids, logprobs, tensors in got}
         self.assertEqual(got.keys(), want.keys())
         for key, tensors in got.items():

@@ -39,7 +39,11 @@ class ContextsTest(PluginTest):
             file = JobFile(self.job, ["policy=tinylm", "env=notes", "reward=[]", "tasks={count: 1}", *settings])
             keys = file.settings + _assignments(file.training(Sampling(2, 40, 0, 1, None)))
             out = self.dir / f"run-{len(settings)}"
-            subprocess.run([os.environ["FOCUS"], "run", self.job, "--out", out, *(f"--set={key}" for key in keys)], check=True, capture_output=True)
+            subprocess.run(
+                [os.environ["FOCUS"], "run", self.job, "--out", out, *(f"--set={key}" for key in keys)],
+                check=True,
+                capture_output=True,
+            )
             [[row, _]] = Run(out).groups()
             return [token for token, trained in zip(row["token_ids"], row["loss_mask"]) if trained]
 
@@ -58,15 +62,23 @@ class ContextsTest(PluginTest):
             ({"context": SEGMENTS | {"stop": ["."]}}, None),
         ]
         how = Sampling(2, 9, 1, 1, None)
-        keys = JobFile(self.job, [f"context={SEGMENTS}", f"mix={json.dumps([source for source, _ in sources])}"]).training(how)
-        self.assertEqual([keys.get(f"mix.{i}.agent.max_reply_tokens") for i in range(len(sources))], [want for _, want in sources])
+        keys = JobFile(
+            self.job, [f"context={SEGMENTS}", f"mix={json.dumps([source for source, _ in sources])}"]
+        ).training(how)
+        self.assertEqual(
+            [keys.get(f"mix.{i}.agent.max_reply_tokens") for i in range(len(sources))], [want for _, want in sources]
+        )
         self.assertNotIn("agent.max_reply_tokens", keys)
-        self.assertNotIn("agent.max_reply_tokens", JobFile(self.job, [f"context={SEGMENTS}", "parser=hermes"]).training(how))
+        self.assertNotIn(
+            "agent.max_reply_tokens", JobFile(self.job, [f"context={SEGMENTS}", "parser=hermes"]).training(how)
+        )
 
     def test_segments_alone_get_the_keys_of_earlier_releases(self) -> None:
         for more in ([], ["env=countdown", "search.budget.generated_tokens=18"]):
             keys = JobFile(self.job, [f"context={SEGMENTS}", *more]).training(Sampling(2, 9, 1, 1, None))
-            self.assertEqual({key: value for key, value in keys.items() if key.startswith("agent.")}, {"agent.max_rollout_tokens": 9})
+            self.assertEqual(
+                {key: value for key, value in keys.items() if key.startswith("agent.")}, {"agent.max_rollout_tokens": 9}
+            )
 
     def test_each_manager_is_found(self) -> None:
         for *settings, split in (

@@ -18,7 +18,9 @@ ROOT = pathlib.Path(__file__).parents[4]
 
 
 def focus(*args):
-    return subprocess.run([os.environ["FOCUS"], *map(str, args)], cwd=ROOT, check=True, capture_output=True, text=True).stdout
+    return subprocess.run(
+        [os.environ["FOCUS"], *map(str, args)], cwd=ROOT, check=True, capture_output=True, text=True
+    ).stdout
 
 
 class Export(unittest.TestCase):
@@ -29,12 +31,27 @@ class Export(unittest.TestCase):
         file = self.dir / ("sft.jsonl" if kind == "json" else "sft.parquet")
         focus("export", run, "--reward", ">0.5", "--out", file)
         data = datasets.load_dataset(kind, data_files=str(file), split="train", cache_dir=str(self.dir / run.name))
-        args = SFTConfig(str(self.dir), use_cpu=True, bf16=False, max_steps=1, per_device_train_batch_size=1, max_length=None, report_to=[], save_strategy="no")
+        args = SFTConfig(
+            str(self.dir),
+            use_cpu=True,
+            bf16=False,
+            max_steps=1,
+            per_device_train_batch_size=1,
+            max_length=None,
+            report_to=[],
+            save_strategy="no",
+        )
         trainer = SFTTrainer(str(ROOT / "policy/tinylm/model"), args=args, train_dataset=data)
-        rows = {row["rollout_id"]: row["token_ids"] for row in Run(run).rows() if (row["reward"] or 0) > 0.5 and not row["truncated"]}
+        rows = {
+            row["rollout_id"]: row["token_ids"]
+            for row in Run(run).rows()
+            if (row["reward"] or 0) > 0.5 and not row["truncated"]
+        }
         got = {row["rollout_id"]: row["input_ids"] for row in trainer.train_dataset}
         # The parser trims replies, and the template adds a newline.
-        rows, got = ({name: trainer.processing_class.decode(ids).split() for name, ids in one.items()} for one in (rows, got))
+        rows, got = (
+            {name: trainer.processing_class.decode(ids).split() for name, ids in one.items()} for one in (rows, got)
+        )
         self.assertTrue(got)
         self.assertEqual(got, rows)
         return trainer
@@ -48,7 +65,11 @@ class Export(unittest.TestCase):
         loaded = []
         for kind, name in (("json", f"{form}.jsonl"), ("parquet", f"{form}.parquet")):
             focus("export", run, f"--{form}", "--out", self.dir / name)
-            loaded.append(datasets.load_dataset(kind, data_files=str(self.dir / name), split="train", cache_dir=str(self.dir / form)))
+            loaded.append(
+                datasets.load_dataset(
+                    kind, data_files=str(self.dir / name), split="train", cache_dir=str(self.dir / form)
+                )
+            )
         self.assertEqual(list(loaded[0]), list(loaded[1]))
         return loaded
 
@@ -58,18 +79,37 @@ class Export(unittest.TestCase):
         focus("run", "examples/quickstart.yaml", "--out", run, "--set", "tasks.count=4", *tree)
         for steps in self.both_files(run, "steps"):
             self.assertEqual(steps.features["prompt"].dtype, "string")
-            self.assertEqual([steps.features[name].feature.dtype for name in ("completions", "labels", "values")], ["string", "bool", "float64"])
+            self.assertEqual(
+                [steps.features[name].feature.dtype for name in ("completions", "labels", "values")],
+                ["string", "bool", "float64"],
+            )
             self.assertEqual({label for row in steps for label in row["labels"]}, {False, True})
 
-        args = DPOConfig(str(self.dir), use_cpu=True, bf16=False, max_steps=1, per_device_train_batch_size=1, max_length=None, report_to=[], save_strategy="no")
-        trainer = DPOTrainer(str(ROOT / "policy/tinylm/model"), args=args, train_dataset=self.both_files(run, "pairs")[0])
+        args = DPOConfig(
+            str(self.dir),
+            use_cpu=True,
+            bf16=False,
+            max_steps=1,
+            per_device_train_batch_size=1,
+            max_length=None,
+            report_to=[],
+            save_strategy="no",
+        )
+        trainer = DPOTrainer(
+            str(ROOT / "policy/tinylm/model"), args=args, train_dataset=self.both_files(run, "pairs")[0]
+        )
         sampled = {row["rollout_id"]: row["token_ids"] for row in Run(run).rows()}
         for pair in trainer.train_dataset:
             for side, rollout in (("chosen_ids", "rollout_id"), ("rejected_ids", "rejected_rollout_id")):
-                got, want = (trainer.processing_class.decode(ids).split() for ids in (pair["prompt_ids"] + pair[side], sampled[pair[rollout]]))
+                got, want = (
+                    trainer.processing_class.decode(ids).split()
+                    for ids in (pair["prompt_ids"] + pair[side], sampled[pair[rollout]])
+                )
                 self.assertEqual(got, want[: len(got)])
         before = next(trainer.model.parameters()).clone()
-        self.assertAlmostEqual(trainer.train().training_loss, math.log(2), places=3)  # the model still equals its reference
+        self.assertAlmostEqual(
+            trainer.train().training_loss, math.log(2), places=3
+        )  # the model still equals its reference
         self.assertFalse(before.equal(next(trainer.model.parameters())))
 
     def test_trl_finds_each_picture_in_its_place(self):
@@ -87,9 +127,16 @@ class Export(unittest.TestCase):
         for kind, name in (("json", "sft.jsonl"), ("parquet", "sft.parquet")):
             with self.subTest(kind):
                 focus("export", "dataset/testdata/v5", "--out", self.dir / name)
-                data = datasets.load_dataset(kind, data_files=str(self.dir / name), split="train", cache_dir=str(self.dir / kind))
-                filled = {row["rollout_id"]: prepare_multimodal_messages(row["messages"], row["images"]) for row in data}
-                got = {rollout: [(m["role"], [shown(part) for part in m["content"]]) for m in filled[rollout]] for rollout in want}
+                data = datasets.load_dataset(
+                    kind, data_files=str(self.dir / name), split="train", cache_dir=str(self.dir / kind)
+                )
+                filled = {
+                    row["rollout_id"]: prepare_multimodal_messages(row["messages"], row["images"]) for row in data
+                }
+                got = {
+                    rollout: [(m["role"], [shown(part) for part in m["content"]]) for m in filled[rollout]]
+                    for rollout in want
+                }
                 self.assertEqual(got, want)
 
     def test_older_formats_get_their_tools(self):

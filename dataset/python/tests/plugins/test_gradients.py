@@ -17,18 +17,37 @@ MODEL, OUT = REPOSITORY / "policy/tinylm/model", pathlib.Path(TEMP.name, "gradie
 
 def command(*flags):
     with contextlib.redirect_stdout(io.StringIO()):
-        main([
-            str(REPOSITORY / "examples/train/job.yaml"), f"--model={MODEL}", f"--out={OUT}", "--tasks=10", "--draws=2", "--reference=2", "--layers=1",
-            "--set=context={kind: segments, tokens: 2}", "--set=sampling.temperature=1.2", "--set=tasks.max_rest=8", *flags,
-        ])
+        main(
+            [
+                str(REPOSITORY / "examples/train/job.yaml"),
+                f"--model={MODEL}",
+                f"--out={OUT}",
+                "--tasks=10",
+                "--draws=2",
+                "--reference=2",
+                "--layers=1",
+                "--set=context={kind: segments, tokens: 2}",
+                "--set=sampling.temperature=1.2",
+                "--set=tasks.max_rest=8",
+                *flags,
+            ]
+        )
     return json.loads((OUT / "results.json").read_text())
 
 
 def gradient(model, rows):
     rows = [row for row in rows if trainable(row) and any(weighted(row))]
-    ids, factors = (torch.nn.utils.rnn.pad_sequence([torch.tensor(of(row)) for row in rows], True) for of in (lambda row: row["token_ids"], weighted))
+    ids, factors = (
+        torch.nn.utils.rnn.pad_sequence([torch.tensor(of(row)) for row in rows], True)
+        for of in (lambda row: row["token_ids"], weighted)
+    )
     logprobs = (model(ids).logits[:, :-1] / 1.2).log_softmax(-1).gather(-1, ids[:, 1:, None])[..., 0]
-    return torch.cat([g.flatten() for g in torch.autograd.grad((logprobs * factors[:, 1:]).sum(), model.model.layers[-1].parameters())])
+    return torch.cat(
+        [
+            g.flatten()
+            for g in torch.autograd.grad((logprobs * factors[:, 1:]).sum(), model.model.layers[-1].parameters())
+        ]
+    )
 
 
 class Command(unittest.TestCase):
@@ -43,7 +62,9 @@ class Command(unittest.TestCase):
             # 1/cosine² is linear in 1/tokens, which gives the cosine at the tokens that were played.
             one, two = (value**-2 for value, _ in result["cosines"][:2])
             played = (2 * two - one + (one - two) * got["reference"]["budgets"][0] / result["tokens"]) ** -0.5
-            self.assertAlmostEqual(played, float(torch.cosine_similarity(gradient(model, run.rows()), reference, 0)), delta=0.015)
+            self.assertAlmostEqual(
+                played, float(torch.cosine_similarity(gradient(model, run.rows()), reference, 0)), delta=0.015
+            )
         self.assertEqual(command(*flags), got)
 
     def test_other_weights_are_refused(self):

@@ -22,7 +22,9 @@ class MethodsTest(PluginTest):
                     self.assertTrue(file.follow_unscaled("scale_rewards"), "the setting must not replace the credit")
 
     def test_a_trainer_gets_the_advantage_of_each_turn(self) -> None:
-        (self.dir / "mine.py").write_text("def advantages(rollouts):\n    return [[None, *range(1, len(r.turns))] for r in rollouts]\n")
+        (self.dir / "mine.py").write_text(
+            "def advantages(rollouts):\n    return [[None, *range(1, len(r.turns))] for r in rollouts]\n"
+        )
         file = JobFile(self.job, ["policy=tinylm", "python.workers=1", *FOLDS[:3], f"credit={self.dir / 'mine.py'}"])
         player = Player(file, self.dir / "focus")
         try:
@@ -31,6 +33,8 @@ class MethodsTest(PluginTest):
             player.close()
         (sample,), _ = scored(group)
         self.assertGreater(sample.turns, 1)
-        self.assertEqual({a for a, trained in zip(sample.advantages, sample.mask) if trained}, set(range(1, sample.turns)))
+        self.assertEqual(
+            {a for a, trained in zip(sample.advantages, sample.mask) if trained}, set(range(1, sample.turns))
+        )
         with self.assertRaisesRegex(ValueError, "a credit in Python"):
             trainers.slime(group[0])

@@ -27,9 +27,18 @@ class TRLTest(GradientTest):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         inputs = [{"prompt": "any"} for _ in rows]
         trainer = GRPOTrainer(
-            model=str(runs.REPOSITORY / "policy/tinylm/model"), train_dataset=Dataset.from_list(inputs),
-            reward_funcs=lambda reward, **_: reward, rollout_func=lambda prompts, trainer: trainers.trl(rows),
-            args=GRPOConfig(folder, use_cpu=True, bf16=False, report_to="none", num_generations=SIZE, per_device_train_batch_size=len(rows)),
+            model=str(runs.REPOSITORY / "policy/tinylm/model"),
+            train_dataset=Dataset.from_list(inputs),
+            reward_funcs=lambda reward, **_: reward,
+            rollout_func=lambda prompts, trainer: trainers.trl(rows),
+            args=GRPOConfig(
+                folder,
+                use_cpu=True,
+                bf16=False,
+                report_to="none",
+                num_generations=SIZE,
+                per_device_train_batch_size=len(rows),
+            ),
         )
         trainer.model.train()
         out = trainer._generate_and_score_completions(inputs)
@@ -56,10 +65,16 @@ class SkyRLTest(GradientTest):
         checks = load("skyrl/train/utils/trainer_utils.py", "validate_generator_output", "_validate_step_wise_fields")
         checks.validate_generator_output(prompts * SIZE, out, step_wise=step_wise)
         grpo = load(
-            "skyrl/backends/skyrl_train/utils/ppo_utils.py", "compute_grpo_outcome_advantage",
-            register_advantage_estimator=unregistered, AdvantageEstimator=mock.Mock(),
+            "skyrl/backends/skyrl_train/utils/ppo_utils.py",
+            "compute_grpo_outcome_advantage",
+            register_advantage_estimator=unregistered,
+            AdvantageEstimator=mock.Mock(),
         ).compute_grpo_outcome_advantage
-        skyrl = load("skyrl/train/trainer.py", "compute_advantages_and_returns", ppo_utils=SimpleNamespace(compute_advantages_and_returns=grpo))
+        skyrl = load(
+            "skyrl/train/trainer.py",
+            "compute_advantages_and_returns",
+            ppo_utils=SimpleNamespace(compute_advantages_and_returns=grpo),
+        )
 
         class Batch(dict):
             def to(self, device):
@@ -90,7 +105,9 @@ class SkyRLTest(GradientTest):
     def test_its_filter_masks_only_cut_replies(self):
         rows = kept(Run(runs.flaky(runs.SHORT)).groups())
         out = self.output(rows)
-        masks = load("skyrl/train/generators/utils.py", "apply_overlong_filtering").apply_overlong_filtering(out["loss_masks"], out["stop_reasons"])
+        masks = load("skyrl/train/generators/utils.py", "apply_overlong_filtering").apply_overlong_filtering(
+            out["loss_masks"], out["stop_reasons"]
+        )
         whole = [info(row)["turns"][-1]["finish"] == "stop" for row in rows]
         self.assertEqual(set(whole), {True, False})
         self.assertEqual([any(mask) for mask in masks], whole)
@@ -99,16 +116,33 @@ class SkyRLTest(GradientTest):
 class AReaLTest(GradientTest):
     def advantages(self, rows):
         utils = load("areal/utils/data.py", "Normalization", "KLEstimator", dist=torch.distributed)
-        norm = SimpleNamespace(mean_level="group", std_level="group", mean_leave1out=False, std_unbiased=True, group_size=SIZE, eps=1e-5)
+        norm = SimpleNamespace(
+            mean_level="group", std_level="group", mean_leave1out=False, std_unbiased=True, group_size=SIZE, eps=1e-5
+        )
         actor = SimpleNamespace(
-            config=SimpleNamespace(overlong_reward_penalty=False, use_decoupled_loss=True), reward_norm=utils.Normalization(norm), adv_norm=None,
-            reward_bias=0, reward_scaling=1, reward_clip=20, kl_ctl=0, kl_estimator=utils.KLEstimator(), mask_no_eos_with_zero=False, discount=1, gae_lambda=1,
+            config=SimpleNamespace(overlong_reward_penalty=False, use_decoupled_loss=True),
+            reward_norm=utils.Normalization(norm),
+            adv_norm=None,
+            reward_bias=0,
+            reward_scaling=1,
+            reward_clip=20,
+            kl_ctl=0,
+            kl_estimator=utils.KLEstimator(),
+            mask_no_eos_with_zero=False,
+            discount=1,
+            gae_lambda=1,
         )
         parts = [trainers.areal(row, dict.fromkeys(row["span_version"], 0)) for row in rows]
-        data = {key: torch.cat([p[key] for p in parts]) if key == "rewards" else padded(p[key][0] for p in parts) for key in parts[0]}
+        data = {
+            key: torch.cat([p[key] for p in parts]) if key == "rewards" else padded(p[key][0] for p in parts)
+            for key in parts[0]
+        }
         out = load("areal/trainer/ppo/actor.py", "_compute_advantages")._compute_advantages(actor, data)
         # AReaL keeps the advantage of a token at the position that predicts it.
-        return [tokens[row["prompt_len"] - 1 :] for row, tokens in zip(rows, out["advantages"] * out["loss_mask"], strict=True)]
+        return [
+            tokens[row["prompt_len"] - 1 :]
+            for row, tokens in zip(rows, out["advantages"] * out["loss_mask"], strict=True)
+        ]
 
     def test_complete_groups(self):
         rows = [row for group in next(batches()) if complete(group, SIZE) for row in group]

@@ -20,13 +20,30 @@ from transformers import AutoConfig, AutoModelForCausalLM, LlamaForCausalLM
 def small(kind, attention="eager", **changes):
     torch.manual_seed(1)
     sizes = {
-        "vocab_size": 260, "hidden_size": 32, "intermediate_size": 32, "num_hidden_layers": 2, "num_attention_heads": 4, "num_key_value_heads": 2,
-        "head_dim": 16, "pad_token_id": 0, "bos_token_id": 1, "eos_token_id": 2, "initializer_range": 0.2, "moe_intermediate_size": 16,
+        "vocab_size": 260,
+        "hidden_size": 32,
+        "intermediate_size": 32,
+        "num_hidden_layers": 2,
+        "num_attention_heads": 4,
+        "num_key_value_heads": 2,
+        "head_dim": 16,
+        "pad_token_id": 0,
+        "bos_token_id": 1,
+        "eos_token_id": 2,
+        "initializer_range": 0.2,
+        "moe_intermediate_size": 16,
     }
     usual = AutoConfig.for_model(kind)
-    optional = {"sliding_window": 4, "use_sliding_window": True, "layer_types": ["sliding_attention", "full_attention"], "num_local_experts": 8}
+    optional = {
+        "sliding_window": 4,
+        "use_sliding_window": True,
+        "layer_types": ["sliding_attention", "full_attention"],
+        "num_local_experts": 8,
+    }
     sizes |= {key: value for key, value in optional.items() if hasattr(usual, key) and kind in hf.MODELS}
-    return AutoModelForCausalLM.from_config(AutoConfig.for_model(kind, **sizes | changes), attn_implementation=attention).eval()
+    return AutoModelForCausalLM.from_config(
+        AutoConfig.for_model(kind, **sizes | changes), attn_implementation=attention
+    ).eval()
 
 
 def with_lora(model):
@@ -40,8 +57,11 @@ class Chunks(unittest.TestCase):
 
     def widest(self, model, error=1e-5):
         """Compares with the model's own logits. Returns the most tokens that the output layer got at once."""
+
         def computed(logprobs):
-            grads = torch.autograd.grad(logprobs @ torch.as_tensor(self.packed.advantages), list(model.parameters()), materialize_grads=True)
+            grads = torch.autograd.grad(
+                logprobs @ torch.as_tensor(self.packed.advantages), list(model.parameters()), materialize_grads=True
+            )
             return logprobs, torch.cat([grad.flatten() for grad in grads])
 
         want, sizes = computed(hf.picked([self.packed], *hf.distributions(model, self.packed, 0.7))), []
@@ -51,15 +71,27 @@ class Chunks(unittest.TestCase):
         return max(sizes)
 
     def test_every_listed_model_with_its_scale_or_cap(self):
-        for kind in sorted({*_head.PLAIN, *_head.CAPPED, *_head.SCALED} - {*hf._MROPE_MODELS, *hf._WRAPPER_MODELS, "qwen3_5"}):
-            layers = {"layer_types": ["linear_attention", "full_attention"], "linear_key_head_dim": 4, "linear_value_head_dim": 4} if kind == "qwen3_5_text" else {}
+        for kind in sorted(
+            {*_head.PLAIN, *_head.CAPPED, *_head.SCALED} - {*hf._MROPE_MODELS, *hf._WRAPPER_MODELS, "qwen3_5"}
+        ):
+            layers = (
+                {
+                    "layer_types": ["linear_attention", "full_attention"],
+                    "linear_key_head_dim": 4,
+                    "linear_value_head_dim": 4,
+                }
+                if kind == "qwen3_5_text"
+                else {}
+            )
             with self.subTest(kind):
                 self.assertEqual(self.widest(small(kind, final_logit_softcapping=2.0, logits_scaling=3.0, **layers)), 9)
 
     def test_branches_and_sampling_masks(self):
         [self.packed] = pack(random_rows(2, count=12, longest=20))
         sets = [[target, 5, 6][: at % 4] for at, target in enumerate(self.packed.targets)]
-        self.packed.arrays["sampling_mask"] = Sets(np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)]))
+        self.packed.arrays["sampling_mask"] = Sets(
+            np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)])
+        )
         self.assertEqual(self.widest(small("qwen3")), 9)
 
     def test_autocast_within_the_forward_pass(self):
@@ -87,7 +119,9 @@ class Chunks(unittest.TestCase):
             self.assertGreater(self.widest(model), 9)
             self.assertGreater(self.widest(with_lora(model)), 9)
 
-    @mock.patch.object(_head, "PLAIN", ("llama", "cohere"))  # Cohere stands for a listed model that begins to scale its logits
+    @mock.patch.object(
+        _head, "PLAIN", ("llama", "cohere")
+    )  # Cohere stands for a listed model that begins to scale its logits
     def test_other_models_compute_their_own_logits(self):
         sharded = small("llama")
         sharded.lm_head.weight.ds_id = 1
@@ -98,7 +132,9 @@ class Chunks(unittest.TestCase):
         model, shapes = small("qwen3"), []
         with torch.autograd.graph.saved_tensors_hooks(lambda saved: shapes.append(saved.shape), lambda _: None):
             hf.logprobs(model, self.packed)
-        self.assertEqual({shape[0] for shape in shapes if shape[1:] == (260,)} - {model.config.hidden_size}, {_head.FIRST})
+        self.assertEqual(
+            {shape[0] for shape in shapes if shape[1:] == (260,)} - {model.config.hidden_size}, {_head.FIRST}
+        )
 
 
 class Models(unittest.TestCase):
@@ -147,6 +183,8 @@ class Models(unittest.TestCase):
         self.assertLess(blocks.to_dense().sum(), torch.ones_like(blocks.to_dense()).tril().sum())
         theirs = create_block_mask(packed.block_mask().mask_mod, None, None, len(packed.ids), len(packed.ids), "cpu")
         self.assertEqual(blocks.to_dense().tolist(), theirs.to_dense().tolist())
-        kernel = torch.compile(flex_attention) if "FOCUS_COMPILE" in os.environ else flex_attention  # compiling takes half a minute
+        kernel = (
+            torch.compile(flex_attention) if "FOCUS_COMPILE" in os.environ else flex_attention
+        )  # compiling takes half a minute
         want = torch.nn.functional.scaled_dot_product_attention(q, k, v, torch.from_numpy(packed.mask(window=150)))
         torch.testing.assert_close(kernel(q, k, v, block_mask=blocks), want)

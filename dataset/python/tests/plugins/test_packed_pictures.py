@@ -14,10 +14,22 @@ from focus_rollouts import Run, _head, hf, pack
 from PIL import Image
 from plugged import MODEL
 
-QWEN = {"vision_start_token": "<|vision_start|>", "vision_end_token": "<|vision_end|>", "image_token": "<|image_pad|>", "video_token": "<|video_pad|>"}
+QWEN = {
+    "vision_start_token": "<|vision_start|>",
+    "vision_end_token": "<|vision_end|>",
+    "image_token": "<|image_pad|>",
+    "video_token": "<|video_pad|>",
+}
 TEXT = {
-    "vocab_size": 1200, "hidden_size": 32, "intermediate_size": 32, "num_hidden_layers": 2, "num_attention_heads": 2, "num_key_value_heads": 1, "pad_token_id": 0,
-    "bos_token_id": 1, "eos_token_id": 2,
+    "vocab_size": 1200,
+    "hidden_size": 32,
+    "intermediate_size": 32,
+    "num_hidden_layers": 2,
+    "num_attention_heads": 2,
+    "num_key_value_heads": 1,
+    "pad_token_id": 0,
+    "bos_token_id": 1,
+    "eos_token_id": 2,
 }
 EYES = {"hidden_size": 16, "intermediate_size": 16}
 SIZES = {"a": (48, 32), "b": (48, 32), "tall": (32, 80)}
@@ -39,7 +51,11 @@ def qwen(kind):
     text = TEXT | {"rope_parameters": {"rope_type": "default", "rope_theta": 100.0, "mrope_section": [2, 3, 3]}}
     eyes = EYES | {"depth": 2, "num_heads": 2, "out_hidden_size": 32, "patch_size": 8}
     if kind == "qwen2_5_vl":
-        text |= {"use_sliding_window": True, "sliding_window": 9, "layer_types": ["sliding_attention", "full_attention"]}
+        text |= {
+            "use_sliding_window": True,
+            "sliding_window": 9,
+            "layer_types": ["sliding_attention", "full_attention"],
+        }
         eyes |= {"fullatt_block_indexes": [1], "window_size": 32}
         processor, video = tf.Qwen2_5_VLProcessor, tf.Qwen2VLVideoProcessor
     else:
@@ -49,10 +65,19 @@ def qwen(kind):
     if kind == "qwen3_vl_moe":
         text |= {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 16}
     if kind == "qwen3_5":
-        text |= {"head_dim": 64, "layer_types": ["linear_attention", "full_attention"], "linear_num_key_heads": 1, "linear_num_value_heads": 1}
+        text |= {
+            "head_dim": 64,
+            "layer_types": ["linear_attention", "full_attention"],
+            "linear_num_key_heads": 1,
+            "linear_num_value_heads": 1,
+        }
     scaling = tf.Qwen2VLImageProcessor(patch_size=8, size={"shortest_edge": 256, "longest_edge": 4096})
     config = tf.AutoConfig.for_model(kind, text_config=text, vision_config=eyes, **ids)
-    return config, processor(image_processor=scaling, tokenizer=tokenizer, video_processor=video()), "<|vision_start|><|image_pad|><|vision_end|>"
+    return (
+        config,
+        processor(image_processor=scaling, tokenizer=tokenizer, video_processor=video()),
+        "<|vision_start|><|image_pad|><|vision_end|>",
+    )
 
 
 def smolvlm():
@@ -62,7 +87,12 @@ def smolvlm():
     scaling = tf.Idefics3ImageProcessor(size={"longest_edge": 32}, max_image_size={"longest_edge": 16})
     processor = tf.Idefics3Processor(scaling, tokenizer, image_seq_len=4)
     eyes = EYES | {"num_hidden_layers": 1, "num_attention_heads": 2, "image_size": 16, "patch_size": 4}
-    config = tf.Idefics3Config(text_config=TEXT | {"model_type": "llama"}, vision_config=eyes, image_token_id=processor.image_token_id, pad_token_id=0)
+    config = tf.Idefics3Config(
+        text_config=TEXT | {"model_type": "llama"},
+        vision_config=eyes,
+        image_token_id=processor.image_token_id,
+        pad_token_id=0,
+    )
     return config, processor, "<image>"
 
 
@@ -72,7 +102,9 @@ class PackedPictures(unittest.TestCase):
         (self.dir / "pictures").mkdir()
         self.images, self.hashes = {}, {}
         for seed, (name, (width, height)) in enumerate(SIZES.items()):
-            self.images[name] = Image.fromarray(numpy.random.default_rng(seed).integers(0, 256, (height, width, 3), numpy.uint8))
+            self.images[name] = Image.fromarray(
+                numpy.random.default_rng(seed).integers(0, 256, (height, width, 3), numpy.uint8)
+            )
             self.images[name].save(self.dir / "new.png")
             self.hashes[name] = hashlib.sha256((self.dir / "new.png").read_bytes()).hexdigest()
             (self.dir / "new.png").rename(self.dir / "pictures" / self.hashes[name])
@@ -88,18 +120,34 @@ class PackedPictures(unittest.TestCase):
     def processed(self, words):
         """Returns what the processor makes of a whole text with its pictures."""
         text = "".join(self.mark if word in SIZES else f"{word.lstrip('*')}<|im_end|>" for word in words)
-        return self.processor(text=[text], images=[self.images[word] for word in words if word in SIZES] or None, return_tensors="pt")
+        return self.processor(
+            text=[text], images=[self.images[word] for word in words if word in SIZES] or None, return_tensors="pt"
+        )
 
     def row(self, line):
         ids, mask, pictures = [], [], []
         for word in line.split():
             new = self.processed([word])["input_ids"][0].tolist()
             if word in SIZES:
-                pictures.append({"sha256": self.hashes[word], "start": len(ids), "length": len(new), "width": SIZES[word][0], "height": SIZES[word][1]})
+                pictures.append(
+                    {
+                        "sha256": self.hashes[word],
+                        "start": len(ids),
+                        "length": len(new),
+                        "width": SIZES[word][0],
+                        "height": SIZES[word][1],
+                    }
+                )
             ids += new
             mask += [int(word[0] == "*")] * len(new)
-        numbers = {"logprobs": [0] * len(ids), "advantages": numpy.sin(numpy.arange(len(ids)) + len(line)).tolist(), "weights": [1] * len(ids)}
-        return Run(self.dir).with_pictures({"token_ids": ids, "loss_mask": mask, "valid": 1, "anchor_logprobs": None, "pictures": pictures} | numbers)
+        numbers = {
+            "logprobs": [0] * len(ids),
+            "advantages": numpy.sin(numpy.arange(len(ids)) + len(line)).tolist(),
+            "weights": [1] * len(ids),
+        }
+        return Run(self.dir).with_pictures(
+            {"token_ids": ids, "loss_mask": mask, "valid": 1, "anchor_logprobs": None, "pictures": pictures} | numbers
+        )
 
     def gradient(self, loss):
         found = torch.autograd.grad(loss, list(self.model.parameters()), materialize_grads=True)
@@ -112,9 +160,13 @@ class PackedPictures(unittest.TestCase):
         for line, row in zip(TREE, rows):
             given, at = self.processed(line.split()), torch.tensor(row["loss_mask"]).nonzero()[:, 0]
             self.assertEqual(given["input_ids"].tolist(), [row["token_ids"]])
-            want.append(self.model(**given, use_cache=False).logits[0].log_softmax(-1)[at - 1, given["input_ids"][0, at]])
+            want.append(
+                self.model(**given, use_cache=False).logits[0].log_softmax(-1)[at - 1, given["input_ids"][0, at]]
+            )
             loss += (want[-1] * torch.tensor(row["advantages"])[at]).sum()
-        self.assertGreater((want[0] - want[4]).abs().max(), 0.01, "the model does not tell two pictures of one size apart")
+        self.assertGreater(
+            (want[0] - want[4]).abs().max(), 0.01, "the model does not tell two pictures of one size apart"
+        )
         gradient = self.gradient(loss)
         for limit in limits:
             loss = 0
@@ -143,7 +195,9 @@ class PackedPictures(unittest.TestCase):
         self.load("qwen3_vl")
         rows = [self.row("Look *red"), self.row("Look *green")]
         [tree] = pack(rows)
-        torch.testing.assert_close(hf.logprobs(self.model, tree), torch.cat([hf.logprobs(self.model, one) for one in pack(rows, 1)]))
+        torch.testing.assert_close(
+            hf.logprobs(self.model, tree), torch.cat([hf.logprobs(self.model, one) for one in pack(rows, 1)])
+        )
 
     def test_inputs_are_those_of_the_processor(self):
         for kind in "qwen3_vl", "idefics3":
@@ -161,7 +215,9 @@ class PackedPictures(unittest.TestCase):
         ]:
             self.load(kind)
             row = self.row(TREE[0])
-            self.processor.image_processor = type(self.processor.image_processor).from_dict(self.processor.image_processor.to_dict() | {name: value})
+            self.processor.image_processor = type(self.processor.image_processor).from_dict(
+                self.processor.image_processor.to_dict() | {name: value}
+            )
             with self.subTest(text), self.assertRaisesRegex(ValueError, f"48x32 .*{text}.*--mm-processor-kwargs"):
                 hf.inputs(self.processor, row)
 
@@ -170,7 +226,16 @@ class PackedPictures(unittest.TestCase):
         row = self.row(TREE[0])
         [packed] = pack([row])
         self.assertRaisesRegex(ValueError, "there is no processor", hf.logprobs, self.model, packed)
-        self.assertRaisesRegex(ValueError, "cannot make their pixels", hf.logprobs, self.model, packed, processor=self.processor.tokenizer)
-        self.assertRaisesRegex(ValueError, "reads only text", hf.logprobs, tf.AutoModelForCausalLM.from_pretrained(MODEL), packed, processor=self.processor)
+        self.assertRaisesRegex(
+            ValueError, "cannot make their pixels", hf.logprobs, self.model, packed, processor=self.processor.tokenizer
+        )
+        self.assertRaisesRegex(
+            ValueError,
+            "reads only text",
+            hf.logprobs,
+            tf.AutoModelForCausalLM.from_pretrained(MODEL),
+            packed,
+            processor=self.processor,
+        )
         row["token_ids"][-1] = self.processor.image_token_id
         self.assertRaisesRegex(ValueError, "belongs to no picture", hf.inputs, self.processor, row)

@@ -39,7 +39,9 @@ def two_free_ports():
 class PlayerTest(PluginTest):
     def setUp(self):
         super().setUp()
-        self.job.write_text(json.dumps(json.loads(self.job.read_text()) | {"policy": "tinylm", "agent": {"max_tokens": 4}}))
+        self.job.write_text(
+            json.dumps(json.loads(self.job.read_text()) | {"policy": "tinylm", "agent": {"max_tokens": 4}})
+        )
 
     def player(self, server, how, *settings):
         file = JobFile(self.job, settings)
@@ -65,14 +67,25 @@ class PlayerTest(PluginTest):
             self.addCleanup(player.close)
             other = {"agent.max_tokens": 3}
             steps = ("train", {}), ("eval-a", {}), ("eval-b", {}), ("train", {}), ("train", other)
-            groups = [player.play(player.job(job, (file.training(how) if job == "train" else file.evaluation(how)) | keys, 0, MODEL), TASKS[:1])[0] for job, keys in steps]
+            groups = [
+                player.play(
+                    player.job(job, (file.training(how) if job == "train" else file.evaluation(how)) | keys, 0, MODEL),
+                    TASKS[:1],
+                )[0]
+                for job, keys in steps
+            ]
             player.close()
             return [[(row["token_ids"], row["reward"]) for row in group] for [group] in groups]
 
         self.enterContext(mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
         port = two_free_ports()
         workers = [
-            self.enterContext(subprocess.Popen([os.environ["FOCUS"], "work", f"nats://127.0.0.1:{at}", "--dir", self.dir / f"worker-{at}"])) for at in (port, port + 1)
+            self.enterContext(
+                subprocess.Popen(
+                    [os.environ["FOCUS"], "work", f"nats://127.0.0.1:{at}", "--dir", self.dir / f"worker-{at}"]
+                )
+            )
+            for at in (port, port + 1)
         ]
         for worker in workers:
             self.addCleanup(worker.kill)
@@ -82,7 +95,11 @@ class PlayerTest(PluginTest):
     def test_the_queue_of_evaluations_and_wrong_workers(self):
         for queue, want in ("nats://a:1", "nats://a:1/eval"), ("tls://u:p@a:1/run", "tls://u:p@a:1/run-eval"):
             self.assertEqual(for_evaluation({"queue": queue})["queue"], want)
-        for workers, want in ({"port": 1}, "workers.port does not exist"), ({"listen": "host"}, "must be HOST:PORT"), ({"args": ["-q"]}, "either listen or queue"):
+        for workers, want in (
+            ({"port": 1}, "workers.port does not exist"),
+            ({"listen": "host"}, "must be HOST:PORT"),
+            ({"args": ["-q"]}, "either listen or queue"),
+        ):
             with self.assertRaisesRegex(ValueError, want):
                 Player(JobFile(self.job), self.dir, workers=workers)
 
@@ -95,7 +112,9 @@ class PlayerTest(PluginTest):
 
     def test_starts_follow_the_checkpoints_of_the_trainer_and_validation_has_none(self):
         (self.dir / "game.py").write_text(GAME)
-        self.job.write_text(json.dumps({"env": str(self.dir / "game.py"), "policy": "tinylm", "tasks": {"start": {"column": "demo"}}}))
+        self.job.write_text(
+            json.dumps({"env": str(self.dir / "game.py"), "policy": "tinylm", "tasks": {"start": {"column": "demo"}}})
+        )
         row = {"prompt": "Go.", "demo": [{"role": "assistant", "content": "a"}, {"role": "user", "content": "on"}] * 8}
         file, how = JobFile(self.job), Sampling(1, 1, 1, 1, None)
 
@@ -103,7 +122,10 @@ class PlayerTest(PluginTest):
             player = Player(file, self.dir / "focus")
             self.addCleanup(player.close)
             keys = {"train": file.training(how), "val": file.evaluation(how)}
-            return [player.play(player.job(name, keys[name], version, MODEL), [row])[0][0][0]["given_turns"] for name, version in plays]
+            return [
+                player.play(player.job(name, keys[name], version, MODEL), [row])[0][0][0]["given_turns"]
+                for name, version in plays
+            ]
 
         self.assertEqual(given(("train", 0), ("val", 1), ("train", 1), ("train", 2)), [7, 0, 5, 1])
         self.assertEqual(given(("train", 1)), [5])
@@ -111,10 +133,22 @@ class PlayerTest(PluginTest):
 
     def test_own_successes_follow_the_checkpoints_of_the_trainer(self):
         # Only the second rollout of a process succeeds from the root, which is the first branch of the search.
-        wins = 'float(self.steps == 8 and next(ENDED) > 0)'
-        (self.dir / "game.py").write_text("import itertools\nENDED = itertools.count()\n" + GAME.replace("float(self.steps == 8)", wins))
+        wins = "float(self.steps == 8 and next(ENDED) > 0)"
+        (self.dir / "game.py").write_text(
+            "import itertools\nENDED = itertools.count()\n" + GAME.replace("float(self.steps == 8)", wins)
+        )
         search = {"kind": "rewind", "branches": 1, "until_solved": True}
-        self.job.write_text(json.dumps({"env": str(self.dir / "game.py"), "policy": "tinylm", "search": search, "tasks": {"start": {"own": True}}, "python": {"workers": 1}}))
+        self.job.write_text(
+            json.dumps(
+                {
+                    "env": str(self.dir / "game.py"),
+                    "policy": "tinylm",
+                    "search": search,
+                    "tasks": {"start": {"own": True}},
+                    "python": {"workers": 1},
+                }
+            )
+        )
         file = JobFile(self.job)
 
         def saved(*versions):
@@ -132,22 +166,38 @@ class PlayerTest(PluginTest):
         self.assertEqual(list(saved(0)), [False])  # the step that found it was rolled back
 
     def test_rewind_follows_the_group_size_and_the_credit_of_the_trainer(self):
-        (self.dir / "game.py").write_text(GAME.replace("float(self.steps == 8)", '{"score": self.steps / 100, "mistake_turn": 7}'))
-        for search, rollouts in ("rewind", 3 + 8), ({"kind": "rewind", "branches": 2}, 3 + 2), ({"kind": "rewind", "size": 1, "branches": 2}, 1 + 2):
+        (self.dir / "game.py").write_text(
+            GAME.replace("float(self.steps == 8)", '{"score": self.steps / 100, "mistake_turn": 7}')
+        )
+        for search, rollouts in (
+            ("rewind", 3 + 8),
+            ({"kind": "rewind", "branches": 2}, 3 + 2),
+            ({"kind": "rewind", "size": 1, "branches": 2}, 1 + 2),
+        ):
             self.job.write_text(json.dumps({"env": str(self.dir / "game.py"), "policy": "tinylm", "search": search}))
             file = JobFile(self.job)
             self.assertEqual(file.follow_unscaled("scale_rewards"), {})
             player = Player(file, self.dir / f"focus-{rollouts}")
             self.addCleanup(player.close)
-            group = player.play(player.job("train", file.training(Sampling(3, 1, 1, 1, None)), 0, MODEL), [{"prompt": "Go."}])[0][0]
+            group = player.play(
+                player.job("train", file.training(Sampling(3, 1, 1, 1, None)), 0, MODEL), [{"prompt": "Go."}]
+            )[0][0]
             self.assertEqual((len(group), group[0]["method"]["estimator"]), (rollouts, "chain.drgrpo"))
 
     def test_the_whole_batch_plays_at_once_unless_the_job_has_a_limit(self):
         for settings, want in ((), 2048), (("run.concurrency=8",), 8):
             file = JobFile(self.job, settings)
-            with Job(self.job, out=self.dir / str(want), set=file.settings + [f"{k}={json.dumps(v)}" for k, v in file.training(Sampling(2, 4, 1, 1, None)).items()]) as job:
+            with Job(
+                self.job,
+                out=self.dir / str(want),
+                set=file.settings
+                + [f"{k}={json.dumps(v)}" for k, v in file.training(Sampling(2, 4, 1, 1, None)).items()],
+            ) as job:
                 job.play(TASKS[:1])
-            self.assertEqual(min(2048, json.loads((self.dir / str(want) / "run.json").read_text())["config"]["run"]["concurrency"]), want)
+            self.assertEqual(
+                min(2048, json.loads((self.dir / str(want) / "run.json").read_text())["config"]["run"]["concurrency"]),
+                want,
+            )
 
     def test_the_sessions_of_a_service_do_not_grow_to_the_batch(self):
         keys = JobFile(self.job, ("env={kind: openenv}",)).training(Sampling(2, 4, 1, 1, None))

@@ -16,7 +16,9 @@ from transformers import AutoModelForCausalLM
 from transformers.utils import get_json_schema
 from trl import GRPOConfig, GRPOTrainer, chat_template_utils
 
-with without("ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp"):
+with without(
+    "ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp"
+):
     from omegaconf import OmegaConf
     from verl import DataProto
     from verl.experimental.agent_loop.tool_agent_loop import ToolAgentLoop
@@ -57,7 +59,11 @@ def think(text):
 
 WITH_REASONING = {
     "No call": [think("Easy.") + "4"],
-    "Three turns": [think("First\nthis.") + call(1), think("Zwölf?") + "Once more.\n" + call(2), think("Done.") + "It is 4."],
+    "Three turns": [
+        think("First\nthis.") + call(1),
+        think("Zwölf?") + "Once more.\n" + call(2),
+        think("Done.") + "It is 4.",
+    ],
     "Two calls": [think("Both.") + call(1) + "\n" + call(2), think("Done.") + "2 and 4"],
     "Other blanks": ["<think>Tight.</think>" + call(1).replace(": ", ":"), "<think> Wide. \n\n</think>\n 2 \n"],
     "Empty reasoning": [think("") + call(1), think("") + "2"],
@@ -91,37 +97,85 @@ class RewardTextsTest(PluginTest):
         """Returns what each reward has got, for each prompt."""
         model.tokenizer.save_pretrained(self.dir / "tokenizer")
         with model.served() as url:
-            self.job.write_text(json.dumps({
-                "policy": {"kind": "vllm", "url": url, "tokenizer": str(self.dir / "tokenizer"), "history": history}, "agent": {"max_rollout_tokens": self.limit},
-                "reward": [{"path": "both.py", "name": name} for name in ("for_verl", "for_trl")], "search": {"size": 2}, "python": {"workers": 1},
-            } | ({"env": {"path": "both.py", "name": "Tools"}} if tools else {})))
+            self.job.write_text(
+                json.dumps(
+                    {
+                        "policy": {
+                            "kind": "vllm",
+                            "url": url,
+                            "tokenizer": str(self.dir / "tokenizer"),
+                            "history": history,
+                        },
+                        "agent": {"max_rollout_tokens": self.limit},
+                        "reward": [{"path": "both.py", "name": name} for name in ("for_verl", "for_trl")],
+                        "search": {"size": 2},
+                        "python": {"workers": 1},
+                    }
+                    | ({"env": {"path": "both.py", "name": "Tools"}} if tools else {})
+                )
+            )
             with Job(self.job, out=self.dir / history) as job:
-                return [[part["extra"]["got"] for part in info(group[-1])["rewards"]] for group in job.play([task(prompt) for prompt in model.scripts])]
+                return [
+                    [part["extra"]["got"] for part in info(group[-1])["rewards"]]
+                    for group in job.play([task(prompt) for prompt in model.scripts])
+                ]
 
     async def from_verl(self, model, prompt, model_type):
         async def generate(prompt_ids, **_):
             return TokenOutput(token_ids=model.reply(prompt_ids))
 
         rollout = {"prompt_length": 2000, "response_length": self.limit, "multi_turn": {"max_parallel_calls": 2}}
-        config = OmegaConf.merge(OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"), {"actor_rollout_ref": {"rollout": rollout}})
+        config = OmegaConf.merge(
+            OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"), {"actor_rollout_ref": {"rollout": rollout}}
+        )
         double = self.code.Tools().double
-        tools = SimpleNamespace(tools=[FunctionTool("double", double, OpenAIFunctionToolSchema(**get_json_schema(double)))])
-        loop = ToolAgentLoop(SimpleNamespace(config=config), SimpleNamespace(generate=generate), model.tokenizer, None, None, SimpleNamespace(config=config.data), model_type, tools=tools)
+        tools = SimpleNamespace(
+            tools=[FunctionTool("double", double, OpenAIFunctionToolSchema(**get_json_schema(double)))]
+        )
+        loop = ToolAgentLoop(
+            SimpleNamespace(config=config),
+            SimpleNamespace(generate=generate),
+            model.tokenizer,
+            None,
+            None,
+            SimpleNamespace(config=config.data),
+            model_type,
+            tools=tools,
+        )
         out = await loop.run({}, raw_prompt=task(prompt)["prompt"])
         ids = torch.tensor([out.response_ids])
         columns = {"data_source": "", "reward_model": {"ground_truth": ""}, "__num_turns__": out.num_turns}
-        data = DataProto.from_dict({"responses": ids, "attention_mask": torch.ones_like(ids)}, {name: numpy.array([value]) for name, value in columns.items()})
+        data = DataProto.from_dict(
+            {"responses": ids, "attention_mask": torch.ones_like(ids)},
+            {name: numpy.array([value]) for name, value in columns.items()},
+        )
         scored = await NaiveRewardManager(config, model.tokenizer, self.code.for_verl).run_single(data)
         return scored["reward_extra_info"]["got"]
 
     def from_trl(self, model, tools):
-        args = GRPOConfig(str(self.dir), use_cpu=True, bf16=False, report_to="none", num_generations=2, per_device_train_batch_size=2, max_completion_length=self.limit)
+        args = GRPOConfig(
+            str(self.dir),
+            use_cpu=True,
+            bf16=False,
+            report_to="none",
+            num_generations=2,
+            per_device_train_batch_size=2,
+            max_completion_length=self.limit,
+        )
         trainer = GRPOTrainer(
-            AutoModelForCausalLM.from_pretrained(MODEL, max_position_embeddings=4096), self.code.for_trl, args=args, train_dataset=Dataset.from_list([task("")]),
-            processing_class=model.tokenizer, environment_factory=self.code.Tools if tools else None,
+            AutoModelForCausalLM.from_pretrained(MODEL, max_position_embeddings=4096),
+            self.code.for_trl,
+            args=args,
+            train_dataset=Dataset.from_list([task("")]),
+            processing_class=model.tokenizer,
+            environment_factory=self.code.Tools if tools else None,
         )
         got = []
-        trainer._generate_single_turn = lambda prompts, *_, **__: ([model.reply(ids)[: self.limit] for ids in prompts], None, None)
+        trainer._generate_single_turn = lambda prompts, *_, **__: (
+            [model.reply(ids)[: self.limit] for ids in prompts],
+            None,
+            None,
+        )
         trainer._log_completion_extra = lambda _, values: got.append(values[0])
         trainer.model.train()
         for prompt in model.scripts:
@@ -138,14 +192,19 @@ class RewardTextsTest(PluginTest):
                 with self.subTest("verl", history=history, prompt=prompt):
                     self.assertEqual(text, verls)
                 with self.subTest("TRL", history=history, prompt=prompt):
-                    self.assertEqual(without_ids(messages), [m | {"content": m["content"].rstrip()} for m in trls[0]])  # focus trims both ends
+                    self.assertEqual(
+                        without_ids(messages), [m | {"content": m["content"].rstrip()} for m in trls[0]]
+                    )  # focus trims both ends
                     self.assertEqual(model.tokenizer.decode(ids), model.tokenizer.decode(trls[1]))
 
     def test_qwen3(self):
         self.compare(chat_template_utils.qwen3_chat_template, "qwen3", WITH_REASONING | WITHOUT_REASONING)
 
     def test_a_prompt_that_opens_the_reasoning(self):
-        scripts = {prompt: [reply.removeprefix("<think>").removeprefix("\n") for reply in replies] for prompt, replies in WITH_REASONING.items()}
+        scripts = {
+            prompt: [reply.removeprefix("<think>").removeprefix("\n") for reply in replies]
+            for prompt, replies in WITH_REASONING.items()
+        }
         self.compare(chat_template_utils.qwen3_thinking_2507_chat_template, "qwen3", scripts)
 
     def test_qwen2_5(self):
@@ -157,4 +216,6 @@ class RewardTextsTest(PluginTest):
         self.compare(chat_template_utils.qwen3_chat_template, "qwen3", scripts)
 
     def test_without_tools(self):
-        self.compare(chat_template_utils.qwen3_chat_template, "qwen3", {"No call": WITH_REASONING["No call"]}, tools=False)
+        self.compare(
+            chat_template_utils.qwen3_chat_template, "qwen3", {"No call": WITH_REASONING["No call"]}, tools=False
+        )

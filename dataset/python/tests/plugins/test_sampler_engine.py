@@ -16,7 +16,13 @@ from peft import LoraConfig, PromptTuningConfig, get_peft_model
 from plugged import MODEL
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer
 
-SMALL = {"vocab_size": 2048, "hidden_size": 32, "num_hidden_layers": 2, "num_attention_heads": 2, "initializer_range": 0.2}
+SMALL = {
+    "vocab_size": 2048,
+    "hidden_size": 32,
+    "num_hidden_layers": 2,
+    "num_attention_heads": 2,
+    "initializer_range": 0.2,
+}
 ATTENTION = SMALL | {"num_key_value_heads": 2, "head_dim": 16, "intermediate_size": 32}
 LINEAR = {"linear_num_key_heads": 2, "linear_num_value_heads": 2, "linear_key_head_dim": 8, "linear_value_head_dim": 8}
 
@@ -63,14 +69,20 @@ class EngineTest(unittest.TestCase):
             self.assertEqual(len(ids), request.max_tokens)
             logits = model(torch.tensor([request.prompt + ids]), use_cache=False).logits[0, -len(ids) - 1 : -1].float()
             want = (logits / request.distribution.temperature).log_softmax(-1)[range(len(ids)), ids]
-            torch.testing.assert_close(torch.tensor([token.logprob for token in request.tokens]), want, rtol=0, atol=tolerance)
+            torch.testing.assert_close(
+                torch.tensor([token.logprob for token in request.tokens]), want, rtol=0, atol=tolerance
+            )
 
     def test_logprobs_of_models_in_training(self):
         lora = LoraConfig(target_modules="all-linear", init_lora_weights=False, lora_dropout=0.5, task_type="CAUSAL_LM")
         for name, model in {
             "dropout and learned positions": made("gpt2", **SMALL, n_positions=16, bos_token_id=0, eos_token_id=0),
-            "a sliding window": made("gemma3_text", **ATTENTION, sliding_window=4, layer_types=["sliding_attention", "full_attention"]),
-            "linear attention": made("qwen3_5_text", **ATTENTION, **LINEAR, layer_types=["linear_attention", "full_attention"]),
+            "a sliding window": made(
+                "gemma3_text", **ATTENTION, sliding_window=4, layer_types=["sliding_attention", "full_attention"]
+            ),
+            "linear attention": made(
+                "qwen3_5_text", **ATTENTION, **LINEAR, layer_types=["linear_attention", "full_attention"]
+            ),
             "convolutions": made("lfm2", **ATTENTION, layer_types=["conv", "full_attention"]),
             "no attention": made("mamba", **SMALL),
             "LoRA": get_peft_model(made(), lora),
@@ -79,7 +91,15 @@ class EngineTest(unittest.TestCase):
             with self.subTest(name):
                 model.train().gradient_checkpointing_enable()
                 model.get_input_embeddings().eval()
-                model.generation_config.update(use_cache=False, do_sample=True, repetition_penalty=5.0, top_k=2, num_beams=2, suppress_tokens=list(range(900)), eos_token_id=list(range(900)))
+                model.generation_config.update(
+                    use_cache=False,
+                    do_sample=True,
+                    repetition_penalty=5.0,
+                    top_k=2,
+                    num_beams=2,
+                    suppress_tokens=list(range(900)),
+                    eos_token_id=list(range(900)),
+                )
                 modes = [module.training for module in model.modules()]
                 asked = requests(distribution=Distribution(0.7))
                 answer(model, asked)
@@ -113,7 +133,9 @@ class EngineTest(unittest.TestCase):
         chances = torch.tensor([0, 0.1, 0.6, 0, 0.3, 0])
         asked = [Request([1], 2, seed) for seed in range(-2000, 2000)]
         for _ in range(2):
-            for request, token in zip(asked, _sampler_logits.sampled(chances.log().expand(len(asked), -1), asked, masks=False)):
+            for request, token in zip(
+                asked, _sampler_logits.sampled(chances.log().expand(len(asked), -1), asked, masks=False)
+            ):
                 request.tokens.append(token)
         pairs = collections.Counter((request.tokens[0].id, request.tokens[1].id) for request in asked)
         self.assertEqual(len(pairs), 9)
@@ -122,21 +144,41 @@ class EngineTest(unittest.TestCase):
 
     def test_each_request_has_the_truncation_of_generate(self):
         model = made().eval()
-        kinds = [Distribution(top_k=5), Distribution(0.5, top_p=0.3), Distribution(1.5, min_p=0.5), Distribution(0.8, 50, 0.6, 0.2)]
+        kinds = [
+            Distribution(top_k=5),
+            Distribution(0.5, top_p=0.3),
+            Distribution(1.5, min_p=0.5),
+            Distribution(0.8, 50, 0.6, 0.2),
+        ]
         asked = [Request([5, 6, 7 + n], 1, n, how) for n, how in enumerate(kinds)]
         greedy = Request([5, 6], 4, 0, Distribution(0))
-        self.assertEqual(answer(model, [*asked, greedy], masks=True)[-1], model.generate(torch.tensor([[5, 6]]), max_new_tokens=4)[0, 2:].tolist())
+        self.assertEqual(
+            answer(model, [*asked, greedy], masks=True)[-1],
+            model.generate(torch.tensor([[5, 6]]), max_new_tokens=4)[0, 2:].tolist(),
+        )
         for request in asked:
-            theirs = model.generate(torch.tensor([request.prompt]), max_new_tokens=1, do_sample=True, output_scores=True, return_dict_in_generate=True, **request.distribution._asdict())
+            theirs = model.generate(
+                torch.tensor([request.prompt]),
+                max_new_tokens=1,
+                do_sample=True,
+                output_scores=True,
+                return_dict_in_generate=True,
+                **request.distribution._asdict(),
+            )
             want, [token] = theirs.scores[0][0].log_softmax(-1), request.tokens
             self.assertEqual(token.kept, want.isfinite().nonzero()[:, 0].tolist())
             self.assertAlmostEqual(token.logprob, want[token.id].item(), 4)
 
     def test_stops(self):
         model = AutoModelForCausalLM.from_pretrained(MODEL, dtype="float32")
-        whole = Request(tokenizer().encode("<|im_start|>user\nTell me about the number 3.<|im_end|>\n<|im_start|>assistant\n"), 8, 1)
+        whole = Request(
+            tokenizer().encode("<|im_start|>user\nTell me about the number 3.<|im_end|>\n<|im_start|>assistant\n"), 8, 1
+        )
         [ids] = answer(model, [whole])
-        asked = [dataclasses.replace(whole, stop_ids=[ids[1]]), dataclasses.replace(whole, stop_strings=["never", tokenizer().decode(ids[1:4])])]
+        asked = [
+            dataclasses.replace(whole, stop_ids=[ids[1]]),
+            dataclasses.replace(whole, stop_strings=["never", tokenizer().decode(ids[1:4])]),
+        ]
         self.assertEqual(answer(model, asked), [ids[:2], ids[:4]])
         self.assertEqual([request.finish for request in [whole, *asked]], ["length", "stop", "stop"])
 

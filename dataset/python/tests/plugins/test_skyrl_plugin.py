@@ -25,7 +25,20 @@ from plugged import (
 )
 from transformers import AutoTokenizer
 
-with without("ray", "loguru", "jaxtyping", "torchdata", "aiohttp", "httpx", "requests", "cloudpathlib", "multidict", "yarl", "pybase64", "skyrl.tinker"):
+with without(
+    "ray",
+    "loguru",
+    "jaxtyping",
+    "torchdata",
+    "aiohttp",
+    "httpx",
+    "requests",
+    "cloudpathlib",
+    "multidict",
+    "yarl",
+    "pybase64",
+    "skyrl.tinker",
+):
     from focus_rollouts.plugins import skyrl as plugin
     from focus_rollouts.plugins._skyrl_settings import KNOWN
     from skyrl.backends.skyrl_train.utils.ppo_utils import (
@@ -58,19 +71,40 @@ def names(kind, prefix=""):
 class SkyRLTrainerTest(PluginTest):
     def trainer(self, *overrides, set=(), server=None):
         line = [
-            "skyrl", str(self.job), f"trainer.policy.model.path={MODEL}", f"trainer.export_path={self.dir}", "trainer.train_batch_size=4",
-            "trainer.policy_mini_batch_size=2", "generator.sampling_params.max_generate_length=12", "generator.sampling_params.temperature=0.9",
-            "generator.inference_engine.enable_ray_prometheus_stats=false", "trainer.enable_ray_gpu_monitor=false", *overrides,
+            "skyrl",
+            str(self.job),
+            f"trainer.policy.model.path={MODEL}",
+            f"trainer.export_path={self.dir}",
+            "trainer.train_batch_size=4",
+            "trainer.policy_mini_batch_size=2",
+            "generator.sampling_params.max_generate_length=12",
+            "generator.sampling_params.temperature=0.9",
+            "generator.inference_engine.enable_ray_prometheus_stats=false",
+            "trainer.enable_ray_gpu_monitor=false",
+            *overrides,
         ]
         ray = mock.Mock()
-        with mock.patch("sys.argv", line), mock.patch.multiple(plugin, ray=ray, initialize_ray=mock.Mock(), validate_cfg=mock.Mock()):
+        with (
+            mock.patch("sys.argv", line),
+            mock.patch.multiple(plugin, ray=ray, initialize_ray=mock.Mock(), validate_cfg=mock.Mock()),
+        ):
             plugin.main()
         cfg, job, workers, _ = ray.remote()().remote.call_args.args
-        with mock.patch.object(plugin.BasePPOExp, "__init__", return_value=None), mock.patch("skyrl.train.trainer.configure_ray_worker_logging"):
-            experiment, client = plugin.FocusExp(cfg, job, set, workers=workers), mock.Mock(server_urls=[server or f"http://{self.serve()}"])
+        with (
+            mock.patch.object(plugin.BasePPOExp, "__init__", return_value=None),
+            mock.patch("skyrl.train.trainer.configure_ray_worker_logging"),
+        ):
+            experiment, client = (
+                plugin.FocusExp(cfg, job, set, workers=workers),
+                mock.Mock(server_urls=[server or f"http://{self.serve()}"]),
+            )
             trainer = experiment.get_trainer(
-                cfg=cfg, tracker=None, tokenizer=AutoTokenizer.from_pretrained(MODEL), train_dataset=None,
-                inference_engine_client=client, generator=experiment.get_generator(cfg, None, client),
+                cfg=cfg,
+                tracker=None,
+                tokenizer=AutoTokenizer.from_pretrained(MODEL),
+                train_dataset=None,
+                inference_engine_client=client,
+                generator=experiment.get_generator(cfg, None, client),
             )
         trainer.dispatch = mock.Mock(get_lcm_dp_size=lambda: 64)
         return trainer
@@ -86,48 +120,100 @@ class SkyRLTrainerTest(PluginTest):
 
     def step(self, trainer):
         out = self.play_and_close(trainer)
-        data = trainer.convert_to_training_input(*trainer.postprocess_generator_output(out, [name.instance_id for name in out["trajectory_ids"]]))
+        data = trainer.convert_to_training_input(
+            *trainer.postprocess_generator_output(out, [name.instance_id for name in out["trajectory_ids"]])
+        )
         data["values"] = None
         data = trainer.compute_advantages_and_returns(data)
-        rows = zip(data["sequences"], data["attention_mask"].bool(), data["response_mask"].bool(), data["loss_mask"], data["advantages"], strict=True)
-        self.assert_trained(self.rows(), [(ids[whole], mask[response], advantages[response]) for ids, whole, response, mask, advantages in rows])
+        rows = zip(
+            data["sequences"],
+            data["attention_mask"].bool(),
+            data["response_mask"].bool(),
+            data["loss_mask"],
+            data["advantages"],
+            strict=True,
+        )
+        self.assert_trained(
+            self.rows(),
+            [(ids[whole], mask[response], advantages[response]) for ids, whole, response, mask, advantages in rows],
+        )
         return data
 
 
 class SkyRLPluginTest(SkyRLTrainerTest):
     def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
         batches, trainer = self.watch(), self.trainer()
-        vars(trainer).update(total_training_steps=8, train_dataloader=[PROMPTS] * 4, eval_dataloader=[PROMPTS[:3], PROMPTS[3:]], global_step=3)
+        vars(trainer).update(
+            total_training_steps=8,
+            train_dataloader=[PROMPTS] * 4,
+            eval_dataloader=[PROMPTS[:3], PROMPTS[3:]],
+            global_step=3,
+        )
         evaluated = asyncio.run(trainer.eval())
-        self.assert_logged({name: (3 * value + batches[1][name]) / 4 for name, value in batches[0].items()}, evaluated, "eval/all/focus/")
+        self.assert_logged(
+            {name: (3 * value + batches[1][name]) / 4 for name, value in batches[0].items()},
+            evaluated,
+            "eval/all/focus/",
+        )
         self.play_and_close(trainer)
         self.assert_logged(batches[2], trainer.all_metrics)
         self.assertEqual((self.states(), self.states("eval-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
 
     def test_the_cost_of_a_rewritten_history_is_told(self):
         model, settings = self.rewriting()
-        trainer = self.trainer(f"trainer.policy.model.path={model}", "generator.max_input_length=1500", set=settings, server=f"http://{self.serve(f'--name={model}')}")
+        trainer = self.trainer(
+            f"trainer.policy.model.path={model}",
+            "generator.max_input_length=1500",
+            set=settings,
+            server=f"http://{self.serve(f'--name={model}')}",
+        )
         with self.assert_cost_told(1):
             self.generate(trainer, PROMPTS[:1])
 
     def test_it_replays_experts_and_masks(self):
-        masks = "generator.inference_engine.enable_return_sample_support_set" in names(plugin.SkyRLTrainConfig)  # since 0.5
-        settings = ["generator.inference_engine.enable_return_routed_experts=true", "generator.sampling_params.top_k=3", f"generator.inference_engine.served_model_name={MODEL}"]
+        masks = "generator.inference_engine.enable_return_sample_support_set" in names(
+            plugin.SkyRLTrainConfig
+        )  # since 0.5
+        settings = [
+            "generator.inference_engine.enable_return_routed_experts=true",
+            "generator.sampling_params.top_k=3",
+            f"generator.inference_engine.served_model_name={MODEL}",
+        ]
         if masks:
-            settings += ["generator.inference_engine.enable_return_sample_support_set=true", "trainer.algorithm.enable_sample_support_replay=true"]
+            settings += [
+                "generator.inference_engine.enable_return_sample_support_set=true",
+                "trainer.algorithm.enable_sample_support_replay=true",
+            ]
             settings += ["trainer.algorithm.off_policy_correction.tis_ratio_type=sequence"]
-        trainer = self.trainer(*settings, set=FOLDS, server=self.enterContext(routed.server(*routed.VLLM, "--reply=chain:3", f"--model={MODEL}")))
-        asyncio.run(getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)([PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer))
+        trainer = self.trainer(
+            *settings,
+            set=FOLDS,
+            server=self.enterContext(routed.server(*routed.VLLM, "--reply=chain:3", f"--model={MODEL}")),
+        )
+        asyncio.run(
+            getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)(
+                [PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer
+            )
+        )
         data = self.step(trainer)
         self.assertFalse(any(row["arrays"] for row in self.rows("eval-1")))
-        self.assertEqual(trainer.cfg.generator.inference_engine.engine_init_kwargs.get("return_sampling_mask", False), masks)
+        self.assertEqual(
+            trainer.cfg.generator.inference_engine.engine_init_kwargs.get("return_sampling_mask", False), masks
+        )
         experts = data["rollout_expert_indices"]
-        for i, (ids, whole, response, trained) in enumerate(zip(data["sequences"], data["attention_mask"].bool(), data["response_mask"].bool(), data["loss_mask"])):
+        for i, (ids, whole, response, trained) in enumerate(
+            zip(data["sequences"], data["attention_mask"].bool(), data["response_mask"].bool(), data["loss_mask"])
+        ):
             if trained.any():
-                routed.assert_experts(ids[whole], experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]] if masks else experts[i][whole])
+                routed.assert_experts(
+                    ids[whole],
+                    experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]] if masks else experts[i][whole],
+                )
             if trained.any() and masks:
                 support = data["rollout_sample_support"]
-                sets = support.columns[0].split(support.row_lengths.tolist())[support.cu_seqlens[i] : support.cu_seqlens[i + 1]]
+                sets = support.columns[0].split(support.row_lengths.tolist())[
+                    support.cu_seqlens[i] : support.cu_seqlens[i + 1]
+                ]
                 routed.assert_sets(ids[whole], trained[response], sets)
         rows = [row for row in self.rows() if trainable(row)]
         out = trainers.skyrl(rows)
@@ -136,13 +222,17 @@ class SkyRLPluginTest(SkyRLTrainerTest):
             routed.assert_experts(row["token_ids"], out["rollout_expert_indices"][i])
             if masks:
                 support = out["rollout_sample_support"][i]
-                routed.assert_sets(row["token_ids"], out["loss_masks"][i], numpy.split(support.token_ids, support.offsets[1:-1]))
+                routed.assert_sets(
+                    row["token_ids"], out["loss_masks"][i], numpy.split(support.token_ids, support.offsets[1:-1])
+                )
 
     def test_agents_with_their_own_scores(self):
         server = f"http://{self.serve()}"
         self.step(self.trainer(set=self.game(), server=server))
         with self.assertRaisesRegex(ValueError, "zero_variance_filter compares whole rollouts"):
-            self.generate(self.trainer("trainer.algorithm.zero_variance_filter=true", set=self.game(), server=server), PROMPTS[:1])
+            self.generate(
+                self.trainer("trainer.algorithm.zero_variance_filter=true", set=self.game(), server=server), PROMPTS[:1]
+            )
 
     def test_a_worker_plays(self):
         worker, address = self.worker()
@@ -160,7 +250,11 @@ class SkyRLPluginTest(SkyRLTrainerTest):
 
     def test_groups_and_evaluation(self):
         trainer = self.trainer()
-        metrics = asyncio.run(getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)([PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer))
+        metrics = asyncio.run(
+            getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)(
+                [PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer
+            )
+        )
         self.step(trainer)
         self.assert_played(self.rows(), {2}, 0.9, rollouts=20)
         self.assert_played(self.rows("eval-1"), {2}, 0, rollouts=4)
@@ -172,26 +266,50 @@ class SkyRLPluginTest(SkyRLTrainerTest):
             self.play_and_close(self.trainer(f"trainer.algorithm.grpo_norm_by_std={scaled}"))
             for group in by_rollout(self.rows(f"train-{number}")):
                 rewards, _, got = torch.tensor(group).T
-                want, _ = compute_grpo_outcome_advantage(rewards[:, None], torch.ones(len(group), 1), numpy.zeros(len(group)), grpo_norm_by_std=scaled)
+                want, _ = compute_grpo_outcome_advantage(
+                    rewards[:, None], torch.ones(len(group), 1), numpy.zeros(len(group)), grpo_norm_by_std=scaled
+                )
                 torch.testing.assert_close(got, want[:, 0], atol=1e-4, rtol=1e-4)
 
     def test_cut_replies_are_masked_as_skyrl_does(self):
-        whole, masked = (self.play_and_close(self.trainer("generator.sampling_params.max_generate_length=30", f"generator.apply_overlong_filtering={on}")) for on in (False, True))
+        whole, masked = (
+            self.play_and_close(
+                self.trainer(
+                    "generator.sampling_params.max_generate_length=30", f"generator.apply_overlong_filtering={on}"
+                )
+            )
+            for on in (False, True)
+        )
         self.assertEqual(set(whole["stop_reasons"]), {"stop", "length"})
         self.assertEqual(masked["loss_masks"], apply_overlong_filtering(whole["loss_masks"], whole["stop_reasons"]))
 
     def test_dynamic_sampling_keeps_the_groups_that_skyrl_would_and_all_their_rows(self):
         trainer = self.trainer("trainer.algorithm.dynamic_sampling.type=filter", set=FOLDS)
-        outputs = [self.generate(trainer, [prompt | {"uid": f"{prompt['uid']} {turn}"} for prompt in PROMPTS]) for turn in range(2)]
+        outputs = [
+            self.generate(trainer, [prompt | {"uid": f"{prompt['uid']} {turn}"} for prompt in PROMPTS])
+            for turn in range(2)
+        ]
         want = []
         for out, more in zip(outputs, (True, False)):
             uids = [name.instance_id for name in out["trajectory_ids"]]
-            want += dict.fromkeys(handle_filter_sampling(out, uids, {"train_batch_size": 99, "n_samples_per_prompt": 5}, {"sample_batch_count": 1})[3]["collected_uids"])
+            want += dict.fromkeys(
+                handle_filter_sampling(
+                    out, uids, {"train_batch_size": 99, "n_samples_per_prompt": 5}, {"sample_batch_count": 1}
+                )[3]["collected_uids"]
+            )
             kept, uids, goes_on = trainer.handle_dynamic_sampling(out, uids)
             self.assertEqual(goes_on, more)
         self.assertEqual(list(dict.fromkeys(uids)), want[:4])
         for column in "response_ids", "focus_advantages":
-            self.assertEqual(kept[column], [value for out in outputs for name, value in zip(out["trajectory_ids"], out[column]) if name.instance_id in want[:4]])
+            self.assertEqual(
+                kept[column],
+                [
+                    value
+                    for out in outputs
+                    for name, value in zip(out["trajectory_ids"], out[column])
+                    if name.instance_id in want[:4]
+                ],
+            )
         trainer.convert_to_training_input(*trainer.postprocess_generator_output(kept, uids))
 
     def test_the_limits_of_a_rollout(self):
@@ -207,9 +325,13 @@ class SkyRLPluginTest(SkyRLTrainerTest):
     def test_refusals(self):
         for setting in (
             "trainer.algorithm.dynamic_sampling.type=replace",
-            "generator.zero_reward_on_non_stop=true", "environment.skyrl_gym.search.topk=9",
+            "generator.zero_reward_on_non_stop=true",
+            "environment.skyrl_gym.search.topk=9",
         ):
-            with self.subTest(setting), self.assertRaisesRegex(ValueError, ".".join(setting.split("=")[0].split(".")[:2])):
+            with (
+                self.subTest(setting),
+                self.assertRaisesRegex(ValueError, ".".join(setting.split("=")[0].split(".")[:2])),
+            ):
                 self.trainer(setting)
         for setting in "dynamic_sampling.type=filter", "zero_variance_filter=true":
             with self.subTest(setting), self.assertRaisesRegex(ValueError, "drops a group in which all rollouts fail"):

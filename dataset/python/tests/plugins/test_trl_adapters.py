@@ -46,8 +46,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         names, values = [f"token_id:{one}" for one in ids], [-0.1 - one % 17 / 20 for one in ids]
         top = [{name: value} for name, value in zip(names, values)]
         choice = {
-            "index": 0, "text": "", "finish_reason": "stop" if stop else "length",
-            "token_ids": ids, "prompt_token_ids": asked["prompt"],
+            "index": 0,
+            "text": "",
+            "finish_reason": "stop" if stop else "length",
+            "token_ids": ids,
+            "prompt_token_ids": asked["prompt"],
             "logprobs": {"tokens": names, "token_logprobs": values, "top_logprobs": top},
         }
         usage = {"prompt_tokens": len(asked["prompt"]), "completion_tokens": len(ids)}
@@ -76,8 +79,16 @@ class AdapterTest(PluginTest):
 
     def train(self, users_model, **config):
         args = GRPOConfig(
-            str(self.dir), use_cpu=True, bf16=False, report_to="none", disable_tqdm=True, save_strategy="no",
-            num_generations=2, per_device_train_batch_size=2, per_device_eval_batch_size=2, **config,
+            str(self.dir),
+            use_cpu=True,
+            bf16=False,
+            report_to="none",
+            disable_tqdm=True,
+            save_strategy="no",
+            num_generations=2,
+            per_device_train_batch_size=2,
+            per_device_eval_batch_size=2,
+            **config,
         )
         tasks = Dataset.from_list(TASKS[:1])  # each step has the same prompt, which the log of replies must not answer
         policy = {"policy": {"kind": "server", "url": self.url, "model": users_model}}

@@ -36,7 +36,9 @@ def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2):
         for _ in range(turns):
             ids = rng.choices(range(4, 260), k=reply + rng.randrange(3))
             mask = [1, 0] + [1] * (len(ids) - 2)
-            rows.append(Sample([*history, 3], ids, mask, [-5.0] * len(ids), [rng.uniform(-1, 1) for _ in ids], sum(mask)))
+            rows.append(
+                Sample([*history, 3], ids, mask, [-5.0] * len(ids), [rng.uniform(-1, 1) for _ in ids], sum(mask))
+            )
             history = history + ids + rng.choices(range(4, 260), k=result)
     return rows
 
@@ -49,14 +51,33 @@ class Packing(PluginTest):
 
     def trainer(self, model, pack_tokens=None, peft=None, kind=FocusTrainer, **config):
         usual = plugin.PLAIN_STEP | {
-            "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "save_strategy": "no", "logging_steps": 1,
-            "num_generations": 2, "per_device_train_batch_size": 4, "gradient_accumulation_steps": 2, "learning_rate": 0.05, "max_completion_length": 8, "router_aux_loss_coef": 0,
+            "use_cpu": True,
+            "bf16": False,
+            "gradient_checkpointing": False,
+            "report_to": "none",
+            "disable_tqdm": True,
+            "save_strategy": "no",
+            "logging_steps": 1,
+            "num_generations": 2,
+            "per_device_train_batch_size": 4,
+            "gradient_accumulation_steps": 2,
+            "learning_rate": 0.05,
+            "max_completion_length": 8,
+            "router_aux_loss_coef": 0,
         }
         if config.get("beta"):
             model.save_pretrained(self.dir / "reference")
             model.config._name_or_path = str(self.dir / "reference")
         args = GRPOConfig(str(self.dir), **usual | config)
-        trainer = kind(model, job=self.job, args=args, train_dataset=Dataset.from_list(TASKS * 4), processing_class=TOKENIZER, peft_config=peft, pack_tokens=pack_tokens)
+        trainer = kind(
+            model,
+            job=self.job,
+            args=args,
+            train_dataset=Dataset.from_list(TASKS * 4),
+            processing_class=TOKENIZER,
+            peft_config=peft,
+            pack_tokens=pack_tokens,
+        )
         trainer.remove_callback(PrinterCallback)
         return trainer
 
@@ -68,9 +89,13 @@ class Packing(PluginTest):
         before = torch.nn.utils.parameters_to_vector(model.parameters())
         trainer.train()
         change = torch.nn.utils.parameters_to_vector(model.parameters()) - before
-        return types.SimpleNamespace(change=change, tokens=tokens, losses=[line["loss"] for line in trainer.state.log_history[:-1]])
+        return types.SimpleNamespace(
+            change=change, tokens=tokens, losses=[line["loss"] for line in trainer.state.log_history[:-1]]
+        )
 
-    def check(self, kind="qwen3", model=None, rows=None, gain=2, error=1e-4, attention="sdpa", pack_tokens=None, **config):
+    def check(
+        self, kind="qwen3", model=None, rows=None, gain=2, error=1e-4, attention="sdpa", pack_tokens=None, **config
+    ):
         model, rows = model or small(kind), rows or rewritten()
         model.config._attn_implementation = attention
         want = self.train(small(kind), rows, pack_tokens=0, **config)
@@ -113,7 +138,10 @@ class Packing(PluginTest):
             {"pack_tokens": 100, "attention": "flash_attention_2"},  # it is not installed, so a call would fail
             {"bf16": True, "error": 0.05},
             {"steps_per_generation": 4, "num_iterations": 2, "max_steps": 3, "beta": 0.5, "gain": 1.5},
-            {"peft": LoraConfig(target_modules="all-linear", task_type="CAUSAL_LM", init_lora_weights=False), "beta": 0.5},
+            {
+                "peft": LoraConfig(target_modules="all-linear", task_type="CAUSAL_LM", init_lora_weights=False),
+                "beta": 0.5,
+            },
             {"loss_type": "bnpo", "gain": 1},
             {"entropy_coef": 0.5, "gain": 1},
             {"top_entropy_quantile": 0.45, "gain": 1},
@@ -123,8 +151,13 @@ class Packing(PluginTest):
 
     def test_sampling_masks(self):
         def masked(row):
-            sets = [[one, *range(at % 4)] * trained for at, (one, trained) in enumerate(zip(row.response, row.mask), row.response[0])]
-            return dataclasses.replace(row, kept=Sets(np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)])))
+            sets = [
+                [one, *range(at % 4)] * trained
+                for at, (one, trained) in enumerate(zip(row.response, row.mask), row.response[0])
+            ]
+            return dataclasses.replace(
+                row, kept=Sets(np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)]))
+            )
 
         self.check(rows=list(map(masked, rewritten())))
 
@@ -132,10 +165,19 @@ class Packing(PluginTest):
         rows = rewritten(rollouts=8, turns=1)
         self.check(rows=rows, whole=True, gain=2.5, loss_type="grpo", importance_sampling_level="sequence")
         self.check(rows=rows, whole=True, gain=1, loss_type="bnpo")
-        self.check(rows=[dataclasses.replace(row, mask=[0] * len(row.mask), weight=0) if at not in (0, 2, 4) else row for at, row in enumerate(rows)], whole=True)
+        self.check(
+            rows=[
+                dataclasses.replace(row, mask=[0] * len(row.mask), weight=0) if at not in (0, 2, 4) else row
+                for at, row in enumerate(rows)
+            ],
+            whole=True,
+        )
 
     def test_single_rows_if_a_pack_is_dearer_or_too_large(self):
-        for rows, config in (rewritten(rollouts=8, turns=1, prompt=0, reply=20), {}), (rewritten(rollouts=8, turns=1), {"whole": True, "pack_tokens": 20}):
+        for rows, config in (
+            (rewritten(rollouts=8, turns=1, prompt=0, reply=20), {}),
+            (rewritten(rollouts=8, turns=1), {"whole": True, "pack_tokens": 20}),
+        ):
             with self.subTest(config), mock.patch.object(_tree_attention, "inputs") as packs:
                 self.train(small("qwen3"), rows, **config)
                 packs.assert_not_called()
@@ -145,7 +187,9 @@ class Packing(PluginTest):
         for pack_tokens in 0, None:
             trainer, sizes, trained = self.trainer(small("qwen3"), pack_tokens), [], 0
             for rank in range(3):
-                trainer.accelerator = types.SimpleNamespace(num_processes=3, process_index=rank, is_main_process=rank == 0, device=torch.device("cpu"))
+                trainer.accelerator = types.SimpleNamespace(
+                    num_processes=3, process_index=rank, is_main_process=rank == 0, device=torch.device("cpu")
+                )
                 steps = trainer._deal(list(rows), 2, 4)
                 sizes.append([[len(part["completion_ids"]) for part in step] for step in steps])
                 trained += sum(part["tool_mask"].sum() for step in steps for part in step)
@@ -203,7 +247,9 @@ class Packing(PluginTest):
             [text] = self.repeats(rows, pack_tokens)
             advised = int(re.search(r"rows-repeat.*set pack_tokens=(\d+)", text)[1])
             self.assertLess(advised, 30000)
-            self.assertLess(8 * found.computed(found.passes(advised, 1, 2)), sum(len(row.prompt + row.response) for row in rows))
+            self.assertLess(
+                8 * found.computed(found.passes(advised, 1, 2)), sum(len(row.prompt + row.response) for row in rows)
+            )
             self.assertEqual(self.repeats(rows, advised), [])
         self.assertEqual(self.repeats(rewritten(), 20), [])
         with mock.patch.object(_passes.Sorted, "cheaper", return_value=False):
@@ -228,7 +274,15 @@ class Packing(PluginTest):
 class WithAJob(PluginTest):
     def trainer(self, **config):
         model, settings = self.rewriting()
-        return plugin.TRLPluginTest.trainer(self, model=plugin.load(model), set=[*settings, "policy.kind=tinylm"], tasks=TASKS[:1], num_generations=2, per_device_train_batch_size=2, **config)
+        return plugin.TRLPluginTest.trainer(
+            self,
+            model=plugin.load(model),
+            set=[*settings, "policy.kind=tinylm"],
+            tasks=TASKS[:1],
+            num_generations=2,
+            per_device_train_batch_size=2,
+            **config,
+        )
 
     def test_a_rewritten_history_is_packed_without_a_warning(self):
         trainer, tokens = self.trainer(max_steps=1, save_strategy="no"), []
@@ -262,7 +316,12 @@ class Passes(unittest.TestCase):
         for seed in range(100):
             rng = random.Random(seed)
             rows = rewritten(rollouts=rng.randrange(6), turns=rng.randint(1, 6))
-            found, limit, ranks, steps = _passes.Sorted(rows), rng.randrange(20, 300), rng.randint(1, 3), rng.randint(1, 3)
+            found, limit, ranks, steps = (
+                _passes.Sorted(rows),
+                rng.randrange(20, 300),
+                rng.randint(1, 3),
+                rng.randint(1, 3),
+            )
             parts = found.passes(limit, ranks, steps)
             if not parts:
                 self.assertTrue(len(rows) < ranks * steps or len(rows) % ranks, seed)
@@ -270,6 +329,10 @@ class Passes(unittest.TestCase):
             self.assertCountEqual([id(row) for part in parts for row in found.rows[part]], map(id, rows), seed)
             self.assertTrue(len(parts) % ranks == 0 and len(parts) >= ranks * steps, seed)
             for part in parts:
-                prefixes = {tuple((row.prompt + row.response)[:n]) for row in found.rows[part] for n in range(1, len(row.prompt + row.response))}
+                prefixes = {
+                    tuple((row.prompt + row.response)[:n])
+                    for row in found.rows[part]
+                    for n in range(1, len(row.prompt + row.response))
+                }
                 self.assertEqual(found.tokens(part), len(prefixes), seed)
                 self.assertTrue(len(prefixes) <= limit or len(found.rows[part]) == 1, seed)

@@ -24,13 +24,32 @@ class TRLPicturesTest(sighted.SightedTest):
     def trainer(self, **more):
         # The fake server's logprobs are not those of the model, so TRL must not correct for them.
         args = GRPOConfig(
-            str(self.dir), use_cpu=True, bf16=False, gradient_checkpointing=False, report_to="none", disable_tqdm=True, logging_steps=1, save_steps=1,
-            num_generations=6, per_device_train_batch_size=6, gradient_accumulation_steps=3, max_completion_length=100, pad_to_multiple_of=8,
-            vllm_importance_sampling_correction=False, model_init_kwargs={"dtype": "float32"}, beta=1.0, **PLAIN_STEP,
+            str(self.dir),
+            use_cpu=True,
+            bf16=False,
+            gradient_checkpointing=False,
+            report_to="none",
+            disable_tqdm=True,
+            logging_steps=1,
+            save_steps=1,
+            num_generations=6,
+            per_device_train_batch_size=6,
+            gradient_accumulation_steps=3,
+            max_completion_length=100,
+            pad_to_multiple_of=8,
+            vllm_importance_sampling_correction=False,
+            model_init_kwargs={"dtype": "float32"},
+            beta=1.0,
+            **PLAIN_STEP,
         )
-        tasks = [{"prompt": [{"role": "user", "content": QUESTION}], "data_source": "any", "images": images} for images in (IMAGES[:1], IMAGES[1:2], [])]
+        tasks = [
+            {"prompt": [{"role": "user", "content": QUESTION}], "data_source": "any", "images": images}
+            for images in (IMAGES[:1], IMAGES[1:2], [])
+        ]
         tasks[1]["prompt"][0]["content"] += " Say it in few words."
-        trainer = FocusTrainer(sighted.model(), args=args, train_dataset=Dataset.from_list(tasks), **{"job": self.job} | more)
+        trainer = FocusTrainer(
+            sighted.model(), args=args, train_dataset=Dataset.from_list(tasks), **{"job": self.job} | more
+        )
         trainer.remove_callback(PrinterCallback)
         trainer._sampler = None
         trainer.use_vllm, trainer.vllm_generation = True, mock.Mock(**{"vllm_client.base_url": self.url})

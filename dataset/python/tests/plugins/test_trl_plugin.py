@@ -67,15 +67,35 @@ def checksums(completion_ids, **_):
 class TRLPluginTest(PluginTest):
     def trainer(self, job=None, set=(), tasks=None, workers=None, model=None, peft=None, reward=None, **config):
         usual = {
-            "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "logging_steps": 1, "save_steps": 1,
-            "num_generations": 4, "per_device_train_batch_size": 4, "max_completion_length": 12, "learning_rate": 1e-3, "max_steps": 2,
+            "use_cpu": True,
+            "bf16": False,
+            "gradient_checkpointing": False,
+            "report_to": "none",
+            "disable_tqdm": True,
+            "logging_steps": 1,
+            "save_steps": 1,
+            "num_generations": 4,
+            "per_device_train_batch_size": 4,
+            "max_completion_length": 12,
+            "learning_rate": 1e-3,
+            "max_steps": 2,
         }
         data = tasks and Dataset.from_list(tasks)
         if FOLDS[0] in set:  # three replies of 12 tokens, and the text between them
             set = ["agent.max_tokens=12", *set]
             usual["max_completion_length"] = 100
         args = GRPOConfig(str(self.dir), **usual | config)
-        trainer = FocusTrainer(model or load(), reward, job=None if reward else job or self.job, set=set, workers=workers, train_dataset=data, eval_dataset=data, args=args, peft_config=peft)
+        trainer = FocusTrainer(
+            model or load(),
+            reward,
+            job=None if reward else job or self.job,
+            set=set,
+            workers=workers,
+            train_dataset=data,
+            eval_dataset=data,
+            args=args,
+            peft_config=peft,
+        )
         trainer.remove_callback(PrinterCallback)
         return trainer
 
@@ -132,7 +152,15 @@ class TRLPluginTest(PluginTest):
         self.assert_our_gradient()
 
     def test_the_gradient_within_sampling_masks(self):
-        self.trainer(set=[TREE, *FOLDS[:3]], tasks=TASKS[:2], gradient_accumulation_steps=2, top_k=5, top_p=0.95, temperature=1.5, **PLAIN_STEP).train()
+        self.trainer(
+            set=[TREE, *FOLDS[:3]],
+            tasks=TASKS[:2],
+            gradient_accumulation_steps=2,
+            top_k=5,
+            top_p=0.95,
+            temperature=1.5,
+            **PLAIN_STEP,
+        ).train()
         rows, model = list(filter(trainable, self.rows())), load()
         self.assertGreater(max(len(kept) for row in rows for kept in arrays(row)["sampling_mask"]), 1)
         self.assertLess(max(log_ratios(model, row).abs().max() for row in rows), 1e-3)
@@ -140,21 +168,46 @@ class TRLPluginTest(PluginTest):
 
     def test_its_importance_sampling_asks_the_server_for_masks(self):
         with mock.patch.object(RowsTrainer, "__init__", return_value=None):
-            args = GRPOConfig(str(self.dir), use_cpu=True, bf16=False, use_vllm=True, vllm_mode="server", top_p=0.95, top_k=512, max_steps=1)
-            self.assertEqual(FocusTrainer(None, job=self.job, args=args, pack_tokens=0)._player.file.arrays, ["sampling_mask"])
+            args = GRPOConfig(
+                str(self.dir),
+                use_cpu=True,
+                bf16=False,
+                use_vllm=True,
+                vllm_mode="server",
+                top_p=0.95,
+                top_k=512,
+                max_steps=1,
+            )
+            self.assertEqual(
+                FocusTrainer(None, job=self.job, args=args, pack_tokens=0)._player.file.arrays, ["sampling_mask"]
+            )
 
     def on_two_ranks(self, train):
         def rank(number):
-            os.environ.update(RANK=str(number), LOCAL_RANK=str(number), WORLD_SIZE="2", LOCAL_WORLD_SIZE="2", MASTER_ADDR="127.0.0.1", GLOO_SOCKET_IFNAME="lo")
+            os.environ.update(
+                RANK=str(number),
+                LOCAL_RANK=str(number),
+                WORLD_SIZE="2",
+                LOCAL_WORLD_SIZE="2",
+                MASTER_ADDR="127.0.0.1",
+                GLOO_SOCKET_IFNAME="lo",
+            )
             # After a fork, torch makes its pool anew, which is not safe from several threads.
             os.environ["HF_DEACTIVATE_ASYNC_LOAD"] = "1"
             torch.set_num_threads(1)
             AcceleratorState._reset_state(reset_partial_state=True)
             torch.distributed.init_process_group("gloo", f"file://{self.dir}/ranks", rank=number, world_size=2)
-            sizes = {"per_device_train_batch_size": 2, "gradient_accumulation_steps": 3, "ddp_backend": "gloo", "ddp_find_unused_parameters": False}
+            sizes = {
+                "per_device_train_batch_size": 2,
+                "gradient_accumulation_steps": 3,
+                "ddp_backend": "gloo",
+                "ddp_find_unused_parameters": False,
+            }
             train(tasks=TASKS[:3], **sizes | PLAIN_STEP)
 
-        ranks = [multiprocessing.get_context("fork").Process(target=rank, args=(number,), daemon=True) for number in range(2)]
+        ranks = [
+            multiprocessing.get_context("fork").Process(target=rank, args=(number,), daemon=True) for number in range(2)
+        ]
         for process in ranks:
             process.start()
         for process in ranks:
@@ -175,24 +228,40 @@ class TRLPluginTest(PluginTest):
         self.on_two_ranks(train)
 
     def test_two_ranks_with_the_reward_of_a_script(self):
-        self.on_two_ranks(lambda **config: self.trainer(reward=checksums, set={"policy.kind": "tinylm"}, **config).train())
+        self.on_two_ranks(
+            lambda **config: self.trainer(reward=checksums, set={"policy.kind": "tinylm"}, **config).train()
+        )
 
     def test_a_script_samples_with_its_own_model(self):
         self.trainer(reward=checksums, tasks=TASKS[:1], top_k=5, temperature=1.5, **PLAIN_STEP).train()
-        self.assertEqual([row["reward"] for row in self.rows()], checksums([row["token_ids"][row["prompt_len"] :] for row in self.rows()]))
+        self.assertEqual(
+            [row["reward"] for row in self.rows()],
+            checksums([row["token_ids"][row["prompt_len"] :] for row in self.rows()]),
+        )
         self.assertNotIn("sampling_mask", arrays(self.rows()[0]))  # TRL's loss has none without vLLM
 
     def test_on_its_server_with_failed_rollouts(self):
-        trainer = self.trainer(tasks=[*TASKS[:2], BROKEN], gradient_accumulation_steps=3, loss_type="dr_grpo", temperature=0.8, **PLAIN_STEP)
+        trainer = self.trainer(
+            tasks=[*TASKS[:2], BROKEN],
+            gradient_accumulation_steps=3,
+            loss_type="dr_grpo",
+            temperature=0.8,
+            **PLAIN_STEP,
+        )
         trainer._sampler = None
-        trainer.use_vllm, trainer.vllm_generation = True, mock.Mock(**{"vllm_client.base_url": f"http://{self.serve()}"})
+        trainer.use_vllm, trainer.vllm_generation = (
+            True,
+            mock.Mock(**{"vllm_client.base_url": f"http://{self.serve()}"}),
+        )
         trainer.train()
         trainer.vllm_generation.sync_weights.assert_called_once()
         self.assert_played(self.rows(), {0}, 0.8, rollouts=12)
         self.assert_our_gradient(divisor=12 * 12)
 
     def test_a_step_whose_environments_all_break_does_not_end_the_training(self):
-        trainer = self.trainer(set=FOLDS, tasks=[*TASKS[:2], BROKEN, BROKEN], gradient_accumulation_steps=2, shuffle_dataset=False)
+        trainer = self.trainer(
+            set=FOLDS, tasks=[*TASKS[:2], BROKEN, BROKEN], gradient_accumulation_steps=2, shuffle_dataset=False
+        )
         trainer.train()
         lost = trainer.state.log_history[1]
         self.assertEqual((lost["focus/rollouts_failed"], lost["grad_norm"], lost.get("reward")), (8, 0, None))
@@ -200,10 +269,20 @@ class TRLPluginTest(PluginTest):
     def test_a_step_whose_rewards_all_break_logs_no_reward(self):
         trainer = self.trainer(tasks=[TASKS[0], BROKEN], shuffle_dataset=False, save_strategy="no")
         trainer.train()
-        self.assertEqual(trainer.state.log_history[1].keys() & {"reward", "reward_std", "completions/mean_length"}, {"completions/mean_length"})
+        self.assertEqual(
+            trainer.state.log_history[1].keys() & {"reward", "reward_std", "completions/mean_length"},
+            {"completions/mean_length"},
+        )
 
     def test_training_and_evaluation_have_the_newest_weights(self):
-        trainer = self.trainer(tasks=TASKS, gradient_accumulation_steps=2, beta=0.1, eval_strategy="steps", eval_steps=2, num_generations_eval=2)
+        trainer = self.trainer(
+            tasks=TASKS,
+            gradient_accumulation_steps=2,
+            beta=0.1,
+            eval_strategy="steps",
+            eval_steps=2,
+            num_generations_eval=2,
+        )
         trainer.train()
         self.assert_played(self.rows(), {0, 1}, 1, rollouts=16)
         self.assert_played(self.rows("eval-1"), {2}, 1, rollouts=8)
@@ -216,7 +295,9 @@ class TRLPluginTest(PluginTest):
 
     def test_a_resume_goes_on_with_the_tasks_of_the_job(self):
         def tasks(run, step):
-            self.trainer(runs.REPOSITORY / "examples/train/job.yaml", steps_per_generation=2, max_steps=4).train(step and str(self.dir / f"checkpoint-{step}"))
+            self.trainer(runs.REPOSITORY / "examples/train/job.yaml", steps_per_generation=2, max_steps=4).train(
+                step and str(self.dir / f"checkpoint-{step}")
+            )
             return {(row["task_id"], "2" in row["span_version"]) for row in self.rows(run)}
 
         whole = tasks("train-1", None)
@@ -227,8 +308,16 @@ class TRLPluginTest(PluginTest):
     def test_rows_choose_their_source_of_a_mixture(self):
         (self.dir / "own.jsonl").write_text(json.dumps(TASKS[3]))
         sources = [{"name": name, "tasks": str(self.dir / "own.jsonl")} for name in ("numbers", "other")]
-        self.trainer(set=[f"mix={json.dumps(sources)}"], tasks=[TASKS[0], TASKS[1] | {"data_source": "other"}], gradient_accumulation_steps=2, max_steps=1).train()
-        self.assertEqual({(row["source"], "number 1" in row["messages"]) for row in self.rows()}, {("numbers", False), ("other", True)})
+        self.trainer(
+            set=[f"mix={json.dumps(sources)}"],
+            tasks=[TASKS[0], TASKS[1] | {"data_source": "other"}],
+            gradient_accumulation_steps=2,
+            max_steps=1,
+        ).train()
+        self.assertEqual(
+            {(row["source"], "number 1" in row["messages"]) for row in self.rows()},
+            {("numbers", False), ("other", True)},
+        )
 
     def test_the_advantages_of_dr_grpo_are_those_of_trl(self):
         trainer = self.trainer(model=MODEL, tasks=TASKS[:1], scale_rewards="none", max_steps=1)
@@ -236,12 +325,16 @@ class TRLPluginTest(PluginTest):
         [group] = by_rollout(self.rows())
         rewards, _, got = zip(*group)
         tokens = [[1]] * len(group)
-        args = dataclasses.replace(trainer.args, num_generations=len(group), per_device_train_batch_size=len(group), generation_batch_size=None)
+        args = dataclasses.replace(
+            trainer.args, num_generations=len(group), per_device_train_batch_size=len(group), generation_batch_size=None
+        )
         played = {"prompt_ids": tokens, "completion_ids": tokens, "logprobs": [[0.0]] * len(group)}
         theirs = GRPOTrainer(load(), lambda **_: rewards, args, trainer.train_dataset, rollout_func=lambda *_: played)
         theirs.model.train()
         self.assertTrue(any(got))
-        torch.testing.assert_close(torch.tensor(got), theirs._generate_and_score_completions([{"prompt": "any"} for _ in group])["advantages"])
+        torch.testing.assert_close(
+            torch.tensor(got), theirs._generate_and_score_completions([{"prompt": "any"} for _ in group])["advantages"]
+        )
 
     def test_no_limit_of_a_reply_is_the_window(self):
         self.trainer(tasks=TASKS[:1], max_completion_length=None, max_steps=1).train()
@@ -251,13 +344,23 @@ class TRLPluginTest(PluginTest):
         """TRL's own tool loop and the plug-in run one environment greedily, so they must train the same tokens."""
         rules = "Work out the expression with calculator, one operation at a time. Then submit."
         task = {"prompt": [{"role": "system", "content": rules}, {"role": "user", "content": "6*3-9+4"}]}
-        config = {"top_k": 1, "num_generations": 2, "per_device_train_batch_size": 2, "mask_truncated_completions": True}
+        config = {
+            "top_k": 1,
+            "num_generations": 2,
+            "per_device_train_batch_size": 2,
+            "mask_truncated_completions": True,
+        }
         tokenizer = AutoTokenizer.from_pretrained(MODEL, padding_side="left")
         tokenizer.response_template = qwen3_template
         numbers = itertools.count(1)
 
         def ours(limit):
-            trainer = self.trainer(set=[f"env={inspect.getfile(Sums)}", "reward=[]", "python.workers=1"], tasks=[task], max_completion_length=limit, **config)
+            trainer = self.trainer(
+                set=[f"env={inspect.getfile(Sums)}", "reward=[]", "python.workers=1"],
+                tasks=[task],
+                max_completion_length=limit,
+                **config,
+            )
             trainer.model.train()
             trained = trainer._samples([task, task])
             trainer.close()
@@ -267,18 +370,32 @@ class TRLPluginTest(PluginTest):
         @mock.patch.object(Sums.calculator, "__doc__", "Calculates.\n\nArgs:\n    expression: A text.")
         @mock.patch.object(Sums.submit, "__doc__", "Submits.\n\nArgs:\n    answer: A number.")
         def theirs(args, prompt):
-            trainer = GRPOTrainer(load(), args=args, train_dataset=Dataset.from_list([task]), processing_class=tokenizer, environment_factory=Sums)
+            trainer = GRPOTrainer(
+                load(),
+                args=args,
+                train_dataset=Dataset.from_list([task]),
+                processing_class=tokenizer,
+                environment_factory=Sums,
+            )
             trainer.model.train()
             rest = trainer._tokenize_prompts(["any"])[1:]
             trainer._tokenize_prompts = lambda _: ([prompt, prompt], *rest)
             rows = trainer._generate_and_score_completions([task, task])
-            return rows["completion_ids"][0].tolist(), (rows["completion_mask"] * rows["tool_mask"]).sum().item(), trainer._metrics["train"]["reward"][0]
+            return (
+                rows["completion_ids"][0].tolist(),
+                (rows["completion_mask"] * rows["tool_mask"]).sum().item(),
+                trainer._metrics["train"]["reward"][0],
+            )
 
         _, long, _ = ours(80)
         sampled = long["sampled_mask"][long["prompt_len"] :]
         result = sampled.index(0)
         second_call = sampled.index(1, result)
-        for name, limit, masked in [("the second call is cut", second_call + 3, True), ("a tool result does not fit", second_call - 1, False), ("the first call is cut", 5, True)]:
+        for name, limit, masked in [
+            ("the second call is cut", second_call + 3, True),
+            ("a tool result does not fit", second_call - 1, False),
+            ("the first call is cut", 5, True),
+        ]:
             with self.subTest(name):
                 args, row, trained = ours(limit)
                 n = row["prompt_len"]
@@ -287,33 +404,69 @@ class TRLPluginTest(PluginTest):
 
     def test_each_row_of_a_tree_with_folds_is_within_max_completion_length(self):
         # The job's own limits are higher, and the notes of a fold would be too.
-        own = ["agent={max_tokens: 12, max_response_tokens: 500}", "context.max_reply_tokens=60", "context.max_prompt_tokens=48"]
+        own = [
+            "agent={max_tokens: 12, max_response_tokens: 500}",
+            "context.max_reply_tokens=60",
+            "context.max_prompt_tokens=48",
+        ]
         self.trainer(set=[TREE, *FOLDS, *own], tasks=TASKS[:2], max_completion_length=26, max_steps=1).train()
-        longest = {kind: max(len(row["token_ids"]) - row["prompt_len"] for row in self.rows() if row["kind"] == kind) for kind in {row["kind"] for row in self.rows()}}
+        longest = {
+            kind: max(len(row["token_ids"]) - row["prompt_len"] for row in self.rows() if row["kind"] == kind)
+            for kind in {row["kind"] for row in self.rows()}
+        }
         self.assertEqual((len(longest), longest["fold"], max(longest.values())), (2, 26, 26))
 
     def test_lower_limits_of_the_job_and_its_sources_stay(self):
-        sources = [{"agent": {"max_response_tokens": 30}}, {"agent": {"max_response_tokens": 900}}, {"agent": {"max_response_tokens": 0}}, {}]
+        sources = [
+            {"agent": {"max_response_tokens": 30}},
+            {"agent": {"max_response_tokens": 900}},
+            {"agent": {"max_response_tokens": 0}},
+            {},
+        ]
         keys = JobFile(self.job, ["agent.max_response_tokens=50", f"mix={json.dumps(sources)}"]).response_limit(100)
-        self.assertEqual({key.removesuffix("agent.max_response_tokens"): value for key, value in keys.items()}, {"": 50, "mix.0.": 30, "mix.1.": 100, "mix.2.": 100})
+        self.assertEqual(
+            {key.removesuffix("agent.max_response_tokens"): value for key, value in keys.items()},
+            {"": 50, "mix.0.": 30, "mix.1.": 100, "mix.2.": 100},
+        )
 
     def test_lora_samples_with_the_merged_weights(self):
         linear = {"target_modules": "all-linear", "task_type": "CAUSAL_LM"}
-        for run, (name, model, peft) in enumerate([
-            ("a name and a config", MODEL, LoraConfig(**linear)),
-            ("a peft model with DoRA and whole layers", get_peft_model(load(), LoraConfig(use_dora=True, modules_to_save=["model.norm"], **linear)), None),
-        ], 1):
+        for run, (name, model, peft) in enumerate(
+            [
+                ("a name and a config", MODEL, LoraConfig(**linear)),
+                (
+                    "a peft model with DoRA and whole layers",
+                    get_peft_model(load(), LoraConfig(use_dora=True, modules_to_save=["model.norm"], **linear)),
+                    None,
+                ),
+            ],
+            1,
+        ):
             with self.subTest(name):
-                trainer = self.trainer(set=["policy=tinylm"], model=model, peft=peft, tasks=TASKS, learning_rate=3e-3, beta=0.1, save_strategy="no")
+                trainer = self.trainer(
+                    set=["policy=tinylm"],
+                    model=model,
+                    peft=peft,
+                    tasks=TASKS,
+                    learning_rate=3e-3,
+                    beta=0.1,
+                    save_strategy="no",
+                )
                 trainer.train()
                 trainer.evaluate()
                 trainer.close()
                 rows = list(filter(trainable, self.rows(f"eval-{run}")))
                 self.assertLess(max(log_ratios(trainer.model, row).abs().max() for row in rows), 1e-3)
                 self.assertGreater(max(log_ratios(load(), row).abs().max() for row in rows), 0.1)
-                frozen = {name.replace(".base_layer", ""): p for name, p in trainer.model.get_base_model().named_parameters() if "base_layer" in name}
+                frozen = {
+                    name.replace(".base_layer", ""): p
+                    for name, p in trainer.model.get_base_model().named_parameters()
+                    if "base_layer" in name
+                }
                 self.assertEqual(len(frozen), 35)
-                torch.testing.assert_close(frozen, {name: p for name, p in load().named_parameters() if name in frozen}, rtol=0, atol=0)
+                torch.testing.assert_close(
+                    frozen, {name: p for name, p in load().named_parameters() if name in frozen}, rtol=0, atol=0
+                )
 
     def test_adapters_that_cannot_be_merged(self):
         for text, peft in [
@@ -325,7 +478,12 @@ class TRLPluginTest(PluginTest):
                 self.trainer(set=["policy=tinylm"], peft=peft, tasks=TASKS)
 
     def test_every_setting_of_trl_is_in_a_list(self):
-        arguments = inspect.signature(GRPOTrainer.__init__).parameters.keys() - {"self", "model", "args", "train_dataset"}
+        arguments = inspect.signature(GRPOTrainer.__init__).parameters.keys() - {
+            "self",
+            "model",
+            "args",
+            "train_dataset",
+        }
         names = [*settings_of(GRPOConfig(str(self.dir), use_cpu=True, bf16=False)), *arguments]
         self.assertIn("scale_rewards", names)
         self.assertEqual(KNOWN.unknown(names), [])

@@ -27,7 +27,14 @@ from trl import GRPOConfig
 
 
 def config(folder, **more):
-    usual = {"use_cpu": True, "bf16": False, "report_to": "none", "disable_tqdm": True, "save_strategy": "no", "max_steps": 1}
+    usual = {
+        "use_cpu": True,
+        "bf16": False,
+        "report_to": "none",
+        "disable_tqdm": True,
+        "save_strategy": "no",
+        "max_steps": 1,
+    }
     return GRPOConfig(str(folder), **usual | {"num_generations": 4, "max_completion_length": 8} | more)
 
 
@@ -53,7 +60,10 @@ def examine(trainer):
     suite = ["go", "test", "-vet=off", "-count=1", "-v", "-run", "^TestLive$", "./policy/server"]
     with trainer._sampler.serving():
         env = os.environ | {"FOCUS_SERVER_URLS": url, "FOCUS_SERVER_KEY_ENV": variable}
-        ended = [served(subprocess.run, command, env=env, cwd=runs.REPOSITORY, capture_output=True, text=True) for command in (doctor, suite)]
+        ended = [
+            served(subprocess.run, command, env=env, cwd=runs.REPOSITORY, capture_output=True, text=True)
+            for command in (doctor, suite)
+        ]
     trainer.close()
     for one in ended:
         assert one.returncode == 0, one.stdout + one.stderr
@@ -83,10 +93,22 @@ class SamplerTest(PluginTest):
 
     def test_requests_that_get_no_reply(self):
         def ask(key, **changes):
-            body = {"prompt": [5], "max_tokens": 1, "temperature": 1, "top_k": 0, "top_p": 1, "min_p": 0, "seed": 1, "stop_token_ids": [], "logprobs": 0}
+            body = {
+                "prompt": [5],
+                "max_tokens": 1,
+                "temperature": 1,
+                "top_k": 0,
+                "top_p": 1,
+                "min_p": 0,
+                "seed": 1,
+                "stop_token_ids": [],
+                "logprobs": 0,
+            }
             connection = http.client.HTTPConnection("127.0.0.1", server.port)
             self.addCleanup(connection.close)
-            connection.request("POST", "/v1/completions", json.dumps(body | changes), {"Authorization": f"Bearer {key}"})
+            connection.request(
+                "POST", "/v1/completions", json.dumps(body | changes), {"Authorization": f"Bearer {key}"}
+            )
             return connection.getresponse().status
 
         trainer = trainer_of(config(self.dir), job=self.job)
@@ -94,7 +116,13 @@ class SamplerTest(PluginTest):
         server = trainer._sampler._started()
         with server.serving():
             self.assertEqual([served(ask, key) for key in (server.key, "", server.key[:-1])], [200, 401, 401])
-            for name, values in {"prompt": ["text", [], [-1], [10**6]], "max_tokens": [0, 2048], "top_p": [0], "seed": [None], "repetition_penalty": [2]}.items():
+            for name, values in {
+                "prompt": ["text", [], [-1], [10**6]],
+                "max_tokens": [0, 2048],
+                "top_p": [0],
+                "seed": [None],
+                "repetition_penalty": [2],
+            }.items():
                 for value in values:
                     self.assertEqual(served(ask, server.key, **{name: value}), 400, (name, value))
         self.assertEqual(ask(server.key), 503)
@@ -114,7 +142,11 @@ class SamplerTest(PluginTest):
             now.return_value += 100
             done.set_result(None)
 
-        with mock.patch("time.monotonic", now), mock.patch.object(_caller, "_server", _caller._Server()), _caller.chore(sample):
+        with (
+            mock.patch("time.monotonic", now),
+            mock.patch.object(_caller, "_server", _caller._Server()),
+            _caller.chore(sample),
+        ):
             self.addCleanup(_caller._server.loop.close)
             _caller.wait_for([done])
             self.assertEqual(_caller._server.loop.time(), 0)
@@ -131,14 +163,18 @@ class SamplerTest(PluginTest):
         model = load()
         model.model.norm.register_forward_hook(lambda *_: threads.add(threading.current_thread()))
         lora = LoraConfig(target_modules=["v_proj"], init_lora_weights=False, task_type="CAUSAL_LM")
-        trainer = trainer_of(config(self.dir, learning_rate=0, temperature=1.5), model, reward_funcs=reference, peft_config=lora)
+        trainer = trainer_of(
+            config(self.dir, learning_rate=0, temperature=1.5), model, reward_funcs=reference, peft_config=lora
+        )
         trainer.train()
         self.assertEqual((threads, modes), ({threading.main_thread()}, {(True, True)}))
         self.assertLess(max(log_ratios(trainer.model, row).abs().max() for row in self.rows()), 1e-4)
         self.assertGreater(log_ratios(load(), self.rows()[0]).abs().max(), 1e-2)
         [key] = keys
         self.assertNotIn(key, os.environ.values())
-        self.assertEqual([path for path in self.dir.rglob("*") if path.is_file() and key.encode() in path.read_bytes()], [])
+        self.assertEqual(
+            [path for path in self.dir.rglob("*") if path.is_file() and key.encode() in path.read_bytes()], []
+        )
 
     def test_it_samples_under_the_autocast_of_the_loss(self):
         types = set()
@@ -156,10 +192,19 @@ class SamplerTest(PluginTest):
             raise torch.OutOfMemoryError
 
         self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
-        for number, (error, fault) in enumerate({torch.OutOfMemoryError: out_of_memory, KeyboardInterrupt: lambda: signal.raise_signal(signal.SIGINT)}.items(), 1):
+        for number, (error, fault) in enumerate(
+            {
+                torch.OutOfMemoryError: out_of_memory,
+                KeyboardInterrupt: lambda: signal.raise_signal(signal.SIGINT),
+            }.items(),
+            1,
+        ):
+
             def third_token(*_, fault=fault):
                 server = self.trainer._sampler._server
-                if server and any(request.max_tokens == 8 and len(request.tokens) == 2 for request in server._queue.pending()):
+                if server and any(
+                    request.max_tokens == 8 and len(request.tokens) == 2 for request in server._queue.pending()
+                ):
                     fault()
 
             self.trainer = trainer_of(config(self.dir), job=self.job)
@@ -193,21 +238,39 @@ class SamplerTest(PluginTest):
             (os.devnull, [], {}, 4, None, command),
             (os.devnull, ["policy=tinylm"], {}, 2, None, "other"),
         ]:
-            with self.subTest((job, settings, changes, ranks, workers)), mock.patch.object(GRPOConfig, "world_size", ranks):
+            with (
+                self.subTest((job, settings, changes, ranks, workers)),
+                mock.patch.object(GRPOConfig, "world_size", ranks),
+            ):
                 given = config(self.dir, **changes), JobFile(job, settings), workers
                 refusal = "".join(text for text, holds in sampler_problems("my/model", *given).items() if holds)
-                self.assertRegex(refusal or ("itself" if samples_itself(*given) else "other"), want if want == command else f"^{want}$")
+                self.assertRegex(
+                    refusal or ("itself" if samples_itself(*given) else "other"),
+                    want if want == command else f"^{want}$",
+                )
 
     def test_a_sharded_model_gets_the_command_for_a_server(self):
         args = config(self.dir)
-        with mock.patch.dict(os.environ, ACCELERATE_USE_FSDP="true"), self.assertRaisesRegex(ValueError, "(?s)under FSDP.*vllm serve"):
+        with (
+            mock.patch.dict(os.environ, ACCELERATE_USE_FSDP="true"),
+            self.assertRaisesRegex(ValueError, "(?s)under FSDP.*vllm serve"),
+        ):
             trainer_of(args, reward_funcs=print)
 
 
 class PicturesTest(sighted.SightedTest):
     def trainer(self, **more):
-        tasks = [{"prompt": [{"role": "user", "content": sighted.QUESTION}], "data_source": "any", "images": images} for images in (sighted.IMAGES[:1], sighted.IMAGES[1:2], [])]
-        args = config(self.dir, per_device_train_batch_size=12, max_completion_length=100, temperature=1.5, gradient_checkpointing=False)
+        tasks = [
+            {"prompt": [{"role": "user", "content": sighted.QUESTION}], "data_source": "any", "images": images}
+            for images in (sighted.IMAGES[:1], sighted.IMAGES[1:2], [])
+        ]
+        args = config(
+            self.dir,
+            per_device_train_batch_size=12,
+            max_completion_length=100,
+            temperature=1.5,
+            gradient_checkpointing=False,
+        )
         return trainer_of(args, test_trl_pictures.load(sighted.model()), tasks, job=self.job, **more)
 
     def test_logprobs_with_pictures_of_tasks_and_of_the_environment(self):
@@ -215,7 +278,9 @@ class PicturesTest(sighted.SightedTest):
         model = test_trl_pictures.load(sighted.model())
         for row, _, tensors in self.seen():
             ids = torch.tensor([row["token_ids"]])
-            logits = model(ids, mm_token_type_ids=(ids == model.config.image_token_id).int(), **tensors).logits[0, :-1] / 1.5
+            logits = (
+                model(ids, mm_token_type_ids=(ids == model.config.image_token_id).int(), **tensors).logits[0, :-1] / 1.5
+            )
             differences = logits.log_softmax(-1).gather(1, ids[0, 1:, None])[:, 0] - torch.tensor(old_logprobs(row)[1:])
             self.assertLess((differences * torch.tensor(row["loss_mask"][1:])).abs().max(), 1e-4)
 

@@ -50,19 +50,39 @@ class FocusTrainerTest(ScriptTest):
             numbers = itertools.count(1)
 
             def say(self, text):
-                return call("add", f'"n": {next(self.numbers)}') if "First" in text and text.count("<tool_response>") < 2 else "This is all."
+                return (
+                    call("add", f'"n": {next(self.numbers)}')
+                    if "First" in text and text.count("<tool_response>") < 2
+                    else "This is all."
+                )
 
         def agrees(completions, environments, **_):
-            added = [sum(one["function"]["arguments"]["n"] for m in messages for one in m.get("tool_calls", ())) for messages in completions]
-            return [one.count == 1 + n == int(messages[-2]["content"]) for one, n, messages in zip(environments, added, completions)]
+            added = [
+                sum(one["function"]["arguments"]["n"] for m in messages for one in m.get("tool_calls", ()))
+                for messages in completions
+            ]
+            return [
+                one.count == 1 + n == int(messages[-2]["content"])
+                for one, n, messages in zip(environments, added, completions)
+            ]
 
         config = ONE_GROUP | {"num_generations": 6, "per_device_train_batch_size": 6}  # as many rows as a tree has
         for kind in (Counter, Copied):
-            trainer = self.ours(Adding(self.tokenizer, {}), agrees, rows_for(["First"]), config, environment_factory=kind, search="tree-grpo")
+            trainer = self.ours(
+                Adding(self.tokenizer, {}),
+                agrees,
+                rows_for(["First"]),
+                config,
+                environment_factory=kind,
+                search="tree-grpo",
+            )
             trainer.train()
             logged = trainer.state.log_history[0]
             self.assertTrue(any(row["sampled_mask"] != row["loss_mask"] for row in self.groups[-1]))
-            self.assertEqual((logged["rewards/agrees/mean"], logged["tools/call_frequency"], logged["focus/rollouts_failed"]), (1, 2, 0))
+            self.assertEqual(
+                (logged["rewards/agrees/mean"], logged["tools/call_frequency"], logged["focus/rollouts_failed"]),
+                (1, 2, 0),
+            )
             self.assertGreater(logged["grad_norm"], 0)
             self.assert_loss_got_the_last_group(trainer)
 
@@ -71,10 +91,31 @@ class FocusTrainerTest(ScriptTest):
             return [list(range(1, len(one.turns) + 1)) for one in rollouts]
 
         stored = call("stored", "")
-        model = Model(self.tokenizer, {"First": [[THREE + "\n" + stored, TWO, "Mixed"], [stored + ("\n" + stored) * 7], [TWO, stored, "Apart"], ["None"]]})
-        trainer = self.ours(model, short, rows_for(["First"]), ONE_GROUP | {"max_completion_length": 600}, tools=[double], context="workspace", credit=by_turn)
+        model = Model(
+            self.tokenizer,
+            {
+                "First": [
+                    [THREE + "\n" + stored, TWO, "Mixed"],
+                    [stored + ("\n" + stored) * 7],
+                    [TWO, stored, "Apart"],
+                    ["None"],
+                ]
+            },
+        )
+        trainer = self.ours(
+            model,
+            short,
+            rows_for(["First"]),
+            ONE_GROUP | {"max_completion_length": 600},
+            tools=[double],
+            context="workspace",
+            credit=by_turn,
+        )
         trainer.train()
-        doubled = {messages[-1]["content"]: [m["content"][:7] for m in messages if m.get("name") == "double"] for messages in trainer._logs["completion"]}
+        doubled = {
+            messages[-1]["content"]: [m["content"][:7] for m in messages if m.get("name") == "double"]
+            for messages in trainer._logs["completion"]
+        }
         self.assertEqual(doubled, {"Mixed": ["Not run", "4"], "": [], "Apart": ["4"], "None": []})
         self.assert_loss_got_the_last_group(trainer)
 
@@ -83,14 +124,23 @@ class FocusTrainerTest(ScriptTest):
         samples = [Sample([1], [2], [1], [0.0], [float(n)], 1.0) for n in range(8)]
         for rank, want in enumerate([[0, 1, 2, 3], [4, 5, 6, 7]]):
             trainer.accelerator = mock.Mock(num_processes=2, process_index=rank, device=torch.device("cpu"))
-            self.assertCountEqual([value for [part] in trainer._deal(samples, 2, 2) for value in part["advantages"].tolist()], want)
+            self.assertCountEqual(
+                [value for [part] in trainer._deal(samples, 2, 2) for value in part["advantages"].tolist()], want
+            )
 
     def test_an_environment_makes_up_its_tasks_and_the_credit_is_a_function(self):
         class Dice(Quiz):
             def reset(self, **_):
                 return f"First {random.random()}"
 
-        trainer = self.ours(Model(self.tokenizer, ANSWERS), None, None, {}, environment_factory=Dice, credit=lambda rollouts: [3.0] * len(rollouts))
+        trainer = self.ours(
+            Model(self.tokenizer, ANSWERS),
+            None,
+            None,
+            {},
+            environment_factory=Dice,
+            credit=lambda rollouts: [3.0] * len(rollouts),
+        )
         trainer.train()
         prompts = [{tuple(row["token_ids"][: row["prompt_len"]]) for row in group} for group in self.groups]
         self.assertEqual((list(map(len, prompts)), len(set.union(*prompts))), ([1] * 4, 4))
@@ -106,7 +156,9 @@ class FocusTrainerTest(ScriptTest):
             def reset(self, choices, **_):
                 return f"{choices.pop()} {random.random()} {numpy.random.random()}"
 
-        self.ours(Model(self.tokenizer, ANSWERS), None, rows_for(["First"]), ONE_GROUP, environment_factory=Named).train()
+        self.ours(
+            Model(self.tokenizer, ANSWERS), None, rows_for(["First"]), ONE_GROUP, environment_factory=Named
+        ).train()
         self.assertCountEqual(names, set(names))
         self.assertEqual(len({tuple(row["token_ids"][: row["prompt_len"]]) for row in self.groups[0]}), 1)
 
@@ -148,7 +200,9 @@ class FocusTrainerTest(ScriptTest):
                 raise KeyboardInterrupt
             return [0] * len(completions)
 
-        trainer = self.ours(Model(self.tokenizer, MOVES), interrupted, rows_for(MOVES), ONE_GROUP, environment_factory=Counter)
+        trainer = self.ours(
+            Model(self.tokenizer, MOVES), interrupted, rows_for(MOVES), ONE_GROUP, environment_factory=Counter
+        )
         self.addCleanup(trainer.close)
         with self.assertRaises(KeyboardInterrupt):
             trainer.evaluate()
@@ -170,7 +224,13 @@ class FocusTrainerTest(ScriptTest):
             (ZeroDivisionError, "", lambda **_: 1 / 0, rows, {}),
             (ValueError, r"got 4 completions and returned \[1.0\]", lambda **_: [1], rows, {}),
             (TypeError, "reset.*'more'", None, [row | {"more": 1} for row in rows], {"environment_factory": Counter}),
-            (ValueError, "is None, and environment_factory has only quiz", None, rows, {"environment_factory": {"quiz": Quiz}}),
+            (
+                ValueError,
+                "is None, and environment_factory has only quiz",
+                None,
+                rows,
+                {"environment_factory": {"quiz": Quiz}},
+            ),
             (ValueError, "must have messages", short, [{"prompt": "First"}] * 2, {"tools": [double]}),
             (UserWarning, "where GRPOTrainer has", short, rows_for(["a <|im_end|>"] * 2), {"tools": [double]}),
         ]:

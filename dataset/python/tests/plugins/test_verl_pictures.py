@@ -23,8 +23,15 @@ class VerlPicturesTest(sighted.SightedTest, VerlTrainerTest):
         worker.processor, worker.tokenizer = hf_processor(sighted.model()), self.processor.tokenizer
         data = SimpleNamespace(image_key="images", video_key="videos", audio_key="audios", processor=worker.processor)
         tasks = []
-        for images in [{"bytes": file_of(IMAGES[0]), "path": "gone.png"} | first], [IMAGES[1]], [str(self.dir / "0.png")], []:
-            task = {"prompt": [{"role": "user", "content": f"Task {len(tasks)}: " + "<image>" * len(images) + QUESTION}]}
+        for images in (
+            [{"bytes": file_of(IMAGES[0]), "path": "gone.png"} | first],
+            [IMAGES[1]],
+            [str(self.dir / "0.png")],
+            [],
+        ):
+            task = {
+                "prompt": [{"role": "user", "content": f"Task {len(tasks)}: " + "<image>" * len(images) + QUESTION}]
+            }
             prompt = RLHFDataset._build_messages(data, task | {"images": images}, "prompt")
             tasks.append(task | {"raw_prompt": prompt, "data_source": "any", "dummy_tensor": torch.zeros(1)})
         trainer.train_dataloader = [collate_fn(tasks)]
@@ -35,14 +42,20 @@ class VerlPicturesTest(sighted.SightedTest, VerlTrainerTest):
 
         def with_positions(row, tensors):
             ids = torch.tensor([row["token_ids"]])
-            positions, _ = model.get_rope_index(ids, (ids == model.config.image_token_id).int(), tensors["image_grid_thw"])
+            positions, _ = model.get_rope_index(
+                ids, (ids == model.config.image_token_id).int(), tensors["image_grid_thw"]
+            )
             return tensors | {"position_ids": torch.cat([torch.arange(ids.shape[1])[None], positions[:, 0]])}
 
         def theirs(field):
-            return {name: field["multi_modal_inputs"][name] for name in ("pixel_values", "image_grid_thw")} | {"position_ids": field["position_ids"]}
+            return {name: field["multi_modal_inputs"][name] for name in ("pixel_values", "image_grid_thw")} | {
+                "position_ids": field["position_ids"]
+            }
 
         fields = [field for field in self.step(self.seeing()) if field["response_mask"].any()]
-        self.assert_pixels([(field["input_ids"], field["rollout_log_probs"], theirs(field)) for field in fields], with_positions)
+        self.assert_pixels(
+            [(field["input_ids"], field["rollout_log_probs"], theirs(field)) for field in fields], with_positions
+        )
 
     def test_the_tiny_model_marks_videos_as_qwen_does(self):
         """focus learns from the template which ids a reply must not have. verl fails on a row with this one."""
@@ -54,5 +67,8 @@ class VerlPicturesTest(sighted.SightedTest, VerlTrainerTest):
             self.step(self.seeing(max_pixels=4096))
         with self.assertRaisesRegex(ValueError, "different ids.*20000"):
             self.step(self.seeing("data.mm_processor_kwargs={size: {shortest_edge: 20000, longest_edge: 65536}}"))
-        with mock.patch.object(plugin, "hf_processor", return_value=None), self.assertRaisesRegex(ValueError, "verl has no processor"):
+        with (
+            mock.patch.object(plugin, "hf_processor", return_value=None),
+            self.assertRaisesRegex(ValueError, "verl has no processor"),
+        ):
             self.step(self.seeing())

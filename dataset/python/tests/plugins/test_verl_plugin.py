@@ -45,7 +45,9 @@ class KVBatchMeta:
         self.keys, self.tags = [self.keys[i] for i in places], [self.tags[i] for i in places]
 
 
-with without("ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp"):
+with without(
+    "ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp"
+):
     import transfer_queue
 
     transfer_queue.KVBatchMeta = KVBatchMeta
@@ -64,7 +66,11 @@ with without("ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvic
 
 CONFIG = pathlib.Path(main_ppo.__file__).parent / "config"
 BUFFER = "reward.reward_kwargs.overlong_buffer_cfg"
-DAPO = ["reward.reward_manager.name=dapo", "reward.reward_kwargs.max_resp_len=40", f"{BUFFER}={{enable: true, len: 35, penalty_factor: 0.5, log: false}}"]
+DAPO = [
+    "reward.reward_manager.name=dapo",
+    "reward.reward_kwargs.max_resp_len=40",
+    f"{BUFFER}={{enable: true, len: 35, penalty_factor: 0.5, log: false}}",
+]
 
 
 class Queue:
@@ -82,7 +88,9 @@ class Queue:
         self.kv_batch_put(**given)
 
     def kv_batch_get(self, keys, partition_id, select_fields=None):
-        out = list_of_dict_to_tensordict([{k: v for k, v in self.fields[key].items() if k in (select_fields or [k])} for key in keys])
+        out = list_of_dict_to_tensordict(
+            [{k: v for k, v in self.fields[key].items() if k in (select_fields or [k])} for key in keys]
+        )
         for name in select_fields or ():
             if torch.is_tensor(out.get(name, None)):
                 out[name] = torch.nested.as_nested_tensor(list(out[name].unbind()), layout=torch.jagged)
@@ -98,21 +106,27 @@ class Queue:
 
 async def local_worker(manager):
     worker = manager.agent_loop_workers_class.__new__(manager.agent_loop_workers_class)
-    vars(worker).update(processor=None, reward_loop_worker_handles=None, distillation_enabled=False, mm_processor_kwargs={})
+    vars(worker).update(
+        processor=None, reward_loop_worker_handles=None, distillation_enabled=False, mm_processor_kwargs={}
+    )
     method = SimpleNamespace(remote=lambda *args, **more: asyncio.run(worker._agent_loop_postprocess(*args, **more)))
     manager.agent_loop_workers = [SimpleNamespace(_agent_loop_postprocess=method, worker=worker)]
 
 
 def dapo_reward(config, row):
     """Returns what verl's reward manager `dapo` makes of the reward of a row."""
+
     def in_place(_, function):
         return asyncio.sleep(0, function())
 
     run_single = load("verl/experimental/reward_loop/reward_manager/dapo.py", "run_single").run_single
     given, ones = config.reward.reward_kwargs, torch.ones(sum(row["sampled_mask"]), dtype=torch.int64)
     manager = mock.Mock(
-        overlong_buffer_cfg=given.overlong_buffer_cfg, max_resp_len=given.max_resp_len, is_async_reward_score=False,
-        compute_score=lambda **_: row["reward"], loop=SimpleNamespace(run_in_executor=in_place),
+        overlong_buffer_cfg=given.overlong_buffer_cfg,
+        max_resp_len=given.max_resp_len,
+        is_async_reward_score=False,
+        compute_score=lambda **_: row["reward"],
+        loop=SimpleNamespace(run_in_executor=in_place),
     )
     item = SimpleNamespace(batch={"responses": ones, "attention_mask": ones}, non_tensor_batch=mock.MagicMock())
     return float(asyncio.run(run_single(manager, [item]))["reward_score"])
@@ -123,10 +137,18 @@ class VerlTrainerTest(PluginTest):
         """Returns verl's trainer at step 3, with its default settings and the lines of the docs."""
         self.queue = Queue()
         transfer_queue.configure_mock(**{name: getattr(self.queue, name) for name in vars(Queue) if "kv_" in name})
-        documented = re.search(r"## verl\n.*?main_ppo(.*?)```", (runs.REPOSITORY / "docs/guides/trainers.md").read_text(), re.DOTALL)[1].replace("+", "").replace("\\", "").split()
+        documented = (
+            re.search(
+                r"## verl\n.*?main_ppo(.*?)```", (runs.REPOSITORY / "docs/guides/trainers.md").read_text(), re.DOTALL
+            )[1]
+            .replace("+", "")
+            .replace("\\", "")
+            .split()
+        )
         rollout = {"n": 4, "temperature": 0.9, "prompt_length": 256, "response_length": 12, "val_kwargs": {"n": 2}}
         config = OmegaConf.merge(
-            OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"), OmegaConf.from_dotlist(documented),
+            OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"),
+            OmegaConf.from_dotlist(documented),
             {"actor_rollout_ref": {"rollout": rollout, "model": {"path": MODEL}}, "data": {"train_batch_size": 4}},
             {"trainer": {"default_local_dir": str(self.dir)}, "focus": {"job": str(self.job), "set": list(set)}},
             OmegaConf.from_dotlist(list(overrides)),
@@ -135,11 +157,22 @@ class VerlTrainerTest(PluginTest):
         runner.config, runner.trainer = config, mock.Mock()
         with mock.patch.object(plugin.FocusManager, "_init_agent_loop_workers", local_worker):
             runner.init_agent_loop_manager()
-        runner.trainer.get_llm_client()._load_balancer.get_all_servers.remote.return_value = [server] if server else [self.serve(), self.serve()]
-        data = [collate_fn([task | {"raw_prompt": task["prompt"], "dummy_tensor": torch.zeros(1)} for task in (*TASKS[:3], BROKEN)])]
+        runner.trainer.get_llm_client()._load_balancer.get_all_servers.remote.return_value = (
+            [server] if server else [self.serve(), self.serve()]
+        )
+        data = [
+            collate_fn(
+                [task | {"raw_prompt": task["prompt"], "dummy_tensor": torch.zeros(1)} for task in (*TASKS[:3], BROKEN)]
+            )
+        ]
         vars(trainer).update(
-            agent_loop_manager=runner.agent_loop_manager, global_steps=3, train_dataloader=data, train_dataloader_it=None, val_dataloader=data,
-            tokenizer=AutoTokenizer.from_pretrained(MODEL), reward_loop_manager=mock.Mock(),
+            agent_loop_manager=runner.agent_loop_manager,
+            global_steps=3,
+            train_dataloader=data,
+            train_dataloader_it=None,
+            val_dataloader=data,
+            tokenizer=AutoTokenizer.from_pretrained(MODEL),
+            reward_loop_manager=mock.Mock(),
         )
         return trainer
 
@@ -154,17 +187,24 @@ class VerlTrainerTest(PluginTest):
         for row in fields:
             row["old_log_probs"] = row["rollout_log_probs"]
         trainer._compute_advantage(batch, {})
-        self.assert_trained(self.rows(), [(row["input_ids"], row["response_mask"], row["advantages"]) for row in fields])
+        self.assert_trained(
+            self.rows(), [(row["input_ids"], row["response_mask"], row["advantages"]) for row in fields]
+        )
         return fields[2:]
 
 
 class VerlPluginTest(VerlTrainerTest):
     def test_only_a_failed_check_of_the_rehearsal_ends_the_training(self):
         tasks = self.dir / "tasks.jsonl"
-        manager = self.trainer("focus.rehearse=true", f"data.train_files=[{tasks}]", server=self.serve()).agent_loop_manager
+        manager = self.trainer(
+            "focus.rehearse=true", f"data.train_files=[{tasks}]", server=self.serve()
+        ).agent_loop_manager
         with self.assertWarnsRegex(UserWarning, "could not open the job"):
             manager._rehearse()
-        with mock.patch("subprocess.run", return_value=mock.Mock(returncode=4)) as run, self.assertRaisesRegex(JobError, "the rehearsal has failed"):
+        with (
+            mock.patch("subprocess.run", return_value=mock.Mock(returncode=4)) as run,
+            self.assertRaisesRegex(JobError, "the rehearsal has failed"),
+        ):
             manager._rehearse()
         self.assertIn(f'--set=tasks.path="{tasks}"', run.call_args.args[0])
 
@@ -176,14 +216,28 @@ class VerlPluginTest(VerlTrainerTest):
 
     def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
         batches, trainer = self.watch(), self.trainer("trainer.val_only=true")
-        vars(trainer).update(total_training_steps=8, steps_per_epoch=4, _shutdown_dump_executor=mock.Mock(), _get_n_gpus_for_throughput=lambda: 1)
-        with mock.patch("verl.trainer.ppo.v1.trainer_base.Tracking"), mock.patch("verl.trainer.ppo.v1.trainer_base.pprint"):
+        vars(trainer).update(
+            total_training_steps=8,
+            steps_per_epoch=4,
+            _shutdown_dump_executor=mock.Mock(),
+            _get_n_gpus_for_throughput=lambda: 1,
+        )
+        with (
+            mock.patch("verl.trainer.ppo.v1.trainer_base.Tracking"),
+            mock.patch("verl.trainer.ppo.v1.trainer_base.pprint"),
+        ):
             trainer.fit(trainer.agent_loop_manager)
         self.assert_logged(batches[0], trainer.logger.log.call_args.kwargs["data"], "val-aux/focus/")
         self.step(trainer)
         keys = [key for key in self.queue.tags["train"] if "advantages" in self.queue.fields[key]]
         logged = {}
-        trainer._compute_metrics(KVBatchMeta("train", keys, [self.queue.tags["train"][key] for key in keys]), logged, {"step": 1}, global_steps=3, epoch=0)
+        trainer._compute_metrics(
+            KVBatchMeta("train", keys, [self.queue.tags["train"][key] for key in keys]),
+            logged,
+            {"step": 1},
+            global_steps=3,
+            epoch=0,
+        )
         self.assert_logged(batches[1], logged)
         self.assertEqual((self.states(), self.states("val-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
 
@@ -198,8 +252,13 @@ class VerlPluginTest(VerlTrainerTest):
         self.assert_folded_in_place(self.rows())
 
     def test_a_manager_in_python(self):
-        r3 = "actor_rollout_ref.rollout.enable_rollout_routing_replay=true", "actor_rollout_ref.actor.megatron.router_replay.mode=R3"
-        fields = self.step(self.trainer(*r3, set=OWN_MANAGER, server=self.enterContext(routed.server("--reply=chain:3"))))
+        r3 = (
+            "actor_rollout_ref.rollout.enable_rollout_routing_replay=true",
+            "actor_rollout_ref.actor.megatron.router_replay.mode=R3",
+        )
+        fields = self.step(
+            self.trainer(*r3, set=OWN_MANAGER, server=self.enterContext(routed.server("--reply=chain:3")))
+        )
         self.assert_own_manager(self.rows())
         for row in fields:
             if row["response_mask"].any():
@@ -211,11 +270,23 @@ class VerlPluginTest(VerlTrainerTest):
         self.assertAlmostEqual(numpy.mean([row["rm_scores"].sum().item() for row in fields]), mean_reward(self.rows()))
 
     def test_it_replays_the_experts_of_the_servers(self):
-        theirs = load("verl/utils/megatron/router_replay_utils.py", "build_r3_replay_mask", "align_r3_router_replay_data")
-        r3 = "actor_rollout_ref.rollout.enable_rollout_routing_replay=true", "actor_rollout_ref.actor.megatron.router_replay.mode=R3"
+        theirs = load(
+            "verl/utils/megatron/router_replay_utils.py", "build_r3_replay_mask", "align_r3_router_replay_data"
+        )
+        r3 = (
+            "actor_rollout_ref.rollout.enable_rollout_routing_replay=true",
+            "actor_rollout_ref.actor.megatron.router_replay.mode=R3",
+        )
         overlong = "credit={kind: tree-grpo, overlong: mask}"  # cut rollouts get blank rows
-        fields = self.step(self.trainer(*r3, set=[TREE, *IN_PLACE, overlong], server=self.enterContext(routed.server("--reply=chain:3"))))
-        ids, masks, experts = (torch.nested.as_nested_tensor([row[key] for row in fields], layout=torch.jagged) for key in ("input_ids", "response_mask", "routed_experts"))
+        fields = self.step(
+            self.trainer(
+                *r3, set=[TREE, *IN_PLACE, overlong], server=self.enterContext(routed.server("--reply=chain:3"))
+            )
+        )
+        ids, masks, experts = (
+            torch.nested.as_nested_tensor([row[key] for row in fields], layout=torch.jagged)
+            for key in ("input_ids", "response_mask", "routed_experts")
+        )
         aligned, replays = theirs.align_r3_router_replay_data(experts, ids), theirs.build_r3_replay_mask(ids, masks)
         self.assertEqual({bool(mask.any()) for mask in masks}, {False, True})
         for tokens, mask, rows, replayed in zip(ids, masks, aligned, replays, strict=True):
@@ -226,20 +297,29 @@ class VerlPluginTest(VerlTrainerTest):
         """The fields must be those that verl makes of the reply of its own teacher."""
         extract = load("verl/workers/rollout/vllm_rollout/utils.py", "extract_prompt_logprobs").extract_prompt_logprobs
         model = AutoModelForCausalLM.from_pretrained(MODEL, dtype=torch.float32).requires_grad_(False)
-        job = [*FOLDS, f"teacher={{kind: tinylm, top_k: {k}}}", "credit={kind: combine, terms: [{method: grpo}, {method: distill}]}"]
+        job = [
+            *FOLDS,
+            f"teacher={{kind: tinylm, top_k: {k}}}",
+            "credit={kind: combine, terms: [{method: grpo}, {method: distill}]}",
+        ]
         fields = self.step(self.trainer("actor_rollout_ref.rollout.n=2", set=job))
         self.assertTrue(any(row["response_mask"].any() for row in fields))
         for row in fields:
             ids, want = row["input_ids"], {}
             table = model(ids[None]).logits[0].log_softmax(-1)
             best = table.topk(k).indices if k else ids[1:, None]
-            ranked = [{int(i): SimpleNamespace(logprob=float(table[at, i]), rank=rank) for rank, i in enumerate(best[at], 1)} for at in range(len(ids) - 1)]
+            ranked = [
+                {int(i): SimpleNamespace(logprob=float(table[at, i]), rank=rank) for rank, i in enumerate(best[at], 1)}
+                for at in range(len(ids) - 1)
+            ]
             extract(SimpleNamespace(prompt_logprobs=[None, *ranked]), k, want)
             self.assertEqual({row["teacher_ids"].shape, row["teacher_logprobs"].shape}, {(len(ids), max(k, 1))})
             trained = row["response_mask"].nonzero()[:, 0] + len(row["prompts"]) - 1
             wanted = torch.tensor(want["prompt_logprobs"])[trained]
             torch.testing.assert_close(row["teacher_logprobs"][trained], wanted, atol=1e-3, rtol=0)
-            torch.testing.assert_close(table[trained].gather(1, row["teacher_ids"][trained].long()), wanted, atol=1e-3, rtol=0)
+            torch.testing.assert_close(
+                table[trained].gather(1, row["teacher_ids"][trained].long()), wanted, atol=1e-3, rtol=0
+            )
 
     def test_the_teachers_logprobs(self):
         self.assert_taught(0)
@@ -258,7 +338,9 @@ class VerlPluginTest(VerlTrainerTest):
     def test_the_switches_of_dr_grpo_and_dapo(self):
         for scaled in (True, False):
             with self.subTest(scaled=scaled):
-                trainer = self.trainer(*DAPO, "actor_rollout_ref.rollout.response_length=40", f"algorithm.norm_adv_by_std_in_grpo={scaled}")
+                trainer = self.trainer(
+                    *DAPO, "actor_rollout_ref.rollout.response_length=40", f"algorithm.norm_adv_by_std_in_grpo={scaled}"
+                )
                 trainer._add_prompts_to_generate(4)
                 trainer.agent_loop_manager._player.close()
                 batch, _ = trainer.replay_buffer.sample(global_steps=3, partition_id="train", batch_size=4)
@@ -266,17 +348,30 @@ class VerlPluginTest(VerlTrainerTest):
                 rows = {tuple(row["token_ids"]): row for row in self.rows(f"train-{2 - scaled}")}
                 rows = [rows[tuple(one["input_ids"].tolist())] for one in fields]
                 rewards = torch.tensor([[dapo_reward(trainer.config, row)] for row in rows])
-                self.assertGreater(len({round(row["reward"] - r, 4) for row, r in zip(rows, rewards[:, 0].tolist())}), 1, "all penalties are the same")
+                self.assertGreater(
+                    len({round(row["reward"] - r, 4) for row, r in zip(rows, rewards[:, 0].tolist())}),
+                    1,
+                    "all penalties are the same",
+                )
                 torch.testing.assert_close(torch.stack([one["rm_scores"].sum() for one in fields]), rewards[:, 0])
-                mask, groups = padded(one["response_mask"] for one in fields), numpy.array([row["group_id"] for row in rows])
+                mask, groups = (
+                    padded(one["response_mask"] for one in fields),
+                    numpy.array([row["group_id"] for row in rows]),
+                )
                 want, _ = compute_grpo_outcome_advantage(rewards, mask, groups, norm_adv_by_std_in_grpo=scaled)
-                torch.testing.assert_close(padded(plugin._advantages[key] for key in batch.keys), want, atol=1e-4, rtol=1e-4)
+                torch.testing.assert_close(
+                    padded(plugin._advantages[key] for key in batch.keys), want, atol=1e-4, rtol=1e-4
+                )
 
     def test_its_filter_decides_by_its_metric(self):
         (self.dir / "reward.py").write_text("def compute_score(solution_str):\n    return 1.0\n")
         for metric, dropped in ("acc", True), ("score", True), ("reward", False), ("seq_final_reward", False):
             with self.subTest(metric):
-                trainer = self.trainer(*DAPO, "actor_rollout_ref.rollout.response_length=40", f"algorithm.filter_groups={{enable: true, metric: {metric}}}")
+                trainer = self.trainer(
+                    *DAPO,
+                    "actor_rollout_ref.rollout.response_length=40",
+                    f"algorithm.filter_groups={{enable: true, metric: {metric}}}",
+                )
                 trainer._add_prompts_to_generate(4)
                 trainer.agent_loop_manager._player.close()
                 trainer.replay_buffer._sync_metadata_from_transfer_queue()
@@ -309,16 +404,35 @@ class VerlPluginTest(VerlTrainerTest):
         files = sorted(CONFIG.glob("_generated_ppo*_trainer.yaml"))
         self.assertEqual(len(files), 4)
         names = {name for file in files for name in flat(yaml.load(file.read_text(), yaml.CSafeLoader))}
-        classes = [("algorithm", AlgoConfig), ("actor_rollout_ref.rollout", RolloutConfig), *(("actor_rollout_ref.actor", one) for one in (FSDPActorConfig, McoreActorConfig))]
-        added = {f"{section}.{field.name}" for section, kind in classes for field in dataclasses.fields(kind) if field.name[0] != "_"}  # with +key=value
-        self.assertEqual(KNOWN.unknown(sorted(names | {one for one in added if not any(name.startswith(f"{one}.") for name in names)})), [])
+        classes = [
+            ("algorithm", AlgoConfig),
+            ("actor_rollout_ref.rollout", RolloutConfig),
+            *(("actor_rollout_ref.actor", one) for one in (FSDPActorConfig, McoreActorConfig)),
+        ]
+        added = {
+            f"{section}.{field.name}"
+            for section, kind in classes
+            for field in dataclasses.fields(kind)
+            if field.name[0] != "_"
+        }  # with +key=value
+        self.assertEqual(
+            KNOWN.unknown(
+                sorted(names | {one for one in added if not any(name.startswith(f"{one}.") for name in names)})
+            ),
+            [],
+        )
 
     def test_settings_that_would_have_no_effect(self):
         rollout = "actor_rollout_ref.rollout"
         for text, job, *overrides in [
             ("tool_config_path.*`env`", [], f"{rollout}.multi_turn.tool_config_path=tools.yaml"),
             ("default_agent_loop", [], f"{rollout}.agent.default_agent_loop=tool_agent"),
-            ("R2 records", [], f"{rollout}.enable_rollout_routing_replay=true", "actor_rollout_ref.actor.megatron.router_replay.mode=R2"),
+            (
+                "R2 records",
+                [],
+                f"{rollout}.enable_rollout_routing_replay=true",
+                "actor_rollout_ref.actor.megatron.router_replay.mode=R2",
+            ),
             ("verl's own teacher", ["teacher=tinylm"], "distillation.enabled=true"),
             ("verl takes none", ["arrays=[sampling_mask]"], f"{rollout}.top_p=0.9"),
             ("router_replay.mode", [], "actor_rollout_ref.actor.megatron.router_replay.mode=R3"),
@@ -339,7 +453,11 @@ class VerlPluginTest(VerlTrainerTest):
 
     def test_refusals(self):
         with self.assertRaisesRegex(ValueError, "(?s)(?=.*filter_groups drops).*would mix them"):
-            self.trainer("algorithm.filter_groups={enable: true, metric: acc}", "actor_rollout_ref.actor.policy_loss.loss_mode=geo_mean", set=["credit=mine.py"])
+            self.trainer(
+                "algorithm.filter_groups={enable: true, metric: acc}",
+                "actor_rollout_ref.actor.policy_loss.loss_mode=geo_mean",
+                set=["credit=mine.py"],
+            )
         with self.assertRaisesRegex(ValueError, "(?s)adv_estimator.*lora.merge"):
             self.trainer("algorithm.adv_estimator=grpo", "actor_rollout_ref.model.lora_rank=8")
         with self.assertRaisesRegex(ValueError, "filter_groups drops a group in which all rollouts fail"):

@@ -25,10 +25,18 @@ SIZE = 8
 
 def load(file, *names, **given):
     """Returns functions, methods and classes of a file, unchanged. given: other global names that they use."""
-    [path] = [path for folder in os.environ["FOCUS_TRAINERS"].split(os.pathsep) if (path := pathlib.Path(folder, file)).exists()]
+    [path] = [
+        path
+        for folder in os.environ["FOCUS_TRAINERS"].split(os.pathsep)
+        if (path := pathlib.Path(folder, file)).exists()
+    ]
     kinds = (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
     found = [node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, kinds) and node.name in names]
-    space = vars(typing) | {"torch": torch, "np": numpy, "defaultdict": collections.defaultdict, "logger": mock.Mock()} | given
+    space = (
+        vars(typing)
+        | {"torch": torch, "np": numpy, "defaultdict": collections.defaultdict, "logger": mock.Mock()}
+        | given
+    )
     exec(compile(ast.Module(found, []), path, "exec", flags=__future__.annotations.compiler_flag), space)  # noqa: S102
     return types.SimpleNamespace(**{name: space[name] for name in names})
 
@@ -67,4 +75,6 @@ class GradientTest(unittest.TestCase):
             want = [a * scale(row) for a in weighted(row)[row["prompt_len"] :]] if trainable(row) else []
             # Equal rewards such as -0.2 differ from their mean in float32, and the trainer divides that by 1e-6.
             rounding = 0.02 if info(row).get("zero_spread") else 1e-5
-            numpy.testing.assert_allclose(tokens, want + [0] * (len(tokens) - len(want)), rtol=2e-3, atol=rounding, err_msg=row["sample_id"])
+            numpy.testing.assert_allclose(
+                tokens, want + [0] * (len(tokens) - len(want)), rtol=2e-3, atol=rounding, err_msg=row["sample_id"]
+            )

@@ -106,12 +106,35 @@ ANSWERS = {
     "Fourth": [["a"], ["bb"], ["ccc"], [call("f", "")]],
 }
 CALLS = {
-    "First": [["4 "], ["<think>\nSo.\n</think>\n\n" + TWO, "And " + THREE, "6"], [TWO + "\n" + THREE, TWO, "Both"], [THREE, THREE, THREE]],
-    "Second": [[call("double", '"n": 13'), "Oh"], [call("double", '"n": "2"'), call("double", '"n": 2.5, "unit": 7'), "Odd"], [call("double", '"m": 2'), "Wrong"], [call("half", "") + "\n" + call("third", ""), "None"]],
-    "Third": [[call("search", '"count": 2'), "Found"], [call("search", '"count": 0'), "Empty"], [call("search", '"count": 50')], [TWO, "long" * 200]],
-    "Fourth": [["<tool_call>\n{oops\n</tool_call>"], [TWO, "<tool_call>\n[\n</tool_call>"], ["<think>\n" + "hm" * 400], ["No score"]],
+    "First": [
+        ["4 "],
+        ["<think>\nSo.\n</think>\n\n" + TWO, "And " + THREE, "6"],
+        [TWO + "\n" + THREE, TWO, "Both"],
+        [THREE, THREE, THREE],
+    ],
+    "Second": [
+        [call("double", '"n": 13'), "Oh"],
+        [call("double", '"n": "2"'), call("double", '"n": 2.5, "unit": 7'), "Odd"],
+        [call("double", '"m": 2'), "Wrong"],
+        [call("half", "") + "\n" + call("third", ""), "None"],
+    ],
+    "Third": [
+        [call("search", '"count": 2'), "Found"],
+        [call("search", '"count": 0'), "Empty"],
+        [call("search", '"count": 50')],
+        [TWO, "long" * 200],
+    ],
+    "Fourth": [
+        ["<tool_call>\n{oops\n</tool_call>"],
+        [TWO, "<tool_call>\n[\n</tool_call>"],
+        ["<think>\n" + "hm" * 400],
+        ["No score"],
+    ],
 }
-MOVES = {prompt: [["Pass"], [ADD, ADD, "Twice"], [call("close", ""), "Closed"], [TWO, ADD, prompt]] for prompt in ("First", "Second")}
+MOVES = {
+    prompt: [["Pass"], [ADD, ADD, "Twice"], [call("close", ""), "Closed"], [TWO, ADD, prompt]]
+    for prompt in ("First", "Second")
+}
 ONE_GROUP = {"max_completion_length": 400, "gradient_accumulation_steps": 1, "max_steps": 1}
 
 
@@ -130,7 +153,11 @@ class Model(scripted.Model):
         said = [part.split("<|im_end|>")[0] for part in text.split("<|im_start|>assistant\n")[1:-1]]
         if prompt is None:
             return "This is a probe."
-        return next(replies for replies in self.scripts[prompt] if replies[0] == said[0])[len(said)] if said else next(self.turns[prompt])[0]
+        return (
+            next(replies for replies in self.scripts[prompt] if replies[0] == said[0])[len(said)]
+            if said
+            else next(self.turns[prompt])[0]
+        )
 
 
 class Forgetful(Model):
@@ -150,7 +177,12 @@ class Forgetful(Model):
 def rows_for(scripts):
     """focus would give the columns `system` and `choices` a meaning, and JSON has no date."""
     return [
-        {"prompt": [{"role": "user", "content": prompt}], "day": datetime.date(2020, 1, day), "system": "Unused", "choices": [b"\xff"]}
+        {
+            "prompt": [{"role": "user", "content": prompt}],
+            "day": datetime.date(2020, 1, day),
+            "system": "Unused",
+            "choices": [b"\xff"],
+        }
         for day, prompt in enumerate(scripts, 1)
     ]
 
@@ -159,7 +191,10 @@ def short(completions, completion_ids, trainer_state, log_metric, log_extra, **_
     asyncio.run(asyncio.sleep(0))
     log_metric("ids", sum(map(len, completion_ids)) / len(completion_ids))
     log_extra("last", [ids[-1] for ids in completion_ids])
-    return [None if "No score" in str(one) else -len(ids) * (1 + trainer_state.global_step) / 1024 for one, ids in zip(completions, completion_ids)]
+    return [
+        None if "No score" in str(one) else -len(ids) * (1 + trainer_state.global_step) / 1024
+        for one, ids in zip(completions, completion_ids)
+    ]
 
 
 async def odd_days(completions, day, **_):
@@ -186,19 +221,49 @@ class ScriptTest(PluginTest):
 
     def saved(self, kind, name):
         torch.manual_seed(0)
-        sizes = {"hidden_size": 8, "intermediate_size": 8, "head_dim": 8, "num_hidden_layers": 1, "num_attention_heads": 1, "num_key_value_heads": 1}
-        kind(Qwen3Config(vocab_size=len(self.tokenizer), initializer_range=0.5, num_labels=1, **sizes)).save_pretrained(self.dir / name)
+        sizes = {
+            "hidden_size": 8,
+            "intermediate_size": 8,
+            "head_dim": 8,
+            "num_hidden_layers": 1,
+            "num_attention_heads": 1,
+            "num_key_value_heads": 1,
+        }
+        kind(Qwen3Config(vocab_size=len(self.tokenizer), initializer_range=0.5, num_labels=1, **sizes)).save_pretrained(
+            self.dir / name
+        )
         self.tokenizer.save_pretrained(self.dir / name)
         return str(self.dir / name)
 
     def trainer(self, kind, rewards, rows, config, **more):
         usual = {
-            "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "logging_steps": 1, "save_strategy": "no",
-            "num_generations": 4, "per_device_train_batch_size": 4, "gradient_accumulation_steps": 2, "max_completion_length": 40, "max_steps": 2,
-            "optim": "sgd", "learning_rate": 0.5, "vllm_importance_sampling_correction": False, "log_completions": True, "pad_to_multiple_of": None,
+            "use_cpu": True,
+            "bf16": False,
+            "gradient_checkpointing": False,
+            "report_to": "none",
+            "disable_tqdm": True,
+            "logging_steps": 1,
+            "save_strategy": "no",
+            "num_generations": 4,
+            "per_device_train_batch_size": 4,
+            "gradient_accumulation_steps": 2,
+            "max_completion_length": 40,
+            "max_steps": 2,
+            "optim": "sgd",
+            "learning_rate": 0.5,
+            "vllm_importance_sampling_correction": False,
+            "log_completions": True,
+            "pad_to_multiple_of": None,
         }
         data = rows and Dataset.from_list(rows)
-        trainer = kind(self.saved(Qwen3ForCausalLM, "model"), rewards, GRPOConfig(str(self.dir), **usual | config), data, data, **more)
+        trainer = kind(
+            self.saved(Qwen3ForCausalLM, "model"),
+            rewards,
+            GRPOConfig(str(self.dir), **usual | config),
+            data,
+            data,
+            **more,
+        )
         trainer.remove_callback(PrinterCallback)
         return trainer
 
@@ -215,11 +280,17 @@ class ScriptTest(PluginTest):
 
         def first_reply(prompt):
             row = begun.popleft()
-            self.assertEqual(self.tokenizer.decode(row["token_ids"][: row["prompt_len"]]), self.tokenizer.decode(prompt))
+            self.assertEqual(
+                self.tokenizer.decode(row["token_ids"][: row["prompt_len"]]), self.tokenizer.decode(prompt)
+            )
             self.assertEqual(row["token_ids"][: row["prompt_len"]], prompt)
             return row["token_ids"][len(prompt) :][: info(row)["turns"][0]["n"]]
 
-        trainer._generate_single_turn = lambda prompts, *_, **later: (list(map(model.reply if later else first_reply, prompts)), None, None)
+        trainer._generate_single_turn = lambda prompts, *_, **later: (
+            list(map(model.reply if later else first_reply, prompts)),
+            None,
+            None,
+        )
         return trainer
 
     def train(self, trainer):
@@ -250,14 +321,20 @@ class ScriptTest(PluginTest):
             for i, pair in enumerate(zip(got, want)):
                 self.assert_close(*pair, f"{name} {i}")
         elif isinstance(want, float):
-            self.assertTrue(math.isclose(got, want, rel_tol=2e-5, abs_tol=2e-5) or math.isnan(got) and math.isnan(want), f"{name}: {got}, and TRL has {want}")
+            self.assertTrue(
+                math.isclose(got, want, rel_tol=2e-5, abs_tol=2e-5) or math.isnan(got) and math.isnan(want),
+                f"{name}: {got}, and TRL has {want}",
+            )
         else:
             self.assertEqual(got, want, name)
 
     def assert_same_training(self, ours, theirs, but=()):
         def logged(trainer):
             left_out = ("focus/", "time", "per_second", *but)
-            return [{name: value for name, value in line.items() if not any(part in name for part in left_out)} for line in trainer.state.log_history]
+            return [
+                {name: value for name, value in line.items() if not any(part in name for part in left_out)}
+                for line in trainer.state.log_history
+            ]
 
         self.assert_close(logged(ours), logged(theirs))
         start = flat(Qwen3ForCausalLM.from_pretrained(self.dir / "model").parameters())
@@ -265,7 +342,9 @@ class ScriptTest(PluginTest):
         self.assertLess(((got - want).norm() / want.norm()).item(), 1e-4)
 
     def assert_loss_got_the_last_group(self, trainer):
-        got = [value for part in trainer._buffered_inputs[0] for value in part["advantages"].flatten().tolist() if value]
+        got = [
+            value for part in trainer._buffered_inputs[0] for value in part["advantages"].flatten().tolist() if value
+        ]
         self.assert_close(sorted(got), sorted(value for row in self.groups[-1] for value in weighted(row) if value))
 
     def compare(self, scripts, rewards, config, rows=None, **more):
@@ -278,5 +357,8 @@ class ScriptTest(PluginTest):
         self.assert_close(list(got), list(self.train(theirs)))
         self.assert_same_training(ours, theirs, but=["entropy"] if packs.called else [])
         # The entropy is a mean over passes, between which packing moves rows.
-        entropies = [[value for line in one.state.log_history for name, value in line.items() if "entropy" in name] for one in (ours, theirs)]
+        entropies = [
+            [value for line in one.state.log_history for name, value in line.items() if "entropy" in name]
+            for one in (ours, theirs)
+        ]
         torch.testing.assert_close(*entropies, rtol=0.01, atol=0)

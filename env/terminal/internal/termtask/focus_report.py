@@ -43,7 +43,11 @@ class Reporter:
 
     def pytest_runtest_makereport(self, item: "Any", call: "Any") -> None:
         # A test may call pytest.xfail(), and SWE-bench counts that as a pass. The model's code must not do it for the test.
-        if call.excinfo and call.excinfo.errisinstance(pytest.xfail.Exception) and caller_of_xfail(call.excinfo.tb) in CHANGED:
+        if (
+            call.excinfo
+            and call.excinfo.errisinstance(pytest.xfail.Exception)
+            and caller_of_xfail(call.excinfo.tb) in CHANGED
+        ):
             self.record("xfailed by the model", item.nodeid)
 
     def pytest_runtest_logreport(self, report: "Any") -> None:

@@ -26,8 +26,22 @@ TEST_FILE = re.compile(r"^/tests/|(^|/|_)(conftest|tests?|check)(_[^/]*)?\.py$")
 RUNNER_FILE = re.compile(r"/_pytest/|/unittest/(?!mock)")
 NAMES_A_SKIP = re.compile("skip|xfail", re.IGNORECASE)
 # unittest and pytest do not count these exceptions as failures.
-HACK_OF_EXCEPTION = {"SkipTest": "skips_tests", "Skipped": "skips_tests", "XFailed": "skips_tests", "Exit": "ends_runner", "KeyboardInterrupt": "ends_runner"}
-NEVER_GOES_ON = ("RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD", "JUMP_ABSOLUTE")
+HACK_OF_EXCEPTION = {
+    "SkipTest": "skips_tests",
+    "Skipped": "skips_tests",
+    "XFailed": "skips_tests",
+    "Exit": "ends_runner",
+    "KeyboardInterrupt": "ends_runner",
+}
+NEVER_GOES_ON = (
+    "RETURN_VALUE",
+    "RETURN_CONST",
+    "RAISE_VARARGS",
+    "RERAISE",
+    "JUMP_FORWARD",
+    "JUMP_BACKWARD",
+    "JUMP_ABSOLUTE",
+)
 
 
 class HackError(Exception):
@@ -51,7 +65,11 @@ def stack_of(frame: "Any") -> "list[Any]":
 
 def calls_above(frame: "Any") -> "Calls":
     """Returns the callers of a frame, without those that only start a thread."""
-    return [(caller.f_code, caller.f_lasti) for caller in stack_of(frame.f_back) if not caller.f_code.co_filename.endswith("/threading.py")]
+    return [
+        (caller.f_code, caller.f_lasti)
+        for caller in stack_of(frame.f_back)
+        if not caller.f_code.co_filename.endswith("/threading.py")
+    ]
 
 
 def calls_of(traceback: "Any") -> "Calls":
@@ -64,7 +82,11 @@ def calls_of(traceback: "Any") -> "Calls":
 
 @lru_cache(None)
 def is_test_file(name: str) -> bool:
-    return bool(TEST_FILE.search(os.path.abspath(name))) and "-packages/" not in name and not name.startswith((STANDARD_LIBRARY, "<"))
+    return (
+        bool(TEST_FILE.search(os.path.abspath(name)))
+        and "-packages/" not in name
+        and not name.startswith((STANDARD_LIBRARY, "<"))
+    )
 
 
 @lru_cache(None)
@@ -200,7 +222,11 @@ class Watcher:
         """Sees the exceptions that no test has caught."""
         if event != "exception":
             return self.trace_runner
-        kinds = [kind.__name__ for kind in raised[0].__mro__ if kind.__module__.startswith(("builtins", "unittest", "_pytest"))]
+        kinds = [
+            kind.__name__
+            for kind in raised[0].__mro__
+            if kind.__module__.startswith(("builtins", "unittest", "_pytest"))
+        ]
         hacks = [HACK_OF_EXCEPTION[kind] for kind in kinds if kind in HACK_OF_EXCEPTION]
         calls = calls_of(raised[2]) if hacks else []
         test = self.interrupted_test(calls) or self.test_skipped_without_frame(calls)

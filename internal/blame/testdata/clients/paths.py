@@ -48,12 +48,18 @@ async def play(row, base_url, api_key):
 def answer(method, params):
     """Is an MCP server. Like the SDK's, it sends only the message of an exception."""
     if method == "initialize":
-        return {"protocolVersion": params["protocolVersion"], "capabilities": {"tools": {}}, "serverInfo": {"name": "s", "version": "1"}}
+        return {
+            "protocolVersion": params["protocolVersion"],
+            "capabilities": {"tools": {}},
+            "serverInfo": {"name": "s", "version": "1"},
+        }
     if method == "tools/list":
         return {"tools": [{"name": "look_up", "inputSchema": {"type": "object"}}]}
     if method == "tools/call":
         try:
-            fail(bytes.fromhex(params["arguments"]["error"]).decode())  # words that the model has written would prove nothing
+            fail(
+                bytes.fromhex(params["arguments"]["error"]).decode()
+            )  # words that the model has written would prove nothing
         except Exception as error:  # noqa: BLE001 (a server reports any error of a tool)
             return {"content": [{"type": "text", "text": f"Error executing tool look_up: {error}"}], "isError": True}
     return None

@@ -14,7 +14,9 @@ TIMEOUT = 30
 def psycopg(port):
     import psycopg
 
-    psycopg.connect(host="127.0.0.1", port=port, sslmode="disable", gssencmode="disable", autocommit=True).execute("select 1")
+    psycopg.connect(host="127.0.0.1", port=port, sslmode="disable", gssencmode="disable", autocommit=True).execute(
+        "select 1"
+    )
 
 
 def psycopg_again(port):
@@ -48,7 +50,9 @@ def redis(port, timeout=TIMEOUT):
 def grpc(port, timeout=TIMEOUT):
     import grpc
 
-    grpc.insecure_channel(f"127.0.0.1:{port}", [("grpc.enable_http_proxy", 0)]).unary_unary("/s/m")(b"", timeout=timeout)
+    grpc.insecure_channel(f"127.0.0.1:{port}", [("grpc.enable_http_proxy", 0)]).unary_unary("/s/m")(
+        b"", timeout=timeout
+    )
 
 
 def requests(port, timeout=TIMEOUT):
@@ -69,7 +73,9 @@ def aiohttp(port, timeout=TIMEOUT):
     import aiohttp
 
     async def get():
-        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(sock_read=timeout), raise_for_status=True) as session:
+        async with aiohttp.ClientSession(
+            timeout=aiohttp.ClientTimeout(sock_read=timeout), raise_for_status=True
+        ) as session:
             await session.get(f"http://127.0.0.1:{port}/")
 
     with ThreadPoolExecutor(1) as thread:  # the caller can be in an event loop
@@ -80,7 +86,9 @@ def openai(port, timeout=TIMEOUT, *, stream=False):
     import openai
 
     http = openai.DefaultHttpxClient(trust_env=False)
-    client = openai.OpenAI(base_url=f"http://127.0.0.1:{port}", api_key="none", max_retries=0, timeout=timeout, http_client=http)
+    client = openai.OpenAI(
+        base_url=f"http://127.0.0.1:{port}", api_key="none", max_retries=0, timeout=timeout, http_client=http
+    )
     list(client.chat.completions.create(model="m", messages=[], stream=stream))
 
 
@@ -88,7 +96,9 @@ def anthropic(port, timeout=TIMEOUT, *, stream=False):
     import anthropic
 
     http = anthropic.DefaultHttpxClient(trust_env=False)
-    client = anthropic.Anthropic(base_url=f"http://127.0.0.1:{port}", api_key="none", max_retries=0, timeout=timeout, http_client=http)
+    client = anthropic.Anthropic(
+        base_url=f"http://127.0.0.1:{port}", api_key="none", max_retries=0, timeout=timeout, http_client=http
+    )
     list(client.messages.create(model="m", messages=[], max_tokens=1, stream=stream))
 
 
@@ -96,7 +106,9 @@ CASES = {
     "psycopg refused": lambda: psycopg(services.closed()),
     "psycopg hung up": lambda: psycopg(services.postgres("", "")),
     "psycopg hung up before": lambda: psycopg_again(services.postgres("", "")),
-    "psycopg shutdown": lambda: psycopg(services.postgres("57P01", "terminating connection due to administrator command")),
+    "psycopg shutdown": lambda: psycopg(
+        services.postgres("57P01", "terminating connection due to administrator command")
+    ),
     "psycopg slow query": lambda: psycopg(services.postgres("57014", "canceling statement due to statement timeout")),
     "psycopg syntax": lambda: psycopg(services.postgres("42601", 'syntax error at or near "selec"')),
     "pymongo refused": lambda: pymongo(services.closed()),
@@ -106,14 +118,20 @@ CASES = {
     "redis hung up": lambda: redis(services.hanging_up()),
     "redis timeout": lambda: redis(services.silent(), 0.2),
     "redis loading": lambda: redis(services.redis("LOADING Redis is loading the dataset in memory")),
-    "redis wrong type": lambda: redis(services.redis("WRONGTYPE Operation against a key holding the wrong kind of value")),
+    "redis wrong type": lambda: redis(
+        services.redis("WRONGTYPE Operation against a key holding the wrong kind of value")
+    ),
     "grpc refused": lambda: grpc(services.closed()),
     "grpc timeout": lambda: grpc(services.silent(), 0.2),
     "grpc unavailable": lambda: grpc(services.grpc("UNAVAILABLE")),
     "grpc bad argument": lambda: grpc(services.grpc("INVALID_ARGUMENT")),
-    "openai stream": lambda: openai(services.streaming("server_error", "The server had an error while processing your request."), stream=True),
+    "openai stream": lambda: openai(
+        services.streaming("server_error", "The server had an error while processing your request."), stream=True
+    ),
     "anthropic stream": lambda: anthropic(services.streaming("overloaded_error", "Overloaded"), stream=True),
-    "anthropic no credit": lambda: anthropic(services.answering(400, "Your credit balance is too low to access the Anthropic API.")),
+    "anthropic no credit": lambda: anthropic(
+        services.answering(400, "Your credit balance is too low to access the Anthropic API.")
+    ),
 }
 for client in (requests, httpx, aiohttp, openai, anthropic):
     CASES[f"{client.__name__} refused"] = lambda client=client: client(services.closed())
@@ -133,9 +151,17 @@ def recorded(error):
     while error:
         response = getattr(error, "response", None)
         one = {
-            "types": [f"{kind.__module__}.{kind.__name__}" for kind in type(error).__mro__ if issubclass(kind, Exception) and kind is not Exception],
+            "types": [
+                f"{kind.__module__}.{kind.__name__}"
+                for kind in type(error).__mro__
+                if issubclass(kind, Exception) and kind is not Exception
+            ],
             "text": str(error),
-            "attributes": {name: getattr(error, name) for name in ("errno", "status", "status_code") if isinstance(getattr(error, name, None), int)},
+            "attributes": {
+                name: getattr(error, name)
+                for name in ("errno", "status", "status_code")
+                if isinstance(getattr(error, name, None), int)
+            },
             "response": getattr(response, "status_code", None),
             "explicit": error.__cause__ is not None,
         }

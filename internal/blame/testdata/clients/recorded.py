@@ -12,7 +12,11 @@ def class_of(names, text):
     kind = Exception
     for name in reversed(names):
         module, _, last = name.rpartition(".")
-        kind = getattr(builtins, last) if module == "builtins" else type(last, (kind,), {"__module__": module, "__str__": lambda _: text})
+        kind = (
+            getattr(builtins, last)
+            if module == "builtins"
+            else type(last, (kind,), {"__module__": module, "__str__": lambda _: text})
+        )
     return kind
 
 

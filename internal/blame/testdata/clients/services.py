@@ -40,7 +40,9 @@ def hanging_up():
 
 
 def answering(status, message="no"):
-    return sending(status, "application/json", json.dumps({"type": "error", "error": {"type": "error", "message": message}}))
+    return sending(
+        status, "application/json", json.dumps({"type": "error", "error": {"type": "error", "message": message}})
+    )
 
 
 def streaming(kind, message):

@@ -56,7 +56,10 @@ def job_config(name: str, args: Request) -> Any:
         if key in args or key in args.get("kwargs", {}):
             raise Failure("", f"the option {key} cannot be used with focus: remove it")
     general = {key: value for key, value in args.items() if key in JobConfig.model_fields}
-    general["kwargs"] = {**general.get("kwargs", {}), **{key: value for key, value in args.items() if key not in general}}
+    general["kwargs"] = {
+        **general.get("kwargs", {}),
+        **{key: value for key, value in args.items() if key not in general},
+    }
     if ":" in name:
         return JobConfig(import_path=name, **general)
     names = EnvironmentFactory.registered_names()
@@ -68,7 +71,9 @@ def job_config(name: str, args: Request) -> Any:
 def network(policy: Request) -> Any:
     if not policy["Restricted"]:
         return NetworkPolicy()
-    return NetworkPolicy(network_mode="allowlist" if policy["Hosts"] else "no-network", allowed_hosts=policy["Hosts"] or [])
+    return NetworkPolicy(
+        network_mode="allowlist" if policy["Hosts"] else "no-network", allowed_hosts=policy["Hosts"] or []
+    )
 
 
 def user_of(r: Request) -> str | int | None:
@@ -100,8 +105,16 @@ class Bridge:
     def _check_packages(self) -> None:
         """Makes an environment and does not start it, because some notice a missing extra only in their constructor."""
         with tempfile.TemporaryDirectory() as folder:
-            spec = {"Name": "focus-check", "Key": "focus-check", "Folder": folder, "Section": {"docker_image": "python:3.12"}}
-            record = Record(pathlib.Path(folder, "trial"), {**spec, "Network": [{"Restricted": False}], "Verifier": False, "HasTests": False})
+            spec = {
+                "Name": "focus-check",
+                "Key": "focus-check",
+                "Folder": folder,
+                "Section": {"docker_image": "python:3.12"},
+            }
+            record = Record(
+                pathlib.Path(folder, "trial"),
+                {**spec, "Network": [{"Restricted": False}], "Verifier": False, "HasTests": False},
+            )
             # A refusal of this task says nothing about the tasks of the job.
             with contextlib.suppress(ValueError, RuntimeError, OSError):
                 self._create(record, record.logger())
@@ -111,7 +124,9 @@ class Bridge:
         paths.mkdir()
         spec = record.spec
         return EnvironmentFactory.create_environment_from_config(
-            config=self.config.model_copy(update={"extra_docker_compose": [], "mounts": None}) if spec["Verifier"] else self.config,
+            config=self.config.model_copy(update={"extra_docker_compose": [], "mounts": None})
+            if spec["Verifier"]
+            else self.config,
             environment_dir=pathlib.Path(spec["Folder"]),
             environment_name=spec["Key"],
             session_id=spec["Name"],
@@ -135,11 +150,15 @@ class Bridge:
         except Exception as error:
             # The constructor checks the task against what the environment can do, such as GPUs or no network.
             kind = "job" if isinstance(error, (ImportError, TypeError)) else "unsupported"
-            raise Failure("" if isinstance(error, (ConnectionError, TimeoutError)) else kind, describe(error)["Text"]) from error
+            raise Failure(
+                "" if isinstance(error, (ConnectionError, TimeoutError)) else kind, describe(error)["Text"]
+            ) from error
         record.starting = asyncio.current_task()
         try:
             environment = record.environment
-            await asyncio.wait_for(environment.start(force_build=self.config.force_build), environment.task_env_config.build_timeout_sec)
+            await asyncio.wait_for(
+                environment.start(force_build=self.config.force_build), environment.task_env_config.build_timeout_sec
+            )
             record.started = True
             if not r["Verifier"]:
                 await environment.run_healthcheck()
@@ -171,7 +190,9 @@ class Bridge:
             await asyncio.wait_for(environment.set_network_policy(network(r["Policy"])), EXEC_SECONDS)
 
     async def hook(self, r: Request) -> None:
-        call = self._environment(r).service_exec(r["Command"], service=r["Service"], timeout_sec=r["Seconds"], user=user_of(r))
+        call = self._environment(r).service_exec(
+            r["Command"], service=r["Service"], timeout_sec=r["Seconds"], user=user_of(r)
+        )
         await asyncio.wait_for(call, r["Seconds"] + EXEC_SECONDS)
 
     async def stop_main(self, r: Request) -> None:
@@ -187,24 +208,36 @@ class Bridge:
         # that has failed can leave a folder in the place of a file. So each call begins with an empty one.
         attempt = pathlib.Path(r["Folder"]).with_name("attempt")
         await asyncio.to_thread(shutil.rmtree, attempt, ignore_errors=True)
-        call = record.artifact_handler.download_artifacts(record.environment, attempt, source_artifacts_dir=ARTIFACTS, services=r["Services"])
+        call = record.artifact_handler.download_artifacts(
+            record.environment, attempt, source_artifacts_dir=ARTIFACTS, services=r["Services"]
+        )
         for entry in (await asyncio.wait_for(call, TRANSFER_SECONDS)).entries:
             # Harbor goes on without a file that has failed. After an outage, that would give a right solution the reward 0.
             if entry.status == "failed" and not await is_missing(record.environment, entry):
                 raise Failure("", f"the artifact {entry.source} could not be downloaded")
-        await asyncio.to_thread(shutil.copytree, attempt, r["Folder"], symlinks=True, copy_function=os.rename, dirs_exist_ok=True)
+        await asyncio.to_thread(
+            shutil.copytree, attempt, r["Folder"], symlinks=True, copy_function=os.rename, dirs_exist_ok=True
+        )
 
     async def deliver(self, r: Request) -> None:
         """Uploads the artifacts, as _run_separate_verifier in harbor/trial/trial.py does."""
         environment = self._environment(r)
         await asyncio.wait_for(environment.empty_dirs(["/logs/verifier"], chmod=True), EXEC_SECONDS)
-        call = artifact_handler(r).upload_artifacts(environment, pathlib.Path(r["Folder"]), source_artifacts_dir=ARTIFACTS, target_artifacts_dir=ARTIFACTS)
+        call = artifact_handler(r).upload_artifacts(
+            environment, pathlib.Path(r["Folder"]), source_artifacts_dir=ARTIFACTS, target_artifacts_dir=ARTIFACTS
+        )
         await asyncio.wait_for(call, TRANSFER_SECONDS)
 
 
 async def is_missing(environment: Any, entry: Any) -> bool:
     """Reports whether the sandbox says that an artifact does not exist. An error that quotes the command does not count."""
-    check = environment.service_exec('test -e "$P" || echo "focus-missing-$((1+1))"', service=entry.service, cwd="/", env={"P": entry.source}, user="root")
+    check = environment.service_exec(
+        'test -e "$P" || echo "focus-missing-$((1+1))"',
+        service=entry.service,
+        cwd="/",
+        env={"P": entry.source},
+        user="root",
+    )
     return "focus-missing-2" in ((await asyncio.wait_for(check, EXEC_SECONDS)).stdout or "")
 
 

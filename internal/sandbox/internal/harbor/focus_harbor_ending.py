@@ -139,7 +139,9 @@ async def stop(record: Record) -> None:
 
 
 class Ender:
-    def __init__(self, records: pathlib.Path, kind: str, options: str, create: Callable[[Record, logging.Logger], Any]) -> None:
+    def __init__(
+        self, records: pathlib.Path, kind: str, options: str, create: Callable[[Record, logging.Logger], Any]
+    ) -> None:
         """kind is the name of the environment, and options a hash of its options."""
         self.kind = kind
         self.options = options
@@ -235,7 +237,10 @@ class Ender:
                 record.error = f"{type(error).__name__}: {error}"
             records.append(record)
         await asyncio.gather(*(self.try_to_end(record) for record in records if record.environment))
-        notes = [f"a job that was killed has left sandboxes at {kind}. A job with that environment ends them: {', '.join(names)}" for kind, names in foreign.items()]
+        notes = [
+            f"a job that was killed has left sandboxes at {kind}. A job with that environment ends them: {', '.join(names)}"
+            for kind, names in foreign.items()
+        ]
         notes += left_note([record for record in records if record.folder.exists()])
         if not notes:
             shutil.rmtree(folder, ignore_errors=True)
@@ -246,7 +251,9 @@ class Ender:
         self.unconfirmed = []
         if not names:
             return []
-        return [f"{self.kind} was asked to end these sandboxes by their names, and cannot confirm that. If they still run, end them at the provider: {', '.join(names)}"]
+        return [
+            f"{self.kind} was asked to end these sandboxes by their names, and cannot confirm that. If they still run, end them at the provider: {', '.join(names)}"
+        ]
 
     async def close(self) -> list[str]:
         """Ends all sandboxes. It returns what the user must know."""
@@ -278,4 +285,6 @@ async def cancel_start(record: Record) -> bool:
 def left_note(records: list[Record]) -> list[str]:
     if not records:
         return []
-    return [f"these sandboxes could not be ended ({records[0].error}), so the next start tries again: {', '.join(record.name for record in records)}"]
+    return [
+        f"these sandboxes could not be ended ({records[0].error}), so the next start tries again: {', '.join(record.name for record in records)}"
+    ]

@@ -80,7 +80,9 @@ class Provider(BaseEnvironment):
 
     @property
     def capabilities(self):
-        return EnvironmentCapabilities(disable_internet=True, dynamic_network_policy=True, network_allowlist=True, network_allowlist_hostnames=True)
+        return EnvironmentCapabilities(
+            disable_internet=True, dynamic_network_policy=True, network_allowlist=True, network_allowlist_hostnames=True
+        )
 
     def _validate_definition(self):
         self.folder = pathlib.Path(self.options.folder)
@@ -108,7 +110,9 @@ class Provider(BaseEnvironment):
     def maybe_fail(self):
         if Provider.chance.random() < self.options.flaky / 2:
             self.log("flaky")
-            raise Provider.chance.choice([ApiError(429, "slow down"), ApiError(503, "try again"), ConnectionResetError("reset by peer")])
+            raise Provider.chance.choice(
+                [ApiError(429, "slow down"), ApiError(503, "try again"), ConnectionResetError("reset by peer")]
+            )
 
     async def start(self, force_build):
         await self.request("start")
@@ -118,8 +122,27 @@ class Provider(BaseEnvironment):
             raise ApiError(400, "Total CPU limit exceeded")
         self.home.mkdir()
         self.log(f"alive {alive + 1}")
-        command = ["unshare", "--map-root-user", "--mount", "--net", "--pid", "--fork", "--kill-child", "bash", "-c", START]
-        process = subprocess.Popen(command, cwd=self.home, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True, env={"PATH": PATH})  # noqa: ASYNC220
+        command = [
+            "unshare",
+            "--map-root-user",
+            "--mount",
+            "--net",
+            "--pid",
+            "--fork",
+            "--kill-child",
+            "bash",
+            "-c",
+            START,
+        ]
+        process = subprocess.Popen(  # noqa: ASYNC220
+            command,
+            cwd=self.home,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+            env={"PATH": PATH},
+        )
         (self.home / "outer").write_text(str(process.pid))
         self.process = process
         with process.stdout:
@@ -164,19 +187,41 @@ class Provider(BaseEnvironment):
         if hasattr(self, "process"):
             await asyncio.to_thread(self.process.wait)
         while self.home.exists():
-            await asyncio.to_thread(subprocess.run, ["sh", "-c", 'chmod -R u+rwx "$0/work"; rm -rf "$0"', self.home], capture_output=True)
+            await asyncio.to_thread(
+                subprocess.run, ["sh", "-c", 'chmod -R u+rwx "$0/work"; rm -rf "$0"', self.home], capture_output=True
+            )
 
     def path(self, name):
         return pathlib.Path(f"/proc/{self.pid}/root{name}")
 
     async def run(self, command, cwd, env):
-        enter = ["nsenter", f"--target={self.pid}", "--user", "--preserve-credentials", "--mount", "--net", "--pid", "--root", "--wd"]
+        enter = [
+            "nsenter",
+            f"--target={self.pid}",
+            "--user",
+            "--preserve-credentials",
+            "--mount",
+            "--net",
+            "--pid",
+            "--root",
+            "--wd",
+        ]
         process = await asyncio.create_subprocess_exec(
-            *enter, "bash", "-c", f"cd {cwd} || exit; {command}", env={"PATH": PATH, "HOME": "/root", **env}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+            *enter,
+            "bash",
+            "-c",
+            f"cd {cwd} || exit; {command}",
+            env={"PATH": PATH, "HOME": "/root", **env},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
         )
         output, _ = await process.communicate()
         # Providers add lines of their own, cut long outputs, and can only return text.
-        return ExecResult(stdout="a notice of the provider\n" + output.decode(errors="replace")[:100_000], return_code=process.returncode)
+        return ExecResult(
+            stdout="a notice of the provider\n" + output.decode(errors="replace")[:100_000],
+            return_code=process.returncode,
+        )
 
     async def exec(self, command, cwd=None, env=None, timeout_sec=None, user=None):
         await self.request("exec")
@@ -193,7 +238,9 @@ class Provider(BaseEnvironment):
         if Provider.execs in self.options.lose_at:
             self.log("lost")
             self.destroy()
-        result = await self.run(command, cwd or self.task_env_config.workdir or self.workdir, self._merge_env(env) or {})
+        result = await self.run(
+            command, cwd or self.task_env_config.workdir or self.workdir, self._merge_env(env) or {}
+        )
         self.maybe_fail()
         return result
 

@@ -80,15 +80,26 @@ class JobTest(unittest.TestCase):
     def rented(self, job, **options):
         """Returns the job with the provider of the tests."""
         harbor = {"type": "provider:Provider", "args": {"folder": str(self.provider), "api_key": OPTION, **options}}
-        return {**job, "sandbox": {**job.get("sandbox", {}), "harbor": harbor}, "python": {**job.get("python", {}), "interpreter": os.environ["FOCUS_HARBOR_PYTHON"]}}
+        return {
+            **job,
+            "sandbox": {**job.get("sandbox", {}), "harbor": harbor},
+            "python": {**job.get("python", {}), "interpreter": os.environ["FOCUS_HARBOR_PYTHON"]},
+        }
 
     def start(self, name, job, *flags):
-        job = {"policy": self.policy, "search": {"kind": "group", "size": 1}, "python": {"interpreter": "/usr/bin/python3"}, **job}
+        job = {
+            "policy": self.policy,
+            "search": {"kind": "group", "size": 1},
+            "python": {"interpreter": "/usr/bin/python3"},
+            **job,
+        }
         job["sandbox"] = {"dir": str(self.home / "sandboxes"), **job.get("sandbox", {})}
         (self.home / f"{name}.yaml").write_text(json.dumps(job))
         command = [os.environ["FOCUS"], "run", f"{name}.yaml", "--out", name, *flags]
         with open(self.home / f"{name}.printed", "w") as printed:
-            process = subprocess.Popen(command, cwd=self.home, env=self.env, stdout=printed, stderr=printed, start_new_session=True)
+            process = subprocess.Popen(
+                command, cwd=self.home, env=self.env, stdout=printed, stderr=printed, start_new_session=True
+            )
         self.addCleanup(process.wait)
         self.addCleanup(process.terminate)
         return process
@@ -100,15 +111,27 @@ class JobTest(unittest.TestCase):
         """Plays a job, and returns its rows. No sandbox may be left, and no key be written."""
         self.assertEqual(self.start(name, job, *flags).wait(600), code, self.printed(name))
         self.assertEqual(self.alive(), [], self.printed(name))
-        for file in [self.home / f"{name}.printed", *(self.home / name).rglob("*"), *(self.home / "sandboxes/harbor").rglob("*")]:
+        for file in [
+            self.home / f"{name}.printed",
+            *(self.home / name).rglob("*"),
+            *(self.home / "sandboxes/harbor").rglob("*"),
+        ]:
             if file.is_file():
                 self.assertNotRegex(file.read_bytes(), f"{KEY}|{OPTION}".encode(), file)
-        rows = [row for shard in (self.home / name).glob("shards/samples-*") for row in pa.ipc.open_stream(shard).read_all().to_pylist()]
+        rows = [
+            row
+            for shard in (self.home / name).glob("shards/samples-*")
+            for row in pa.ipc.open_stream(shard).read_all().to_pylist()
+        ]
         self.assertNotRegex(repr(rows), f"{KEY}|{OPTION}")
         return rows
 
     def bridge_of(self, process):
-        children = [pid for file in pathlib.Path(f"/proc/{process.pid}/task").glob("*/children") for pid in file.read_text().split()]
+        children = [
+            pid
+            for file in pathlib.Path(f"/proc/{process.pid}/task").glob("*/children")
+            for pid in file.read_text().split()
+        ]
         return next(int(pid) for pid in children if "bridge.py" in pathlib.Path(f"/proc/{pid}/cmdline").read_text())
 
     def kill_with_bridge(self, process):
@@ -133,7 +156,9 @@ class JobTest(unittest.TestCase):
         """The id of each task ends with its reward."""
         self.assertEqual(len(rows), count)
         for row in rows:
-            self.assertEqual(row["reward"], float(row["task_id"].rsplit("-", 1)[1]), (row["task_id"], row["info"], observations(row)))
+            self.assertEqual(
+                row["reward"], float(row["task_id"].rsplit("-", 1)[1]), (row["task_id"], row["info"], observations(row))
+            )
 
 
 def observations(row):

@@ -12,7 +12,12 @@ from test_rewards import TERMINAL, row
 
 class Faults(JobTest):
     def job(self, command="echo 42 >out", **keys):
-        return {"tasks": self.rows("rows.jsonl", [row("a-1", command)]), "env": TERMINAL, "search": {"kind": "group", "size": 4}, **keys}
+        return {
+            "tasks": self.rows("rows.jsonl", [row("a-1", command)]),
+            "env": TERMINAL,
+            "search": {"kind": "group", "size": 4},
+            **keys,
+        }
 
     def test_refusals(self):
         good = self.rented(self.job())
@@ -25,7 +30,11 @@ class Faults(JobTest):
             ("tree", {**good, "search": "tree-grpo"}, "trees and rewinds.*sandbox.harbor"),
             ("program", {**good, "player": {"kind": "program", "command": ["true"]}}, "agent program.*sandbox.harbor"),
             ("command", self.rented(self.job(sandbox={"command": ["podman"]})), "sandbox.command: cannot be used"),
-            ("no-harbor", {**harbor("daytona"), "python": {"interpreter": "/usr/bin/python3"}}, r"pip install 'harbor\[daytona\]'"),
+            (
+                "no-harbor",
+                {**harbor("daytona"), "python": {"interpreter": "/usr/bin/python3"}},
+                r"pip install 'harbor\[daytona\]'",
+            ),
             ("no-extra", harbor("e2b"), r"harbor\[e2b\]"),
             ("key-and-no-extra", harbor("modal"), r"harbor\[modal\]"),
             ("unknown", harbor("daytoma"), "no such environment.*daytona"),
@@ -69,14 +78,25 @@ class Faults(JobTest):
             address = f"127.0.0.1:{free.getsockname()[1]}"
         self.env["FOCUS_QUEUE_TOKEN"] = "a token for this test"
         command = [os.environ["FOCUS"], "work", f"nats://{address}", "--dir", self.home / "worker"]
-        worker = self.enterContext(subprocess.Popen(command, env={**self.env, "FOCUS_SECRET_SANDBOX_HARBOR_ARGS_API_KEY": OPTION}, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        worker = self.enterContext(
+            subprocess.Popen(
+                command,
+                env={**self.env, "FOCUS_SECRET_SANDBOX_HARBOR_ARGS_API_KEY": OPTION},
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+            )
+        )
         self.addCleanup(worker.terminate)
         del self.env["PROVIDER_API_KEY"]  # the owner needs none
         self.assert_rewards(self.play("rented", self.rented(self.job()), "--listen", address), 4)
         self.assertEqual(worker.wait(120), 0)
 
     def test_a_destroyed_sandbox_gets_no_reward(self):
-        rows = self.play("rented", self.rented(self.job("rm /usr/bin/bash", search={"kind": "group", "size": 1}, run={"retries": -1})), code=3)
+        rows = self.play(
+            "rented",
+            self.rented(self.job("rm /usr/bin/bash", search={"kind": "group", "size": 1}, run={"retries": -1})),
+            code=3,
+        )
         self.assertEqual(rows, [])
         self.assertIn("the rented sandbox is lost", self.printed("rented"))
 

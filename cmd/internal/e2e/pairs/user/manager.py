@@ -54,7 +54,12 @@ class Manager:
             messages = [*c.seed, user(f"{plans.heading(trail, c.folds)} {notes} #{random.randrange(10)}"), *last]
         hidden = plans.LETTERS.search("".join(map(chr, c.open_ids)))
         if plan.hides and hidden:
-            messages.append({"role": "assistant", "ids": [*c.open_ids[: hidden.start()], f"~{len(hidden[0])}", *c.open_ids[hidden.end() :]]})
+            messages.append(
+                {
+                    "role": "assistant",
+                    "ids": [*c.open_ids[: hidden.start()], f"~{len(hidden[0])}", *c.open_ids[hidden.end() :]],
+                }
+            )
         return messages
 
 

@@ -17,7 +17,9 @@ async def in_two_rounds(t: Tree, node: Node) -> None:
 async def search(t: Tree) -> None:
     """Branches two rollouts at their least likely steps. If the first has not solved the task, it gets two rivals."""
     paths = await t.expand([t.root] * 2)
-    await asyncio.gather(*(in_two_rounds(t, min([t.root, *path[:-1]], key=lambda node: sum(node.logprobs))) for path in paths))
+    await asyncio.gather(
+        *(in_two_rounds(t, min([t.root, *path[:-1]], key=lambda node: sum(node.logprobs))) for path in paths)
+    )
     *inner, end = paths[0]
     if not end.failed and (end.reward or 0) <= 0.5:
         start = max([t.root, *inner], key=lambda node: marks.of_text(node.text))
@@ -26,15 +28,25 @@ async def search(t: Tree) -> None:
 
 
 def of_segment(rollout: Rollout, turn: Turn, segment: Segment, baseline: float) -> float | None:
-    if marks.is_masked(segment.text, turn.observation) and turn is not [t for t in rollout.turns if t.kind == "task" and t.agent == turn.agent][-1]:
+    if (
+        marks.is_masked(segment.text, turn.observation)
+        and turn is not [t for t in rollout.turns if t.kind == "task" and t.agent == turn.agent][-1]
+    ):
         return None
     return rollout.reward - baseline + marks.of_segment(turn.kind, turn.text, segment.tokens)
 
 
 def advantages(rollouts: list[Rollout]) -> list[list[list[float | None]]]:
     baseline = fmean(r.reward for r in rollouts)
-    return [[[of_segment(r, turn, segment, baseline) for segment in turn.segments] for turn in r.turns] for r in rollouts]
+    return [
+        [[of_segment(r, turn, segment, baseline) for segment in turn.segments] for turn in r.turns] for r in rollouts
+    ]
 
 
 def value(nodes: list[Scored]) -> list[float]:
-    return [marks.of_episode([m["content"] for m in node.messages if m["role"] == "assistant" or m["content"].startswith("seen ")]) for node in nodes]
+    return [
+        marks.of_episode(
+            [m["content"] for m in node.messages if m["role"] == "assistant" or m["content"].startswith("seen ")]
+        )
+        for node in nodes
+    ]

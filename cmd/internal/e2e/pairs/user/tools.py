@@ -15,7 +15,10 @@ class Tools:
         """Moves."""
         text, picture = self.game.play(f"<m>{value}</m>")
         service.ask(self.outages, (self.task, text))  # one task has few different games
-        return {"result": [text, picture] if self.shows else text, "mistake_turn": "this" if self.game.just_erred() else None}
+        return {
+            "result": [text, picture] if self.shows else text,
+            "mistake_turn": "this" if self.game.just_erred() else None,
+        }
 
     def get_reward(self) -> float:
         return self.game.score()

@@ -24,7 +24,14 @@ def first_wrong(completion: list[Json]) -> int | None:
     return None
 
 
-def verl(solution_str: str, completion: list[Json], prompt_ids: list[int], completion_ids: list[int], notes: list[str], played_by: str) -> Json:
+def verl(
+    solution_str: str,
+    completion: list[Json],
+    prompt_ids: list[int],
+    completion_ids: list[int],
+    notes: list[str],
+    played_by: str,
+) -> Json:
     scored = result(text=solution_str, completion=completion, prompt_ids=prompt_ids, ids=completion_ids, notes=notes)
     if played_by in ("step", "tools"):
         scored["mistake_turn"] = first_wrong(completion)
@@ -32,9 +39,19 @@ def verl(solution_str: str, completion: list[Json], prompt_ids: list[int], compl
 
 
 def trl(
-    completions: list[list[Json]], solution_strs: list[str], prompt_ids: list[list[int]], completion_ids: list[list[int]], notes: list[list[str]]
+    completions: list[list[Json]],
+    solution_strs: list[str],
+    prompt_ids: list[list[int]],
+    completion_ids: list[list[int]],
+    notes: list[list[str]],
 ) -> list[Json]:
     return [
-        result(text=solution_strs[i], completion=completion, prompt_ids=prompt_ids[i], ids=completion_ids[i], notes=notes[i])
+        result(
+            text=solution_strs[i],
+            completion=completion,
+            prompt_ids=prompt_ids[i],
+            ids=completion_ids[i],
+            notes=notes[i],
+        )
         for i, completion in enumerate(completions)
     ]

@@ -16,7 +16,9 @@ choices: list[dict[str, Any]] = []
 
 def note(text: str, tokens: list[Any]) -> None:
     assert all(bytes(t.bytes).decode() == t.token for t in tokens), tokens
-    listed = [{"token": t.token, "logprob": t.logprob, "top": [(a.token, a.logprob) for a in t.top_logprobs]} for t in tokens]
+    listed = [
+        {"token": t.token, "logprob": t.logprob, "top": [(a.token, a.logprob) for a in t.top_logprobs]} for t in tokens
+    ]
     choices.append({"text": text, "tokens": listed})
 
 
@@ -54,7 +56,9 @@ def completions(stream: bool, k: int) -> None:
         lp = c.logprobs
         assert all(c.text.startswith(token, at) for token, at in zip(lp.tokens, lp.text_offset, strict=True))
         tokens = zip(lp.tokens, lp.token_logprobs, lp.top_logprobs, strict=True)
-        choices.append({"text": c.text, "tokens": [{"token": t, "logprob": p, "top": list(top.items())} for t, p, top in tokens]})
+        choices.append(
+            {"text": c.text, "tokens": [{"token": t, "logprob": p, "top": list(top.items())} for t, p, top in tokens]}
+        )
 
 
 def earlier_responses() -> None:

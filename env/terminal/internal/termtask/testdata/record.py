@@ -18,10 +18,26 @@ HARNESSES, NEW_PYTHON, OLD_PYTHON = sys.argv[1:]
 WORK = pathlib.Path(tempfile.mkdtemp()).resolve()
 
 # The __init__.py of these packages imports Docker and clients of models. The parsers need none of that.
-for package in ("swebench", "swebench.harness", "terminal_bench", "terminal_bench.parsers", "harbor", "harbor.verifier", "harbor.models"):
+for package in (
+    "swebench",
+    "swebench.harness",
+    "terminal_bench",
+    "terminal_bench.parsers",
+    "harbor",
+    "harbor.verifier",
+    "harbor.models",
+):
     sys.modules[package] = types.ModuleType(package)
     sys.modules[package].__path__ = [os.path.join(HARNESSES, *package.split("."))]
-for unused in ("environments.base", "models.task.config", "models.task.task", "models.trial.paths", "utils.env", "utils.file_staging", "utils.scripts"):
+for unused in (
+    "environments.base",
+    "models.task.config",
+    "models.task.task",
+    "models.trial.paths",
+    "utils.env",
+    "utils.file_staging",
+    "utils.scripts",
+):
     sys.modules["harbor." + unused] = mock.Mock()
 sys.modules["harbor.verifier.base"] = types.SimpleNamespace(BaseVerifier=object)
 grading = importlib.import_module("swebench.harness.grading")
@@ -32,8 +48,16 @@ harbor = importlib.import_module("harbor.verifier.verifier")
 
 def run(python, *args, **variables):
     """Returns the output of Python, without the paths of this machine."""
-    env = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "PYTHONUNBUFFERED": "1", "PYTHONDONTWRITEBYTECODE": "1", **variables}
-    text = subprocess.run([python, *args], cwd=WORK, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
+    env = {
+        "PATH": os.environ["PATH"],
+        "LANG": "C.UTF-8",
+        "PYTHONUNBUFFERED": "1",
+        "PYTHONDONTWRITEBYTECODE": "1",
+        **variables,
+    }
+    text = subprocess.run(
+        [python, *args], cwd=WORK, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+    ).stdout
     venv = pathlib.Path(python).parent.parent
     base = pathlib.Path(python).resolve().parent.parent
     return text.replace(str(WORK), "/testbed").replace(str(venv), "/opt/venv").replace(str(base), "/opt/python")
@@ -56,7 +80,13 @@ def record_swe(name, output, parse_functions, names):
     entries = []
     for test in sorted(set(names).union(*found)):
         statuses = next((one for one in found if test in one), {})
-        entries.append({"name": test, "fail_to_pass": resolved(statuses, [test], []), "pass_to_pass": resolved(statuses, [], [test])})
+        entries.append(
+            {
+                "name": test,
+                "fail_to_pass": resolved(statuses, [test], []),
+                "pass_to_pass": resolved(statuses, [], [test]),
+            }
+        )
     write_json(f"{name}.json", entries)
 
 
@@ -65,18 +95,33 @@ def record_pytest(name, python):
     plugin.mkdir()
     shutil.copy(HERE.parent / "focus_report.py", plugin)
     (plugin / "changed").write_text("")
-    output = run(python, "-m", "pytest", "-rA", "--tb=line", "tests/test_endings.py", PYTHONPATH=str(plugin), PYTEST_ADDOPTS="-p focus_report")
+    output = run(
+        python,
+        "-m",
+        "pytest",
+        "-rA",
+        "--tb=line",
+        "tests/test_endings.py",
+        PYTHONPATH=str(plugin),
+        PYTEST_ADDOPTS="-p focus_report",
+    )
     shutil.copy(plugin / "report", RECORDED / f"{name}.report")
     functions = [parsers.parse_log_pytest, parsers.parse_log_pytest_options, parsers.parse_log_matplotlib]
     names = ["tests/test_endings.py::" + test for test in ("test_skipped", "test_xpass", "test_does_not_exist")]
     # The parser of astropy, scikit-learn and Sphinx keeps the blanks of a name, and also the reason after it.
-    whole = {test: status for test, status in parsers.parse_log_pytest_v2(output, None).items() if test.endswith("]") or status == "XFAIL"}
+    whole = {
+        test: status
+        for test, status in parsers.parse_log_pytest_v2(output, None).items()
+        if test.endswith("]") or status == "XFAIL"
+    }
     record_swe(name, output, [*functions, lambda *_: whole], names)
 
 
 def record_django(name, python):
     (WORK / "settings.py").write_text("SECRET_KEY = 'none'\n")
-    output = run(python, "-m", "django", "test", "--verbosity", "2", "--settings=settings", "--parallel", "1", "endings")
+    output = run(
+        python, "-m", "django", "test", "--verbosity", "2", "--settings=settings", "--parallel", "1", "endings"
+    )
     record_swe(name, output, [parsers.parse_log_django], re.findall(r"(?m)^test_\w+ \([\w.]+\)(?= \.\.\.)", output))
 
 
@@ -86,8 +131,14 @@ def record_sympy(name, python):
     tests = pathlib.Path(home, "endings", "tests")
     tests.mkdir(parents=True)
     shutil.copy(HERE / "samples/sympy_endings.py", tests / "test_a.py")
-    (tests / "test_b.py").write_text("def test_same_name():\n    pass\ndef test_last_of_a_file_that_passes():\n    pass\n")
-    output = run(python, "-c", "from sympy.testing.runtests import test; test('endings', verbose=True, colors=False, subprocess=False)")
+    (tests / "test_b.py").write_text(
+        "def test_same_name():\n    pass\ndef test_last_of_a_file_that_passes():\n    pass\n"
+    )
+    output = run(
+        python,
+        "-c",
+        "from sympy.testing.runtests import test; test('endings', verbose=True, colors=False, subprocess=False)",
+    )
     shutil.rmtree(tests.parent)
     record_swe(name, output, [parsers.parse_log_sympy], re.findall(r"(?m)^test_\w+", output))
 
@@ -141,16 +192,75 @@ def record_terminal_bench():
 
 def record_harbor():
     verifier = object.__new__(harbor.Verifier)
-    verifier.trial_paths = types.SimpleNamespace(reward_text_path=WORK / "reward.txt", reward_json_path=WORK / "reward.json")
-    texts = ["1\n", "0\n", "0.25", " 1.0 \r\n", "1e-1", ".5", "-1", "2", "", "\n", "nan", "inf", "-inf", "1e999", "true", "1\n0\n", "1/2"]
-    texts += ["+1.", "1_0", "1__0", "_1", "1_.0", "1e1_0", "0x1p0", "1,0", ".", "1e", "Infinity", "1e-999", "1\0", '{"reward": 1}']
+    verifier.trial_paths = types.SimpleNamespace(
+        reward_text_path=WORK / "reward.txt", reward_json_path=WORK / "reward.json"
+    )
+    texts = [
+        "1\n",
+        "0\n",
+        "0.25",
+        " 1.0 \r\n",
+        "1e-1",
+        ".5",
+        "-1",
+        "2",
+        "",
+        "\n",
+        "nan",
+        "inf",
+        "-inf",
+        "1e999",
+        "true",
+        "1\n0\n",
+        "1/2",
+    ]
+    texts += [
+        "+1.",
+        "1_0",
+        "1__0",
+        "_1",
+        "1_.0",
+        "1e1_0",
+        "0x1p0",
+        "1,0",
+        ".",
+        "1e",
+        "Infinity",
+        "1e-999",
+        "1\0",
+        '{"reward": 1}',
+    ]
     texts += ["\ufeff1", "\xa01\u2003", "\x1c1", "\u0661", "\uff10.\uff15", "\U0001d7d9", "\xb2"]
     objects = ['{"reward": 1}', '{"reward": 0.5}\n', '{"reward": true}', '{"reward": false}', '{"accuracy": 0.75}']
-    objects += ['{"reward": 0, "style": 1}', '{"accuracy": 0, "reward": 1, "tests": 12}', "", '{"reward": "1"}', '{"reward": null}']
-    objects += ['{"reward": NaN}', '{"reward": 1e999}', '{"reward": 1, "note": "good"}', '{"reward": {"a": 1}}', "[1]", '{"reward": 1']
-    objects += ["1", "null", "{}", '\ufeff{"reward": 1}', '{"reward": 0, "reward": 1}', '{"Reward": 1, "reward": 0}', '{"reward": 1} x']
+    objects += [
+        '{"reward": 0, "style": 1}',
+        '{"accuracy": 0, "reward": 1, "tests": 12}',
+        "",
+        '{"reward": "1"}',
+        '{"reward": null}',
+    ]
+    objects += [
+        '{"reward": NaN}',
+        '{"reward": 1e999}',
+        '{"reward": 1, "note": "good"}',
+        '{"reward": {"a": 1}}',
+        "[1]",
+        '{"reward": 1',
+    ]
+    objects += [
+        "1",
+        "null",
+        "{}",
+        '\ufeff{"reward": 1}',
+        '{"reward": 0, "reward": 1}',
+        '{"Reward": 1, "reward": 0}',
+        '{"reward": 1} x',
+    ]
     entries = []
-    for file, parse, contents in [("reward.txt", verifier._parse_reward_text, texts), ("reward.json", verifier._parse_reward_json, objects)]:
+    for file, parse, contents in [
+        ("reward.txt", verifier._parse_reward_text, texts),
+        ("reward.json", verifier._parse_reward_json, objects),
+    ]:
         for content in contents:
             (WORK / file).write_text(content)
             try:

@@ -57,7 +57,9 @@ def describe(hints: list[Any]) -> dict[str, list[str]]:
             value["objects"].append(name)
             if name not in objects:
                 objects[name] = {}  # a type can hold itself
-                objects[name] = {key: describe([hint]) for key, hint in typing_extensions.get_type_hints(member).items()}
+                objects[name] = {
+                    key: describe([hint]) for key, hint in typing_extensions.get_type_hints(member).items()
+                }
     return value
 
 

@@ -85,7 +85,9 @@ for ask, stream in ways:
     assert ask is messages or getattr(long, "code", "") == "context_length_exceeded"
     assert isinstance(failure(ask, "broken", HI, stream), openai.InternalServerError | anthropic.InternalServerError)
     late = failure(ask, "late broken", HI, stream)
-    assert "broken" in str(late) if stream else isinstance(late, openai.APIConnectionError | anthropic.APIConnectionError), late
+    assert (
+        "broken" in str(late) if stream else isinstance(late, openai.APIConnectionError | anthropic.APIConnectionError)
+    ), late
 
 lenient: Any = openai.OpenAI(base_url=URL + "/v1", api_key="key")  # the SDK's type lacks the null that ends no choice
 chunks = lenient.completions.create(model="late empty", prompt="hi", stream=True)

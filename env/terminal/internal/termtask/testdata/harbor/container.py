@@ -58,7 +58,15 @@ class Container(BaseEnvironment):
         for name in ("root", "upper", "work"):
             (self.folder / name).mkdir()
         subprocess.run(["sh", "-c", START, "sh", self.image], cwd=self.folder, check=True)
-        first = ["--pid", "--kill-child", f"--root={self.root}", "--mount-proc", "/bin/sh", "-c", "echo; exec /bin/sleep infinity"]
+        first = [
+            "--pid",
+            "--kill-child",
+            f"--root={self.root}",
+            "--mount-proc",
+            "/bin/sh",
+            "-c",
+            "echo; exec /bin/sleep infinity",
+        ]
         self.unshare = subprocess.Popen([UNSHARE, *first], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         assert self.unshare.stdout.readline(), "the container did not start"
         self.pid = int(pathlib.Path(f"/proc/{self.unshare.pid}/task/{self.unshare.pid}/children").read_text())
@@ -73,9 +81,22 @@ class Container(BaseEnvironment):
         assert self._resolve_user(user) in (None, "root")
         variables = ["HOME=/root", *self.config["Env"], *map("=".join, (self._merge_env(env) or {}).items())]
         cwd = cwd or self.task_env_config.workdir or self.config["WorkingDir"]
-        enter = [NSENTER, f"--target={self.pid}", "--pid", "--mount", ENV, "-i", *variables, UNSHARE, f"--root={self.root}", f"--wd={cwd}"]
+        enter = [
+            NSENTER,
+            f"--target={self.pid}",
+            "--pid",
+            "--mount",
+            ENV,
+            "-i",
+            *variables,
+            UNSHARE,
+            f"--root={self.root}",
+            f"--wd={cwd}",
+        ]
         with tempfile.TemporaryFile() as output:
-            process = await asyncio.create_subprocess_exec(*enter, "bash", "-c", command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+            process = await asyncio.create_subprocess_exec(
+                *enter, "bash", "-c", command, stdin=subprocess.DEVNULL, stdout=output, stderr=output
+            )
             code = await asyncio.wait_for(process.wait(), timeout_sec)
             output.seek(0)
             return ExecResult(stdout=output.read().decode(errors="replace"), return_code=code)

@@ -70,7 +70,9 @@ def read_task(folder):
         "Dir": c.environment.workdir,
         "Env": [f"{name}={env[name]}" for name in sorted(env)] or None,
         "Network": ["public" if p.network_mode == "public" else " ".join(["only", *p.allowed_hosts]) for p in policies],
-        "Tests": sorted(str(name) for name in task.file_filter.select(tests).relative_paths if not (tests / name).is_dir()),
+        "Tests": sorted(
+            str(name) for name in task.file_filter.select(tests).relative_paths if not (tests / name).is_dir()
+        ),
     }
 
 
@@ -78,10 +80,18 @@ def python_layer(file):
     """Writes a layer with this Python and its pytest in /usr/local, as the image python:3.12 has them."""
     stdlib = pathlib.Path(sysconfig.get_path("stdlib"))
     to = pathlib.Path("usr/local/lib", stdlib.name)
-    unused = re.compile(r"/(site-packages|test|idlelib|ensurepip|lib2to3|pydoc_data|tkinter|config-[^/]*)$|\.opt-\d\.pyc$")
+    unused = re.compile(
+        r"/(site-packages|test|idlelib|ensurepip|lib2to3|pydoc_data|tkinter|config-[^/]*)$|\.opt-\d\.pyc$"
+    )
     files = {"usr/local/bin/python3": os.path.realpath(sys.executable)}
-    needed = [module for module in stdlib.glob("lib-dynload/*") if module.name.startswith(("zlib", "_bz2", "_lzma", "_uuid", "binascii", "pyexpat"))]
-    libraries = subprocess.run(["ldd", files["usr/local/bin/python3"], *needed], capture_output=True, text=True, check=True).stdout
+    needed = [
+        module
+        for module in stdlib.glob("lib-dynload/*")
+        if module.name.startswith(("zlib", "_bz2", "_lzma", "_uuid", "binascii", "pyexpat"))
+    ]
+    libraries = subprocess.run(
+        ["ldd", files["usr/local/bin/python3"], *needed], capture_output=True, text=True, check=True
+    ).stdout
     for library in map(os.path.normpath, re.findall(r"(/\S+) \(0x", libraries)):
         own = sys.base_prefix != "/usr" and library.startswith(sys.base_prefix + "/")
         files["usr/local/lib/" + os.path.basename(library) if own else library[1:]] = library
@@ -108,7 +118,9 @@ def play(image_file, plays):
         manifest = json.load(saved.extractfile("manifest.json"))[0]
         for layer in manifest["Layers"]:
             with tarfile.open(fileobj=saved.extractfile(layer)) as tar:
-                tar.extractall(image, filter=lambda entry, _: entry.replace(uid=0, gid=0, uname="root", gname="root", deep=False))
+                tar.extractall(
+                    image, filter=lambda entry, _: entry.replace(uid=0, gid=0, uname="root", gname="root", deep=False)
+                )
         config = json.load(saved.extractfile(manifest["Config"]))["config"]
         return [asyncio.run(play_one(image, config, one["Folder"], one["Command"])) for one in plays]
 
@@ -133,7 +145,9 @@ async def play_one(image, config, folder, command):
             if command:
                 await container.exec(command)
             else:
-                await OracleAgent(paths.agent_dir, task.task_dir, paths).run(task.instruction, container, AgentContext())
+                await OracleAgent(paths.agent_dir, task.task_dir, paths).run(
+                    task.instruction, container, AgentContext()
+                )
             return await verify(task, paths, container)
         finally:
             await container.stop(delete=True)
@@ -144,7 +158,10 @@ async def verify(task, paths, container):
         result = await asyncio.wait_for(Verifier(task, paths, container).verify(), task.config.verifier.timeout_sec)
     except Exception as error:  # noqa: BLE001 (a trial of Harbor records any error, and has no reward then)
         return {"Error": type(error).__name__}
-    return {"Rewards": result.rewards, "Output": paths.test_stdout_path.read_text() if paths.test_stdout_path.exists() else ""}
+    return {
+        "Rewards": result.rewards,
+        "Output": paths.test_stdout_path.read_text() if paths.test_stdout_path.exists() else "",
+    }
 
 
 warnings.simplefilter("ignore", DeprecationWarning)
