@@ -2,6 +2,12 @@
 // agents. See package focus/cmd.
 package main
 
-import "focus/cmd"
+import (
+	"focus/cmd"
+	"focus/cmd/focus/internal/firstgc"
+)
 
-func main() { cmd.Main(cmd.Builtin()) }
+func main() {
+	firstgc.HandOver()
+	cmd.Main(cmd.Builtin())
+}
