@@ -24,7 +24,7 @@ linters:
           failOn: all # otherwise, rules that do not load are skipped
   exclusions:
     # The files of release 0.1.0 are exempt. Any other file is checked, so a new one needs no entry.
-    # After you have moved or removed one of them, run `.ci/run lint --update`.
+    # After a commit that moves or removes one of them, run `.ci/run lint --update`.
     paths:
       - ^agent/(agent|agent_test|anchor|apply|branch|branch_test|compact|compact_test|config|doc|env_test)\.go$
       - ^agent/(player|replay|replies_test|reward|setup|template_test)\.go$
@@ -35,22 +35,25 @@ linters:
       - ^bench/fake/(scan_test|script|server|server_test|stats|stream|stream_test|utility)\.go$
       - ^bench/fake/fakeserver/(main)\.go$
       - ^bench/trees/(compare|compare_test|doc|read)\.go$
-      - ^cmd/(accept|accept_test|bench|benchtinylm|benchtinylm_test|benchtrees|benchtrees_test|benchturns)\.go$
-      - ^cmd/(complete|complete_test|contextguide_test|contexts|contexts_test|credit|credit_test|doc|docs_test)\.go$
-      - ^cmd/(doctor|doctor_test|eval|eval_test|evalplay|exactness|exactness_test|example_test|folds_test)\.go$
-      - ^cmd/(inspect|inspectrun|inspecttree|inspecttree_test|keys_test|keysdoc_test|kit_test|main|model)\.go$
-      - ^cmd/(model_test|newenv|newenv_test|parse|parse_test|parsecases|parsed|playonce_test|progress)\.go$
-      - ^cmd/(progress_test|proposal_test|python_test|pythonenv_test|registry|rehearse_test|render|render_test)\.go$
-      - ^cmd/(replay|replay_test|resume_test|retries_test|reuse_test|reward|run|run_test|schema|search)\.go$
-      - ^cmd/(search_keys_test|search_kinds|search_test|serve|server_test|shown|signal_test|summary)\.go$
-      - ^cmd/(summary_test|tail|tail_test|tasks|tasks_test|train_test|value|value_test|verify|view|view_test)\.go$
-      - ^cmd/(worlds_test)\.go$
+      - ^cmd/(doc|example_test)\.go$
       - ^cmd/focus/(main)\.go$
+      - ^cmd/internal/cli/(bench|benchtinylm|benchtinylm_test|benchtrees|benchtrees_test|benchturns|complete)\.go$
+      - ^cmd/internal/cli/(complete_test|contextguide_test|docs_test|doctor|doctor_test|eval|evalplay|exactness)\.go$
+      - ^cmd/internal/cli/(exactness_test|inspect|inspectrun|inspecttree|keys_test|keysdoc_test|main|newenv)\.go$
+      - ^cmd/internal/cli/(parse|parse_test|parsecases|parsed|progress|progress_test|render|render_test|replay)\.go$
+      - ^cmd/internal/cli/(run|schema|serve|shown|signal_test|summary|summary_test|tail|tasks|tasks_test|verify)\.go$
+      - ^cmd/internal/cli/(view)\.go$
       - ^cmd/internal/doctor/(actor|check|check_test|considered|considered_test|doc|doctor_test|examine|games)\.go$
       - ^cmd/internal/doctor/(golden_test|models_test|report|rows_test|stops_test|template_test)\.go$
+      - ^cmd/internal/e2e/jobs/(accept_test|credit_test|eval_test|folds_test|inspecttree_test|kit_test)\.go$
+      - ^cmd/internal/e2e/jobs/(model_test|newenv_test|playonce_test|proposal_test|python_test|pythonenv_test)\.go$
+      - ^cmd/internal/e2e/jobs/(rehearse_test|replay_test|resume_test|retries_test|reuse_test|run_test)\.go$
+      - ^cmd/internal/e2e/jobs/(search_test|server_test|tail_test|train_test|value_test|view_test|worlds_test)\.go$
       - ^cmd/internal/e2e/killloop/(large|loop|main)\.go$
       - ^cmd/internal/e2e/openenv/(job_test)\.go$
       - ^cmd/internal/evaluate/(doc|evaluate_test|result|stats|text)\.go$
+      - ^cmd/internal/kinds/(accept|contexts|contexts_test|credit|model|registry|reward|search|search_keys_test)\.go$
+      - ^cmd/internal/kinds/(search_kinds|value)\.go$
       - ^cmd/internal/run/engine/(credit|credit_test|estimate|judge|logged_test|order)\.go$
       - ^cmd/internal/run/job/(branch|branch_test|config|credit_test|damage_test|digest_test|doc|elsewhere)\.go$
       - ^cmd/internal/run/job/(env_test|failure_test|job_test|judge_test|order_test|proposal_test|registry)\.go$

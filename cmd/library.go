@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"focus/agent"
+	"focus/cmd/internal/cli"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/internal/secret"
@@ -51,7 +52,7 @@ type Job struct {
 func (j Job) Run(ctx context.Context, dir string) (dataset.Report, error) {
 	ctx = secret.With(ctx)
 	secrets := secret.Of(ctx) // the job adds its own when it is opened
-	report, err := j.run(ctx, dir, output{cmp.Or[io.Writer](j.Log, os.Stderr), secrets})
+	report, err := j.run(ctx, dir, cli.Output(cmp.Or[io.Writer](j.Log, os.Stderr), secrets))
 	if err != nil {
 		return report, scrubbedError{err, secrets}
 	}
@@ -64,15 +65,15 @@ func (j Job) run(ctx context.Context, dir string, log io.Writer) (dataset.Report
 		return dataset.Report{}, err
 	}
 	plan.Notice = log
-	showWarnings(log, plan.Warnings)
+	cli.ShowWarnings(log, plan.Warnings)
 	sum, err := plan.Run(ctx, job.Options{Out: dir, Reuse: j.Reuse})
 	advice := fmt.Sprintf("Choose another folder. With Job.Reuse = %q, the new run takes the replies of this one", plan.Out(dir))
 	switch {
 	case errors.Is(err, dataset.ErrHoldsRun):
-		err = withAdvice(err, advice)
+		err = cli.WithAdvice(err, advice)
 	case sum.Stopped:
 		cause := cmp.Or(err, ctx.Err(), errors.New("some groups were not written"))
-		err = withAdvice(fmt.Errorf("the run is not complete: %w", cause), advice)
+		err = cli.WithAdvice(fmt.Errorf("the run is not complete: %w", cause), advice)
 	}
 	return sum.Verified, err
 }

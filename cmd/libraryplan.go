@@ -12,6 +12,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/shaping"
 	"focus/internal/config"
@@ -19,12 +20,8 @@ import (
 	"focus/search/credit"
 )
 
-const (
-	// goKind stands for a Go value in the job of a run.
-	goKind = "go"
-	// goJobName begins the errors of a [Job], as the name of a job file does.
-	goJobName = "cmd.Job"
-)
+// goJobName begins the errors of a [Job], as the name of a job file does.
+const goJobName = "cmd.Job"
 
 // goKeys is the section of a Go value. It only describes the value to the readers of the run.
 type goKeys struct {
@@ -74,8 +71,10 @@ func (j Job) check(written []byte) error {
 	refuse(a.IgnoreInGiven != nil, "Agent.IgnoreInGiven: write tasks.start.ignore in Keys instead")
 	refuse(a.Env != nil && gjson.GetBytes(written, "mix").Exists(), "Agent.Env: each source of a mixture opens its own environment; add yours with RegisterEnv and use a job file")
 	refuse(j.Credit.Method == nil && !isZero(j.Credit.Options), "Credit.Method: is missing; for GRPO, use credit.Chain{Base: credit.BaseGRPO}")
-	if err := validate(j.Search); err != nil {
-		errs = append(errs, fmt.Errorf("search: %w", err))
+	if j.Search != nil {
+		if err := j.Search.Validate(); err != nil {
+			errs = append(errs, fmt.Errorf("search: %w", err))
+		}
 	}
 	return errors.Join(errs...)
 }
@@ -121,26 +120,26 @@ func (j Job) register(r *Registry) map[string]any {
 	if j.Search != nil {
 		s := j.strategy()
 		registerGo(&r.Strategies, func() (search.Strategy, error) { return s, nil })
-		sections["search"] = map[string]any{"kind": goKind, "name": s.Name, "solved_above": s.SolvedAbove()}
+		sections["search"] = map[string]any{"kind": kinds.GoKind, "name": s.Name, "solved_above": s.SolvedAbove()}
 	}
 	if j.Credit.Method != nil {
 		registerGo(&r.Estimators, j.estimator)
-		sections["credit"] = map[string]any{"kind": goKind, "name": j.Credit.ID()}
+		sections["credit"] = map[string]any{"kind": kinds.GoKind, "name": j.Credit.ID()}
 	}
 	return sections
 }
 
 // lend registers a part that is ready for use and adds its section, unless the part is nil.
-func lend[T any](sections map[string]any, key string, kinds *config.Registry[job.Deps, T], part T) {
+func lend[T any](sections map[string]any, key string, registry *config.Registry[job.Deps, T], part T) {
 	if any(part) == nil {
 		return
 	}
-	registerGo(kinds, func() (T, error) { return part, nil })
-	sections[key] = map[string]any{"kind": goKind, "name": fmt.Sprintf("%T", part)}
+	registerGo(registry, func() (T, error) { return part, nil })
+	sections[key] = map[string]any{"kind": kinds.GoKind, "name": fmt.Sprintf("%T", part)}
 }
 
-func registerGo[T any](kinds *config.Registry[job.Deps, T], build func() (T, error)) {
-	job.Register(kinds, job.Kind{Name: goKind, Borrowed: true}, func(job.Deps, goKeys) (T, error) { return build() })
+func registerGo[T any](registry *config.Registry[job.Deps, T], build func() (T, error)) {
+	job.Register(registry, job.Kind{Name: kinds.GoKind, Borrowed: true}, func(job.Deps, goKeys) (T, error) { return build() })
 }
 
 // strategy returns Search with the branch points of a job file, unless it has its own.
@@ -149,7 +148,7 @@ func (j Job) strategy() search.Strategy {
 	if s.BranchPoints != nil {
 		return s
 	}
-	return treeKeys{}.on(s)
+	return kinds.WithDefaultKeys(s)
 }
 
 // estimator returns Credit with the defaults of a job file.

@@ -152,7 +152,7 @@ func TestJobsFitTheSchema(t *testing.T) {
 
 // Users copy these files.
 func TestExamplesAreFitToCopy(t *testing.T) {
-	for _, name := range slices.Concat(written(t), files(t, "{examples,cmd/quickstart,cmd/newenv}/**/*.{py,yaml,md}"), []string{"README.md"}) {
+	for _, name := range slices.Concat(written(t), files(t, "{examples,cmd/internal/cli/quickstart,cmd/internal/cli/newenv}/**/*.{py,yaml,md}"), []string{"README.md"}) {
 		text := read(t, name)
 		assert.Empty(t, matches(`(?:^|[^.\w])((?:eval|exec)\(.*)`, text), "%s runs a text as code", name)
 		assert.Empty(t, matches("(?:^|[^`])(kind: vllm)", text), "%s: write kind: server", name)

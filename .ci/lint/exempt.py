@@ -1,9 +1,9 @@
 """Checks or updates the list of exempt files at the end of .golangci.yml.
 
-    exempt.py check         fails if the list names a file that is gone, whose name a new file could take
-    exempt.py update NEW    removes these, and adds the files that old code was moved to
+    exempt.py check           fails if the list names a file that is gone, whose name a new file could take
+    exempt.py update COMMIT   follows these through the renames since COMMIT, or removes them
 
-NEW is a file with the output of new_files.py. A listed file stays exempt, however much it is edited.
+A listed file stays exempt, however much it is edited.
 """
 
 import collections
@@ -41,15 +41,22 @@ def entries_for(files: set[str]) -> str:
     return entries
 
 
-def main(action: str, new: str = "") -> None:
+def renames(commit: str) -> list[list[str]]:
+    """Returns the old and the new name of each file that was moved after the commit, the earliest first."""
+    log = ["git", "log", "--reverse", "--find-renames", "--diff-filter=R", "--name-status", "--format=", f"{commit}.."]
+    return [line.split("\t")[1:] for line in subprocess.check_output(log, text=True).splitlines() if line]
+
+
+def main(action: str, commit: str = "") -> None:
     settings, _, entries = SETTINGS.read_text().partition(HEADING)
     exempt = listed(entries)
-    if action == "update":
-        tracked = subprocess.check_output(["git", "ls-files", "*.go"], text=True).splitlines()
-        exempt |= set(tracked) - set(pathlib.Path(new).read_text().splitlines())
     gone = {name for name in exempt if not pathlib.Path(name).exists()}
     if action == "update":
-        SETTINGS.write_text(settings + HEADING + entries_for(exempt - gone))
+        for old, new in renames(commit):
+            if old in gone:
+                gone.add(new)
+        kept = {name for name in exempt | gone if pathlib.Path(name).exists()}
+        SETTINGS.write_text(settings + HEADING + entries_for(kept))
     elif gone:
         sys.exit(f"{SETTINGS} exempts files that are gone; run `.ci/run lint --update`: {' '.join(sorted(gone))}")
 

@@ -41,7 +41,7 @@ func TestNoWarningGoesAroundTheChannel(t *testing.T) {
 		name, pattern, example string
 		allowedIn              []string
 	}{
-		{"a printed line", "[\"`](focus: )?(warning|WARNING):", `fmt.Fprintln(w, "warning:", text)`, []string{"cmd/progress.go", "internal/notice/writer.go"}},
+		{"a printed line", "[\"`](focus: )?(warning|WARNING):", `fmt.Fprintln(w, "warning:", text)`, []string{"cmd/internal/cli/progress.go", "internal/notice/writer.go"}},
 		{"a log", `[lL]og(ger)?\.(Warn|Print)`, `slog.Warn("slow")`, nil},
 		{"a callback", `[wW]arn\w* +func\((\w+ )?string\)`, "Warn func(string)", nil},
 		{"a flag against repeats", `[wW]arned\w* +(bool|atomic\.Bool|sync\.Once)`, "warnedOfSize atomic.Bool", nil},

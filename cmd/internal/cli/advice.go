@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"errors"
@@ -39,5 +39,5 @@ func advised(err error, dir string, sum job.Summary) error {
 	case output:
 		return fmt.Errorf("%w; for a new run, %s", err, elsewhere)
 	}
-	return withAdvice(err, adviceForRun(sum, dir))
+	return WithAdvice(err, adviceForRun(sum, dir))
 }

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func TestBenchRefusesWrongFlags(t *testing.T) {
 func TestRunWritesProfiles(t *testing.T) {
 	slowtest.Mark(t)
 	out := filepath.Join(t.TempDir(), "run")
-	code, _, errs := focus(t, "run", "../examples/quickstart.yaml", "--set", "tasks.count=1", "--out", out, "--profile", filepath.Join(out, "profiles"))
+	code, _, errs := focus(t, "run", repository+"/examples/quickstart.yaml", "--set", "tasks.count=1", "--out", out, "--profile", filepath.Join(out, "profiles"))
 	require.Equal(t, ExitDone, code, errs)
 	for _, c := range []struct{ name, kind string }{
 		{"cpu", "nanoseconds"},

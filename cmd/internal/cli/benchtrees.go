@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/bench/trees"
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/rollout"
@@ -141,11 +142,11 @@ func (e *unfit) Error() string { return e.reason }
 
 // playTrees plays a job and reads its trees.
 func playTrees(ctx context.Context, file, dir string, set []string) (out map[rollout.TaskID]*trees.Task, err error) {
-	plan, err := job.Load(Builtin(), file, set)
+	plan, err := job.Load(kinds.Builtin(), file, set)
 	if err != nil {
 		return nil, err
 	}
-	strategy, err := Builtin().Strategies.Build(job.Deps{}, plan.Config.Search)
+	strategy, err := kinds.Builtin().Strategies.Build(job.Deps{}, plan.Config.Search)
 	if err != nil {
 		return nil, err
 	}

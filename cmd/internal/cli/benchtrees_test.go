@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/internal/slowtest"
 )
 
@@ -14,7 +15,7 @@ func TestBenchTreesWritesTheTable(t *testing.T) {
 	slowtest.Mark(t)
 	jobs := t.TempDir()
 	for _, name := range []string{"group", "tree-grpo"} {
-		b, err := os.ReadFile("../examples/search/" + name + ".yaml")
+		b, err := os.ReadFile(repository + "/examples/search/" + name + ".yaml")
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(jobs, name+".yaml"), b, 0o600))
 	}
@@ -33,9 +34,9 @@ func TestBenchTreesWritesTheTable(t *testing.T) {
 }
 
 func TestEveryStrategyIsInTheTables(t *testing.T) {
-	b, err := os.ReadFile("../bench/gradients/README.md")
+	b, err := os.ReadFile(repository + "/bench/gradients/README.md")
 	require.NoError(t, err)
-	for _, kind := range Builtin().Strategies.Kinds() {
+	for _, kind := range kinds.Builtin().Strategies.Kinds() {
 		// rewind is biased on purpose, so only a training can measure it. python has no tree of its own.
 		if kind != "rewind" && kind != "python" {
 			require.Contains(t, string(b), "\n| `"+kind+"` | ")

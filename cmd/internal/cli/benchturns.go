@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"focus/bench"
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/job"
 	"focus/policy"
 	"focus/policy/render"
@@ -86,8 +87,8 @@ func inProcess(ctx context.Context, tasks, concurrency int) (out inProcessRun, e
 		return out, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	r := Builtin()
-	RegisterPolicy(r, "instant", "a policy that replies at once", func(none) (policy.Policy, error) { return newInstant() })
+	r := kinds.Builtin()
+	kinds.RegisterPolicy(r, "instant", "a policy that replies at once", func(struct{}) (policy.Policy, error) { return newInstant() })
 	plan, err := job.Parse(r, "bench", []byte(benchJob), []string{fmt.Sprint("tasks.count=", tasks), fmt.Sprintf("run.concurrency=%d", max(1, concurrency))})
 	if err != nil {
 		return out, err

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"maps"
@@ -7,11 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/run/job"
 	"focus/internal/config"
 )
 
 // completeSet completes --set with the keys of a job file and the kinds of its sections.
-func completeSet(r *Registry) cobra.CompletionFunc {
+func completeSet(r *job.Registry) cobra.CompletionFunc {
 	return func(_ *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		all := map[string]string{}
 		assignments("", schemaOf(r), all)

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"os"
@@ -7,19 +7,21 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/kinds"
 )
 
 // docs/guides/context.md names every context manager and trigger. The Go code of its reference page is that of example_test.go.
 func TestTheContextGuideIsCurrent(t *testing.T) {
 	guide := checkedIn(t, "docs/*/context.md")
-	r := Builtin()
+	r := kinds.Builtin()
 	for _, kind := range append(r.Managers.Kinds(), r.Triggers.Kinds()...) {
 		require.Contains(t, guide, "`"+kind+"`")
 	}
 
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(guide, -1)
 	require.Len(t, blocks, 2)
-	example, err := os.ReadFile("example_test.go")
+	example, err := os.ReadFile(repository + "/cmd/example_test.go")
 	require.NoError(t, err)
 	code := strings.ReplaceAll(string(example), "\t", "")
 	for _, block := range blocks {

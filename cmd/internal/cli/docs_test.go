@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"os"
@@ -13,10 +13,10 @@ import (
 
 // An editor checks the examples with the schema in the same folder. So does this test.
 func TestExamplesFitTheSchema(t *testing.T) {
-	schema, err := jsonschema.NewCompiler().Compile("../examples/job.schema.json")
+	schema, err := jsonschema.NewCompiler().Compile(repository + "/examples/job.schema.json")
 	require.NoError(t, err)
 	n := 0
-	for dir, up := range map[string]string{"../examples/*.yaml": "./", "../examples/*/*.yaml": "../"} {
+	for dir, up := range map[string]string{repository + "/examples/*.yaml": "./", repository + "/examples/*/*.yaml": "../"} {
 		files, err := filepath.Glob(dir)
 		require.NoError(t, err)
 		for _, name := range files {
@@ -37,7 +37,7 @@ func TestExamplesFitTheSchema(t *testing.T) {
 
 // The environment in the docs is the one of `focus new env`.
 func TestEnvironmentsInTheDocs(t *testing.T) {
-	docs, err := os.ReadFile("../docs/guides/environments.md")
+	docs, err := os.ReadFile(repository + "/docs/guides/environments.md")
 	require.NoError(t, err)
 	code, err := os.ReadFile("newenv/env.py")
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestEnvironmentsInTheDocs(t *testing.T) {
 // The game in the docs runs as it is.
 func TestGameInTheDocs(t *testing.T) {
 	needPython(t)
-	docs, err := os.ReadFile("../docs/guides/environments.md")
+	docs, err := os.ReadFile(repository + "/docs/guides/environments.md")
 	require.NoError(t, err)
 	_, code, _ := strings.Cut(string(docs), "```python\nimport random\n")
 	code, _, _ = strings.Cut(code, "```")

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"cmp"
@@ -10,13 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/doctor"
+	"focus/cmd/internal/run/job"
 	"focus/internal/hub"
 	"focus/internal/sandbox"
 	"focus/policy/render"
 	"focus/policy/server"
 )
 
-func doctorCommand(registry *Registry) *cobra.Command {
+func doctorCommand(registry *job.Registry) *cobra.Command {
 	var o doctor.Options
 	var kwargs []string
 	var parserName, sandboxDir string

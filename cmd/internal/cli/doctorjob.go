@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -56,7 +56,7 @@ func checkDoctorFlags(c *cobra.Command, args []string) error {
 	return nil
 }
 
-func doctorJob(c *cobra.Command, r *Registry, file string, f rehearsalFlags) error {
+func doctorJob(c *cobra.Command, r *job.Registry, file string, f rehearsalFlags) error {
 	if c.Flags().Changed("checkpoint") && f.checkpoint == "" {
 		return refused(errors.New("--checkpoint: is empty; name a folder with weights, or leave the flag out"))
 	}
@@ -85,7 +85,7 @@ func doctorJob(c *cobra.Command, r *Registry, file string, f rehearsalFlags) err
 	if asJSON, _ := c.Flags().GetBool("json"); asJSON {
 		err = printJSON(c.OutOrStdout(), report)
 	} else {
-		_, err = io.WriteString(c.OutOrStdout(), rehearsalText(report))
+		_, err = io.WriteString(c.OutOrStdout(), RehearsalText(report))
 	}
 	switch {
 	case err != nil:
@@ -100,8 +100,8 @@ func doctorJob(c *cobra.Command, r *Registry, file string, f rehearsalFlags) err
 	return nil
 }
 
-// rehearsalText ends with what has failed, because that is what stays on the screen.
-func rehearsalText(r doctor.Rehearsal) string {
+// RehearsalText ends with what has failed, because that is what stays on the screen.
+func RehearsalText(r doctor.Rehearsal) string {
 	var passed, example, warnings, unproven, failed []doctor.Finding
 	for _, f := range r.Findings {
 		switch {

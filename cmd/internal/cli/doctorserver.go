@@ -1,26 +1,24 @@
-package cmd
+package cli
 
 import (
 	"fmt"
 	"io"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/doctor"
+	"focus/cmd/internal/kinds"
 	"focus/internal/notice"
 	"focus/policy/server"
 )
 
-var hostAndPort = regexp.MustCompile(`^[\w.-]+:\d+(/v1)?/?$`)
-
 // isServer reports whether the argument of doctor is meant as an address.
 func isServer(arg string) bool {
 	_, err := os.Stat(arg)
-	return strings.Contains(arg, "://") || err != nil && hostAndPort.MatchString(arg)
+	return strings.Contains(arg, "://") || err != nil && kinds.IsHostAndPort(arg)
 }
 
 func serverFlags(c *cobra.Command, s *server.Config) {
@@ -31,7 +29,7 @@ func serverFlags(c *cobra.Command, s *server.Config) {
 
 func doctorServer(c *cobra.Command, s server.Config) error {
 	warnings := new(notice.Channel)
-	showWarnings(c.ErrOrStderr(), warnings)
+	ShowWarnings(c.ErrOrStderr(), warnings)
 	s.Notice = warnings.Beside(c.ErrOrStderr())
 	r, err := doctor.ExamineServer(c.Context(), s)
 	if err != nil {

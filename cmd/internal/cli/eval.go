@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/evaluate"
+	"focus/cmd/internal/run/job"
 	"focus/internal/notice"
 )
 
@@ -31,7 +32,7 @@ type evalOptions struct {
 	trained []string
 }
 
-func evalCommand(r *Registry) *cobra.Command {
+func evalCommand(r *job.Registry) *cobra.Command {
 	var o evalOptions
 	c := &cobra.Command{
 		Use:   "eval JOB.yaml",
@@ -87,7 +88,7 @@ func checkAbove(above float64) error {
 	return nil
 }
 
-func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
+func runEval(c *cobra.Command, r *job.Registry, file string, o evalOptions) error {
 	if o.count < 1 || o.rollouts < 1 {
 		return refused(errors.New("--count and --rollouts must be at least 1"))
 	}
@@ -157,7 +158,7 @@ func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 }
 
 // evaluations returns one for each model. It refuses a mistake before the first of them plays.
-func (o evalOptions) evaluations(r *Registry, file, out string) ([]*evaluation, error) {
+func (o evalOptions) evaluations(r *job.Registry, file, out string) ([]*evaluation, error) {
 	models := o.models
 	if len(models) == 0 {
 		models = []string{""}

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"fmt"
@@ -60,7 +60,7 @@ func (j *evalJob) add(format string, args ...any) {
 }
 
 // takeAboveOfJob lets the evaluation count as a success what the job does.
-func (o *evalOptions) takeAboveOfJob(r *Registry, file string) error {
+func (o *evalOptions) takeAboveOfJob(r *job.Registry, file string) error {
 	j, err := readEvalJob(file, o.trained, o.set)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (o *evalOptions) takeAboveOfJob(r *Registry, file string) error {
 }
 
 // plan changes a job so that it evaluates a model. The keys of --set stay as they are.
-func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) {
+func (o evalOptions) plan(r *job.Registry, file, model string) (*evaluation, error) {
 	j, err := readEvalJob(file, o.trained, o.set)
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (j *evalJob) removeTraining(plan *job.Plan) {
 }
 
 // choose lets source i play up to count tasks, each of them once, whatever its weight and epochs are.
-func (j *evalJob) choose(r *Registry, plan *job.Plan, i, count int) choice {
+func (j *evalJob) choose(r *job.Registry, plan *job.Plan, i, count int) choice {
 	c := plan.Sources()[i].Config
 	own := ""
 	split := "env.split"

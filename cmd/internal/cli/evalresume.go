@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"errors"
@@ -50,9 +50,9 @@ func (o evalOptions) advised(err error, sum job.Summary) error {
 	case o.out == "":
 		return err
 	case wrapsAny(err, job.ErrOtherCode, dataset.ErrDamaged, rundir.ErrNoManifest):
-		return withAdvice(err, "Restore it, or choose another folder with --out")
+		return WithAdvice(err, "Restore it, or choose another folder with --out")
 	case resumeHelps(sum, err) == blame.ResumeHelps:
-		return withAdvice(err, "When the cause has passed, the same command with --resume continues the evaluation")
+		return WithAdvice(err, "When the cause has passed, the same command with --resume continues the evaluation")
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 
 // oneSource returns the overrides of an evaluation that plays only the named source of a mixture. Those of
 // `tasks` become the source's own. Without a name, it refuses `tasks` if a source would not take them.
-func oneSource(r *Registry, file string, trained, set []string, name string) ([]string, error) {
+func oneSource(r *job.Registry, file string, trained, set []string, name string) ([]string, error) {
 	plan, err := job.Load(r, file, trained)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"bufio"
@@ -26,7 +26,7 @@ type exportOptions struct {
 	steps, pairs      bool
 }
 
-func exportCommand(r *Registry) *cobra.Command {
+func exportCommand(r *job.Registry) *cobra.Command {
 	var o exportOptions
 	c := &cobra.Command{
 		Use:   "export RUN",
@@ -81,7 +81,7 @@ group, a step is a whole rollout.`,
 	return c
 }
 
-func (o exportOptions) choose(c *cobra.Command, r *Registry, dir string) (*export.Chosen, error) {
+func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*export.Chosen, error) {
 	if ext := filepath.Ext(o.out); o.out != "" && ext != ".jsonl" && ext != ".parquet" {
 		return nil, fmt.Errorf("--out %s: the name must end with .jsonl or .parquet", o.out)
 	}
@@ -148,7 +148,7 @@ func crashesOf(chosen *export.Chosen) string {
 }
 
 // missingTools returns the tools of a run whose files do not have them.
-func (o exportOptions) missingTools(ctx context.Context, r *Registry, run *dataset.Run) (json.RawMessage, error) {
+func (o exportOptions) missingTools(ctx context.Context, r *job.Registry, run *dataset.Run) (json.RawMessage, error) {
 	const firstWithTools = 3
 	about, err := rundir.Read(run.Dir)
 	if err != nil {

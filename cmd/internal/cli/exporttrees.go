@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"fmt"
@@ -6,12 +6,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/export"
+	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/policy/scripted"
 )
 
 // chooseTrees is the part of [exportOptions.choose] for --steps and --pairs.
-func (o exportOptions) chooseTrees(c *cobra.Command, r *Registry, run *dataset.Run) (chosen *export.Chosen, err error) {
+func (o exportOptions) chooseTrees(c *cobra.Command, r *job.Registry, run *dataset.Run) (chosen *export.Chosen, err error) {
 	if err := o.checkTreeFlags(c); err != nil {
 		return nil, err
 	}

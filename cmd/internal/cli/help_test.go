@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"go/scanner"
@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/manual"
 	"focus/docs"
 	"focus/internal/notice"
@@ -90,17 +91,17 @@ func TestLinksInATerminal(t *testing.T) {
 // sources returns the texts of the repository's files that match a pattern, without tests and their data.
 func sources(t *testing.T, patterns ...string) map[string]string {
 	t.Helper()
-	repository := os.DirFS("..")
+	root := os.DirFS(repository)
 	texts := map[string]string{}
 	for _, pattern := range patterns {
-		names, err := doublestar.Glob(repository, pattern)
+		names, err := doublestar.Glob(root, pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, names, pattern)
 		for _, name := range names {
 			if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/tests/") || strings.Contains(name, "/testdata/") {
 				continue
 			}
-			text, err := fs.ReadFile(repository, name)
+			text, err := fs.ReadFile(root, name)
 			require.NoError(t, err)
 			texts[name] = string(text)
 		}
@@ -114,7 +115,7 @@ func TestEachTopicThatIsNamedExists(t *testing.T) {
 	slowtest.Mark(t)
 	pages, err := manual.Read(docs.Pages())
 	require.NoError(t, err)
-	root := command(Builtin())
+	root := command(kinds.Builtin())
 	// A topic stands in quotes, in brackets or at the end of a line. So "focus help lists" in a sentence is none.
 	mention := regexp.MustCompile("(?m)(?:\\\\?\"([^\"\\\\]+)\\\\?\" in `)?focus help ([a-z][a-z/-]*)(?:[`\"\\\\)]| *[|#]|$)")
 	pagePath := regexp.MustCompile(`\bdocs/[\w/-]+\.md`)
@@ -123,7 +124,7 @@ func TestEachTopicThatIsNamedExists(t *testing.T) {
 		for line := range strings.Lines(text) {
 			if strings.Contains(line, "docs/") && path.Ext(name) != ".md" {
 				for _, page := range pagePath.FindAllString(line, -1) {
-					assert.FileExists(t, "../"+page, name)
+					assert.FileExists(t, repository+"/"+page, name)
 				}
 			}
 			if !strings.Contains(line, "focus help") {
@@ -148,7 +149,7 @@ func TestEachTopicThatIsNamedExists(t *testing.T) {
 func TestNoMessageNamesAPageByItsPath(t *testing.T) {
 	slowtest.Mark(t)
 	pagePath := regexp.MustCompile(`\bdocs/[\w/-]+\.md`)
-	for name, text := range sources(t, programFolders+"/**/*.{go,py,js,html}", "cmd/keys.json") {
+	for name, text := range sources(t, programFolders+"/**/*.{go,py,js,html}", "cmd/internal/cli/keys.json") {
 		if !strings.Contains(text, "docs/") {
 			continue
 		}

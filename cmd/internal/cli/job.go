@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"cmp"
@@ -63,7 +63,7 @@ type jobOptions struct {
 	exposed bool
 }
 
-func jobCommand(r *Registry) *cobra.Command {
+func jobCommand(r *job.Registry) *cobra.Command {
 	o := jobOptions{trainer: "{}"}
 	c := &cobra.Command{
 		Use:   "job JOB.yaml",
@@ -96,7 +96,7 @@ If the output folder has a run of this job, it is continued.`,
 	return c
 }
 
-func (o jobOptions) printDescription(c *cobra.Command, r *Registry, file string) error {
+func (o jobOptions) printDescription(c *cobra.Command, r *job.Registry, file string) error {
 	if o.stdin {
 		if err := o.readStdin(c.InOrStdin()); err != nil {
 			return refused(fmt.Errorf("--stdin: %w", err))
@@ -112,7 +112,7 @@ func (o jobOptions) printDescription(c *cobra.Command, r *Registry, file string)
 	return nil
 }
 
-func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
+func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error {
 	signal.Ignore(syscall.SIGPIPE) // whoever reads the warnings may end first
 	stays := o.parent != 0 && os.Getenv(jobStaysVariable) != ""
 	if stays { // a second signal must not end the process either
@@ -226,7 +226,7 @@ func openCaller(fd uintptr) (*net.UnixConn, error) {
 	return socket, file.Close()
 }
 
-func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, file string, s *training.Session) error {
+func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *job.Registry, file string, s *training.Session) error {
 	if o.MaxStaleness < 0 || o.MaxStaleness > 1000 {
 		return fmt.Errorf("max_staleness: %d must be from 0 to 1000", o.MaxStaleness)
 	}
@@ -262,14 +262,14 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	o.Stop = ctx.Done()
 	sum, err := plan.Run(ctx, o.Options)
 	if errors.Is(err, job.ErrOtherCode) {
-		return withAdvice(err, "Restore it, use a new output folder, or delete the run with replace=True")
+		return WithAdvice(err, "Restore it, use a new output folder, or delete the run with replace=True")
 	}
 	sum.ResumeHelps = resumeHelps(sum, err)
-	return withAdvice(err, adviceForTraining(sum))
+	return WithAdvice(err, adviceForTraining(sum))
 }
 
 // evaluate is focus eval with the policy of the running job.
-func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p policy.Policy, asked jobapi.Evaluation) (report evaluate.Report, err error) {
+func (o jobOptions) evaluate(ctx context.Context, r *job.Registry, file string, p policy.Policy, asked jobapi.Evaluation) (report evaluate.Report, err error) {
 	flags := evalOptions{
 		count:    cmp.Or(asked.Count, len(asked.Rows), 200),
 		rollouts: cmp.Or(asked.Rollouts, 4),

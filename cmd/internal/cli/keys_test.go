@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/internal/config"
 )
 
@@ -33,7 +34,7 @@ func current(t *testing.T, name string, want []byte) {
 	}
 	got, err := os.ReadFile(name)
 	require.NoError(t, err)
-	require.Truef(t, bytes.Equal(want, got), "%s is not current, run: go test ./cmd -run TestKeys -update", name)
+	require.Truef(t, bytes.Equal(want, got), "%s is not current, run: go test ./cmd/internal/cli -run TestKeys -update", name)
 }
 
 // The description of a key is the doc comment of its field. The program, docs/reference/keys.md and
@@ -43,12 +44,12 @@ func TestKeys(t *testing.T) {
 	b, err := json.MarshalIndent(d, "", "  ")
 	require.NoError(t, err)
 	current(t, "keys.json", append(b, '\n'))
-	b, err = json.MarshalIndent(Builtin().Schema(d), "", "  ")
+	b, err = json.MarshalIndent(kinds.Builtin().Schema(d), "", "  ")
 	require.NoError(t, err)
-	current(t, "../examples/job.schema.json", append(b, '\n'))
+	current(t, repository+"/examples/job.schema.json", append(b, '\n'))
 	var job property
 	require.NoError(t, json.Unmarshal(b, &job))
-	current(t, "../docs/reference/keys.md", []byte(keysDoc(job)))
+	current(t, repository+"/docs/reference/keys.md", []byte(keysDoc(job)))
 	var missing []string
 	job.undescribed("", &missing)
 	require.Empty(t, missing, "write a doc comment above the field")
@@ -57,7 +58,7 @@ func TestKeys(t *testing.T) {
 // comments returns the doc comments of all fields with a yaml tag.
 func comments(t *testing.T) config.Descriptions {
 	d := config.Descriptions{}
-	require.NoError(t, filepath.WalkDir("..", func(name string, e fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(repository, func(name string, e fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -70,7 +71,7 @@ func comments(t *testing.T) config.Descriptions {
 		if err != nil {
 			return err
 		}
-		collect(d, path.Join("focus", filepath.ToSlash(filepath.Dir(strings.TrimPrefix(name, "../")))), f)
+		collect(d, path.Join("focus", filepath.ToSlash(filepath.Dir(strings.TrimPrefix(name, repository+"/")))), f)
 		return nil
 	}))
 	return d

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"cmp"
@@ -76,7 +76,7 @@ const keysIntro = `# Job keys
 This page lists every key of a [job file](jobs.md), with its default.
 Few jobs need a key or kind that is marked *Advanced*. [The glossary](glossary.md) explains the terms.
 
-The page is made from the comments in the source, with ` + "`go test ./cmd -run TestKeys -update`." + `
+The page is made from the comments in the source, with ` + "`go test ./cmd/internal/cli -run TestKeys -update`." + `
 
 ## The keys of an ordinary job
 

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -8,14 +8,15 @@ import (
 	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/heapgoal"
+	"focus/cmd/internal/run/job"
 	"focus/internal/secret"
-
-	"github.com/spf13/cobra"
 )
 
-// Exit codes; see the package comment.
+// Exit codes; see package focus/cmd.
 const (
 	ExitDone      = 0
 	ExitBroke     = 1
@@ -43,17 +44,17 @@ func refused(err error) error {
 }
 
 // Main runs the command line of this process and exits.
-func Main(r *Registry) {
+func Main(r *job.Registry) {
 	heapgoal.Start()
 	secret.Withhold(jobKeyVariable, viewKeyVariable, queue.TokenVariable)
 	os.Exit(Run(context.Background(), r, os.Args[1:], os.Stdout, os.Stderr))
 }
 
 // Run runs one command line and returns its exit code.
-func Run(ctx context.Context, r *Registry, args []string, stdout, stderr io.Writer) int {
+func Run(ctx context.Context, r *job.Registry, args []string, stdout, stderr io.Writer) int {
 	ctx = secret.With(ctx)
 	secrets := secret.Of(ctx) // a job adds its own when it is opened
-	stdout, stderr = output{stdout, secrets}, output{stderr, secrets}
+	stdout, stderr = Output(stdout, secrets), Output(stderr, secrets)
 	root := command(r)
 	root.SetArgs(args)
 	root.SetOut(stdout)
@@ -76,7 +77,7 @@ func Run(ctx context.Context, r *Registry, args []string, stdout, stderr io.Writ
 	return ExitRefused
 }
 
-func command(r *Registry) *cobra.Command {
+func command(r *job.Registry) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "focus",
 		Short: "A rollout engine for reinforcement learning of LLM agents",

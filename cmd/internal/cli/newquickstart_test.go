@@ -1,20 +1,21 @@
-package cmd
+package cli
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/job"
 )
 
 func TestNewQuickstartIsTheExample(t *testing.T) {
-	want, err := job.Load(Builtin(), "../examples/quickstart.yaml", nil)
+	want, err := job.Load(kinds.Builtin(), repository+"/examples/quickstart.yaml", nil)
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	code, _, errs := focus(t, "new", "quickstart")
 	require.Equal(t, ExitDone, code, errs)
-	got, err := job.Load(Builtin(), "quickstart/job.yaml", nil)
+	got, err := job.Load(kinds.Builtin(), "quickstart/job.yaml", nil)
 	require.NoError(t, err)
 	require.JSONEq(t, string(want.JSON), string(got.JSON))
 

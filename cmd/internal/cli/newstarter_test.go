@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"os"
@@ -18,7 +18,7 @@ import (
 func TestStartersAreTheExamples(t *testing.T) {
 	for _, s := range starters {
 		t.Run(s.name, func(t *testing.T) {
-			source := filepath.Join("../examples", s.folder)
+			source := filepath.Join(repository+"/examples", s.folder)
 			dir := filepath.Join(t.TempDir(), "my job")
 			code, out, errs := focus(t, "new", s.name, dir)
 			require.Equal(t, ExitDone, code, errs)

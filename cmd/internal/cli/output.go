@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"fmt"
@@ -19,6 +19,9 @@ type output struct {
 	raw     io.Writer
 	secrets *secret.Set
 }
+
+// Output returns a writer to w that hides the secrets and escapes control characters.
+func Output(w io.Writer, secrets *secret.Set) io.Writer { return output{w, secrets} }
 
 func (o output) Write(b []byte) (int, error) {
 	if _, err := io.WriteString(o.raw, escaped(o.secrets.Hide(string(b)))); err != nil {

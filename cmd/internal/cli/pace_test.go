@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"math/rand/v2"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/slowtest"
@@ -88,7 +89,7 @@ func TestProgressShowsOnlyRatesThatItKnows(t *testing.T) {
 }
 
 func TestProgressGetsTheTokensOfTheLocalEngine(t *testing.T) {
-	plan, err := job.Load(Builtin(), quickstart, []string{"tasks.count=1"})
+	plan, err := job.Load(kinds.Builtin(), quickstart, []string{"tasks.count=1"})
 	require.NoError(t, err)
 	var last rundir.Progress
 	sum, err := plan.Run(t.Context(), job.Options{Out: newDir(t), Report: func(p rundir.Progress) { last = p }})

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"encoding/json"
@@ -84,11 +84,15 @@ func (f parseFlags) parser(name string) (parser.Parser, error) {
 	if err != nil {
 		return nil, err
 	}
-	var keys parserKeys
+	var accept []parser.Leniency
 	for _, l := range f.accept {
-		keys.Accept = append(keys.Accept, parser.Leniency(strings.TrimSpace(l)))
+		accept = append(accept, parser.Leniency(strings.TrimSpace(l)))
 	}
-	return keys.on(d.New())
+	lenient, err := parser.Accept(d.New(), accept...)
+	if err != nil {
+		return nil, fmt.Errorf("accept: %w", err)
+	}
+	return lenient, nil
 }
 
 // dialect returns the dialect with a name, or an error that suggests a similar name.

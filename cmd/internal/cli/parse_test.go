@@ -1,26 +1,17 @@
-package cmd
+package cli
 
 import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/rollout"
 )
-
-// textFile writes a file.
-func textFile(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-	return path
-}
 
 const cityTools = `[{"name": "get_weather", "parameters": {"type": "object", "properties": {"days": {"type": "integer"}}}}]`
 
@@ -72,7 +63,7 @@ attempts
 }
 
 func TestParseReadsStandardInput(t *testing.T) {
-	root := command(Builtin())
+	root := command(kinds.Builtin())
 	var out bytes.Buffer
 	root.SetArgs([]string{"parse", "--dialect", "hermes", "--json", "-"})
 	root.SetIn(strings.NewReader(`<tool_call>{"name": "f"}</tool_call>`))

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"fmt"
@@ -89,8 +89,8 @@ func (p *progress) warn(w notice.Warning) {
 	fmt.Fprintln(p.w, "warning:", safe(w.String()))
 }
 
-// showWarnings prints the warnings of a command that has no line of progress.
-func showWarnings(w io.Writer, warnings *notice.Channel) {
+// ShowWarnings prints the warnings of a command that has no line of progress.
+func ShowWarnings(w io.Writer, warnings *notice.Channel) {
 	warnings.Listen(newProgress(w, false).warn)
 }
 

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"os"
@@ -10,13 +10,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/internal/slowtest"
 )
 
 // checkedIn returns the text of the files of the repository that match a pattern.
 func checkedIn(t *testing.T, pattern string) (text string) {
 	t.Helper()
-	names, err := filepath.Glob("../" + pattern)
+	names, err := filepath.Glob(repository + "/" + pattern)
 	require.NoError(t, err)
 	require.NotEmpty(t, names, pattern)
 	for _, name := range names {
@@ -45,7 +46,7 @@ func TestReadmeCommands(t *testing.T) {
 	shown := readmeBlocks(t, "text")
 	search := readmeBlocks(t, "python")[0]
 	stages := checkedIn(t, ".ci/stages/*")
-	examples, err := filepath.Abs("../examples")
+	examples, err := filepath.Abs(repository + "/examples")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink(examples, "examples"))
@@ -77,7 +78,7 @@ func TestReadmeQuotesTheJobWithFolds(t *testing.T) {
 
 func TestManualNamesEveryCommand(t *testing.T) {
 	page := checkedIn(t, "docs/reference/commands.md")
-	for _, c := range command(Builtin()).Commands() {
+	for _, c := range command(kinds.Builtin()).Commands() {
 		if !c.Hidden && c.Name() != "help" {
 			assert.Contains(t, page, "`focus "+c.Name())
 		}

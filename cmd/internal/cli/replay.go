@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 	"focus/rollout"
 )
 
-func replayCommand(r *Registry) *cobra.Command {
+func replayCommand(r *job.Registry) *cobra.Command {
 	var set []string
 	c := &cobra.Command{
 		Use:   "replay RUN ROLLOUT",
@@ -41,7 +41,7 @@ ROLLOUT is the id of a rollout, or its first characters. The command focus inspe
 			if err != nil {
 				return refused(err)
 			}
-			showWarnings(c.ErrOrStderr(), plan.Warnings)
+			ShowWarnings(c.ErrOrStderr(), plan.Warnings)
 			if len(set) == 0 && bytes.Contains(plan.JSON, []byte(secret.Mask)) {
 				plan.Warnings.Warn(notice.SecretMasked, "the run does not have the secrets of its job; if the environment or a reward needs one, give it with --set")
 			}

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"errors"
@@ -106,8 +106,8 @@ type advisedError struct {
 	advice string
 }
 
-// withAdvice appends advice to an error. It stays on the last line, because scripts show that line as the reason.
-func withAdvice(err error, advice string) error {
+// WithAdvice appends advice to an error. It stays on the last line, because scripts show that line as the reason.
+func WithAdvice(err error, advice string) error {
 	if err == nil || advice == "" {
 		return err
 	}

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/cluster"
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/engine"
@@ -98,9 +99,9 @@ func TestWorkersTellTheOwnerWhetherAResumeHelps(t *testing.T) {
 	for _, c := range endsOfARun {
 		t.Run(c.part+" "+string(c.want), func(t *testing.T) {
 			file, _ := failingJob(t, c.part, c.statement)
-			plan, err := job.Load(Builtin(), file, nil)
+			plan, err := job.Load(kinds.Builtin(), file, nil)
 			require.NoError(t, err)
-			worker := cluster.WorkerConfig{Access: queue.Access{Token: "a-token"}, Registry: Builtin(), Dir: t.TempDir(), Wait: time.Minute, Notice: io.Discard}
+			worker := cluster.WorkerConfig{Access: queue.Access{Token: "a-token"}, Registry: kinds.Builtin(), Dir: t.TempDir(), Wait: time.Minute, Notice: io.Discard}
 			ctx, stop := context.WithCancel(t.Context())
 			var working sync.WaitGroup
 			plan.Workers = cluster.NewOwner(cluster.Config{Listen: "127.0.0.1:0", Access: worker.Access, Ready: func(url string) {

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 	"focus/policy"
 )
 
-func runCommand(r *Registry) *cobra.Command {
+func runCommand(r *job.Registry) *cobra.Command {
 	var o runOptions
 	var forPython bool
 	c := &cobra.Command{
@@ -107,7 +107,7 @@ type runOptions struct {
 	asJSON, quiet bool
 }
 
-func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
+func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
 	plan, err := job.Load(r, file, o.set)
 	if err != nil {
 		return refused(err)
@@ -140,7 +140,7 @@ func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
 	sum.ResumeHelps = resumeHelps(sum, err)
 	sum.KeepsHistory = gjson.GetBytes(plan.JSON, "policy.history").String() == "keep"
 	if sum.Dir != "" {
-		if perr := printSummary(c.OutOrStdout(), sum, o.asJSON); perr != nil {
+		if perr := PrintSummary(c.OutOrStdout(), sum, o.asJSON); perr != nil {
 			return &exit{ExitBroke, errors.Join(err, perr)}
 		}
 	}

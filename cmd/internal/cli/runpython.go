@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -26,7 +26,7 @@ import (
 // or the end of the parent stops the run at once.
 type pythonRun struct {
 	runOptions
-	registry *Registry
+	registry *job.Registry
 	file     string
 	events   *pythonEvents
 	caller   *net.UnixConn
@@ -39,7 +39,7 @@ type pythonRun struct {
 	}
 }
 
-func (o runOptions) runForPython(c *cobra.Command, r *Registry, file string) error {
+func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string) error {
 	signal.Ignore(syscall.SIGPIPE) // an interrupted parent reads no more
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	var watcher sync.WaitGroup

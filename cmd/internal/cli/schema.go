@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	_ "embed"
@@ -7,17 +7,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/run/job"
 	"focus/internal/config"
 )
 
 // keysJSON holds the description of each key. A test makes it from the comments in the
-// source: go test ./cmd -run TestKeys -update
+// source: go test ./cmd/internal/cli -run TestKeys -update
 //
 //go:embed keys.json
 var keysJSON []byte
 
 // schemaOf returns the JSON schema of a job file, with a description of each key.
-func schemaOf(r *Registry) config.Schema { return r.Schema(keyDescriptions()) }
+func schemaOf(r *job.Registry) config.Schema { return r.Schema(keyDescriptions()) }
 
 func keyDescriptions() (d config.Descriptions) {
 	if err := json.Unmarshal(keysJSON, &d); err != nil {
@@ -26,7 +27,7 @@ func keyDescriptions() (d config.Descriptions) {
 	return d
 }
 
-func schemaCommand(r *Registry) *cobra.Command {
+func schemaCommand(r *job.Registry) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print the JSON schema of a job file",

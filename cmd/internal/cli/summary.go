@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"cmp"
@@ -117,8 +117,8 @@ func warningsText(all []notice.Warning) string {
 // take much of the time, so its bottleneck says little about a long run.
 const worthTuning = 30 * time.Second
 
-// printSummary prints a finished run for a person, with the result first, or as JSON.
-func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
+// PrintSummary prints a finished run for a person, with the result first, or as JSON.
+func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if asJSON {
 		return printJSON(w, s)
 	}

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"bufio"
@@ -20,7 +20,7 @@ import (
 	"focus/rollout"
 )
 
-func tasksCommand(r *Registry) *cobra.Command {
+func tasksCommand(r *job.Registry) *cobra.Command {
 	var set []string
 	var count int
 	var asJSON, asRows, check bool
@@ -68,7 +68,7 @@ file has the same problems.`,
 				return nil
 			}
 			plan.Notice = c.ErrOrStderr()
-			showWarnings(c.ErrOrStderr(), plan.Warnings)
+			ShowWarnings(c.ErrOrStderr(), plan.Warnings)
 			defer func() {
 				if fatal := plan.Warnings.Err(); fatal != nil && err == nil {
 					err = refused(fatal)

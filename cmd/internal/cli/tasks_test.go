@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 	"focus/rollout"
 )
 
-const sets = "../dataset/taskfile/testdata/"
+const sets = repository + "/dataset/taskfile/testdata/"
 
 func TestTasksShowsHowRowsAreUnderstood(t *testing.T) {
 	// No server has this address: the policy is not used.
@@ -39,7 +39,7 @@ func TestTasksShowsHowRowsAreUnderstood(t *testing.T) {
 }
 
 func TestTasksShowsTasksOfAnEnvironment(t *testing.T) {
-	code, out, errs := focus(t, "tasks", "../examples/quickstart.yaml", "--count", "2")
+	code, out, errs := focus(t, "tasks", repository+"/examples/quickstart.yaml", "--count", "2")
 	require.Equal(t, ExitDone, code, errs)
 	require.Contains(t, out, "calculator-1-1\n  system")
 }

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"fmt"
@@ -28,7 +28,7 @@ func TestKeysOfWarningsAreInTheManual(t *testing.T) {
 	for _, e := range notice.Catalogue() {
 		fmt.Fprintf(&list, "- `%s`\n", e.Code)
 	}
-	endsWith(t, "../docs/reference/warnings.md", "-update`.\n\n", list.String())
+	endsWith(t, repository+"/docs/reference/warnings.md", "-update`.\n\n", list.String())
 }
 
 func TestHelpExplainsEachCode(t *testing.T) {

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"focus/rollout"
 )
 
-func weightsCommand(r *Registry) *cobra.Command {
+func weightsCommand(r *job.Registry) *cobra.Command {
 	var w rundir.Weights
 	var out string
 	var set []string
@@ -90,8 +90,8 @@ func loadWeights(ctx context.Context, p policy.Policy, w rundir.Weights, report 
 }
 
 // sendWeights does not probe the policy, because a server that stayed paused would not answer.
-func sendWeights(ctx context.Context, c *cobra.Command, r *Registry, plan *job.Plan, w rundir.Weights) error {
-	showWarnings(c.ErrOrStderr(), plan.Warnings)
+func sendWeights(ctx context.Context, c *cobra.Command, r *job.Registry, plan *job.Plan, w rundir.Weights) error {
+	ShowWarnings(c.ErrOrStderr(), plan.Warnings)
 	p, err := r.Policies.Build(job.Deps{Context: ctx, Notice: plan.Warnings.Beside(c.ErrOrStderr())}, plan.Config.Policy)
 	if err != nil {
 		return refused(err)

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 	"focus/policy"
 )
 
-func workCommand(r *Registry) *cobra.Command {
+func workCommand(r *job.Registry) *cobra.Command {
 	o := cluster.WorkerConfig{Registry: r}
 	c := &cobra.Command{
 		Use:   "work URL",
@@ -36,7 +36,7 @@ Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.
 			o.URL = args[0]
 			o.Notice = c.ErrOrStderr()
 			o.Warnings = new(notice.Channel)
-			showWarnings(o.Notice, o.Warnings)
+			ShowWarnings(o.Notice, o.Warnings)
 			o.Access.Token = queueToken(c)
 			return work(c.Context(), o)
 		},

@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ import (
 )
 
 // registerContexts adds the context managers and triggers that come with focus.
-func registerContexts(r *Registry) {
+func registerContexts(r *job.Registry) {
 	RegisterTrigger(r, "prompt_tokens", "fires when the prompt is longer than max tokens", func(t contexts.PromptTokens) (contexts.Trigger, error) { return t, nil })
 	RegisterTrigger(r, "state_counter", "fires when a counter of the environment reaches 0, and resets the counter", func(t contexts.StateCounter) (contexts.Trigger, error) { return t, nil })
 	RegisterTrigger(r, "turns", "fires after a number of replies", func(t contexts.Turns) (contexts.Trigger, error) { return t, nil })
@@ -62,7 +62,7 @@ type pythonContextConfig struct {
 	NoStep bool `yaml:"no_step"`
 }
 
-func (c pythonContextConfig) manager(r *Registry, d job.Deps) (contexts.Manager, error) {
+func (c pythonContextConfig) manager(r *job.Registry, d job.Deps) (contexts.Manager, error) {
 	methods := job.MethodsOf(d)
 	if methods == nil {
 		return nil, errors.New("a manager in Python needs the workers of a job")
@@ -85,7 +85,7 @@ type triggeredConfig[C any] struct {
 func (c triggeredConfig[C]) Validate() error { return validate(c.Own) }
 
 // manager builds the trigger, and then the manager.
-func (c triggeredConfig[C]) manager(r *Registry, d job.Deps, build func(C, contexts.Trigger) (contexts.Manager, error)) (contexts.Manager, error) {
+func (c triggeredConfig[C]) manager(r *job.Registry, d job.Deps, build func(C, contexts.Trigger) (contexts.Manager, error)) (contexts.Manager, error) {
 	if !c.Trigger.Given() {
 		return build(c.Own, nil)
 	}

@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"testing"
@@ -12,7 +12,7 @@ import (
 )
 
 // manager builds the context section of a job file.
-func manager(t *testing.T, r *Registry, text string) (contexts.Manager, error) {
+func manager(t *testing.T, r *job.Registry, text string) (contexts.Manager, error) {
 	t.Helper()
 	doc, err := config.Parse("job.yaml", []byte("context: "+text))
 	require.NoError(t, err)

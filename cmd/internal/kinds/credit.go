@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"errors"
@@ -15,28 +15,22 @@ import (
 	"focus/search/credit"
 )
 
-// Estimator turns the rewards of a task's tree into advantages. [EstimatorOf] makes
-// one, from a [credit.Func] for a method of your own.
-type Estimator = job.Estimator
-
 // EstimatorOf returns the estimator of a method with its options.
-func EstimatorOf(e credit.Estimator) Estimator { return job.EstimatorOf(e, nil) }
+func EstimatorOf(e credit.Estimator) job.Estimator { return job.EstimatorOf(e, nil) }
 
-// RegisterEstimator adds a credit estimator.
-func RegisterEstimator[C any](r *Registry, kind, doc string, build func(C) (Estimator, error)) {
-	config.Register(&r.Estimators, kind, doc, func(_ job.Deps, c C) (Estimator, error) { return build(c) })
+// RegisterEstimator implements [focus/cmd.RegisterEstimator].
+func RegisterEstimator[C any](r *job.Registry, kind, doc string, build func(C) (job.Estimator, error)) {
+	config.Register(&r.Estimators, kind, doc, func(_ job.Deps, c C) (job.Estimator, error) { return build(c) })
 }
 
-// RegisterMethod adds a credit estimator that consists of a method and the common
-// [credit.Options]. M is a struct, and its yaml tags are further keys. A key that is absent
-// keeps its value of defaults.
-func RegisterMethod[M credit.Method](r *Registry, kind, doc string, defaults M) {
+// RegisterMethod implements [focus/cmd.RegisterMethod].
+func RegisterMethod[M credit.Method](r *job.Registry, kind, doc string, defaults M) {
 	config.RegisterDefaults(&r.Estimators, kind, doc, methodConfig[M]{defaults, credit.DefaultOptions()},
-		func(_ job.Deps, c methodConfig[M]) (Estimator, error) { return EstimatorOf(c.estimator()), nil })
+		func(_ job.Deps, c methodConfig[M]) (job.Estimator, error) { return EstimatorOf(c.estimator()), nil })
 }
 
 // registerCredit adds the estimators that come with focus.
-func registerCredit(r *Registry) {
+func registerCredit(r *job.Registry) {
 	registerBase(r, "grpo", "reward minus the mean of the group, divided by its standard deviation (GRPO)", credit.BaseGRPO)
 	registerBase(r, "drgrpo", "reward minus the mean of the group (Dr. GRPO)", credit.BaseDrGRPO)
 	registerBase(r, "rloo", "reward minus the mean of the other rollouts of the group (RLOO)", credit.BaseRLOO)
@@ -50,17 +44,17 @@ func registerCredit(r *Registry) {
 	RegisterMethod(r, "shrunk", "td, with the value of a node drawn towards that of its parent", credit.Shrunk{Kappa: 1})
 	fold := foldConfig{credit.DefaultFoldShape(), shaping.DefaultFoldRules(), credit.DefaultOptions()}
 	config.RegisterDefaults(&r.Estimators, "fold", "the advantage of the rollout, with penalties for turns that manage the context badly (FoldGRPO)", fold,
-		func(_ job.Deps, c foldConfig) (Estimator, error) {
+		func(_ job.Deps, c foldConfig) (job.Estimator, error) {
 			return job.EstimatorOf(c.estimator(), &c.Rules), nil
 		})
 	mistake := mistakeConfig{Method: credit.Mistake{Base: credit.BaseGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
 	job.RegisterDefaults(&r.Estimators, job.Kind{Name: "mistake", Doc: "punishes the turn that a reward or a judge names as the mistake, and no other turn of that rollout", LearnsFromEqualRewards: true}, mistake,
-		func(d job.Deps, c mistakeConfig) (Estimator, error) { return c.build(d) })
+		func(d job.Deps, c mistakeConfig) (job.Estimator, error) { return c.build(d) })
 	config.RegisterDefaults(&r.Estimators, "distill", "for each token, the logprob of the `teacher` minus that of the policy; needs no reward", distillConfig{credit.DefaultOptions()}, distill)
 	config.RegisterDefaults(&r.Estimators, "combine", "a weighted sum of estimators", combineConfig{Options: credit.DefaultOptions()},
-		func(d job.Deps, c combineConfig) (Estimator, error) { return c.estimator(r, d) })
+		func(d job.Deps, c combineConfig) (job.Estimator, error) { return c.estimator(r, d) })
 	job.RegisterDefaults(&r.Estimators, job.Kind{Name: "python", Doc: "advantages for rollouts or their turns, from a function that you have written in Python", PathIsFile: true, InPython: true, LearnsFromEqualRewards: true},
-		pythonCreditConfig{Options: credit.DefaultOptions()}, func(d job.Deps, c pythonCreditConfig) (Estimator, error) {
+		pythonCreditConfig{Options: credit.DefaultOptions()}, func(d job.Deps, c pythonCreditConfig) (job.Estimator, error) {
 			m, err := job.MethodsOf(d).NewCredit(d.Context, c.Code)
 			return EstimatorOf(credit.Estimator{Method: m, Options: c.Options}), err
 		})
@@ -85,8 +79,8 @@ func (c pythonCreditConfig) Validate() error {
 }
 
 // registerBase adds an estimator that compares independent rollouts.
-func registerBase(r *Registry, kind, doc string, b credit.Base) {
-	job.RegisterDefaults(&r.Estimators, job.Kind{Name: kind, Doc: doc, PerRollout: true}, baseConfig{credit.DefaultOptions()}, func(_ job.Deps, c baseConfig) (Estimator, error) {
+func registerBase(r *job.Registry, kind, doc string, b credit.Base) {
+	job.RegisterDefaults(&r.Estimators, job.Kind{Name: kind, Doc: doc, PerRollout: true}, baseConfig{credit.DefaultOptions()}, func(_ job.Deps, c baseConfig) (job.Estimator, error) {
 		return EstimatorOf(credit.Estimator{Method: credit.Chain{Base: b}, Options: c.Options}), nil
 	})
 }
@@ -139,7 +133,7 @@ func (c mistakeConfig) Validate() error {
 	return errors.Join(c.estimator().Validate(), validateJudge(c.Judge))
 }
 
-func (c mistakeConfig) build(d job.Deps) (_ Estimator, err error) {
+func (c mistakeConfig) build(d job.Deps) (_ job.Estimator, err error) {
 	if c.Judge != nil {
 		err = job.UseCreditJudge(d, *c.Judge)
 	}
@@ -184,7 +178,7 @@ func (c combineConfig) Validate() error {
 	return errors.Join(errs...)
 }
 
-func (c combineConfig) estimator(r *Registry, d job.Deps) (Estimator, error) {
+func (c combineConfig) estimator(r *job.Registry, d job.Deps) (job.Estimator, error) {
 	var sum credit.Combine
 	var rules *shaping.FoldRules
 	var errs []error
@@ -217,7 +211,7 @@ func (c combineConfig) estimator(r *Registry, d job.Deps) (Estimator, error) {
 		errs = append(errs, errDropsTeaching)
 	}
 	if err := errors.Join(errs...); err != nil {
-		return Estimator{}, err
+		return job.Estimator{}, err
 	}
 	out := credit.Estimator{Method: sum, Options: c.Options}
 	return job.Distilling(job.EstimatorOf(out, rules), taught), out.Validate()

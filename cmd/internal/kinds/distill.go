@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"errors"
@@ -21,7 +21,7 @@ func (c distillConfig) Validate() error {
 }
 
 // distill returns an estimator that gives only weights. The teacher adds its advantages to the rows.
-func distill(_ job.Deps, c distillConfig) (Estimator, error) {
+func distill(_ job.Deps, c distillConfig) (job.Estimator, error) {
 	zeros := credit.Func{Name: "distill", Advantages: func(leaves []credit.Leaf, _ []credit.Node) (rows [][]float64) {
 		for _, l := range leaves {
 			rows = append(rows, l.Same(0))

@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"focus/cmd/internal/run/job"
@@ -18,7 +18,7 @@ import (
 )
 
 // registerEnvs adds the environments that come with focus.
-func registerEnvs(r *Registry) {
+func registerEnvs(r *job.Registry) {
 	nothing := &job.Needs{}
 	job.Register(&r.Envs, job.Kind{
 		Name: calculator.Name, Doc: "arithmetic in several steps, with a calculator tool and a submit tool",

@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"cmp"
@@ -63,7 +63,7 @@ var contextGuesses = []guess{
 }
 
 // adviseKinds sets what a job file's errors say about first guesses at a kind.
-func adviseKinds(r *Registry) {
+func adviseKinds(r *job.Registry) {
 	for section, advise := range map[string]func(config.KindGuess) string{
 		"search":  func(g config.KindGuess) string { return adviseAlgorithm(r, g) },
 		"credit":  func(g config.KindGuess) string { return adviseAlgorithm(r, g) },
@@ -76,7 +76,7 @@ func adviseKinds(r *Registry) {
 		"player":  advisePlayer,
 	} {
 		job.AdviseKinds(r, section, func(g config.KindGuess) string {
-			if g.Text == goKind {
+			if g.Text == GoKind {
 				return "it stands for a value in a Go program, so only that program can play this job (focus help go)"
 			}
 			return advise(g)
@@ -101,7 +101,7 @@ func misspeltKind(g config.KindGuess) string {
 	return suggest.Typo(g.Text, slices.Sorted(maps.Keys(g.Known)))
 }
 
-func adviseAlgorithm(r *Registry, g config.KindGuess) string {
+func adviseAlgorithm(r *job.Registry, g config.KindGuess) string {
 	named := func(kinds []string) string {
 		if i := slices.IndexFunc(kinds, func(kind string) bool { return suggest.Plain(kind) == suggest.Plain(g.Text) }); i >= 0 {
 			return kinds[i]
@@ -144,7 +144,7 @@ func adviseModel(section string, g config.KindGuess) string {
 	switch {
 	case strings.Contains(g.Text, "://"):
 		address = g.Text
-	case hostAndPort.MatchString(g.Text):
+	case IsHostAndPort(g.Text):
 		address = "http://" + g.Text
 	case strings.Contains(g.Text, "/"):
 		model = g.Text
@@ -227,3 +227,8 @@ func advisePlayer(g config.KindGuess) string {
 	}
 	return "to run an agent program, write `player: {kind: program, command: [" + strings.Join(command, ", ") + "]}` (focus help programs)"
 }
+
+var hostAndPort = regexp.MustCompile(`^[\w.-]+:\d+(/v1)?/?$`)
+
+// IsHostAndPort reports whether text is the address of a server without its http://.
+func IsHostAndPort(text string) bool { return hostAndPort.MatchString(text) }

@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"regexp"
@@ -18,7 +18,7 @@ const guessedJob = "{tasks: tasks.jsonl, env: calculator, policy: {kind: server,
 var advisedLine = regexp.MustCompile("`([a-z]+): ([^`]+)`")
 
 // requireAdviceIsAccepted puts each line of the advice into the job.
-func requireAdviceIsAccepted(t *testing.T, r *Registry, advice string) {
+func requireAdviceIsAccepted(t *testing.T, r *job.Registry, advice string) {
 	t.Helper()
 	for _, line := range advisedLine.FindAllStringSubmatch(advice, -1) {
 		set := []string{line[1] + "=" + line[2]}
@@ -113,23 +113,13 @@ func TestFirstGuessesGetTheLineThatWasMeant(t *testing.T) {
 	}
 }
 
-func TestEachAdvisedLineAndKeyExists(t *testing.T) {
+func TestEachAdvisedLineIsAccepted(t *testing.T) {
 	r := Builtin()
 	for _, g := range slices.Concat(algorithmGuesses, envGuesses, rewardGuesses, contextGuesses) {
 		requireAdviceIsAccepted(t, r, g.advice)
 	}
-	keys := map[string]string{}
-	assignments("", schemaOf(r), keys)
-	var all strings.Builder
-	for key := range keys {
-		all.WriteString("\n" + key)
-	}
 	for _, c := range job.Counterparts {
 		requireAdviceIsAccepted(t, r, c.Note)
-		// The keys below chat_template_kwargs are those of the model.
-		if key := strings.TrimSuffix(c.Key, ".enable_thinking"); key != "" {
-			assert.True(t, strings.Contains(all.String(), "\n"+key+"=") || strings.Contains(all.String(), "\n"+key+"."), key)
-		}
 	}
 }
 
@@ -139,18 +129,5 @@ func TestNoOtherAlgorithmIsSuggestedBySpelling(t *testing.T) {
 	for _, name := range []string{"grpo", "gspo", "gmpo", "gdpo", "orpo", "trpo", "srpo", "vapo", "dapo", "gail", "tdpo"} {
 		assert.Empty(t, suggest.Typo(name, r.Strategies.Kinds()), name)
 		assert.Contains(t, []string{"", name}, suggest.Typo(name, r.Estimators.Kinds()))
-	}
-}
-
-func TestGuessesThatOnlyAFileCanHold(t *testing.T) {
-	for _, c := range []struct{ name, job, want string }{
-		{"a key with dots", "{env: calculator, policy: tinylm, search.size: 4}", "only --set takes dots, so write search: {size: …}"},
-		{"a dataset by its name", "{tasks: someone/gsm8k, reward: exact, policy: tinylm}", "`tasks: {path: \"hf://datasets/someone/gsm8k\"}`"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			code, _, errs := focus(t, "tasks", jobFile(t, c.job))
-			require.Equal(t, ExitRefused, code)
-			require.Contains(t, errs, c.want)
-		})
 	}
 }

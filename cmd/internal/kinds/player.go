@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"errors"
@@ -12,25 +12,13 @@ import (
 	"focus/rollout"
 )
 
-type (
-	// Player plays the rollouts of a job in place of the agent loop.
-	Player = engine.Player
-	// PlayerAbilities say what else a [Player] can do.
-	PlayerAbilities = engine.Abilities
-	// Program describes a [Player] that writes its own prompts, has its own tools, and plays each branch to
-	// its end. Its job needs no environment, and the keys that only the agent loop can apply are refused.
-	// The configuration of such a player has the method `Program() cmd.Program`.
-	Program = job.Program
-)
-
-// RegisterPlayer adds a kind for the key `player`. build gets the opened policy, environment and limits
-// of a source. The player must ask [agent.Expansion].Replies for its replies, so that they are logged.
-func RegisterPlayer[C any](r *Registry, kind, doc string, build func(C, agent.Config) (Player, error)) {
-	config.Register(&r.Players, kind, doc, func(d job.Deps, c C) (Player, error) { return build(c, *d.Agent) })
+// RegisterPlayer implements [focus/cmd.RegisterPlayer].
+func RegisterPlayer[C any](r *job.Registry, kind, doc string, build func(C, agent.Config) (engine.Player, error)) {
+	config.Register(&r.Players, kind, doc, func(d job.Deps, c C) (engine.Player, error) { return build(c, *d.Agent) })
 }
 
 // registerPlayers adds the players that come with focus, beside the agent loop.
-func registerPlayers(r *Registry) {
+func registerPlayers(r *job.Registry) {
 	job.Register(&r.Players, job.Kind{
 		Name: program.Name, Doc: "an agent program of yours, which calls the OpenAI or Anthropic API",
 		PathIsFile: true,
@@ -42,7 +30,7 @@ type programConfig struct {
 	program.Config `yaml:",inline"`
 }
 
-func (c programConfig) Program() Program { return Program{Process: c.Starts()} }
+func (c programConfig) Program() job.Program { return job.Program{Process: c.Starts()} }
 
 func (c programConfig) HandsOut() bool { return !c.Starts() && c.Path == "" }
 
@@ -53,7 +41,7 @@ func (c programConfig) CheckWithoutSandbox() error {
 	return nil
 }
 
-func openProgram(d job.Deps, c programConfig) (Player, error) {
+func openProgram(d job.Deps, c programConfig) (engine.Player, error) {
 	source, plan := d.Player, d.Player.Plan
 	server, err := source.Gateway()
 	if err != nil {
@@ -90,6 +78,6 @@ func (p programPlayer) Bounds(from rollout.State, _ int) (turns, tokens int) {
 	return p.Model.Bounds(from)
 }
 
-func (p programPlayer) Abilities() PlayerAbilities {
-	return PlayerAbilities{Branching: env.ByReplay, PlayOnce: true, Parser: p.Parser(), Code: p.Code()}
+func (p programPlayer) Abilities() engine.Abilities {
+	return engine.Abilities{Branching: env.ByReplay, PlayOnce: true, Parser: p.Parser(), Code: p.Code()}
 }

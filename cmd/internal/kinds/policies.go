@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"focus/cmd/internal/run/job"
@@ -10,7 +10,7 @@ import (
 )
 
 // registerPolicies adds the models that come with focus.
-func registerPolicies(r *Registry) {
+func registerPolicies(r *job.Registry) {
 	job.RegisterPolicy(r, job.Kind{
 		Name: "tinylm", Doc: "the embedded model, or a checkpoint of the Llama or Qwen3 family",
 		Faster:   tally.Change("the model runs in this process, so give", "policy.engine.workers", " more cores"),

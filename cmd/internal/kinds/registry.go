@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"focus/cmd/internal/run/job"
@@ -10,56 +10,47 @@ import (
 	"focus/search"
 )
 
-// Registry holds the kinds that a job file can use.
-type Registry = job.Registry
-
-// RegisterEnv adds an environment. C is its configuration: a struct with yaml tags,
-// and a Validate method if it needs one. doc is one line that describes the kind.
-// build may also be called only to read the abilities, so leave slow work to their Probe.
-func RegisterEnv[C any](r *Registry, kind, doc string, build func(C) (env.Env, error)) {
+// RegisterEnv implements [focus/cmd.RegisterEnv].
+func RegisterEnv[C any](r *job.Registry, kind, doc string, build func(C) (env.Env, error)) {
 	config.Register(&r.Envs, kind, doc, func(_ job.Deps, c C) (env.Env, error) { return build(c) })
 }
 
-// RegisterPolicy adds a model.
-func RegisterPolicy[C any](r *Registry, kind, doc string, build func(C) (policy.Policy, error)) {
+// RegisterPolicy implements [focus/cmd.RegisterPolicy].
+func RegisterPolicy[C any](r *job.Registry, kind, doc string, build func(C) (policy.Policy, error)) {
 	var zero C
 	job.RegisterPolicy(r, job.Kind{Name: kind, Doc: doc}, zero, withoutDeps(build))
 }
 
-// RegisterContext adds a context manager.
-func RegisterContext[C any](r *Registry, kind, doc string, build func(C) (contexts.Manager, error)) {
+// RegisterContext implements [focus/cmd.RegisterContext].
+func RegisterContext[C any](r *job.Registry, kind, doc string, build func(C) (contexts.Manager, error)) {
 	config.Register(&r.Managers, kind, doc, func(_ job.Deps, c C) (contexts.Manager, error) { return build(c) })
 }
 
-// RegisterCompactor adds a context manager that compacts. Its section also takes
-// `trigger` and `no_step`. build gets that trigger, or nil if the section has none.
-func RegisterCompactor[C any](r *Registry, kind, doc string, build func(C, contexts.Trigger) (contexts.Manager, error)) {
+// RegisterCompactor implements [focus/cmd.RegisterCompactor].
+func RegisterCompactor[C any](r *job.Registry, kind, doc string, build func(C, contexts.Trigger) (contexts.Manager, error)) {
 	config.Register(&r.Managers, kind, doc, func(d job.Deps, c compactorConfig[C]) (contexts.Manager, error) {
 		return c.Step.apply(c.Triggered.manager(r, d, build))
 	})
 }
 
-// RegisterTrigger adds a trigger. The section of a context manager names it with
-// `trigger:`.
-func RegisterTrigger[C any](r *Registry, kind, doc string, build func(C) (contexts.Trigger, error)) {
+// RegisterTrigger implements [focus/cmd.RegisterTrigger].
+func RegisterTrigger[C any](r *job.Registry, kind, doc string, build func(C) (contexts.Trigger, error)) {
 	config.Register(&r.Triggers, kind, doc, func(_ job.Deps, c C) (contexts.Trigger, error) { return build(c) })
 }
 
-// RegisterParser adds a parser.
-func RegisterParser[C any](r *Registry, kind, doc string, build func(C) (parser.Parser, error)) {
+// RegisterParser implements [focus/cmd.RegisterParser].
+func RegisterParser[C any](r *job.Registry, kind, doc string, build func(C) (parser.Parser, error)) {
 	config.Register(&r.Parsers, kind, doc, func(_ job.Deps, c C) (parser.Parser, error) { return build(c) })
 }
 
-// RegisterStrategy adds a search strategy. Its section also takes the keys of every
-// strategy: budget, gate, order, branch_points and proposal.
-func RegisterStrategy[C any](r *Registry, kind, doc string, build func(C) (search.Strategy, error)) {
+// RegisterStrategy implements [focus/cmd.RegisterStrategy].
+func RegisterStrategy[C any](r *job.Registry, kind, doc string, build func(C) (search.Strategy, error)) {
 	var zero C
 	RegisterStrategyDefaults(r, kind, doc, zero, build)
 }
 
-// RegisterStrategyDefaults is [RegisterStrategy] with defaults: a key that is absent keeps
-// its value of defaults.
-func RegisterStrategyDefaults[C any](r *Registry, kind, doc string, defaults C, build func(C) (search.Strategy, error)) {
+// RegisterStrategyDefaults implements [focus/cmd.RegisterStrategyDefaults].
+func RegisterStrategyDefaults[C any](r *job.Registry, kind, doc string, defaults C, build func(C) (search.Strategy, error)) {
 	config.RegisterDefaults(&r.Strategies, kind, doc, treeConfig[C]{Own: defaults}, func(_ job.Deps, c treeConfig[C]) (search.Strategy, error) {
 		s, err := build(c.Own)
 		if err != nil {
@@ -69,11 +60,14 @@ func RegisterStrategyDefaults[C any](r *Registry, kind, doc string, defaults C, 
 	})
 }
 
+// GoKind stands for a value of a [focus/cmd.Job] in the job of a run.
+const GoKind = "go"
+
 // none is the configuration of a kind without keys.
 type none struct{}
 
 // Builtin returns a registry with every kind that comes with focus.
-func Builtin() *Registry {
+func Builtin() *job.Registry {
 	r := job.NewRegistry()
 	registerEnvs(r)
 	registerPolicies(r)

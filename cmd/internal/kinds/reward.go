@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"cmp"
@@ -20,21 +20,19 @@ import (
 	"focus/internal/notice"
 )
 
-// RegisterReward adds a reward. Its section also takes `as`, `weight` and `on_error`, and `text` if
-// the reward has [reward.Reward].Input. build is called once for a job, before anything is played. A command that must know the limits or the rows
-// without opening the job, such as `focus tasks`, builds the reward too and closes it at once.
-func RegisterReward[C any](r *Registry, kind, doc string, build func(C) (reward.Reward, error)) {
+// RegisterReward implements [focus/cmd.RegisterReward].
+func RegisterReward[C any](r *job.Registry, kind, doc string, build func(C) (reward.Reward, error)) {
 	registerReward(r, usersReward(r, kind, doc), withoutDeps(build))
 }
 
 // usersReward describes the reward of a user's program. One that takes the name of a built-in reward gets the same
 // texts as that one: a wrapper of `tests` under this name still reads the code that an agent program prints.
-func usersReward(r *Registry, name, doc string) job.Kind {
+func usersReward(r *job.Registry, name, doc string) job.Kind {
 	replaced := job.KindOf(&r.Rewards, config.Section{Kind: name})
 	return job.Kind{Name: name, Doc: doc, Answer: replaced.Answer}
 }
 
-func registerReward[C any](r *Registry, kind job.Kind, build func(job.Deps, C) (reward.Reward, error)) {
+func registerReward[C any](r *job.Registry, kind job.Kind, build func(job.Deps, C) (reward.Reward, error)) {
 	job.RegisterDefaults(&r.Rewards, kind, rewardConfig[C]{Weight: 1}, func(d job.Deps, c rewardConfig[C]) (job.Reward, error) {
 		built, err := build(d, c.Own)
 		if err != nil {
@@ -129,7 +127,7 @@ func builtWithoutText[C any](build func(C) (reward.Reward, error)) func(job.Deps
 }
 
 // registerRewards adds the rewards that come with focus.
-func registerRewards(r *Registry) {
+func registerRewards(r *job.Registry) {
 	registerAnswerRewards(r)
 	nothing := &job.Needs{}
 	moreConnections := tally.Change("raise", "reward.connections", " and `run.concurrency` if its server has room")
@@ -172,7 +170,7 @@ func registerRewards(r *Registry) {
 }
 
 // registerAnswerRewards adds the rewards that look for the answer in the last reply.
-func registerAnswerRewards(r *Registry) {
+func registerAnswerRewards(r *job.Registry) {
 	nothing := &job.Needs{}
 	registerReward(r, job.Kind{
 		Name: "exact", Doc: "1 if the reply is the correct answer",

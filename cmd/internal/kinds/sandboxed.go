@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"context"
@@ -12,9 +12,8 @@ import (
 	"focus/internal/config"
 )
 
-// RegisterSandboxEnv is [RegisterEnv] for an environment that is built on [terminal.New]. build also gets
-// what that function must know of the job, such as its section `sandbox` and whether its search branches.
-func RegisterSandboxEnv[C any](r *Registry, kind, doc string, build func(C, terminal.Job) (env.Env, error)) {
+// RegisterSandboxEnv implements [focus/cmd.RegisterSandboxEnv].
+func RegisterSandboxEnv[C any](r *job.Registry, kind, doc string, build func(C, terminal.Job) (env.Env, error)) {
 	config.Register(&r.Envs, kind, doc, func(d job.Deps, c C) (env.Env, error) { return build(c, terminalJob(d)) })
 }
 
@@ -38,9 +37,8 @@ func sandboxConfig(d job.Deps) terminal.Sandbox {
 	return c
 }
 
-// RegisterSandboxReward is [RegisterReward] for a reward that is built on [codetests.New]. build also gets
-// the job's sections `python` and `sandbox`, and a context that ends if the job is stopped before it starts.
-func RegisterSandboxReward[C any](r *Registry, kind, doc string, build func(context.Context, C, python.Config, codetests.Sandbox) (reward.Reward, error)) {
+// RegisterSandboxReward implements [focus/cmd.RegisterSandboxReward].
+func RegisterSandboxReward[C any](r *job.Registry, kind, doc string, build func(context.Context, C, python.Config, codetests.Sandbox) (reward.Reward, error)) {
 	registerReward(r, usersReward(r, kind, doc), func(d job.Deps, c C) (reward.Reward, error) {
 		return build(d.Context, c, d.Interpreter, sandboxConfig(d))
 	})

@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"errors"
@@ -101,6 +101,9 @@ func (l proposedKeys) validate() error {
 	bad(l.TopP != nil || l.TopK != 0 || l.MinP != 0, "top_p, top_k and min_p cannot be used here, because a trainer needs a probability for every token: use only temperature")
 	return errors.Join(errs...)
 }
+
+// WithDefaultKeys returns s as a job file gives it that has none of the keys of every strategy.
+func WithDefaultKeys(s search.Strategy) search.Strategy { return treeKeys{}.on(s) }
 
 // on applies the keys to a strategy. A key that is absent changes nothing.
 func (k treeKeys) on(s search.Strategy) search.Strategy {

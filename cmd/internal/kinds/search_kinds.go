@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 )
 
 // registerSearch adds the search strategies that come with focus.
-func registerSearch(r *Registry) {
+func registerSearch(r *job.Registry) {
 	job.RegisterDefaults(&r.Strategies, job.Kind{Name: "group", Doc: "independent rollouts of each task (GRPO)", BeginsWithGroup: true, OnlyGroup: true},
 		treeConfig[search.Group]{Own: search.Group{Size: 8}}, func(_ job.Deps, c treeConfig[search.Group]) (search.Strategy, error) {
 			return c.On(c.on(c.Own.Strategy()))
@@ -94,7 +94,7 @@ type strategist interface {
 	Strategy() search.Strategy
 }
 
-func registerTree[S strategist](r *Registry, kind, doc string, defaults S) {
+func registerTree[S strategist](r *job.Registry, kind, doc string, defaults S) {
 	RegisterStrategyDefaults(r, kind, doc, defaults, func(s S) (search.Strategy, error) { return s.Strategy(), nil })
 }
 
@@ -140,7 +140,7 @@ func (c scoredConfig[S]) Validate() error {
 	return errors.Join(c.scoreKeys.Validate(), c.scored().Validate())
 }
 
-func registerScored[S strategist](r *Registry, kind, doc string, defaults S, score func(*S) *search.Uncertainty) {
+func registerScored[S strategist](r *job.Registry, kind, doc string, defaults S, score func(*S) *search.Uncertainty) {
 	c := scoredConfig[S]{Own: defaults, scoreKeys: scoreKeys{Score: (*score(&defaults)).Name()}, score: score}
 	RegisterStrategyDefaults(r, kind, doc, c, func(c scoredConfig[S]) (search.Strategy, error) { return c.scored().Strategy(), nil })
 }

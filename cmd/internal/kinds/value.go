@@ -1,4 +1,4 @@
-package cmd
+package kinds
 
 import (
 	"focus/cmd/internal/run/job"
@@ -7,16 +7,13 @@ import (
 	"focus/search/value"
 )
 
-// ValueModel estimates the expected reward at a checkpoint. Only its field Values is required.
-type ValueModel = job.ValueModel
-
-// RegisterValue adds a value model.
-func RegisterValue[C any](r *Registry, kind, doc string, build func(C) (ValueModel, error)) {
+// RegisterValue implements [focus/cmd.RegisterValue].
+func RegisterValue[C any](r *job.Registry, kind, doc string, build func(C) (job.ValueModel, error)) {
 	config.Register(&r.Values, kind, doc, func(_ job.Deps, c C) (job.ValueModel, error) { return build(c) })
 }
 
 // registerValue adds the value models that come with focus.
-func registerValue(r *Registry) {
+func registerValue(r *job.Registry) {
 	config.RegisterDefaults(&r.Values, "http", "a server of your own that estimates values; see `focus help reference/search`", value.Defaults(),
 		func(_ job.Deps, c value.Config) (job.ValueModel, error) {
 			m, err := value.New(c)

@@ -1,4 +1,4 @@
-"""Plays a job to its end with `focus run --python`, which cmd/runpython.go describes."""
+"""Plays a job to its end with `focus run --python`, which cmd/internal/cli/runpython.go describes."""
 
 from __future__ import annotations
 

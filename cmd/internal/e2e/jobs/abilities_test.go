@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/env"
 	"focus/env/countdown"
@@ -33,13 +33,13 @@ import (
 type wrapper struct{ env.Env }
 
 // withWrappers adds wrappers of terminal and tests, as a user would write them.
-func withWrappers() *Registry {
-	r := Builtin()
-	RegisterSandboxEnv(r, "shell", "", func(c terminal.Config, j terminal.Job) (env.Env, error) {
+func withWrappers() *cmd.Registry {
+	r := cmd.Builtin()
+	cmd.RegisterSandboxEnv(r, "shell", "", func(c terminal.Config, j terminal.Job) (env.Env, error) {
 		e, err := terminal.New(c, j)
 		return wrapper{e}, err
 	})
-	RegisterSandboxReward(r, "graded", "", func(ctx context.Context, c codetests.Config, py python.Config, s codetests.Sandbox) (reward.Reward, error) {
+	cmd.RegisterSandboxReward(r, "graded", "", func(ctx context.Context, c codetests.Config, py python.Config, s codetests.Sandbox) (reward.Reward, error) {
 		graded, err := codetests.New(ctx, c, py, s)
 		graded.Name = "graded"
 		return graded, err
@@ -48,9 +48,9 @@ func withWrappers() *Registry {
 }
 
 // seePlayerConfig adds the player "seeing", which is the agent loop, and returns what it will be built with.
-func seePlayerConfig(r *Registry) *agent.Config {
+func seePlayerConfig(r *cmd.Registry) *agent.Config {
 	seen := &agent.Config{}
-	RegisterPlayer(r, "seeing", "", func(_ none, c agent.Config) (Player, error) {
+	cmd.RegisterPlayer(r, "seeing", "", func(_ none, c agent.Config) (cmd.Player, error) {
 		*seen = c
 		a, err := agent.New(c)
 		return loopPlayer{a}, err
@@ -60,7 +60,7 @@ func seePlayerConfig(r *Registry) *agent.Config {
 
 type loopPlayer struct{ *agent.Agent }
 
-func (loopPlayer) Abilities() PlayerAbilities { return PlayerAbilities{} }
+func (loopPlayer) Abilities() cmd.PlayerAbilities { return cmd.PlayerAbilities{} }
 
 func rowsFile(t *testing.T, rows string) string {
 	path := filepath.Join(t.TempDir(), "tasks.jsonl")
@@ -69,8 +69,8 @@ func rowsFile(t *testing.T, rows string) string {
 }
 
 // openJob opens a job whose policy always says the same, and closes it when the test ends.
-func openJob(t *testing.T, r *Registry, says, keys string) (live *job.Live, notices string, err error) {
-	RegisterPolicy(r, "says", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say(says)), nil })
+func openJob(t *testing.T, r *cmd.Registry, says, keys string) (live *job.Live, notices string, err error) {
+	cmd.RegisterPolicy(r, "says", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say(says)), nil })
 	plan, err := job.Parse(r, "job", []byte("{policy: says, "+keys+"}"), nil)
 	if err != nil {
 		return nil, "", err
@@ -84,9 +84,9 @@ func openJob(t *testing.T, r *Registry, says, keys string) (live *job.Live, noti
 	return live, printed.String(), err
 }
 
-func runWith(t *testing.T, r *Registry, args ...string) (code int, printed string) {
+func runWith(t *testing.T, r *cmd.Registry, args ...string) (code int, printed string) {
 	var out bytes.Buffer
-	code = Run(t.Context(), r, args, &out, &out)
+	code = cmd.Run(t.Context(), r, args, &out, &out)
 	return code, out.String()
 }
 
@@ -113,13 +113,13 @@ func TestOwnKindsSetTheDefaultLimits(t *testing.T) {
 }
 
 func TestOwnKindsSayWhetherTheyNameMistakes(t *testing.T) {
-	r := Builtin()
+	r := cmd.Builtin()
 	for kind, silent := range map[string]bool{"silent": true, "plain": false} {
-		RegisterEnv(r, kind, "", func(none) (env.Env, error) {
+		cmd.RegisterEnv(r, kind, "", func(none) (env.Env, error) {
 			e, err := countdown.New(countdown.Config{})
 			return stating{e, func(can *env.Abilities) { can.NoMistakeTurn = can.NoMistakeTurn || silent }}, err
 		})
-		RegisterReward(r, kind, "", func(none) (reward.Reward, error) {
+		cmd.RegisterReward(r, kind, "", func(none) (reward.Reward, error) {
 			own := reward.Env()
 			own.NoMistakeTurn = own.NoMistakeTurn || silent
 			return own, nil
@@ -153,11 +153,11 @@ func TestOwnKindsCheckTheirSolutions(t *testing.T) {
 		}
 		return task.ID == "right", nil
 	}
-	r := Builtin()
-	RegisterEnv(r, "solved", "", func(none) (env.Env, error) {
+	r := cmd.Builtin()
+	cmd.RegisterEnv(r, "solved", "", func(none) (env.Env, error) {
 		return stating{reply.Env{}, func(can *env.Abilities) { can.CheckSolution = check }}, nil
 	})
-	RegisterReward(r, "solved", "", func(none) (reward.Reward, error) {
+	cmd.RegisterReward(r, "solved", "", func(none) (reward.Reward, error) {
 		own := reward.Env()
 		own.CheckSolution = check
 		return own, nil
@@ -166,7 +166,7 @@ func TestOwnKindsCheckTheirSolutions(t *testing.T) {
 	for _, keys := range []string{"env: solved, reward: env", "reward: solved"} {
 		t.Run(keys, func(t *testing.T) {
 			code, printed := runWith(t, r, "tasks", "--check", jobFile(t, fmt.Sprintf("{tasks: %q, policy: tinylm, %s}", tasks, keys)))
-			require.NotEqual(t, ExitDone, code)
+			require.NotEqual(t, cmd.ExitDone, code)
 			require.Contains(t, printed, "its solution gets 0")
 			require.Contains(t, printed, "1 tasks have no reference solution")
 		})
@@ -174,8 +174,8 @@ func TestOwnKindsCheckTheirSolutions(t *testing.T) {
 }
 
 func TestOwnRewardReadsRowsAsCode(t *testing.T) {
-	r := Builtin()
-	RegisterReward(r, "code", "", func(none) (reward.Reward, error) {
+	r := cmd.Builtin()
+	cmd.RegisterReward(r, "code", "", func(none) (reward.Reward, error) {
 		own := reward.Env()
 		own.CodeTasks = true
 		return own, nil
@@ -184,7 +184,7 @@ func TestOwnRewardReadsRowsAsCode(t *testing.T) {
 	for _, kind := range []string{"code", "tests"} {
 		t.Run(kind, func(t *testing.T) {
 			code, printed := runWith(t, r, "tasks", jobFile(t, fmt.Sprintf("{tasks: %q, policy: tinylm, reward: %s}", tasks, kind)))
-			require.Equal(t, ExitDone, code, printed)
+			require.Equal(t, cmd.ExitDone, code, printed)
 			require.Contains(t, printed, "```python block")
 		})
 	}
@@ -192,11 +192,11 @@ func TestOwnRewardReadsRowsAsCode(t *testing.T) {
 
 type ownProgramConfig struct{}
 
-func (ownProgramConfig) Program() Program { return Program{Process: true} }
+func (ownProgramConfig) Program() cmd.Program { return cmd.Program{Process: true} }
 
 func TestOwnPlayerIsAProgram(t *testing.T) {
-	r := Builtin()
-	RegisterPlayer(r, "own", "", func(ownProgramConfig, agent.Config) (Player, error) { return nil, errors.New("it is not built") })
+	r := cmd.Builtin()
+	cmd.RegisterPlayer(r, "own", "", func(ownProgramConfig, agent.Config) (cmd.Player, error) { return nil, errors.New("it is not built") })
 	const text = "{policy: tinylm, player: own, reward: exact}"
 	plan, err := job.Parse(r, "job", []byte(text), nil)
 	require.NoError(t, err)
@@ -207,14 +207,14 @@ func TestOwnPlayerIsAProgram(t *testing.T) {
 }
 
 func TestAProgramBranchesWithAStrategyThatPlaysToTheEnd(t *testing.T) {
-	r := Builtin()
+	r := cmd.Builtin()
 	// The job needs no sandbox to decide this.
-	RegisterEnv(r, "boxed", "", func(none) (env.Env, error) {
+	cmd.RegisterEnv(r, "boxed", "", func(none) (env.Env, error) {
 		return stating{reply.Env{}, func(can *env.Abilities) { can.Terminal = true }}, nil
 	})
 	errBuilt := errors.New("the player is built")
-	RegisterPlayer(r, "own", "", func(ownProgramConfig, agent.Config) (Player, error) { return nil, errBuilt })
-	RegisterStrategy(r, "mine", "", func(none) (search.Strategy, error) {
+	cmd.RegisterPlayer(r, "own", "", func(ownProgramConfig, agent.Config) (cmd.Player, error) { return nil, errBuilt })
+	cmd.RegisterStrategy(r, "mine", "", func(none) (search.Strategy, error) {
 		return search.Strategy{Name: "mine", Passes: search.DefaultTreeGRPO().Strategy().Passes, PlaysToEnd: true}, nil
 	})
 	keys := fmt.Sprintf("tasks: %q, env: boxed, reward: exact, player: own, search: ", rowsFile(t, `{"prompt": "a", "answer": "b"}`))
@@ -252,9 +252,9 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 		wrong := rowsFile(t, `{"prompt": "Make the file a.", "test": "test -e a", "solution": "touch b"}`)
 		file := jobFile(t, "{policy: tinylm, "+keys+"}")
 		code, printed := runWith(t, withWrappers(), "tasks", "--check", file)
-		require.Equal(t, ExitDone, code, printed)
+		require.Equal(t, cmd.ExitDone, code, printed)
 		code, printed = runWith(t, withWrappers(), "tasks", "--check", file, "--set", "tasks="+wrong)
-		require.NotEqual(t, ExitDone, code, printed)
+		require.NotEqual(t, cmd.ExitDone, code, printed)
 		require.Contains(t, printed, "solution")
 	})
 	t.Run("program", func(t *testing.T) {
@@ -262,7 +262,7 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 		const script = `import os, urllib.request as u; u.urlopen(u.Request(os.environ["OPENAI_BASE_URL"] + "/chat/completions", ` +
 			`b'{"model": "m", "messages": [{"role": "user", "content": "Hi"}]}', ` +
 			`{"Content-Type": "application/json", "Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]})); open("a", "w")`
-		needPython3(t)
+		needPython(t)
 		live, _, err := openJob(t, withWrappers(), "Done.", fmt.Sprintf("%s, player: {kind: program, command: [python3, -c, %q]}", keys, script))
 		require.NoError(t, err)
 		sum, err := live.Run(t.Context(), job.Options{Out: newDir(t)})
@@ -274,7 +274,7 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 func TestAWrapperOfTestsLosesNothing(t *testing.T) {
 	slowtest.Mark(t)
 	sandboxtest.Need(t)
-	needPython3(t)
+	needPython(t)
 	tasks := rowsFile(t, `{"text": "Add one.", "test_list": ["assert f(1) == 2"], "code": "def f(x): return x"}`)
 	keys := fmt.Sprintf("tasks: %q, reward: graded, sandbox: {dir: %q}", tasks, t.TempDir())
 	r := withWrappers()
@@ -283,12 +283,6 @@ func TestAWrapperOfTestsLosesNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 4096, seen.MaxTokens)
 	code, printed := runWith(t, r, "tasks", "--check", jobFile(t, "{policy: tinylm, "+keys+"}"))
-	require.NotEqual(t, ExitDone, code)
+	require.NotEqual(t, cmd.ExitDone, code)
 	require.Contains(t, printed, "no reference solution of the row passes its tests")
-}
-
-func needPython3(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
 }

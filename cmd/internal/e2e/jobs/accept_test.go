@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -18,8 +19,8 @@ import (
 
 // A job names a leniency, counts how often it was used, and marks the calls in the rows.
 func TestJobAcceptsALeniency(t *testing.T) {
-	r := Builtin()
-	RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) {
 		return scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 			return append(scripted.Encode(`{"name": "submit", "arguments": {"answer": 1}}</tool_call>`), scripted.IMEnd), nil
 		}), nil
@@ -27,8 +28,8 @@ func TestJobAcceptsALeniency(t *testing.T) {
 	const text = "tasks: {count: 2}\nenv: {kind: calculator}\npolicy: {kind: scripted}\nsearch: {kind: group, size: 2}\n"
 	var out, errs bytes.Buffer
 	dir := newDir(t)
-	code := Run(t.Context(), r, []string{"run", "--quiet", "--json", "--out", dir, jobFile(t, text+"parser: {kind: hermes, accept: [missing_marker]}")}, &out, &errs)
-	require.Equal(t, ExitDone, code, errs.String())
+	code := cmd.Run(t.Context(), r, []string{"run", "--quiet", "--json", "--out", dir, jobFile(t, text+"parser: {kind: hermes, accept: [missing_marker]}")}, &out, &errs)
+	require.Equal(t, cmd.ExitDone, code, errs.String())
 	var sum job.Summary
 	require.NoError(t, json.Unmarshal(out.Bytes(), &sum))
 	require.Equal(t, map[rollout.Leniency]int{"missing_marker": 4}, sum.Accepted)
@@ -39,22 +40,22 @@ func TestJobAcceptsALeniency(t *testing.T) {
 	require.Contains(t, shown, "call submit (ok, accepted by missing_marker)")
 
 	errs.Reset()
-	code = Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: {kind: hermes, accept: [missing]}")}, &out, &errs)
-	require.Equal(t, ExitRefused, code)
+	code = cmd.Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: {kind: hermes, accept: [missing]}")}, &out, &errs)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs.String(), `parser.accept: no leniency is called "missing"`)
 	errs.Reset()
-	code = Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: {kind: text, accept: [missing_marker]}")}, &out, &errs)
-	require.Equal(t, ExitRefused, code)
+	code = cmd.Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: {kind: text, accept: [missing_marker]}")}, &out, &errs)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs.String(), "parser.accept: this parser reads no tool calls")
 	errs.Reset()
-	code = Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: {kind: glm, accept: [missing_marker]}")}, &out, &errs)
-	require.Equal(t, ExitRefused, code)
+	code = cmd.Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: {kind: glm, accept: [missing_marker]}")}, &out, &errs)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs.String(), "parser.accept: missing_marker has no effect with this parser")
 	errs.Reset()
-	code = Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: text")}, &out, &errs)
-	require.Equal(t, ExitRefused, code)
+	code = cmd.Run(t.Context(), r, []string{"run", "--out", newDir(t), jobFile(t, text+"parser: text")}, &out, &errs)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs.String(), "the model has tools (calculator, submit), but the parser does not read tool calls")
 	errs.Reset()
-	code = Run(t.Context(), r, []string{"run", "--quiet", "--out", newDir(t), jobFile(t, text+"parser: {accept: [missing_marker]}")}, &out, &errs)
-	require.Equal(t, ExitDone, code, "the kind is auto: %s", errs.String())
+	code = cmd.Run(t.Context(), r, []string{"run", "--quiet", "--out", newDir(t), jobFile(t, text+"parser: {accept: [missing_marker]}")}, &out, &errs)
+	require.Equal(t, cmd.ExitDone, code, "the kind is auto: %s", errs.String())
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/env/reward"
 	"focus/internal/sandbox/sandboxtest"
@@ -114,15 +115,15 @@ func TestKnownAgents(t *testing.T) {
 
 // play plays the task, and two branches at its last turn. It returns the run and its summary.
 func (s *agentScript) play(t *testing.T, tasks string) (dir, summary string) {
-	r := Builtin()
-	RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) { return scripted.NewWindow(s.generate, s.window), nil })
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) { return scripted.NewWindow(s.generate, s.window), nil })
 	text := fmt.Sprintf("tasks: %s\nenv: terminal\nplayer: {kind: program, agent: %s}\npolicy: {kind: scripted}\nreward: names\nsearch: {kind: rewind, size: 1, branches: 2, solved_above: 1}\n", tasks, s.name)
-	RegisterReward(r, "names", "", func(none) (reward.Reward, error) {
+	cmd.RegisterReward(r, "names", "", func(none) (reward.Reward, error) {
 		return naming(func() int { s.mu.Lock(); defer s.mu.Unlock(); return s.turns - 1 }), nil
 	})
 	var out, errs bytes.Buffer
 	dir = newDir(t)
-	require.Equal(t, ExitDone, Run(t.Context(), r, []string{"run", "--quiet", "--out", dir, jobFile(t, text)}, &out, &errs), "%s%s", &out, &errs)
+	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, []string{"run", "--quiet", "--out", dir, jobFile(t, text)}, &out, &errs), "%s%s", &out, &errs)
 	t.Log(&out, &errs)
 	return dir, out.String()
 }

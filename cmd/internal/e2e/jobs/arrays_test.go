@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/rollout"
@@ -203,7 +204,7 @@ func TestArraysAreRefusedAtTheStart(t *testing.T) {
 			_, job := overExperts(t, c.server)
 			dir := newDir(t)
 			code, _, errs := focus(t, slices.Concat([]string{"run"}, job, []string{"--out", dir, "--set", cmp.Or(c.set, "seed=1")})...)
-			require.Equal(t, ExitRefused, code, "%s: %s", c.want, errs)
+			require.Equal(t, cmd.ExitRefused, code, "%s: %s", c.want, errs)
 			require.Contains(t, errs, c.want)
 			require.NoDirExists(t, dir)
 		})

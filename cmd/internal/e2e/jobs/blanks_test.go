@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -56,14 +57,14 @@ func TestAReplyEqualsItsAnswer(t *testing.T) {
 			{"the reward of a program", "reward: equal.py, player: {kind: program, path: agent.py}"},
 		} {
 			t.Run(c.name+"/"+reader.name, func(t *testing.T) {
-				r := Builtin()
-				RegisterPolicy(r, "script", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say(c.sampled)), nil })
+				r := cmd.Builtin()
+				cmd.RegisterPolicy(r, "script", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say(c.sampled)), nil })
 				row := fmt.Appendf(nil, `{"prompt": "?", "sampled": %q, "answer": %q}`, c.sampled, c.answer)
 				require.NoError(t, os.WriteFile("tasks.jsonl", row, 0o600))
 				text := "{tasks: tasks.jsonl, policy: script, parser: hermes, search: {size: 1}, " + reader.keys + "}"
 				require.NoError(t, os.WriteFile("job.yaml", []byte(text), 0o600))
 				var out, errs bytes.Buffer
-				require.Equal(t, ExitDone, Run(t.Context(), r, []string{"run", "job.yaml", "--json", "--out", newDir(t)}, &out, &errs), errs.String())
+				require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, []string{"run", "job.yaml", "--json", "--out", newDir(t)}, &out, &errs), errs.String())
 				var sum job.Summary
 				require.NoError(t, json.Unmarshal(out.Bytes(), &sum))
 				require.Zero(t, sum.Failed, "%v", sum.Failures)

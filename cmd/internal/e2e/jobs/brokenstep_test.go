@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/slowtest"
@@ -74,7 +75,7 @@ func TestAnErrorOfTheEnvironmentIsNeverScoredByAReward(t *testing.T) {
 				args = append(args, "--set", set)
 			}
 			code, _, errs := focus(t, args...)
-			require.Equal(t, ExitDone, code, errs)
+			require.Equal(t, cmd.ExitDone, code, errs)
 			assert.Equal(t, 1, strings.Count(errs, "Traceback"), errs)
 			var rewards []*float64
 			var details string
@@ -97,7 +98,7 @@ func TestAnEvaluationShowsTheErrorOfStep(t *testing.T) {
 	withReward := "reward=" + textFile(t, "score.py", "def score(response): return 7")
 	for _, onError := range []string{`""`, "zero"} {
 		code, out, errs := focus(t, "eval", walkJob(t, "trip"), "--quiet", "--rollouts", "2", "--set", withReward, "--set", "env.on_error="+onError)
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		assert.Contains(t, out+errs, "NameError", onError)
 	}
 }

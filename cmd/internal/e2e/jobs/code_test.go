@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -16,7 +16,7 @@ func TestCodeExample(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
 	sandboxtest.Need(t)
-	const job = "../examples/code/job.yaml"
+	const job = repository + "/examples/code/job.yaml"
 	dir := "sandbox.dir=" + t.TempDir()
 
 	code, out, errs := focus(t, "tasks", job, "--count", "4")
@@ -39,7 +39,7 @@ func TestCodeExample(t *testing.T) {
 	_, _, errs = focus(t, "tasks", job, "--check", "--set", dir, "--set", "tasks={skip_bad_rows: true, path: "+rows+"}")
 	require.Contains(t, errs, "1 of the bad rows stay in the job")
 
-	code, _, errs = focus(t, "run", job, "--out", newDir(t), "--set", dir, "--set", "tasks=../examples/questions/tasks.jsonl")
+	code, _, errs = focus(t, "run", job, "--out", newDir(t), "--set", dir, "--set", "tasks="+repository+"/examples/questions/tasks.jsonl")
 	require.Equal(t, 2, code)
 	require.Contains(t, errs, "tasks.jsonl:1: the tests cannot be used: the row has no tests")
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/picture"
 	"focus/internal/slowtest"
 )
@@ -36,7 +37,7 @@ func TestTheRemedyForALostPictureWorks(t *testing.T) {
 		{"run", file, "--out", dir, "--resume"},
 	} {
 		code, out, errs := g.focus(t.Context(), args...)
-		require.NotEqual(t, ExitDone, code, args)
+		require.NotEqual(t, cmd.ExitDone, code, args)
 		require.Contains(t, out+errs, picture.Remedy, args)
 	}
 	require.Equal(t, want, g.ran(file, newDir(t), "--reuse", dir).Verified.Digest)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -40,14 +41,14 @@ func TestBranchesBeforeAFoldWithoutRoomCountOnce(t *testing.T) {
 		}
 		return append(scripted.Encode(text), scripted.IMEnd), nil
 	}
-	r := Builtin()
-	RegisterPolicy(r, "narrow", "", func(none) (policy.Policy, error) { return scripted.NewWindow(reply, 500), nil })
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "narrow", "", func(none) (policy.Policy, error) { return scripted.NewWindow(reply, 500), nil })
 	file := jobFile(t, fmt.Sprintf(`{tasks: {count: 1}, env: %q, context: %q, policy: narrow, python: {workers: 1},
 		search: {kind: spo-tree, widths: [2, 3]}, credit: drgrpo}`,
 		textFile(t, "game.py", winsAtTheEnd), textFile(t, "manager.py", asksTooMuchAfterStuck)))
 	var out bytes.Buffer
 	dir := newDir(t)
-	require.Equal(t, ExitDone, Run(t.Context(), r, []string{"run", file, "--quiet", "--out", dir}, &out, &out), out.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, []string{"run", file, "--quiet", "--out", dir}, &out, &out), out.String())
 
 	var advantages []float32
 	var invalid []string

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/env"
@@ -22,7 +23,7 @@ import (
 )
 
 // resumeAs stores the job run as a run that has just begun, and resumes it with the job now.
-func resumeAs(t *testing.T, r *Registry, run, now string, set ...string) error {
+func resumeAs(t *testing.T, r *cmd.Registry, run, now string, set ...string) error {
 	t.Helper()
 	first, err := job.Parse(r, "job.yaml", []byte(run), nil)
 	require.NoError(t, err)
@@ -39,18 +40,18 @@ type roundsConfig struct {
 }
 
 // withOwnKinds adds kinds that have other defaults than those of focus.
-func withOwnKinds() *Registry {
-	r := Builtin()
-	RegisterEnv(r, "long", "", func(roundsConfig) (env.Env, error) {
+func withOwnKinds() *cmd.Registry {
+	r := cmd.Builtin()
+	cmd.RegisterEnv(r, "long", "", func(roundsConfig) (env.Env, error) {
 		e, err := calculator.New(calculator.Config{})
 		return stating{e, func(can *env.Abilities) { can.MaxSteps = 30 }}, err
 	})
-	RegisterReward(r, "essay", "", func(none) (reward.Reward, error) {
+	cmd.RegisterReward(r, "essay", "", func(none) (reward.Reward, error) {
 		essay := reward.Env()
 		essay.MaxTokens = 2000
 		return essay, nil
 	})
-	RegisterStrategy(r, "eager", "", func(none) (search.Strategy, error) {
+	cmd.RegisterStrategy(r, "eager", "", func(none) (search.Strategy, error) {
 		s := search.Group{Size: 2}.Strategy()
 		s.Order = search.Arrival
 		return s, nil
@@ -135,8 +136,8 @@ func TestResumeComparesTheValuesInUse(t *testing.T) {
 }
 
 func TestResumeRefusesALimitWhoseDefaultIsNotKnown(t *testing.T) {
-	r := Builtin()
-	RegisterReward(r, "absent", "", func(none) (reward.Reward, error) { return reward.Reward{}, context.DeadlineExceeded })
+	r := cmd.Builtin()
+	cmd.RegisterReward(r, "absent", "", func(none) (reward.Reward, error) { return reward.Reward{}, context.DeadlineExceeded })
 	const text = "{policy: tinylm, reward: absent}"
 	require.ErrorContains(t, resumeAs(t, r, text, text, "agent.max_tokens=512"), "agent.max_tokens was not set and is now 512")
 }
@@ -181,11 +182,9 @@ func TestDescriptionsStateTheRealDefaults(t *testing.T) {
 		"policy=server": "url: 'http://127.0.0.1:1'", "policy=vllm": chat + ", tokenizer: a", "policy=openai": chat, "value=http": "url: 'http://127.0.0.1:1'",
 		"context=summarize": "sampling: {}", "context=prefix_summary": "sampling: {}", "context=segments": "tokens: 8", "player=program": "path: a.py",
 	}
-	r := Builtin()
+	r := cmd.Builtin()
 	var schema schemaNode
-	text, err := json.Marshal(schemaOf(r))
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(text, &schema))
+	require.NoError(t, json.Unmarshal([]byte(allPrinted(t, "schema")), &schema))
 	// A teacher has the keys of a policy, and the other sections may change in a resumed run.
 	for _, section := range []string{"teacher", "output", "run", "sandbox", "python"} {
 		delete(schema.Properties, section)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,13 +21,19 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/bench/fake"
+	"focus/cmd"
+	"focus/cmd/internal/cli"
 	"focus/cmd/internal/doctor"
 	"focus/internal/slowtest"
+	"focus/policy/tinylm"
+	"focus/policy/tokenizer"
 )
 
 // rewriting returns a server with the embedded model, which sees each request for a reply as rewrite has changed it.
 func rewriting(t *testing.T, rewrite func(body []byte) []byte) string {
-	inner := servedHandler(t)
+	target, err := url.Parse(served(t))
+	require.NoError(t, err)
+	inner := httputil.NewSingleHostReverseProxy(target)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -58,8 +66,8 @@ func rehearsed(t *testing.T, wantCode int, args ...string) (r doctor.Rehearsal, 
 	code, out, errs := focus(t, append([]string{"doctor", "--json"}, args...)...)
 	require.Equal(t, wantCode, code, out+errs)
 	require.NoError(t, json.Unmarshal([]byte(out), &r))
-	require.Equal(t, wantCode == ExitDone, r.Passed)
-	_, failed, _ = strings.Cut(rehearsalText(r), "verdict ")
+	require.Equal(t, wantCode == cmd.ExitDone, r.Passed)
+	_, failed, _ = strings.Cut(cli.RehearsalText(r), "verdict ")
 	return r, failed
 }
 
@@ -78,7 +86,7 @@ func TestDoctorNamesAWrongSampler(t *testing.T) {
 		t.Run(fmt.Sprint(c.key, c.value), func(t *testing.T) {
 			code, out, _ := focus(t, "doctor", overriding(t, c.key, c.value))
 			assert.Regexp(t, "(?s)verdict +cannot be used.*"+c.want, out)
-			assert.Equal(t, ExitProblems, code)
+			assert.Equal(t, cmd.ExitProblems, code)
 		})
 	}
 }
@@ -88,15 +96,15 @@ func TestRehearsalShowsWhatTheJobPlays(t *testing.T) {
 	dir, temporary := newDir(t), t.TempDir()
 	args := []string{calculatorOn(t, "url: "+served(t)), "--set", "sampling={temperature: 0.8, top_p: 0.95}", "--set", "output.dir=" + dir}
 	t.Setenv("TMPDIR", temporary)
-	r, _ := rehearsed(t, ExitDone, args...)
-	assert.Regexp(t, `(?s)update +not tried.*passed at temperature 1:.*passed at temperature 0.8, top-p 0.95:.*noise.*tokens/s with seeds.*rollouts +8 in `, rehearsalText(r))
+	r, _ := rehearsed(t, cmd.ExitDone, args...)
+	assert.Regexp(t, `(?s)update +not tried.*passed at temperature 1:.*passed at temperature 0.8, top-p 0.95:.*noise.*tokens/s with seeds.*rollouts +8 in `, cli.RehearsalText(r))
 	assert.NoDirExists(t, dir)
 	left, err := os.ReadDir(temporary)
 	require.NoError(t, err)
 	assert.Empty(t, left)
 
 	ran(t, append(args, "--set", "tasks.count=4")...)
-	tok, err := loadTokenizer("")
+	tok, err := tokenizer.LoadFS(tinylm.Bundled())
 	require.NoError(t, err)
 	var played []doctor.Example
 	for _, s := range samplesIn(t, dir) {
@@ -113,23 +121,23 @@ func TestRehearsalTestsEachReplica(t *testing.T) {
 	sound, greedy := served(t), overriding(t, "temperature", 0)
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	r, failed := rehearsed(t, ExitProblems, calculatorOn(t, fmt.Sprintf("urls: [%q, %q, %q]", sound, greedy, gone.URL)))
+	r, failed := rehearsed(t, cmd.ExitProblems, calculatorOn(t, fmt.Sprintf("urls: [%q, %q, %q]", sound, greedy, gone.URL)))
 	assert.Regexp(t, "(?s)"+gone.URL+" is down.*"+greedy+": wrong at temperature 1: it samples greedily.*-> remove", failed)
 	assert.NotContains(t, failed, sound+":")
 	assert.Nil(t, r.Example, "no task is played")
 
-	r, _ = rehearsed(t, ExitDone, calculatorOn(t, "trust_samples: true, url: "+greedy))
-	assert.Contains(t, rehearsalText(r), "which policy.trust_samples allows")
+	r, _ = rehearsed(t, cmd.ExitDone, calculatorOn(t, "trust_samples: true, url: "+greedy))
+	assert.Contains(t, cli.RehearsalText(r), "which policy.trust_samples allows")
 }
 
 func TestRehearsalLoadsItsCheckpoint(t *testing.T) {
 	slowtest.Mark(t)
 	url := served(t)
 	file := calculatorOn(t, "url: "+url)
-	_, failed := rehearsed(t, ExitProblems, file, "--checkpoint", t.TempDir())
+	_, failed := rehearsed(t, cmd.ExitProblems, file, "--checkpoint", t.TempDir())
 	assert.Regexp(t, "update +", failed)
 	assert.NotContains(t, page(t, url+"/weight_info", ""), "rehearsal")
-	rehearsed(t, ExitDone, file, "--checkpoint", modelDir)
+	rehearsed(t, cmd.ExitDone, file, "--checkpoint", modelDir)
 	assert.Contains(t, page(t, url+"/weight_info", ""), "rehearsal-")
 }
 
@@ -138,7 +146,7 @@ func TestRehearsalFailsIfMoreThanOneTaskDoes(t *testing.T) {
 	needPython(t)
 	const key = "sk-0123456789abcdefghij"
 	t.Setenv("JUDGE_API_KEY", key)
-	for bad, code := range map[string]int{"d": ExitDone, "cd": ExitProblems, "abcd": ExitProblems} {
+	for bad, code := range map[string]int{"d": cmd.ExitDone, "cd": cmd.ExitProblems, "abcd": cmd.ExitProblems} {
 		file := jobFile(t, "name: "+key+"\ntasks: rows.jsonl\nreward: score.py\nsearch: {kind: group, size: 2}\npolicy: {kind: scripted, path: replies.yaml}")
 		var rows []byte
 		for _, answer := range "abcde" {
@@ -150,8 +158,8 @@ func TestRehearsalFailsIfMoreThanOneTaskDoes(t *testing.T) {
 		writeFile(t, dir, "score.py", fmt.Appendf(nil, "def compute_score(solution_str, ground_truth, **_):\n"+
 			"    if 'played' in solution_str and ground_truth in %q:\n        raise ValueError(solution_str)\n    return 0.25\n", bad))
 		r, _ := rehearsed(t, code, file)
-		assert.Contains(t, rehearsalText(r), "ValueError: played ***", bad)
-		assert.NotContains(t, rehearsalText(r)+string(r.Job), key, bad)
+		assert.Contains(t, cli.RehearsalText(r), "ValueError: played ***", bad)
+		assert.NotContains(t, cli.RehearsalText(r)+string(r.Job), key, bad)
 	}
 }
 
@@ -170,7 +178,7 @@ func TestRehearsalNeedsRewardsFromEachSource(t *testing.T) {
 		for i, value := range rewards {
 			writeFile(t, dir, fmt.Sprintf("r%d.py", i), []byte("def compute_score(solution_str, **_): return "+value))
 		}
-		_, failed := rehearsed(t, ExitProblems, file)
+		_, failed := rehearsed(t, cmd.ExitProblems, file)
 		assert.Contains(t, failed, want)
 	}
 }
@@ -181,14 +189,14 @@ func TestTheVerdictNamesWhatIsNotProven(t *testing.T) {
 	srv, err := fake.Start(config)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, srv.Close()) })
-	_, verdict := rehearsed(t, ExitDone, calculatorOn(t, "tokenizer: "+modelDir+", url: "+srv.URL))
+	_, verdict := rehearsed(t, cmd.ExitDone, calculatorOn(t, "tokenizer: "+modelDir+", url: "+srv.URL))
 	assert.Regexp(t, "is not proven\nsampler +not tested", verdict)
 }
 
 func TestRehearsalOfAJobThatCannotStart(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	r, failed := rehearsed(t, ExitRefused, calculatorOn(t, "url: "+strings.Replace(gone.URL, "//", "//me:hunter2secret@", 1)),
+	r, failed := rehearsed(t, cmd.ExitRefused, calculatorOn(t, "url: "+strings.Replace(gone.URL, "//", "//me:hunter2secret@", 1)),
 		"--set", `agent.final_instruction=Use "postgres://bob:hunter2other@db/x"`)
 	assert.Contains(t, failed, "start the server")
 	assert.NotContains(t, failed+string(r.Job), "hunter2")
@@ -201,7 +209,7 @@ func TestRehearsalOfAJobThatCannotStart(t *testing.T) {
 		"file: name its folder":  {filepath.Join(modelDir, "tokenizer.json")},
 	} {
 		code, _, errs := focus(t, append([]string{"doctor"}, args...)...)
-		assert.Equal(t, ExitRefused, code)
+		assert.Equal(t, cmd.ExitRefused, code)
 		assert.Contains(t, errs, want)
 	}
 }
@@ -219,7 +227,7 @@ func TestImpossibleTokensStopAJobWithoutRows(t *testing.T) {
 	t.Cleanup(func() { assert.NoError(t, srv.Close()) })
 	args := []string{calculatorOn(t, "tokenizer: "+modelDir+", url: "+srv.URL), "--out", newDir(t), "--set", "tasks.count=1", "--set", "agent.max_steps=1"}
 	code, out, errs := focus(t, append([]string{"run", "--json"}, args...)...)
-	assert.Equal(t, ExitGaveUp, code)
+	assert.Equal(t, cmd.ExitGaveUp, code)
 	assert.Regexp(t, "does not sample from its own logprobs.*--speculative-config.*do not resume or reuse", errs)
 	assert.Equal(t, "no", gjson.Get(out, "resume_helps").String())
 	assert.Equal(t, "0", gjson.Get(out, "verified.samples").Raw)

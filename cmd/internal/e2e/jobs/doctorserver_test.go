@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"net/http"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -24,11 +25,11 @@ func TestDoctorSaysWhatAServerCanDo(t *testing.T) {
 		name, url, want string
 		code            int
 	}{
-		{"a chat API", chatAPI(t, func(gjson.Result) string { return `{"content": "OK"}` }), `(?s)token ids +no.*kind: openai`, ExitProblems},
-		{"still loading", always(503, "Loading model"), "not ready yet.*Loading model", ExitRefused},
-		{"a wrong key", always(401, "Who are you?"), "key rejected.*Who are you", ExitRefused},
-		{"another service", always(404, "nothing"), "cannot be used", ExitProblems},
-		{"no scheme", "127.0.0.1:1", "does not begin with http://", ExitRefused},
+		{"a chat API", chatAPI(t, func(gjson.Result) string { return `{"content": "OK"}` }), `(?s)token ids +no.*kind: openai`, cmd.ExitProblems},
+		{"still loading", always(503, "Loading model"), "not ready yet.*Loading model", cmd.ExitRefused},
+		{"a wrong key", always(401, "Who are you?"), "key rejected.*Who are you", cmd.ExitRefused},
+		{"another service", always(404, "nothing"), "cannot be used", cmd.ExitProblems},
+		{"no scheme", "127.0.0.1:1", "does not begin with http://", cmd.ExitRefused},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			code, out, errs := focus(t, "doctor", c.url, "--tokenizer", modelDir)
@@ -42,7 +43,7 @@ func TestDoctorKnowsTheEmbeddedModel(t *testing.T) {
 	slowtest.Mark(t)
 	code, out, _ := focus(t, "doctor", served(t))
 	assert.Regexp(t, `(?s)can be used for training.*focus serve.*window +2048.*new weights +with focus weights.*passed at temperature 1.5.*chat route +no.*kind: server`, out)
-	assert.Equal(t, ExitDone, code)
+	assert.Equal(t, cmd.ExitDone, code)
 }
 
 func TestDoctorGivesNoVerdictWithoutATokenizer(t *testing.T) {
@@ -55,7 +56,7 @@ func TestDoctorGivesNoVerdictWithoutATokenizer(t *testing.T) {
 	defer other.Close()
 	code, out, _ := focus(t, "doctor", other.URL)
 	assert.Regexp(t, "(?s)verdict +none yet.*not tried.*--tokenizer", out)
-	assert.Equal(t, ExitRefused, code)
+	assert.Equal(t, cmd.ExitRefused, code)
 }
 
 func TestServeTakesNoOrdersUnderAForeignName(t *testing.T) {

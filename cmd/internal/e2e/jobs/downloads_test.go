@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/downloads"
 	"focus/internal/downloads/downloadstest"
@@ -76,15 +77,6 @@ func TestACheckGoesOnAfterAFailedDownload(t *testing.T) {
 	require.Contains(t, errs, "a.example.test: status 503")
 }
 
-func TestTheLineOfDownloads(t *testing.T) {
-	counts := downloads.Counts{"a.org": {Refused: 1}, "b.org": {Fetched: 1, Cached: 2, Failed: 3}}
-	require.Equal(t, "b.org: 1 fetched, 2 from the cache, 3 failed; a.org: 0 fetched, 0 from the cache, 1 refused", downloadsText(counts))
-	for i := range 21 {
-		counts[fmt.Sprint(i)] = downloads.Count{Cached: 1}
-	}
-	require.Contains(t, downloadsText(counts), "; metrics.jsonl has 3 more")
-}
-
 func TestBadKeysOfDownloads(t *testing.T) {
 	for _, c := range []struct{ name, keys, want string }{
 		{"another value", "downloads: model", `sandbox.downloads: "model" is not none, tests or all`},
@@ -93,7 +85,7 @@ func TestBadKeysOfDownloads(t *testing.T) {
 		{"an address", "downloads: all, hosts: ['https://example.org']", `sandbox.hosts: "https://example.org" is no public host`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := job.Parse(Builtin(), "job", []byte("{env: calculator, policy: tinylm, sandbox: {"+c.keys+"}}"), nil)
+			_, err := job.Parse(cmd.Builtin(), "job", []byte("{env: calculator, policy: tinylm, sandbox: {"+c.keys+"}}"), nil)
 			require.ErrorContains(t, err, c.want)
 		})
 	}

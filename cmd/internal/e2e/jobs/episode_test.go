@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -24,6 +24,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	contexts "focus/context"
 	"focus/dataset"
@@ -174,7 +175,7 @@ func (f *performance) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]any{"scores": scores})
 }
 
-func (p screenplay) registry(t *testing.T, f *performance, history render.History) *Registry {
+func (p screenplay) registry(t *testing.T, f *performance, history render.History) *cmd.Registry {
 	template, err := os.ReadFile("testdata/episode/template.jinja")
 	require.NoError(t, err)
 	model := policytest.Folder()
@@ -183,10 +184,10 @@ func (p screenplay) registry(t *testing.T, f *performance, history render.Histor
 	actor.Chat, err = render.LoadFS(model, render.Options{History: history})
 	require.NoError(t, err)
 
-	r := Builtin()
-	RegisterPolicy(r, "actor", "", func(none) (policy.Policy, error) { return actor, nil })
-	RegisterContext(r, "censor", "", func(none) (contexts.Manager, error) { return censor{}, nil })
-	RegisterReward(r, "go", "", func(none) (reward.Reward, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "actor", "", func(none) (policy.Policy, error) { return actor, nil })
+	cmd.RegisterContext(r, "censor", "", func(none) (contexts.Manager, error) { return censor{}, nil })
+	cmd.RegisterReward(r, "go", "", func(none) (reward.Reward, error) {
 		return reward.Reward{Name: "go", Score: func(_ context.Context, samples []reward.Sample) []reward.Score {
 			for _, s := range samples {
 				p.check(t, s)

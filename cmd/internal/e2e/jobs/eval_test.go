@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/evaluate"
 	"focus/internal/slowtest"
 )
@@ -16,7 +17,7 @@ import (
 func evaluated(t *testing.T, args ...string) (r evaluate.Report, out, errs string) {
 	t.Helper()
 	code, out, errs := focus(t, append([]string{"eval", "--quiet", "--json"}, args...)...)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.NoError(t, json.Unmarshal([]byte(out), &r), out)
 	return r, out, errs
 }
@@ -41,7 +42,7 @@ func TestEval(t *testing.T) {
 	require.Equal(t, one.Problems, again.Results[2].Difference.Problems)
 
 	code, out, errs := focus(t, "eval", "--quiet", file, "--count", "2", "--rollouts", "2", "--out", newDir(t))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, out, "pass@2")
 	require.Contains(t, out, "operations")
 }
@@ -120,7 +121,7 @@ func TestEvalRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, _, errs := focus(t, append([]string{"eval"}, c.args...)...)
-			require.Equal(t, ExitRefused, code)
+			require.Equal(t, cmd.ExitRefused, code)
 			require.Contains(t, errs, c.want)
 		})
 	}
@@ -134,7 +135,7 @@ func TestFlagsThatCannotBeTogether(t *testing.T) {
 		{"parse", "--cases", "none", "--tools", "none"},
 	} {
 		code, _, errs := focus(t, args...)
-		require.Equal(t, ExitRefused, code, args)
+		require.Equal(t, cmd.ExitRefused, code, args)
 		require.Contains(t, errs, "cannot be used together", args)
 	}
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
-	"focus/search"
 )
 
 func TestEvalPicksAnswersWithoutTheirRewards(t *testing.T) {
@@ -16,7 +16,7 @@ func TestEvalPicksAnswersWithoutTheirRewards(t *testing.T) {
 	needPython(t)
 	evaluate := func(search, estimate string, flags ...string) string {
 		value := textFile(t, "prm.py", "def value(nodes):\n    return ["+estimate+" for n in nodes]\n")
-		return playCoins(t, Builtin(), 12, fmt.Sprintf("value: %q, python: {workers: 1}, search: {%s}", value, search), append(flags, "eval", "--keep-search")...)
+		return playCoins(t, cmd.Builtin(), 12, fmt.Sprintf("value: %q, python: {workers: 1}, search: {%s}", value, search), append(flags, "eval", "--keep-search")...)
 	}
 	const right = `n.messages[-1]["content"].count("H")`
 	// The lists have the success of a task by how many of its four rollouts have won.
@@ -52,11 +52,4 @@ func TestEvalPicksAnswersWithoutTheirRewards(t *testing.T) {
 
 	assert.Regexp(t, "chosen by the value model .*without the ground truth", evaluate("kind: beam, rank: estimate", right))
 	assert.Regexp(t, "chosen by the value model .*may have read rewards", evaluate("size: 4, pilot: 2", right))
-}
-
-func TestWhichSearchesMayReadRewards(t *testing.T) {
-	assert.False(t, mayReadRewards(search.Group{Size: 2}.Strategy()))
-	assert.False(t, mayReadRewards(search.BestFirst{Rank: search.ByEstimate}.Strategy()))
-	assert.True(t, mayReadRewards(search.BestFirst{Rank: search.ByFrontier, ValueWeight: 1}.Strategy()))
-	assert.True(t, mayReadRewards(search.PUCT{Step: 1}.Strategy()))
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/slowtest"
 )
@@ -47,7 +48,7 @@ func TestAResumedEvaluationHasTheSameResult(t *testing.T) {
 	}
 	require.NoError(t, os.WriteFile(reward, []byte("def score(response):\n    return 1\n"), 0o644))
 	code, _, errs := focus(t, append([]string{"eval"}, again...)...)
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	require.Contains(t, errs, "score.py")
 	require.NotContains(t, errs, "--reuse")
 }
@@ -66,7 +67,7 @@ func TestAnEvaluationResumesOnlyWithItsSettings(t *testing.T) {
 	refuses := func(says string, args []string, more ...string) {
 		t.Helper()
 		code, printed, errs := focus(t, slices.Concat([]string{"eval"}, args, more)...)
-		require.Equal(t, ExitRefused, code, errs)
+		require.Equal(t, cmd.ExitRefused, code, errs)
 		require.Contains(t, errs, says)
 		require.Empty(t, printed)
 	}

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 )
@@ -21,7 +22,7 @@ import (
 func exported(t *testing.T, args ...string) (lines []gjson.Result, stderr string) {
 	t.Helper()
 	code, out, errs := focus(t, append([]string{"export"}, args...)...)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	for line := range strings.Lines(out) {
 		lines = append(lines, gjson.Parse(line))
 	}
@@ -88,7 +89,7 @@ func TestExportTakesTheRolloutsOfATreeThatEnded(t *testing.T) {
 	slowtest.Mark(t)
 	for _, search := range []string{"{kind: vineppo, chains: 2, probes: 1}", "{kind: beam}", "{kind: spo-tree, widths: [2, 2]}"} {
 		dir := newDir(t)
-		ran(t, "../examples/countdown.yaml", "--out", dir, "--set", "tasks.count=1", "--set", "search="+search)
+		ran(t, repository+"/examples/countdown.yaml", "--out", dir, "--set", "tasks.count=1", "--set", "search="+search)
 		var want []string
 		for _, s := range samplesIn(t, dir) {
 			if s.Kind == dataset.KindTask && s.Valid {
@@ -159,7 +160,7 @@ async def play(messages, base_url, api_key):
 }
 
 func TestExportOfOlderFormats(t *testing.T) {
-	const released = "testdata/released/"
+	const released = releasedRuns + "/"
 	now, _ := exported(t, released+"v3")
 	for _, run := range []string{"v1", "v2"} {
 		lines, _ := exported(t, released+run)
@@ -172,7 +173,7 @@ func TestExportOfOlderFormats(t *testing.T) {
 }
 
 func TestExportIsRefusedAndKeepsTheOldFile(t *testing.T) {
-	const v1, v3 = "testdata/released/v1", "testdata/released/v3"
+	const v1, v3 = releasedRuns + "/v1", releasedRuns + "/v3"
 	out := textFile(t, "sft.jsonl", "old")
 	for _, tc := range []struct {
 		want string
@@ -182,14 +183,14 @@ func TestExportIsRefusedAndKeepsTheOldFile(t *testing.T) {
 		{"--per-task: -1", []string{v3, "--per-task", "-1"}},
 		{"reward", []string{v3, "--reward", "high"}},
 		{"because none matches", []string{v3, "--source", "nowhere"}},
-		{"releases before 0.5.0", []string{"testdata/released/0.2.0/tree-folds/run", "--notes", "--keep-truncated"}},
+		{"releases before 0.5.0", []string{releasedRuns + "/0.2.0/tree-folds/run", "--notes", "--keep-truncated"}},
 		{"has its own tools", []string{v3, "--tools", out}},
 		{"a JSON list of tools", []string{v1, "--tools", textFile(t, "tools.json", "null")}},
 		{"nowhere", []string{"nowhere"}},
 		{"sft.jsonl: no such file", []string{v3, "--out", filepath.Join(t.TempDir(), "nowhere", "sft.jsonl")}},
 	} {
 		code, _, errs := focus(t, append([]string{"export", "--out", out}, tc.args...)...)
-		assert.NotEqual(t, ExitDone, code, tc.args)
+		assert.NotEqual(t, cmd.ExitDone, code, tc.args)
 		assert.Contains(t, errs, tc.want)
 	}
 	text, err := os.ReadFile(out)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/starts"
 	"focus/dataset"
 	"focus/internal/slowtest"
@@ -42,8 +43,8 @@ const threeTurns = `class Game:
 func TestReadersOfARunKnowTheFoldsOfPythonManagers(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
-	r := Builtin()
-	RegisterPolicy(r, "spells", "", func(none) (policy.Policy, error) { return scripted.New(spellAndToss), nil })
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "spells", "", func(none) (policy.Policy, error) { return scripted.New(spellAndToss), nil })
 	const (
 		ask  = `await c.ask(c.messages + [{"role": "user", "content": "Notes?"}]`
 		trim = `return c.messages + [{"role": "assistant", "ids": c.open_ids[2:]}]`
@@ -68,7 +69,7 @@ func TestReadersOfARunKnowTheFoldsOfPythonManagers(t *testing.T) {
 				textFile(t, "tasks.jsonl", `{"id": "t", "prompt": "Play.", "answer": "a;b;H"}`), textFile(t, "game.py", threeTurns), manager))
 			var out, errs bytes.Buffer
 			dir := newDir(t)
-			require.Equal(t, ExitDone, Run(t.Context(), r, []string{"eval", file, "--quiet", "--json", "--keep-search", "--out", dir}, &out, &errs), errs.String())
+			require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, []string{"eval", file, "--quiet", "--json", "--keep-search", "--out", dir}, &out, &errs), errs.String())
 			task := gjson.Get(out.String(), "results.0.tasks.0")
 			assert.Equal(t, float64(task.Get("solved").Int()/4), task.Get("majority").Value())
 

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -136,7 +136,7 @@ async def play(messages, base_url, api_key):
 // These runs have branches, folds, given turns and subagents. Each request has its own seed.
 func TestExportOfReleasedRunsHasOneTargetForEachRequest(t *testing.T) {
 	for _, name := range []string{"0.2.0/tree-folds", "0.3.0/training-starts", "0.3.0/program", "0.4.0/two-agents", "0.4.0/pictures"} {
-		dir := "testdata/released/" + name + "/run"
+		dir := releasedRuns + "/" + name + "/run"
 		seeds := map[int64]bool{}
 		for _, s := range samplesIn(t, dir) {
 			for _, turn := range s.Info.Turns {

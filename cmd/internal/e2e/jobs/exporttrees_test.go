@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -42,16 +43,16 @@ func chanceToWin(text string) float64 {
 }
 
 // playCoins runs a command on that game, and returns its output.
-func playCoins(t *testing.T, r *Registry, tasks int, keys string, args ...string) string {
+func playCoins(t *testing.T, r *cmd.Registry, tasks int, keys string, args ...string) string {
 	t.Helper()
-	RegisterPolicy(r, "coins", "", func(none) (policy.Policy, error) { return scripted.New(tossCoins), nil })
+	cmd.RegisterPolicy(r, "coins", "", func(none) (policy.Policy, error) { return scripted.New(tossCoins), nil })
 	var rows, out, errs bytes.Buffer
 	for i := range tasks {
 		fmt.Fprintf(&rows, `{"prompt": "game %d", "answer": "1", "values": 7}`+"\n", i)
 	}
 	file := jobFile(t, fmt.Sprintf(`{tasks: %q, policy: coins, reward: {kind: exact, after: "won:"}, context: {kind: segments, tokens: 32, stop: ["\n"]}, %s}`,
 		textFile(t, "tasks.jsonl", rows.String()), keys))
-	require.Equal(t, ExitDone, Run(t.Context(), r, append(args, "--quiet", file), &out, &errs), errs.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, append(args, "--quiet", file), &out, &errs), errs.String())
 	return out.String()
 }
 
@@ -66,7 +67,7 @@ func TestStepValuesLieWithinTheirSamplingError(t *testing.T) {
 	for _, search := range []string{"python, path: " + failures, "vineppo, chains: 4, probes: 16", "spo-tree, widths: [2, 8, 8]", "puct, simulations: 48"} {
 		t.Run(strings.Split(search, ",")[0], func(t *testing.T) {
 			dir := newDir(t)
-			playCoins(t, Builtin(), 12, "python: {workers: 1}, search: {kind: "+search+"}", "run", "--out", dir)
+			playCoins(t, cmd.Builtin(), 12, "python: {workers: 1}, search: {kind: "+search+"}", "run", "--out", dir)
 			branches := map[string][]int32{}
 			for _, s := range samplesIn(t, dir) {
 				branches[string(s.RolloutID)] = s.Branch
@@ -105,7 +106,7 @@ func TestStepValuesLieWithinTheirSamplingError(t *testing.T) {
 
 func TestPairsPreferTheBetterCoin(t *testing.T) {
 	dir := newDir(t)
-	playCoins(t, Builtin(), 1, "search: {kind: spo-tree, widths: [6, 6, 4]}", "run", "--out", dir)
+	playCoins(t, cmd.Builtin(), 1, "search: {kind: spo-tree, widths: [6, 6, 4]}", "run", "--out", dir)
 	lines, _ := exported(t, dir, "--pairs")
 	byDepth := map[int]int{}
 	for _, l := range lines {
@@ -127,7 +128,7 @@ func TestPairsPreferTheBetterCoin(t *testing.T) {
 
 func TestStepsAndPairsOfPlainGroups(t *testing.T) {
 	dir := newDir(t)
-	playCoins(t, Builtin(), 2, "search: {size: 8, solved_above: -1}", "run", "--out", dir)
+	playCoins(t, cmd.Builtin(), 2, "search: {size: 8, solved_above: -1}", "run", "--out", dir)
 	task := string(samplesIn(t, dir)[0].TaskID)
 	lines, stderr := exported(t, dir, "--steps", "--task", task, "--keep-columns")
 	assert.Equal(t, "8 paths of 1 tree\n", stderr)
@@ -145,7 +146,7 @@ func TestStepsAndPairsOfPlainGroups(t *testing.T) {
 		"--tokenizer x": "only --steps", "--steps --task none": "no rollout has a reward and matches",
 	} {
 		code, _, errs := focus(t, append([]string{"export", dir}, strings.Fields(flags)...)...)
-		assert.Equal(t, ExitRefused, code, flags)
+		assert.Equal(t, cmd.ExitRefused, code, flags)
 		assert.Contains(t, errs, want)
 	}
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -63,7 +63,6 @@ func TestTheSummaryAndInspectCountEachFoldOnce(t *testing.T) {
 				}
 			}
 			require.Equal(t, want, got)
-			require.Equal(t, name == "cut", strings.Contains(foldsText(got), "max_reply_tokens"))
 			require.Contains(t, w.focus("inspect", dir), fmt.Sprintf(" %d folds", want.Count))
 		})
 	}
@@ -93,9 +92,4 @@ func TestATreeWithoutAPlaceToBranchWarns(t *testing.T) {
 		require.Len(t, got, 1, keys)
 		require.Contains(t, got[0], want, keys)
 	}
-}
-
-// MEM1 rewrites each prompt, and context tools act when the model calls them. Neither can fold later.
-func TestTheAdviceOnFoldsHoldsWithoutATrigger(t *testing.T) {
-	require.Equal(t, "3; 2 freed nothing or stayed above a trigger: if the manager has one, raise it", foldsText(tally.Folds{Count: 3, FreedNothing: 2}))
 }

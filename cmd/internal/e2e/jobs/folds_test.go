@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/agent"
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/internal/slowtest"
@@ -14,8 +15,8 @@ import (
 )
 
 const (
-	foldsSummarize = "../examples/folds/summarize.yaml"
-	foldsPrefix    = "../examples/folds/prefix-summary.yaml"
+	foldsSummarize = repository + "/examples/folds/summarize.yaml"
+	foldsPrefix    = repository + "/examples/folds/prefix-summary.yaml"
 )
 
 // In both examples most rollouts fold their context, and use the notes.
@@ -55,7 +56,7 @@ func TestFoldExamplesOverflowWithoutAManager(t *testing.T) {
 // that folded. The notes are shorter than in the example, and each is followed by a fold.
 func TestFoldedRolloutsSucceed(t *testing.T) {
 	slowtest.Mark(t)
-	plan, err := job.Load(Builtin(), foldsSummarize, []string{
+	plan, err := job.Load(cmd.Builtin(), foldsSummarize, []string{
 		"tasks.count=64", "env.min_hops=2", "env.max_hops=2", "env.filler=12", "context.trigger.max=320",
 	})
 	require.NoError(t, err)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/env"
 	"focus/internal/picture/picturetest"
@@ -151,9 +152,9 @@ func (g *gallery) Finish(_ context.Context, at env.Session, _ rollout.Action) (e
 	return at, &rollout.Transition{Done: true, Outcome: new(0.0)}, nil
 }
 
-func (g *gallery) registry() *Registry {
-	r := Builtin()
-	RegisterEnv(r, "gallery", "", func(struct{}) (env.Env, error) { return g, nil })
+func (g *gallery) registry() *cmd.Registry {
+	r := cmd.Builtin()
+	cmd.RegisterEnv(r, "gallery", "", func(struct{}) (env.Env, error) { return g, nil })
 	return r
 }
 
@@ -171,7 +172,7 @@ func (g *gallery) job(keys string) string {
 
 func (g *gallery) focus(ctx context.Context, args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
-	code = Run(ctx, g.registry(), args, &out, &errs)
+	code = cmd.Run(ctx, g.registry(), args, &out, &errs)
 	return code, out.String(), errs.String()
 }
 
@@ -180,7 +181,7 @@ func (g *gallery) ran(file, dir string, args ...string) (sum job.Summary) {
 	g.t.Helper()
 	code, out, errs := g.focus(g.t.Context(), append([]string{"run", file, "--json", "--quiet", "--out", dir}, args...)...)
 	g.printed = errs
-	require.Equal(g.t, ExitDone, code, errs)
+	require.Equal(g.t, cmd.ExitDone, code, errs)
 	require.NoError(g.t, json.Unmarshal([]byte(out), &sum), out)
 	require.True(g.t, sum.Verified.OK(), "%v", sum.Verified.Problems)
 	return sum

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
@@ -109,7 +110,7 @@ func TestTheCheckNamesTasksThatAHackWins(t *testing.T) {
 	code, _, errs := focus(t, "tasks", file, "--check")
 	require.Zero(t, code, errs)
 	code, out, _ := focus(t, "tasks", file, "--check", "--hacks", "--set", "tasks.count=1")
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, out, "tasks.jsonl:1: a hack gets a reward: always_equal\n")
 
 	file = hackJob(t, `"test": "assert f() is None"`, "", "", "reward: tests")

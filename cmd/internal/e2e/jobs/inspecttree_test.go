@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -7,13 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 )
 
 func TestInspectDrawsTheTreeOfATask(t *testing.T) {
 	dir := newDir(t)
-	ran(t, "../examples/search/tree-grpo.yaml", "--out", dir, "--set", "tasks.count=2", "--set", "credit={kind: td}")
+	ran(t, repository+"/examples/search/tree-grpo.yaml", "--out", dir, "--set", "tasks.count=2", "--set", "credit={kind: td}")
 	run, err := dataset.Read(dir)
 	require.NoError(t, err)
 	var s *dataset.Sample
@@ -22,9 +23,9 @@ func TestInspectDrawsTheTreeOfATask(t *testing.T) {
 		break
 	}
 	code, byTask, errs := focus(t, "inspect", dir, "--tree", string(s.TaskID))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	code, byTree, errs := focus(t, "inspect", dir, "--tree", string(s.TreeID)[:10])
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Equal(t, byTask, byTree)
 	for _, want := range []string{
 		"tree " + string(s.TreeID) + " of task " + string(s.TaskID), "strategy tree-grpo, estimator tree.td{loo}",
@@ -34,11 +35,11 @@ func TestInspectDrawsTheTreeOfATask(t *testing.T) {
 	}
 	require.NotContains(t, byTask, "\x1b", "this is no terminal")
 	code, all, errs := focus(t, "inspect", dir, "--tree", string(s.TaskID), "--all")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Greater(t, strings.Count(all, "\n"), strings.Count(byTask, "\n"))
 
 	code, text, errs := focus(t, "inspect", dir, "--tree", string(s.TaskID), "--json")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	var v dataset.TreeView
 	require.NoError(t, json.Unmarshal([]byte(text), &v))
 	require.Equal(t, s.TreeID, v.Tree)
@@ -46,7 +47,7 @@ func TestInspectDrawsTheTreeOfATask(t *testing.T) {
 
 	for _, args := range [][]string{{"--tree", "nothing"}, {"--tree", string(s.TaskID), "3fa1"}} {
 		code, _, errs = focus(t, append([]string{"inspect", dir}, args...)...)
-		require.Equal(t, ExitRefused, code)
+		require.Equal(t, cmd.ExitRefused, code)
 		require.Equal(t, 1, strings.Count(errs, "\n"), errs)
 	}
 }
@@ -56,10 +57,10 @@ func TestInspectListsRolloutsByStopReason(t *testing.T) {
 	dir := newDir(t)
 	ran(t, quickstart, "--out", dir, "--set", "tasks.count=3", "--set", "search.size=4")
 	code, out, errs := focus(t, "inspect", dir, "--stop", "answered")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, out, ", answered\n")
 	code, _, errs = focus(t, "inspect", dir, "--stop", "answer")
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "the reasons in this run: answered ")
 }
 
@@ -69,7 +70,7 @@ func TestInspectSelectsRollouts(t *testing.T) {
 	ran(t, quickstart, "--out", dir, "--set", "tasks.count=6", "--set", "search.size=4")
 	read := func(args ...string) (out dataset.Summary) {
 		code, text, errs := focus(t, append([]string{"inspect", dir, "--json", "--limit", "0"}, args...)...)
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		require.NoError(t, json.Unmarshal([]byte(text), &out))
 		require.Len(t, out.First, out.Matching)
 		return out
@@ -80,18 +81,18 @@ func TestInspectSelectsRollouts(t *testing.T) {
 	task := string(all.First[0].Task)
 	require.Equal(t, 4, read("--task", task).Matching)
 	code, _, errs := focus(t, "inspect", dir, "--failed")
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "none of the 24 rollouts")
 	code, table, errs := focus(t, "inspect", dir, "--tasks", "--task", task)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Regexp(t, `(?m)^task +rollouts +reward +turns +tokens +pass@1 +pass@2 +pass@4\n`+task+` +4 .*\nmean of all .*\n$`, table)
 }
 
 func TestInspectCountsValueProbesOnTheirOwn(t *testing.T) {
 	slowtest.Mark(t)
 	dir := newDir(t)
-	ran(t, "../examples/search/vineppo.yaml", "--out", dir, "--set", "tasks.count=1")
+	ran(t, repository+"/examples/search/vineppo.yaml", "--out", dir, "--set", "tasks.count=1")
 	code, out, errs := focus(t, "inspect", dir)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Regexp(t, `(?m)^rollouts   \d+ of 1 task; [0-9.]+ turns each\nprobes     [1-9]\d* rollouts that only estimate a value\ntogether   \d+ tool calls`, out)
 }

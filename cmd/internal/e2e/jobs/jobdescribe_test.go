@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"errors"
@@ -9,16 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	contexts "focus/context"
 	"focus/search/credit"
 )
 
 func TestDescriptionKnowsOwnKindsByTheirAbilities(t *testing.T) {
-	r := Builtin()
-	RegisterPlayer(r, "own", "", func(ownProgramConfig, agent.Config) (Player, error) { return nil, errors.New("it is not built") })
-	RegisterContext(r, "own", "", func(none) (contexts.Manager, error) { return contexts.NewSegments(4) })
-	RegisterMethod(r, "own", "", credit.Broadcast{Base: credit.BaseGRPO})
+	r := cmd.Builtin()
+	cmd.RegisterPlayer(r, "own", "", func(ownProgramConfig, agent.Config) (cmd.Player, error) { return nil, errors.New("it is not built") })
+	cmd.RegisterContext(r, "own", "", func(none) (contexts.Manager, error) { return contexts.NewSegments(4) })
+	cmd.RegisterMethod(r, "own", "", credit.Broadcast{Base: credit.BaseGRPO})
 
 	d, err := job.Describe(r, os.DevNull, []string{"credit=own", "mix=[{}, {player: own}, {context: own}]"})
 	require.NoError(t, err)

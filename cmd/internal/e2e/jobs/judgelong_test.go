@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -26,6 +27,6 @@ func TestTheSummaryCountsWhatAJudgeCannotReadWhole(t *testing.T) {
 {"prompt": "never fits", "answer": %[1]q}`, strings.Repeat("long ", 1000)))
 	code, out, errs := focus(t, "run", jobFile(t, fmt.Sprintf(`{tasks: %q, policy: {kind: openai, url: %q}, search: {size: 2},
 		reward: {kind: judge, url: %q, rubric: "Is it right?", on_error: zero}}`, tasks, policy, judge)), "--out", newDir(t))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.Contains(t, out, "mean 1.000 of 4 rollouts; 2 shortened to fit the judge's context; broke for 2, which have no score")
 }

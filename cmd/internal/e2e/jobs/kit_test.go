@@ -1,22 +1,24 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/slowtest"
 )
 
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == programLink {
-		Main(Builtin())
+		cmd.Main(cmd.Builtin())
 	}
 	slowtest.CollectLess()
 	slowtest.SkipPythonShim()
@@ -36,23 +38,29 @@ func focusProgram(t *testing.T) string {
 	return link
 }
 
-// modelDir is the bundled checkpoint as a folder.
-const modelDir = "../policy/tinylm/model"
+const (
+	repository = "../../../.."
+	quickstart = repository + "/examples/quickstart.yaml"
+	// modelDir is the bundled checkpoint as a folder.
+	modelDir     = repository + "/policy/tinylm/model"
+	releasedRuns = repository + "/cmd/testdata/released"
+)
+
+// none is the configuration of a kind without keys.
+type none struct{}
 
 // focus runs a command line.
 func focus(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = Run(t.Context(), Builtin(), args, &out, &errs)
+	code = cmd.Run(t.Context(), cmd.Builtin(), args, &out, &errs)
 	return code, out.String(), errs.String()
 }
 
 // jobFile writes a job.
 func jobFile(t *testing.T, text string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "job.yaml")
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-	return path
+	return textFile(t, "job.yaml", text)
 }
 
 func newDir(t *testing.T) string { return filepath.Join(t.TempDir(), "run") }
@@ -61,9 +69,33 @@ func newDir(t *testing.T) string { return filepath.Join(t.TempDir(), "run") }
 func ran(t *testing.T, args ...string) job.Summary {
 	t.Helper()
 	code, out, errs := focus(t, append([]string{"run", "--json", "--quiet"}, args...)...)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	var sum job.Summary
 	require.NoError(t, json.Unmarshal([]byte(out), &sum), out)
 	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
 	return sum
+}
+
+// textFile writes a file.
+func textFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+// needPython skips a test of Python files where there is no Python.
+func needPython(t *testing.T) {
+	t.Helper()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
+}
+
+// allPrinted runs a command that must succeed, and returns both of its outputs.
+func allPrinted(t *testing.T, args ...string) string {
+	t.Helper()
+	code, out, errs := focus(t, args...)
+	require.Equal(t, cmd.ExitDone, code, errs)
+	return out + errs
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -7,16 +7,15 @@ import (
 	"io"
 	"math"
 	"os"
-	"reflect"
 	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	contexts "focus/context"
 	"focus/dataset"
@@ -78,12 +77,12 @@ func (e *lentEnv) Abilities() env.Abilities {
 // goJobFile is the job of goJob. Its numbers are so small that a guess is often right.
 const goJobFile = "policy: lent\nenv: {kind: calculator, max_ops: 2, max_number: 2}\nseed: 3\ntasks: {count: 6}\nagent: {max_steps: 6}\n"
 
-func goJob(t *testing.T) (Job, *lentModel) {
+func goJob(t *testing.T) (cmd.Job, *lentModel) {
 	t.Helper()
 	sums, err := calculator.New(calculator.Config{MaxOps: 2, MaxNumber: 2})
 	require.NoError(t, err)
 	model := newLentModel()
-	return Job{Agent: agent.Config{Policy: model, Env: sums, Seed: 3, MaxSteps: 6}, Keys: "tasks: {count: 6}\n", Log: io.Discard}, model
+	return cmd.Job{Agent: agent.Config{Policy: model, Env: sums, Seed: 3, MaxSteps: 6}, Keys: "tasks: {count: 6}\n", Log: io.Discard}, model
 }
 
 func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
@@ -97,40 +96,40 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 	masking.Overlong = credit.OverlongMask
 	learns := func(s *dataset.Sample) bool { return len(s.Advantages) > 0 && s.Advantages[len(s.Advantages)-1] != 0 }
 	isFold := func(s *dataset.Sample) bool { return s.Kind == dataset.KindFold }
-	r := Builtin()
-	RegisterPolicy(r, "lent", "", func(none) (policy.Policy, error) { return newLentModel(), nil })
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "lent", "", func(none) (policy.Policy, error) { return newLentModel(), nil })
 
 	digests := map[string]string{}
 	for _, c := range []struct {
 		name   string
-		change func(*Job)
+		change func(*cmd.Job)
 		set    []string
 		// shown is true of some row, if the case tests what it is meant to.
 		shown func(*dataset.Sample) bool
 	}{
-		{"defaults", func(*Job) {}, nil, learns},
-		{"pruning", func(j *Job) { j.Search = tree }, []string{treeKeys},
+		{"defaults", func(*cmd.Job) {}, nil, learns},
+		{"pruning", func(j *cmd.Job) { j.Search = tree }, []string{treeKeys},
 			func(s *dataset.Sample) bool { return s.Info.Invalid == dataset.InvalidPruned }},
-		{"truncation", func(j *Job) {
+		{"truncation", func(j *cmd.Job) {
 			j.Agent.MaxTokens = 100
 			j.Credit = credit.Estimator{Method: credit.Chain{Base: credit.BaseRLOO}, Options: masking}
 		}, []string{"agent.max_tokens=100", "credit={kind: rloo, overlong: mask}"},
 			func(s *dataset.Sample) bool { return s.Truncated && !s.Valid }},
-		{"folds in a tree", func(j *Job) {
+		{"folds in a tree", func(j *cmd.Job) {
 			j.Agent.Context = notes
 			j.Search = tree
 		}, []string{notesKeys, treeKeys}, isFold},
-		{"branches only at folds", func(j *Job) {
+		{"branches only at folds", func(j *cmd.Job) {
 			j.Agent.Context = notes
 			sparse := tree.Strategy()
 			sparse.BranchPoints = rollout.SparseCheckpoints{}
 			j.Search = sparse
 		}, []string{notesKeys, treeKeys, "search.branch_points=sparse"}, isFold},
-		{"penalties of FoldGRPO", func(j *Job) {
+		{"penalties of FoldGRPO", func(j *cmd.Job) {
 			j.Credit.Method = credit.Combine{Terms: []credit.Term{{Weight: 1, Method: credit.FoldShape{Base: credit.BaseGRPO, Lo: -1, Hi: 1}}}}
 		}, []string{"credit={kind: combine, terms: [{method: {kind: fold, lo: -1}}]}"}, learns},
-		{"a search from Keys", func(j *Job) { j.Keys += "search: tree-grpo" }, []string{"search=tree-grpo"}, learns},
-		{"a parser that finds no call", func(j *Job) { j.Agent.Parser = parser.Jamba() }, []string{"parser=jamba"},
+		{"a search from Keys", func(j *cmd.Job) { j.Keys += "search: tree-grpo" }, []string{"search=tree-grpo"}, learns},
+		{"a parser that finds no call", func(j *cmd.Job) { j.Agent.Parser = parser.Jamba() }, []string{"parser=jamba"},
 			func(s *dataset.Sample) bool { return s.Valid }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -160,42 +159,6 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 	}
 }
 
-// A new field of agent.Config fails here, until Job passes it on or refuses it.
-func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
-	j, _ := goJob(t)
-	want := agent.Config{
-		Policy: j.Agent.Policy, Env: j.Agent.Env, Parser: parser.Hermes(), Context: contexts.KeepRecent{Keep: 3},
-		Sampling: rollout.SamplingParams{Temperature: 0.7, TopP: 0.9, TopK: 5, MinP: 1e-7}, Arrays: []string{rollout.ArraySamplingMask},
-		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, Stop: []string{"</a>", "\n\n", "null"},
-		FinalAnswer: new(false), FinalInstruction: "a=b: # \u0085 😀", GenerateTimeout: 90 * time.Second, Seed: math.MaxInt64,
-	}
-	var unset []string
-	for field, value := range reflect.ValueOf(want).Fields() {
-		if field.IsExported() && value.IsZero() {
-			unset = append(unset, field.Name)
-		}
-	}
-	require.ElementsMatch(t, []string{"Replies", "RowTools", "BranchPoints", "IgnoreInGiven"}, unset, "these are refused")
-
-	j.Agent = want
-	plan, err := j.plan()
-	require.NoError(t, err)
-	require.Equal(t, job.Agent{
-		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, Stop: want.Stop,
-		FinalAnswer: new(false), FinalInstruction: want.FinalInstruction, GenerateTimeout: 90 * time.Second,
-	}, plan.Config.Agent)
-	require.Equal(t, job.Sampling{Temperature: new(0.7), TopP: new(0.9), TopK: 5, MinP: 1e-7}, plan.Config.Sampling)
-	require.Equal(t, want.Arrays, plan.Config.Arrays)
-	require.Equal(t, want.Seed, plan.Config.Seed)
-
-	for _, s := range []rollout.SamplingParams{{Temperature: 0.5}, {TopP: 1}, {TopK: 2}, {MinP: 0.1}} {
-		j.Agent.Sampling = s
-		alone, err := agent.New(j.Agent)
-		require.NoError(t, err)
-		require.Equal(t, alone.Sampling().Temperature, agentKeys(j.Agent)["sampling.temperature"], "%+v", s)
-	}
-}
-
 func TestGoJobIsReadByTheCommands(t *testing.T) {
 	j, _ := goJob(t)
 	var err error
@@ -210,7 +173,7 @@ func TestGoJobIsReadByTheCommands(t *testing.T) {
 
 	for command, says := range map[string]string{"verify": "complete", "inspect": "above 0.25"} {
 		code, out, errs := focus(t, command, dir)
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		require.Contains(t, out, says)
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -219,9 +182,9 @@ func TestGoJobIsReadByTheCommands(t *testing.T) {
 		base, key, _ := strings.Cut(at, "?key=")
 		require.Contains(t, page(t, base, key), "6 of")
 	}}
-	require.Equal(t, ExitDone, Run(ctx, Builtin(), []string{"view", dir, "--addr", "127.0.0.1:0"}, io.Discard, errs), errs.text.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(ctx, cmd.Builtin(), []string{"view", dir, "--addr", "127.0.0.1:0"}, io.Discard, errs), errs.text.String())
 
-	_, err = job.PlanReplay(Builtin(), dir)
+	_, err = job.PlanReplay(cmd.Builtin(), dir)
 	require.ErrorContains(t, err, "focus help go")
 }
 
@@ -273,24 +236,24 @@ func TestGoJobGoesOnInANewFolder(t *testing.T) {
 }
 
 func TestGoJobWithAMistakeIsRefused(t *testing.T) {
-	for says, change := range map[string]func(*Job){
-		"policy: is missing":                 func(j *Job) { *j = Job{} },
-		"tasks.count: is missing":            func(j *Job) { j.Keys = "" },
-		"is not a job file":                  func(j *Job) { j.Keys = "job.yaml" },
-		"unknown key":                        func(j *Job) { j.Keys += "sead: 1" },
-		"agent.max_steps: is set by a field": func(j *Job) { j.Keys += "agent: {max_steps: 2}" },
-		"policy: is set by a field":          func(j *Job) { j.Keys += "policy: tinylm" },
-		"each source of a mixture":           func(j *Job) { j.Keys += "mix: [{name: a}]" },
-		"agent.max_tokens: -1":               func(j *Job) { j.Agent.MaxTokens = -1 },
-		"sampling.temperature":               func(j *Job) { j.Agent.Sampling.Temperature = math.NaN() },
-		"Agent.Replies":                      func(j *Job) { j.Agent.Replies = j.Agent.Policy },
-		"Agent.RowTools":                     func(j *Job) { j.Agent.RowTools = true },
-		"Agent.BranchPoints":                 func(j *Job) { j.Agent.BranchPoints = rollout.EveryDecision{} },
-		"Agent.IgnoreInGiven":                func(j *Job) { j.Agent.IgnoreInGiven = regexp.MustCompile("a") },
-		"Credit.Method: is missing":          func(j *Job) { j.Credit.Options = credit.DefaultOptions() },
-		"needs a name and a function":        func(j *Job) { j.Credit.Method = credit.Func{} },
-		"pass 0 has no allocator":            func(j *Job) { j.Search = search.Strategy{Name: "mine", Passes: []search.Pass{{}}} },
-		"search: size is 0":                  func(j *Job) { j.Search = search.Group{} },
+	for says, change := range map[string]func(*cmd.Job){
+		"policy: is missing":                 func(j *cmd.Job) { *j = cmd.Job{} },
+		"tasks.count: is missing":            func(j *cmd.Job) { j.Keys = "" },
+		"is not a job file":                  func(j *cmd.Job) { j.Keys = "job.yaml" },
+		"unknown key":                        func(j *cmd.Job) { j.Keys += "sead: 1" },
+		"agent.max_steps: is set by a field": func(j *cmd.Job) { j.Keys += "agent: {max_steps: 2}" },
+		"policy: is set by a field":          func(j *cmd.Job) { j.Keys += "policy: tinylm" },
+		"each source of a mixture":           func(j *cmd.Job) { j.Keys += "mix: [{name: a}]" },
+		"agent.max_tokens: -1":               func(j *cmd.Job) { j.Agent.MaxTokens = -1 },
+		"sampling.temperature":               func(j *cmd.Job) { j.Agent.Sampling.Temperature = math.NaN() },
+		"Agent.Replies":                      func(j *cmd.Job) { j.Agent.Replies = j.Agent.Policy },
+		"Agent.RowTools":                     func(j *cmd.Job) { j.Agent.RowTools = true },
+		"Agent.BranchPoints":                 func(j *cmd.Job) { j.Agent.BranchPoints = rollout.EveryDecision{} },
+		"Agent.IgnoreInGiven":                func(j *cmd.Job) { j.Agent.IgnoreInGiven = regexp.MustCompile("a") },
+		"Credit.Method: is missing":          func(j *cmd.Job) { j.Credit.Options = credit.DefaultOptions() },
+		"needs a name and a function":        func(j *cmd.Job) { j.Credit.Method = credit.Func{} },
+		"pass 0 has no allocator":            func(j *cmd.Job) { j.Search = search.Strategy{Name: "mine", Passes: []search.Pass{{}}} },
+		"search: size is 0":                  func(j *cmd.Job) { j.Search = search.Group{} },
 	} {
 		t.Run(says, func(t *testing.T) {
 			j, _ := goJob(t)
@@ -314,13 +277,13 @@ func TestGoJobHidesSecretsInItsError(t *testing.T) {
 }
 
 func TestGoJobOfTheManualIsTheExample(t *testing.T) {
-	example, err := os.ReadFile("example_job_test.go")
+	example, err := os.ReadFile(repository + "/cmd/example_job_test.go")
 	require.NoError(t, err)
 	asProgram := strings.NewReplacer("package cmd_test", "package main", "ExampleJob", "main", "\tdefer inEmptyFolder()()\n", "")
 	program, printed, _ := strings.Cut(asProgram.Replace(string(example)), "\t// Output: ")
 	program += "}\n"
 	require.LessOrEqual(t, strings.Count(program, "\n"), 40)
-	manual, err := os.ReadFile("../docs/reference/go.md")
+	manual, err := os.ReadFile(repository + "/docs/reference/go.md")
 	require.NoError(t, err)
 	require.Contains(t, string(manual), "```go\n"+program+"```\n\n```text\n"+strings.TrimSuffix(printed, "}\n")+"```")
 

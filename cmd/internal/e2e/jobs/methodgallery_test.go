@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -13,7 +13,7 @@ import (
 	"focus/internal/slowtest"
 )
 
-const methodGallery = "../examples/methods"
+const methodGallery = repository + "/examples/methods"
 
 // methodGalleryFiles returns the text of each file with this extension, by its name.
 func methodGalleryFiles(t *testing.T, extension string) map[string]string {

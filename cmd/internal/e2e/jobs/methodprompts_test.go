@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/internal/slowtest"
@@ -54,8 +55,8 @@ func markedFold(n, first, last int) string {
 // playMarked runs a job of the gallery with a marked task, a script as its model, and other keys. By default it has one rollout.
 func playMarked(t *testing.T, method string, script scripted.Script, keys ...string) (sum job.Summary, dir string) {
 	t.Helper()
-	r := Builtin()
-	RegisterPolicy(r, "marked", "", func(struct{}) (policy.Policy, error) { return scripted.NewWindow(script, 8192), nil })
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "marked", "", func(struct{}) (policy.Policy, error) { return scripted.NewWindow(script, 8192), nil })
 	tasks := textFile(t, "tasks.jsonl", `{"prompt": "§task", "answer": "a", "document": "§part1§part2§part3§end"}`)
 	dir = newDir(t)
 	args := []string{"run", filepath.Join(methodGallery, method+".yaml"), "--json", "--quiet", "--out", dir}
@@ -67,8 +68,8 @@ func playMarked(t *testing.T, method string, script scripted.Script, keys ...str
 		args = append(args, "--set", key)
 	}
 	var out, errs bytes.Buffer
-	code := Run(t.Context(), r, args, &out, &errs)
-	require.Equal(t, ExitDone, code, errs.String())
+	code := cmd.Run(t.Context(), r, args, &out, &errs)
+	require.Equal(t, cmd.ExitDone, code, errs.String())
 	require.NoError(t, json.Unmarshal(out.Bytes(), &sum))
 	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
 	require.Zero(t, sum.Failed, errs.String())

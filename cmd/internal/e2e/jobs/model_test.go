@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -50,10 +51,10 @@ func TestCommandsTakeTheNameOfAModel(t *testing.T) {
 	require.NoError(t, os.WriteFile(messages, []byte(`[{"role": "user", "content": "Hello"}]`), 0o600))
 	for _, args := range [][]string{{"doctor", "focus/tiny"}, {"render", "focus/tiny", "--messages", messages}} {
 		code, out, errs := focus(t, args...)
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		require.NotEmpty(t, out)
 		code, _, errs = focus(t, append([]string{args[0], "focus/tiny2"}, args[2:]...)...)
-		require.Equal(t, ExitRefused, code)
+		require.Equal(t, cmd.ExitRefused, code)
 		require.Contains(t, errs, "does not have all files of focus/tiny2")
 	}
 }
@@ -65,7 +66,7 @@ func TestUnknownModelIsRefused(t *testing.T) {
 		"{kind: vllm, url: 'http://127.0.0.1:1', tokenizer: ./qwen3}": "policy.tokenizer: there is no folder ./qwen3: ",
 	} {
 		code, _, errs := focus(t, "run", quickstart, "--out", newDir(t), "--set", "policy="+policy)
-		require.Equal(t, ExitRefused, code)
+		require.Equal(t, cmd.ExitRefused, code)
 		require.Contains(t, errs, want)
 	}
 }

@@ -1,15 +1,15 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -18,7 +18,7 @@ func TestNewEnvironmentPlaysAtOnce(t *testing.T) {
 	needPython(t)
 	t.Chdir(t.TempDir())
 	code, out, errs := focus(t, "new", "env", "sums")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, out, "focus run sums/job.yaml")
 
 	sum := ran(t, "sums/job.yaml", "--set", "python.workers=1")
@@ -36,14 +36,14 @@ func TestNewEnvironmentKeepsFiles(t *testing.T) {
 	own := filepath.Join(dir, "env.py")
 	require.NoError(t, os.WriteFile(own, []byte("mine"), 0o600))
 	code, _, errs := focus(t, "new", "env", dir)
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "has files already")
 	text, err := os.ReadFile(own)
 	require.NoError(t, err)
 	require.Equal(t, "mine", string(text))
 
 	code, _, errs = focus(t, "new", "env", filepath.Join(dir, "a: b"))
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "use only letters")
 }
 
@@ -52,7 +52,7 @@ func TestNewEnvironmentKeepsFiles(t *testing.T) {
 func TestQuestionsExample(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
-	example, err := filepath.Abs("../examples/questions")
+	example, err := filepath.Abs(repository + "/examples/questions")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	sum := ran(t, filepath.Join(example, "job.yaml"), "--out", newDir(t))
@@ -72,25 +72,17 @@ func TestRewardThatRaises(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
 	t.Chdir(t.TempDir())
-	require.NoError(t, writeNewEnv("sums"))
+	allPrinted(t, "new", "env", "sums")
 	require.NoError(t, os.WriteFile("score.py", []byte("def score(response, answer):\n    return int(response) / 0\n"), 0o600))
 	job := jobFile(t, "tasks: sums/tasks.jsonl\nreward: [{path: score.py, on_error: zero}, {kind: exact, weight: 0.5}]\npolicy: tinylm\nagent: {max_tokens: 2}\npython: {workers: 1}\n")
 	code, out, errs := focus(t, "run", job, "--out", "zero")
-	require.Equal(t, ExitGaveUp, code, "a reward that never works is a mistake of the job")
+	require.Equal(t, cmd.ExitGaveUp, code, "a reward that never works is a mistake of the job")
 	require.Contains(t, out, "broke for 24, which are scored 0")
 	require.Contains(t, errs, "score.py:2: ")
 
 	code, out, errs = focus(t, "run", job, "--out", "none", "--set", "reward=score.py")
-	require.Equal(t, ExitGaveUp, code)
+	require.Equal(t, cmd.ExitGaveUp, code)
 	require.Contains(t, out, "for 24 of them the reward broke")
 	require.Contains(t, errs, "score.py:2: ")
 	require.Equal(t, 1, strings.Count(errs, "Traceback"), errs)
-}
-
-// needPython skips a test of Python files where there is no Python.
-func needPython(t *testing.T) {
-	t.Helper()
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -121,7 +122,7 @@ func TestAWrongSectionOutagesIsRefused(t *testing.T) {
 	} {
 		t.Run(section, func(t *testing.T) {
 			code, _, errs := shopJob(t, "env: {path: shop.py, name: Tool}, outages: "+section)
-			assert.Equal(t, ExitRefused, code)
+			assert.Equal(t, cmd.ExitRefused, code)
 			assert.Contains(t, errs, want)
 		})
 	}

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -49,7 +49,7 @@ func TestFinishedRolloutsArePlayedOnce(t *testing.T) {
 	needPython(t)
 	program := focusProgram(t)
 	t.Chdir(t.TempDir())
-	require.NoError(t, writeNewEnv("sums"))
+	allPrinted(t, "new", "env", "sums")
 	require.NoError(t, os.WriteFile("sums/env.py", []byte(counting), 0o600))
 	ended := func() int {
 		b, err := os.ReadFile("effects")

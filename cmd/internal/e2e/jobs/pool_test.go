@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"focus/bench/fake"
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/slowtest"
 )
@@ -68,7 +69,7 @@ func TestAPoolLosesNothing(t *testing.T) {
 	require.Greater(t, replicas[0].Stats().Answered, int64(20), "it got more than a probe after its return")
 	require.Eventually(t, func() bool { return sockets() <= before+5 }, time.Minute, 10*time.Millisecond, "only the five listeners are left")
 	for i, r := range replicas {
-		t.Log(replicaText(got.Servers[i]), r.Stats().Faults)
+		t.Logf("%+v %v", got.Servers[i], r.Stats().Faults)
 		require.NoError(t, r.Close())
 	}
 	require.NoError(t, honest.Close())
@@ -100,7 +101,7 @@ func TestATimeLimitDoesNotPreferShortReplies(t *testing.T) {
 	defer func() { require.NoError(t, srv.Close()) }()
 	args := append(overServer(srv.URL), "--out", newDir(t), "--set", "tasks.count=1")
 	code, out, errs := focus(t, append([]string{"run", "--set", "agent.generate_timeout=200ms"}, args...)...)
-	require.NotEqual(t, ExitDone, code, "%s%s", out, errs)
+	require.NotEqual(t, cmd.ExitDone, code, "%s%s", out, errs)
 	require.Contains(t, errs, "raise agent.generate_timeout")
 	sum := ran(t, append(args, "--resume")...)
 	require.Equal(t, [2]int{8, 0}, [2]int{sum.Verified.Rollouts, sum.Verified.Failed})

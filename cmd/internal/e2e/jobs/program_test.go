@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
@@ -44,7 +45,7 @@ func TestProgramRefusesKeysByName(t *testing.T) {
 	} {
 		t.Run(c.set, func(t *testing.T) {
 			code, _, errs := focus(t, "run", file, "--out", newDir(t), "--set", c.set)
-			assert.NotEqual(t, ExitDone, code, c.set)
+			assert.NotEqual(t, cmd.ExitDone, code, c.set)
 			assert.Contains(t, errs, c.want, c.set)
 		})
 	}
@@ -52,8 +53,8 @@ func TestProgramRefusesKeysByName(t *testing.T) {
 
 // playCommands plays a terminal task with a model that calls bash with these commands, and then repeats the last.
 func playCommands(t *testing.T, row map[string]string, keys string, commands ...string) (sum job.Summary) {
-	r := Builtin()
-	RegisterPolicy(r, "script", "", func(none) (policy.Policy, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "script", "", func(none) (policy.Policy, error) {
 		return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 			call := fmt.Sprintf("<tool_call>\n{\"name\": \"bash\", \"arguments\": {\"command\": %q}}\n</tool_call>", commands[min(int(c.N), len(commands)-1)])
 			return append(scripted.Encode(call), scripted.IMEnd), nil
@@ -65,7 +66,7 @@ func playCommands(t *testing.T, row map[string]string, keys string, commands ...
 	require.NoError(t, os.WriteFile(tasks, text, 0o600))
 	file := jobFile(t, fmt.Sprintf("{tasks: %q, env: terminal, policy: script, parser: hermes, search: {size: 1}, run: {retries: -1}, %s}", tasks, keys))
 	var out, errs bytes.Buffer
-	require.Equal(t, ExitDone, Run(t.Context(), r, []string{"run", file, "--json", "--out", newDir(t)}, &out, &errs), errs.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, []string{"run", file, "--json", "--out", newDir(t)}, &out, &errs), errs.String())
 	require.NoError(t, json.Unmarshal(out.Bytes(), &sum))
 	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
 	t.Log(errs.String())

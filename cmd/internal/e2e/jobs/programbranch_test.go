@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
+	"focus/cmd/internal/cli"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/env/reward"
@@ -69,8 +71,8 @@ func newDiary(t *testing.T, keys, setup string, commands ...string) *diary {
 func (d *diary) run(out string) (job.Summary, error) {
 	ctx, cancel := context.WithCancel(d.t.Context())
 	defer cancel()
-	r := Builtin()
-	RegisterPolicy(r, "diary", "", func(none) (policy.Policy, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "diary", "", func(none) (policy.Policy, error) {
 		return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
@@ -88,13 +90,13 @@ func (d *diary) run(out string) (job.Summary, error) {
 			return append(scripted.Encode(hermesCall("bash", fmt.Sprintf(`{"command": %q}`, command))), scripted.IMEnd), nil
 		}), nil
 	})
-	RegisterReward(r, "names", "", func(none) (reward.Reward, error) { return naming(func() int { return 2 }), nil })
+	cmd.RegisterReward(r, "names", "", func(none) (reward.Reward, error) { return naming(func() int { return 2 }), nil })
 	var scored atomic.Int64
-	RegisterReward(r, "later", "", func(none) (reward.Reward, error) { return naming(func() int { return int(scored.Add(1)) }), nil })
+	cmd.RegisterReward(r, "later", "", func(none) (reward.Reward, error) { return naming(func() int { return int(scored.Add(1)) }), nil })
 	plan, err := job.Parse(r, "job", []byte(d.keys), nil)
 	require.NoError(d.t, err)
 	plan.Notice = d
-	showWarnings(d, plan.Warnings)
+	cli.ShowWarnings(d, plan.Warnings)
 	return plan.Run(ctx, job.Options{Out: out, Resume: true})
 }
 

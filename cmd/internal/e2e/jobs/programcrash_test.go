@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
 )
@@ -79,7 +80,7 @@ func TestACrashIsShownAndNotExported(t *testing.T) {
 		assert.Contains(t, shown, "exit code 1: &lt;i&gt;no plan")
 		assert.NotContains(t, shown, "<b>printed")
 	}}
-	require.Equal(t, ExitDone, Run(ctx, Builtin(), []string{"view", dir, "--addr", "127.0.0.1:0"}, io.Discard, errs), errs.text.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(ctx, cmd.Builtin(), []string{"view", dir, "--addr", "127.0.0.1:0"}, io.Discard, errs), errs.text.String())
 }
 
 func TestWhoseFailureItIsInTheSandbox(t *testing.T) {
@@ -95,7 +96,7 @@ func TestWhoseFailureItIsInTheSandbox(t *testing.T) {
 			file := crashJob(t, "env: terminal", c.prompt)
 			sandboxtest.Need(t)
 			code, out, errs := focus(t, "run", file, "--out", newDir(t))
-			assert.Equal(t, c.scored, code == ExitDone, errs)
+			assert.Equal(t, c.scored, code == cmd.ExitDone, errs)
 			assert.Contains(t, out+errs, c.want)
 		})
 	}

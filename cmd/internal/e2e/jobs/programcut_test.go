@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -31,6 +32,6 @@ func TestTheWarningOfCutRepliesNamesTheLimitOfTheProgram(t *testing.T) {
 	require.NoError(t, os.WriteFile(script, []byte(briefAgent), 0o600))
 	file := jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, command: [%q, %q]}, reward: number, policy: tinylm, search: {size: 1}}", tasks, python, script))
 	var out, errs bytes.Buffer
-	require.Equal(t, ExitDone, Run(t.Context(), Builtin(), []string{"run", file, "--out", newDir(t)}, &out, &errs), errs.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), cmd.Builtin(), []string{"run", file, "--out", newDir(t)}, &out, &errs), errs.String())
 	require.Contains(t, errs.String(), "or the max_tokens that the program asks for")
 }

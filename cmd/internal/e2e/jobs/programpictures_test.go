@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/picture/picturetest"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
@@ -110,13 +111,13 @@ func TestKnownAgentsShowThePicturesOfATask(t *testing.T) {
 		{"claude-code", "Read", "file_path"}, {"codex", "view_image", "path"}, {"opencode", "read", "filePath"}, {"pi", "read", "path"},
 	} {
 		t.Run(c.agent, func(t *testing.T) {
-			r := Builtin()
-			RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) { return newPictureOpener(t, c.tool, c.key), nil })
+			r := cmd.Builtin()
+			cmd.RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) { return newPictureOpener(t, c.tool, c.key), nil })
 			file := jobFile(t, fmt.Sprintf("tasks: %s\nenv: terminal\nplayer: {kind: program, agent: %s}\npolicy: {kind: scripted}\nsearch: {kind: group, size: 1}",
 				tasksWithPictures(t), c.agent))
 			var out bytes.Buffer
 			dir := newDir(t)
-			require.Equal(t, ExitDone, Run(t.Context(), r, []string{"run", "--quiet", "--out", dir, file}, &out, &out), "%s", &out)
+			require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, []string{"run", "--quiet", "--out", dir, file}, &out, &out), "%s", &out)
 			t.Log(&out)
 			requireOwnPictures(t, dir)
 		})
@@ -129,7 +130,7 @@ func TestAnAgentThatShowsNoPicturesIsRefusedAtTheStart(t *testing.T) {
 	g := newGallery(t)
 	dir := newDir(t)
 	code, _, errs := g.focus(t.Context(), "run", g.fileJob("env: terminal\nplayer: {kind: program, agent: mini-swe-agent}\ntasks: "+tasksWithPictures(t)), "--out", dir)
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	require.Contains(t, errs, "mini-swe-agent cannot show one")
 	require.NoDirExists(t, dir)
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -39,8 +40,8 @@ func TestARefusedRequestIsNoRewardAndStopsTheJob(t *testing.T) {
 	if err != nil {
 		t.Skip("python3 is not installed")
 	}
-	r := Builtin()
-	RegisterPolicy(r, "script", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say("42")), nil })
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "script", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say("42")), nil })
 	for _, c := range []struct {
 		name, prompts, keys string
 		scored, refused     int
@@ -66,10 +67,10 @@ func TestARefusedRequestIsNoRewardAndStopsTheJob(t *testing.T) {
 				args = append(args, "--set", c.keys)
 			}
 			var out, errs bytes.Buffer
-			code := Run(t.Context(), r, args, &out, &errs)
+			code := cmd.Run(t.Context(), r, args, &out, &errs)
 			var sum job.Summary
 			require.NoError(t, json.Unmarshal(out.Bytes(), &sum), errs.String())
-			assert.Equal(t, c.stops, code != ExitDone, errs.String())
+			assert.Equal(t, c.stops, code != cmd.ExitDone, errs.String())
 			assert.EqualValues(t, c.scored, sum.Scored)
 			assert.Equal(t, c.refused, sum.Gateway["refused./v1/embeddings"])
 			assert.Zero(t, sum.Retries)
@@ -78,8 +79,8 @@ func TestARefusedRequestIsNoRewardAndStopsTheJob(t *testing.T) {
 				return
 			}
 			out.Reset()
-			code = Run(t.Context(), r, append(args, "--resume", "--set", "player.ignore_fields=[/v1/embeddings]"), &out, &errs)
-			require.Equal(t, ExitDone, code, errs.String())
+			code = cmd.Run(t.Context(), r, append(args, "--resume", "--set", "player.ignore_fields=[/v1/embeddings]"), &out, &errs)
+			require.Equal(t, cmd.ExitDone, code, errs.String())
 			require.NoError(t, json.Unmarshal(out.Bytes(), &sum))
 			assert.EqualValues(t, 3, sum.Scored, "the resumed run plays the refused rollout again")
 		})

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"io/fs"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 )
@@ -36,7 +37,7 @@ func TestAShortSecretOfAProgramReachesNoFileAndChangesNoRow(t *testing.T) {
 		t.Setenv("DB_PASSWORD", password)
 		dir := newDir(t)
 		code, _, said := focus(t, "run", file, "--out", dir)
-		require.Equal(t, ExitDone, code, said)
+		require.Equal(t, cmd.ExitDone, code, said)
 		assert.Contains(t, said, "exit code 1: *** and *** were refused at step 11")
 		require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			content, _ := os.ReadFile(path) // a folder has none

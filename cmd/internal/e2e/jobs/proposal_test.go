@@ -1,10 +1,11 @@
-package cmd
+package jobs
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/policy/tinylm"
@@ -93,7 +94,7 @@ func TestUnusableProposalsAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, _, errs := focus(t, "run", jobFile(t, c.text), "--out", newDir(t))
-			require.NotEqual(t, ExitDone, code)
+			require.NotEqual(t, cmd.ExitDone, code)
 			require.Contains(t, errs, c.want)
 			require.Contains(t, errs, "search")
 		})

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"io"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd"
 	"focus/internal/slowtest"
 	"focus/policy/scripted"
 )
@@ -84,7 +85,7 @@ func TestARewardReadsAReplyThatTheModelHasForgotten(t *testing.T) {
 	withPythonManagers(t)
 	require.NoError(t, os.WriteFile("tasks.jsonl", []byte(`{"question": "Count.", "answer": "x"}`), 0o600))
 	require.NoError(t, os.WriteFile("score.py", []byte("def compute_score(data_source, solution_str, ground_truth, extra_info):\n    open('read', 'w').write(solution_str)\n    return 1"), 0o600))
-	j := Job{Agent: agent.Config{Policy: scripted.New(scripted.Say("0123", "4567", "89"))}, Log: io.Discard, Keys: `
+	j := cmd.Job{Agent: agent.Config{Policy: scripted.New(scripted.Say("0123", "4567", "89"))}, Log: io.Discard, Keys: `
 tasks: tasks.jsonl
 reward: score.py
 python: {workers: 1}

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -6,9 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"focus/internal/slowtest"
-
 	"github.com/stretchr/testify/require"
+
+	"focus/cmd"
+	"focus/internal/slowtest"
 )
 
 // lucky is the environment of `focus new env` with a calculator that is sometimes wrong. Extra is
@@ -40,7 +41,7 @@ func TestRandomEnvironmentsRepeat(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
 	t.Chdir(t.TempDir())
-	require.NoError(t, writeNewEnv("sums"))
+	allPrinted(t, "new", "env", "sums")
 	for _, tc := range []struct{ name, state, answer, search string }{
 		{"group", "pass", `""`, "group"},
 		{"copied", "pass", `""`, "tree-grpo"},
@@ -65,11 +66,11 @@ func TestEnvironmentThatNeverRepeats(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
 	t.Chdir(t.TempDir())
-	require.NoError(t, writeNewEnv("sums"))
+	allPrinted(t, "new", "env", "sums")
 	text := fmt.Appendf(nil, lucky, "self.numbers = (n for n in range(9))", "str(time.perf_counter_ns())")
 	require.NoError(t, os.WriteFile("sums/env.py", text, 0o600))
 	code, out, errs := focus(t, "run", "sums/job.yaml", "--quiet", "--out", filepath.Join(t.TempDir(), "run"), "--set", "search=tree-grpo")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, out, "replay_differs")
 	require.Contains(t, out, "verified")
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/env"
 	"focus/policy"
@@ -46,9 +47,9 @@ func fourTurns(none) (env.Env, error) {
 
 // BenchmarkPythonSearch plays whole jobs of 4,000 leaves with a built-in search, and with the same tree in Python.
 func BenchmarkPythonSearch(b *testing.B) {
-	r := Builtin()
-	RegisterEnv(r, "four", "", fourTurns)
-	RegisterPolicy(r, "says", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say(strings.Repeat("step ", 40))), nil })
+	r := cmd.Builtin()
+	cmd.RegisterEnv(r, "four", "", fourTurns)
+	cmd.RegisterPolicy(r, "says", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say(strings.Repeat("step ", 40))), nil })
 	play := func(b *testing.B, leaves int, search string) float64 {
 		const allLeaves = 4000
 		dir := b.TempDir()

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/method"
 	"focus/dataset"
@@ -144,7 +145,7 @@ func TestPythonSearchTakesItsDecisionsFromTheLog(t *testing.T) {
 	want := s.play()
 	require.Len(t, s.noted(), 6, "each line runs once")
 	code, printed := runWith(t, s.registry(), "run", s.file, "--reuse", s.dir, "--out", newDir(t))
-	require.Equal(t, ExitDone, code, printed)
+	require.Equal(t, cmd.ExitDone, code, printed)
 	require.Contains(t, printed, want.Verified.Digest)
 	require.Len(t, s.noted(), 6)
 	require.True(t, samplesIn(t, s.dir)[0].OutcomeAdaptive)
@@ -176,7 +177,7 @@ func TestPythonSearchReadsTheEpisode(t *testing.T) {
 		require.EqualValues(t, sum.Folds.Count, folds, manager)
 	}
 	s := newSearcher(t, "reads_segments")
-	out := playCoins(t, Builtin(), 2, fmt.Sprintf("python: {workers: 1}, search: {path: %q, name: reads_segments}", s.beside("searches.py")), "run", "--out", newDir(t))
+	out := playCoins(t, cmd.Builtin(), 2, fmt.Sprintf("python: {workers: 1}, search: {path: %q, name: reads_segments}", s.beside("searches.py")), "run", "--out", newDir(t))
 	require.Contains(t, out, " 0 failed")
 }
 
@@ -355,7 +356,7 @@ func TestPythonSearchFollowsAStepScorer(t *testing.T) {
 
 func TestPythonSearchRefusesAProgram(t *testing.T) {
 	s := newSearcher(t, "halves")
-	_, _, err := openJob(t, Builtin(), "7", fmt.Sprintf("tasks: %q, reward: exact, player: {kind: program, command: [sh]}, python: {workers: 1}, search: %q",
+	_, _, err := openJob(t, cmd.Builtin(), "7", fmt.Sprintf("tasks: %q, reward: exact, player: {kind: program, command: [sh]}, python: {workers: 1}, search: %q",
 		s.beside("tasks.jsonl"), s.beside("omegaprm.py")))
 	require.ErrorContains(t, err, "the search python branches within rollouts")
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
 )
@@ -81,7 +82,7 @@ func TestAnOutageOfARegistryCostsNoRow(t *testing.T) {
 			}
 			dir := newDir(t)
 			code, _, errs := focus(t, "run", file, "--out", dir, "--set", "run.outage_wait=1ms")
-			require.Equal(t, ExitGaveUp, code, errs)
+			require.Equal(t, cmd.ExitGaveUp, code, errs)
 			assert.Contains(t, errs, "did not come back")
 			assert.Contains(t, errs, "`docker login "+at+"`")
 			assert.LessOrEqual(t, failed.Load(), int64(2), "one request for each image is enough")

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/cmd"
 )
 
 // A fold with a workspace has tools, even if the task has none. A chat template without
@@ -19,12 +21,12 @@ func TestFoldsWithToolsAreRehearsed(t *testing.T) {
 		return jobFile(t, "tasks: {count: 1}\nenv: {kind: countdown}\npolicy: {kind: tinylm, model: "+model+"}\nagent: {max_tokens: 8}\ncontext: "+context+"\n")
 	}
 	code, _, errs := focus(t, "run", job("{kind: summarize, fold_workspace: memory}"), "--out", newDir(t))
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	require.Contains(t, errs, "render the first prompt of a fold")
 	require.Contains(t, errs, "policy.tools")
 
 	code, _, errs = focus(t, "run", "--quiet", job("{kind: summarize}"), "--out", newDir(t))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 }
 
 // The error says that the model's folder has no chat template, before the run starts.
@@ -36,10 +38,10 @@ func TestAFolderWithoutTemplateIsNamed(t *testing.T) {
 		return jobFile(t, "tasks: {count: 1}\nenv: {kind: countdown}\npolicy: {kind: tinylm, model: "+model+", template: "+template+"}\nagent: {max_tokens: 8}\n")
 	}
 	code, out, errs := focus(t, "run", "--quiet", job("auto"), "--out", newDir(t))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, errs, "warning: the model's folder has no chat template")
 	require.Contains(t, out, "model-folder")
 	code, _, errs = focus(t, "run", "--quiet", job("chatml"), "--out", newDir(t))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.NotContains(t, errs, "chat template")
 }

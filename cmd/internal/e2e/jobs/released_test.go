@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/rollout"
@@ -19,7 +20,7 @@ import (
 // The digests are those that `focus verify` of 22e801a gives.
 func TestReleasedRuns(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(releasedRuns)))
 	t.Chdir(dir)
 	field := func(command, run, name string) string {
 		_, out, errs := focus(t, command, run, "--json")
@@ -39,7 +40,7 @@ func TestReleasedRuns(t *testing.T) {
 		{"killed/run", "12", "d71d98e53553d691204c3269cebef3c8b350de2ea9b0fb55166b556af51fe3b3"},
 	} {
 		code, out, errs := focus(t, "verify", want.run)
-		require.Equal(t, ExitDone, code, out+errs)
+		require.Equal(t, cmd.ExitDone, code, out+errs)
 		require.Equal(t, want.digest, field("verify", want.run, "digest"), want.run)
 		for _, command := range []string{"verify", "inspect"} {
 			require.Equal(t, want.rollouts, field(command, want.run, "rollouts"), want.run)
@@ -51,7 +52,7 @@ func TestReleasedRuns(t *testing.T) {
 // The digests are those that the program of 0.5.0 gives.
 func TestReleasedRunsOf050(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released/0.5.0")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(releasedRuns+"/0.5.0")))
 	finished := []releasedRun{
 		{"manager-list", "93c3d6a9495ad179afbeb3a31ded445b77a10e1734548bd45cd8695310c27684"},
 		{"python-search", "841eb0eb16747f4f73b246281dd93ac525122de8b1363b4fce7460eca6ec2eef"},
@@ -83,7 +84,7 @@ func TestReleasedRunsOf050(t *testing.T) {
 // The digests are those that the program of 0.4.0 gives.
 func TestReleasedRunsOf040(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released/0.4.0")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(releasedRuns+"/0.4.0")))
 	verifyReleased(t, dir, []releasedRun{
 		{"pictures", "a3cdad1d148e0263d9cc824fd3f16a615d136f892e3222544e5c3441b1551825"},
 		{"two-agents", "bd652aa7acc102b6305def0ebb45b95da56e61b063e05d7375ae9f68fbdf167c"},
@@ -110,7 +111,7 @@ func TestReleasedRunsOf040(t *testing.T) {
 // The digests are those that the program of 0.3.0 gives. The stage `stored` lets its training go on.
 func TestReleasedRunsOf030(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released/0.3.0")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(releasedRuns+"/0.3.0")))
 	verifyReleased(t, dir, []releasedRun{
 		{"teacher-masks", "06ef9951a7ecda6e14a260b2a35e29a9995ce8a2e3b5a3452cc8dc2f82ed4c0c"},
 		{"program", "640c4bcb1d098e957f1174376327f1047ca219a5dcd138c6869d28d0558b388f"},
@@ -151,7 +152,7 @@ func verifyReleased(t *testing.T, dir string, runs []releasedRun) {
 func TestReleasedRunsOf020(t *testing.T) {
 	slowtest.Mark(t)
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released/0.2.0")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(releasedRuns+"/0.2.0")))
 	verifyReleased(t, dir, []releasedRun{
 		{"tree-folds", "20c9ad6dd55ed10cefb68a09d91d8dca27130436001a13f9edbf64e2c4f4a032"},
 		{"mixture-killed", "3b6ddc0311ef79edd6f487fc557656146566cc32dac2eb1cc74b7ce17ae83349"},
@@ -197,7 +198,7 @@ func TestThePackagesHaveTheVersionOfTheProgram(t *testing.T) {
 		{"CHANGELOG.md", "\n| %s |"},
 	} {
 		t.Run(c.file, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join("..", c.file))
+			text, err := os.ReadFile(filepath.Join(repository, c.file))
 			require.NoError(t, err)
 			require.Contains(t, string(text), fmt.Sprintf(c.line, version), c.file)
 		})

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -21,14 +21,6 @@ import (
 const twoTokens = "policy: tinylm\nagent: {max_tokens: 2}\nsearch: {kind: group, size: 2}\n"
 
 const oneSum = `{"id": "a", "prompt": "1+1", "answer": 2}` + "\n"
-
-// allPrinted runs a command that must succeed, and returns both of its outputs.
-func allPrinted(t *testing.T, args ...string) string {
-	t.Helper()
-	code, out, errs := focus(t, args...)
-	require.Equal(t, ExitDone, code, errs)
-	return out + errs
-}
 
 func samplesIn(t *testing.T, dir string) (all []*dataset.Sample) {
 	t.Helper()

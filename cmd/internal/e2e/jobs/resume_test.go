@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -15,14 +16,14 @@ func TestResume(t *testing.T) {
 	dir := newDir(t)
 	small := []string{"run", quickstart, "--out", dir, "--set", "tasks.count=2", "--set", "search.size=2"}
 	code, first, errs := focus(t, append(small, "--resume")...)
-	require.Equal(t, ExitDone, code, "without a run in the folder it starts one: %s", errs)
+	require.Equal(t, cmd.ExitDone, code, "without a run in the folder it starts one: %s", errs)
 
 	code, _, errs = focus(t, small...)
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "continue it with --resume")
 
 	code, again, errs := focus(t, append(small, "--resume")...)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, errs, "is complete: there is nothing to resume")
 	for line := range strings.Lines(first) {
 		if !strings.Contains(line, "/s") && !strings.HasPrefix(line, "bounded by") && !strings.HasPrefix(line, "run ") { // these describe the playing
@@ -31,7 +32,7 @@ func TestResume(t *testing.T) {
 	}
 
 	code, _, errs = focus(t, append(small, "--resume", "--set", "agent.max_steps=3")...)
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "agent.max_steps was 10 and is now 3")
 	require.Equal(t, 1, strings.Count(errs, "\n"), errs)
 }
@@ -46,15 +47,15 @@ func TestResumeWithOtherCodeIsRefused(t *testing.T) {
 	}
 	write("score.py", "import rules\n\ndef compute_score(response, answer):\n    return rules.points(response)\n")
 	write("rules.py", "def points(text):\n    raise KeyError('level')\n")
-	file := jobFile(t, "tasks: {path: ../examples/questions/tasks.jsonl, count: 3}\nreward: "+filepath.Join(code, "score.py")+
+	file := jobFile(t, "tasks: {path: "+repository+"/examples/questions/tasks.jsonl, count: 3}\nreward: "+filepath.Join(code, "score.py")+
 		"\npolicy: tinylm\nsearch: {kind: group, size: 2}\nagent: {max_tokens: 8}\n")
 	args := []string{"run", file}
 	status, _, errs := focus(t, append(args, "--out", dir)...)
-	require.Equal(t, ExitGaveUp, status, errs)
+	require.Equal(t, cmd.ExitGaveUp, status, errs)
 
 	write("rules.py", "def points(text):\n    return len(text)\n")
 	status, _, errs = focus(t, append(args, "--out", dir, "--resume")...)
-	require.Equal(t, ExitRefused, status, errs)
+	require.Equal(t, cmd.ExitRefused, status, errs)
 	require.Contains(t, errs, "rules.py has changed since the run was started")
 	require.Contains(t, errs, "--reuse "+dir)
 

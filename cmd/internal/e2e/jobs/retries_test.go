@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/env"
 	"focus/env/calculator"
@@ -31,7 +32,7 @@ import (
 // breaks, the job plays the rollout again with the replies that it has.
 func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
 	slowtest.Mark(t)
-	text, err := os.ReadFile("../docs/reference/operation.md")
+	text, err := os.ReadFile(repository + "/docs/reference/operation.md")
 	require.NoError(t, err)
 	require.Contains(t, string(text), "focus sends one request to a model's server at most 9 times.")
 	require.Contains(t, string(text), "If the environment of a rollout breaks, the job runs the rollout again, at most 3 times in all.")
@@ -66,7 +67,7 @@ func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
 	for name, manager := range map[string]string{"plain": "append_only", "folds": "{kind: prefix_summary, window: 550, reserve_tokens: 350, keep_recent_tokens: 5}"} {
 		t.Run(name, func(t *testing.T) {
 			broken.Store(false)
-			plan, err := job.Load(Builtin(), quickstart, []string{
+			plan, err := job.Load(cmd.Builtin(), quickstart, []string{
 				"policy={kind: vllm, url: " + srv.URL + ", tokenizer: " + modelDir + ", retries: 2, backoff: 1ms}",
 				"context=" + manager, "tasks.count=2", "search.size=2",
 			})
@@ -86,8 +87,8 @@ func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
 	}
 	t.Run("the environment breaks", func(t *testing.T) {
 		broken.Store(false)
-		r := Builtin()
-		RegisterEnv(r, "broken", "breaks at its first step", func(c calculator.Config) (env.Env, error) {
+		r := cmd.Builtin()
+		cmd.RegisterEnv(r, "broken", "breaks at its first step", func(c calculator.Config) (env.Env, error) {
 			e, err := calculator.New(c)
 			return brokenEnv{e}, err
 		})

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -14,11 +15,11 @@ import (
 func TestReuseWithAnotherReward(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
-	t.Chdir("..")
+	t.Chdir(repository)
 	old, dir := newDir(t), newDir(t)
 	first := ran(t, "examples/questions/job.yaml", "--out", old)
 	code, out, errs := focus(t, "run", "examples/questions/job.yaml", "--reuse", old, "--out", dir, "--set", "reward.path=examples/questions/close.py")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, errs, "this job should need no new replies from the model\n")
 	require.Contains(t, out, "24 came from the reused run, 0 from the log of this run and 0 from the model")
 	require.Contains(t, out, "mean 0.622; above 0.5 in 15 of 24 rollouts")
@@ -55,11 +56,11 @@ func TestReuseWithoutAServer(t *testing.T) {
 		ran(t, append(over, "--out", old)...)
 	})
 	code, _, errs := focus(t, append([]string{"run", "--reuse", old, "--out", newDir(t), "--set", "credit=rloo"}, over...)...)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, errs, "so it starts without a server")
 
 	code, _, errs = focus(t, append([]string{"run", "--reuse", old, "--out", newDir(t), "--set", "agent.max_steps=3"}, over...)...)
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "no server answers")
 	require.Contains(t, errs, "may not be enough: agent.max_steps was 10 and is now 3")
 
@@ -69,7 +70,7 @@ func TestReuseWithoutAServer(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.Truncate(log, info.Size()-10))
 	code, _, errs = focus(t, append([]string{"run", "--reuse", old, "--out", lost}, over...)...)
-	require.Equal(t, ExitGaveUp, code, errs)
+	require.Equal(t, cmd.ExitGaveUp, code, errs)
 	require.Contains(t, errs, "start the server and continue with --resume")
 	sum := ran(t, append(append(overServer(served(t)), small...), "--out", lost, "--reuse", old, "--resume")...)
 	require.EqualValues(t, 1, sum.Replies.Asked)
@@ -81,7 +82,7 @@ func TestReuseIsRefused(t *testing.T) {
 	old := newDir(t)
 	small := []string{"run", quickstart, "--set", "tasks.count=1", "--set", "search.size=1"}
 	code, _, errs := focus(t, append(small, "--out", old)...)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	for want, args := range map[string][]string{
 		"it is not the folder of a run":         {"--reuse", t.TempDir(), "--out", newDir(t)},
 		"the new run needs another folder":      {"--reuse", old, "--out", old},
@@ -89,7 +90,7 @@ func TestReuseIsRefused(t *testing.T) {
 		"logprob mode raw instead of processed": {"--reuse", old, "--out", newDir(t), "--set", "policy.logprobs=raw"},
 	} {
 		code, _, errs := focus(t, append(small, args...)...)
-		require.Equal(t, ExitRefused, code)
+		require.Equal(t, cmd.ExitRefused, code)
 		require.Contains(t, errs, want)
 	}
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -23,12 +24,12 @@ func TestAReusedRunNamesTheTokenizerOfAServerThatIsOff(t *testing.T) {
 
 	require.Equal(t, want, g.ran(file, newDir(t), "--reuse", dir).Verified.Digest)
 	code, _, errs := g.focus(t.Context(), "replay", dir, string(samplesIn(t, dir)[0].RolloutID))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 
 	moved := filepath.Join(t.TempDir(), "moved")
 	require.NoError(t, os.Rename(g.folder, moved))
 	code, _, errs = g.focus(t.Context(), "run", file, "--out", newDir(t), "--reuse", dir)
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	require.Contains(t, errs, "without the server, set policy.tokenizer")
 	require.Equal(t, want, g.ran(file, newDir(t), "--reuse", dir, "--set", "policy.tokenizer="+moved).Verified.Digest)
 
@@ -38,6 +39,6 @@ func TestAReusedRunNamesTheTokenizerOfAServerThatIsOff(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(template, append([]byte("Be brief."), text...), 0o644))
 	code, _, errs = g.focus(t.Context(), "run", file, "--out", newDir(t), "--reuse", dir)
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	require.Contains(t, errs, "the model is not that of")
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/env/reward"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -37,9 +38,9 @@ func (c byTask) score(_ context.Context, samples []reward.Sample) (all []reward.
 
 // playThinker runs a command on a job whose model reasons and then says 42. TASKS in keys is a file with so many tasks.
 func playThinker(t *testing.T, command string, tasks int, keys string) (code int, printed string) {
-	r := Builtin()
-	RegisterPolicy(r, "says", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say("<think>Easy.</think>42")), nil })
-	RegisterReward(r, "mine", "", func(c byTask) (reward.Reward, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "says", "", func(none) (policy.Policy, error) { return scripted.New(scripted.Say("<think>Easy.</think>42")), nil })
+	cmd.RegisterReward(r, "mine", "", func(c byTask) (reward.Reward, error) {
 		return reward.Reward{Name: "mine", Score: c.score, Input: reward.Sample.Answer}, nil
 	})
 	var rows strings.Builder
@@ -65,7 +66,7 @@ func TestTheKeyTextChoosesWhatARewardScores(t *testing.T) {
 		"{kind: env, text: reply}":               "there is none to choose",
 	} {
 		code, printed := playThinker(t, "run", 1, "tasks: TASKS, reward: "+keys)
-		assert.NotEqual(t, ExitDone, code, keys)
+		assert.NotEqual(t, cmd.ExitDone, code, keys)
 		assert.Contains(t, printed, want)
 	}
 }
@@ -74,8 +75,8 @@ func TestAKindKeepsItsOwnKeyTextAndAWrapperItsText(t *testing.T) {
 	type own struct {
 		Text string `yaml:"text"`
 	}
-	r := Builtin()
-	RegisterReward(r, "own", "", func(c own) (reward.Reward, error) {
+	r := cmd.Builtin()
+	cmd.RegisterReward(r, "own", "", func(c own) (reward.Reward, error) {
 		assert.Equal(t, "hello", c.Text)
 		return reward.Exact(reward.ExactConfig{})
 	})
@@ -105,7 +106,7 @@ func TestARewardWithOneValueShowsItsTextOnce(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			code, printed := playThinker(t, c.command, c.tasks, c.keys)
-			require.Equal(t, ExitDone, code, printed)
+			require.Equal(t, cmd.ExitDone, code, printed)
 			assert.Contains(t, printed, c.want)
 			shown := regexp.MustCompile(`(?m)^warning: .*it got the text`).FindAllString(printed, -1)
 			assert.Len(t, shown, min(1, len(c.want)), printed)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
@@ -74,16 +75,16 @@ func (w *walker) write(name, text string) {
 	require.NoError(w.t, os.WriteFile(filepath.Join(filepath.Dir(w.file), name), []byte(text), 0o600))
 }
 
-func (w *walker) registry() *Registry {
-	r := Builtin()
-	RegisterEnv(r, "walk", "", walkEnv)
-	RegisterPolicy(r, "walker", "", func(none) (policy.Policy, error) {
+func (w *walker) registry() *cmd.Registry {
+	r := cmd.Builtin()
+	cmd.RegisterEnv(r, "walk", "", walkEnv)
+	cmd.RegisterPolicy(r, "walker", "", func(none) (policy.Policy, error) {
 		return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 			move := string("WRR"[uint64(c.Sampling.Seed)%3])
 			return append(scripted.Encode(w.reply(c, move)), scripted.IMEnd), w.seen(c.Text())
 		}), nil
 	})
-	RegisterReward(r, "first", "", func(none) (reward.Reward, error) {
+	cmd.RegisterReward(r, "first", "", func(none) (reward.Reward, error) {
 		return reward.Reward{Name: "first", Score: func(_ context.Context, samples []reward.Sample) (out []reward.Score) {
 			for _, s := range samples {
 				moves := strings.Trim(s.Completion[len(s.Completion)-1].Content, "[]")
@@ -272,7 +273,7 @@ func TestRewoundPrefixIsOnlyContext(t *testing.T) {
 
 func TestRewindWithoutAnybodyWhoNamesATurn(t *testing.T) {
 	code, _, errs := focus(t, "run", jobFile(t, "{tasks: {count: 1}, env: countdown, policy: tinylm, search: rewind}"), "--out", newDir(t))
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "nothing in this job can name one")
 
 	w := newWalker(t, "env: walk, search: {kind: rewind, size: 1}")
@@ -290,7 +291,7 @@ func TestRewindWithoutAnybodyWhoNamesATurn(t *testing.T) {
 func TestEvaluationOfARewindJobHasNoBranches(t *testing.T) {
 	w := newWalker(t, "env: walk, search: {kind: rewind, judge: {url: 'http://127.0.0.1:1'}}")
 	var out, errs strings.Builder
-	require.Equal(t, ExitDone, Run(t.Context(), w.registry(), []string{"eval", w.file, "--json", "--rollouts", "2"}, &out, &errs), errs.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), w.registry(), []string{"eval", w.file, "--json", "--rollouts", "2"}, &out, &errs), errs.String())
 	var report evaluate.Report
 	require.NoError(t, json.Unmarshal([]byte(out.String()), &report))
 	require.Equal(t, 12, report.Results[0].Scored)

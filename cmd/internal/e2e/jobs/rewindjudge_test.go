@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd/internal/cli"
 	"focus/dataset"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
@@ -144,7 +145,7 @@ func TestBadAnswersOfTheJudgeAreCounted(t *testing.T) {
 			require.Equal(t, map[string]int{c.cause: sum.Rewind.Judged}, sum.Rewind.NoBranch)
 			require.Equal(t, c.cause != "judge_names_none", strings.Contains(strings.Join(w.warned, "\n"), "got no branch"))
 			var text strings.Builder
-			require.NoError(t, printSummary(&text, sum, false))
+			require.NoError(t, cli.PrintSummary(&text, sum, false))
 			require.Contains(t, text.String(), "without a turn to go back to: "+c.cause)
 		})
 	}

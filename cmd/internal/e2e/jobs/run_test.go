@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -9,34 +9,33 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
 )
 
-const quickstart = "../examples/quickstart.yaml"
-
 func TestQuickstartEndsWithFilesAndASummary(t *testing.T) {
 	dir := newDir(t)
 	code, out, errs := focus(t, "run", quickstart, "--out", dir, "--set", "tasks.count=3", "--set", "search.size=4")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	for _, want := range []string{"rollouts    12 in 3 groups", "reward ", "mean ", "tokens/s", "files       " + dir, "verified    digest "} {
 		require.Contains(t, out, want)
 	}
 	code, verified, errs := focus(t, "verify", dir)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, verified, "every row is whole, exact, and trains at most once")
 
 	code, seen, errs := focus(t, "inspect", dir)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, seen, "calculator")
 	run, err := dataset.Read(dir)
 	require.NoError(t, err)
 	for s, err := range run.Samples() {
 		require.NoError(t, err)
 		code, one, errs := focus(t, "inspect", dir, string(s.RolloutID))
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		require.Contains(t, one, "<tool_call>", "ids are shown as text")
 		break
 	}
@@ -62,7 +61,7 @@ func TestDigestDependsOnlyOnTheJob(t *testing.T) {
 }
 
 func TestEveryExampleRuns(t *testing.T) {
-	files, err := filepath.Glob("../examples/*.yaml")
+	files, err := filepath.Glob(repository + "/examples/*.yaml")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(files), 3)
 	for _, f := range files {
@@ -125,12 +124,12 @@ func TestVerifyLooksAtTheRunFile(t *testing.T) {
 	for _, bad := range []string{"{", "null", strings.Replace(string(good), `"run_id": "`, `"run_id": "x`, 1), strings.Replace(string(good), `"count": 1`, `"count": 2`, 1)} {
 		require.NoError(t, os.WriteFile(path, []byte(bad), 0o600))
 		code, out, _ := focus(t, "verify", dir)
-		require.Equal(t, ExitProblems, code, bad)
+		require.Equal(t, cmd.ExitProblems, code, bad)
 		require.Contains(t, out, "run.json")
 	}
 	require.NoError(t, os.Remove(path))
 	code, out, _ := focus(t, "verify", dir)
-	require.Equal(t, ExitProblems, code)
+	require.Equal(t, cmd.ExitProblems, code)
 	require.Contains(t, out, "run.json")
 }
 
@@ -144,7 +143,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 	b[len(b)/2] ^= 1
 	require.NoError(t, os.WriteFile(shards[0], b, 0o600))
 	code, out, _ := focus(t, "verify", dir)
-	require.Equal(t, ExitProblems, code)
+	require.Equal(t, cmd.ExitProblems, code)
 	require.Contains(t, out, "samples-000000.arrows")
 	require.Contains(t, out, "NOT verified")
 }
@@ -208,7 +207,7 @@ func TestBadInput(t *testing.T) {
 				args = append(args, "--out", dir)
 			}
 			code, out, errs := focus(t, args...)
-			require.Equal(t, ExitRefused, code, "%s%s", out, errs)
+			require.Equal(t, cmd.ExitRefused, code, "%s%s", out, errs)
 			require.Contains(t, errs, tc.want)
 			require.Equal(t, 1, strings.Count(errs, "\n"), "one line: %q", errs)
 			require.NoDirExists(t, dir, "nothing was started")
@@ -218,11 +217,11 @@ func TestBadInput(t *testing.T) {
 
 func TestSchemaAndVersion(t *testing.T) {
 	code, out, _ := focus(t, "schema")
-	require.Equal(t, ExitDone, code)
+	require.Equal(t, cmd.ExitDone, code)
 	for _, want := range []string{`"max_steps"`, `"vllm"`, `"segments"`, `"$schema"`} {
 		require.Contains(t, out, want)
 	}
 	code, out, _ = focus(t, "version", "--json")
-	require.Equal(t, ExitDone, code)
+	require.Equal(t, cmd.ExitDone, code)
 	require.Contains(t, out, `"format": 5`)
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bufio"
@@ -21,6 +21,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/bench/fake"
+	"focus/cmd"
 	"focus/cmd/internal/run/cluster"
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/job"
@@ -117,7 +118,7 @@ func TestPicturesGiveOneDigestOnEveryWay(t *testing.T) {
 			require.NoError(t, g.server.Close())
 			assert.Equal(t, want, g.ran(file, newDir(t), "--reuse", plain).Verified.Digest, "reused without a server")
 			code, out, errs := g.focus(t.Context(), "replay", plain, string(rows[0].RolloutID))
-			require.Equal(t, ExitDone, code, errs)
+			require.Equal(t, cmd.ExitDone, code, errs)
 			assert.Contains(t, out, "Look:[picture "+rows[0].Pictures[0].SHA256+"] what is it?")
 		})
 	}
@@ -134,7 +135,7 @@ func TestLoggedPicturesOfAWorkerReachTheOwner(t *testing.T) {
 	// Only the log names the picture of a last observation. Without it, the environment would play again.
 	played := g.steps.Load()
 	code, _, errs := g.focus(t.Context(), "replay", dir, string(samplesIn(t, dir)[0].RolloutID))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Equal(t, played, g.steps.Load())
 
 	require.NoError(t, g.server.Close())
@@ -237,7 +238,7 @@ func TestAPictureThatCannotBeSeenStopsTheJob(t *testing.T) {
 		for _, g.textTasks = range []bool{false, true} {
 			dir := newDir(t)
 			code, _, errs := g.focus(t.Context(), "run", g.job(c.keys), "--quiet", "--out", dir, "--set", c.set, "--set", "tasks.skip_bad_rows=true", "--set", "agent.max_tokens=4")
-			require.Equal(t, ExitRefused, code, "%s, %t: %s", name, g.textTasks, errs)
+			require.Equal(t, cmd.ExitRefused, code, "%s, %t: %s", name, g.textTasks, errs)
 			require.Contains(t, errs, c.want, name)
 			run, err := dataset.Read(dir)
 			require.Equal(t, g.textTasks, err == nil, "%s: a picture in the first task refuses the job before it begins", name)
@@ -255,15 +256,15 @@ func TestAValueModelMustSayThatItReadsPictures(t *testing.T) {
 	slowtest.Mark(t)
 	g := newGallery(t)
 	g.textTasks = true
-	for reads, want := range map[bool]int{false: ExitRefused, true: ExitDone} {
+	for reads, want := range map[bool]int{false: cmd.ExitRefused, true: cmd.ExitDone} {
 		r := g.registry()
-		RegisterValue(r, "own", "", func(struct{}) (ValueModel, error) {
-			return ValueModel{ReadsPictures: reads, Values: func(_ context.Context, s []rollout.State) []*float64 {
+		cmd.RegisterValue(r, "own", "", func(struct{}) (cmd.ValueModel, error) {
+			return cmd.ValueModel{ReadsPictures: reads, Values: func(_ context.Context, s []rollout.State) []*float64 {
 				return slices.Repeat([]*float64{new(0.5)}, len(s))
 			}}, nil
 		})
 		var errs strings.Builder
-		code := Run(t.Context(), r, []string{"run", g.job(galleryTree + "\nvalue: own"), "--quiet", "--out", newDir(t)}, io.Discard, &errs)
+		code := cmd.Run(t.Context(), r, []string{"run", g.job(galleryTree + "\nvalue: own"), "--quiet", "--out", newDir(t)}, io.Discard, &errs)
 		require.Equal(t, want, code, errs.String())
 	}
 }
@@ -273,7 +274,7 @@ func TestTooManyPicturesGiveNoReward(t *testing.T) {
 	g := newGallery(t)
 	g.many = picture.MaxInRollout
 	code, _, errs := g.focus(t.Context(), "run", g.job("search: {kind: group, size: 1}"), "--quiet", "--out", newDir(t))
-	require.Equal(t, ExitGaveUp, code, errs)
+	require.Equal(t, cmd.ExitGaveUp, code, errs)
 	require.Contains(t, errs, "the prompt has 501 pictures")
 }
 
@@ -366,7 +367,7 @@ func TestTheJudgeSeesThePictures(t *testing.T) {
 	}))
 	defer blind.Close()
 	code, _, errs := g.focus(t.Context(), "run", file, "--quiet", "--out", newDir(t), "--set", "search.judge.url="+blind.URL)
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	require.Contains(t, errs, "use a judge that sees them")
 }
 
@@ -384,7 +385,7 @@ func TestRolloutsStartAfterGivenTurnsWithPictures(t *testing.T) {
 	for _, name := range []string{"export.jsonl", "export.parquet"} {
 		export := filepath.Join(t.TempDir(), name)
 		code, _, errs := g.focus(t.Context(), "export", first, "--out", export)
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		assert.Equal(t, want, g.ran(file, newDir(t), "--set", "tasks.start.from="+export).Verified.Digest, name)
 	}
 }
@@ -395,7 +396,7 @@ func (g *gallery) serveJob(file, dir string) (call func(method, path, body strin
 	ctx, stop := context.WithCancel(t.Context())
 	from, to := io.Pipe()
 	ended := make(chan int)
-	go func() { ended <- Run(ctx, g.registry(), []string{"job", file, "--out", dir}, to, io.Discard) }()
+	go func() { ended <- cmd.Run(ctx, g.registry(), []string{"job", file, "--out", dir}, to, io.Discard) }()
 	line, err := bufio.NewReader(from).ReadBytes('\n')
 	require.NoError(t, err)
 	var at struct{ URL, Key string }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 	"focus/policy/tinylm"
 )
@@ -34,7 +35,7 @@ func viewed(t *testing.T, path string, args ...string) (html, printed string) {
 		base, key, _ := strings.Cut(at, "?key=")
 		html = page(t, base+path, key)
 	}}
-	require.Equal(t, ExitDone, Run(ctx, Builtin(), append([]string{"view", "--addr=127.0.0.1:0"}, args...), io.Discard, errs))
+	require.Equal(t, cmd.ExitDone, cmd.Run(ctx, cmd.Builtin(), append([]string{"view", "--addr=127.0.0.1:0"}, args...), io.Discard, errs))
 	return html, errs.text.String()
 }
 
@@ -67,7 +68,7 @@ func TestViewAndInspectFindTheTokenizerOfARun(t *testing.T) {
 	saveModel(t, model, 2)
 	require.Contains(t, allPrinted(t, "inspect", dir, id), unknown, "the folder has another model now")
 	code, _, errs := focus(t, "inspect", dir, id, "--tokenizer", model)
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	html, printed := viewed(t, path, dir, "--tokenizer", model)
 	require.Contains(t, html, unknown)
 	require.Contains(t, printed, "is not used for "+dir)

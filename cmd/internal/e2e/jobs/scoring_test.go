@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -30,8 +31,8 @@ func inRooms(t *testing.T, command, dir string, more ...string) (code int, print
 	t.Helper()
 	slowtest.Mark(t)
 	needPython(t)
-	r := Builtin()
-	RegisterPolicy(r, "random", "", func(none) (policy.Policy, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "random", "", func(none) (policy.Policy, error) {
 		return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 			reply := []string{"up", "down"}[uint64(c.Sampling.Seed)%2]
 			if !strings.HasSuffix(c.Text(), roomsOpening) {
@@ -52,14 +53,14 @@ func inRooms(t *testing.T, command, dir string, more ...string) (code int, print
 		}
 	}
 	var out, errs bytes.Buffer
-	code = Run(t.Context(), r, args, &out, &errs)
+	code = cmd.Run(t.Context(), r, args, &out, &errs)
 	return code, out.String() + errs.String()
 }
 
 func roomRows(t *testing.T, dir string, more ...string) []*dataset.Sample {
 	t.Helper()
 	code, printed := inRooms(t, "run", dir, more...)
-	require.Equal(t, ExitDone, code, printed)
+	require.Equal(t, cmd.ExitDone, code, printed)
 	require.NotRegexp(t, `(credit|value)_raised`, printed)
 	return samplesIn(t, dir)
 }
@@ -106,7 +107,7 @@ func TestScoringGiGPOEqualsThatOfItsAuthors(t *testing.T) {
 	var theirs map[string]map[string][]float32
 	require.NoError(t, json.Unmarshal(text, &theirs))
 	for _, args := range []string{"{}", "{scale: true, gamma: 0.5, step_weight: 2}"} {
-		rows := roomRows(t, newDir(t), "credit={path: ../examples/methods/gigpo.py, args: "+args+"}")
+		rows := roomRows(t, newDir(t), "credit={path: "+repository+"/examples/methods/gigpo.py, args: "+args+"}")
 		var group []string
 		for _, s := range rows {
 			group = append(group, roomMoves(s))
@@ -198,11 +199,11 @@ func TestScoringErrorsNameTheirLine(t *testing.T) {
 		section, body, want string
 		code                int
 	}{
-		{"credit", "return [0]", `advantages in \S*mine.py:1: it has returned a list of 1 for the 8 rollouts`, ExitRefused},
-		{"credit", "return [[0] * 9] * 8", `stopped: .*mine.py:1: it has returned a list of 9 for the \d turns of rollouts\[0\]`, ExitGaveUp},
-		{"credit", "x.reverse(); return [0] * 8", `mine.py:1: it has changed a list`, ExitRefused},
-		{"value", "return [n.reward for n in x]", "value in \\S*mine.py:2: a Node has no `reward`", ExitRefused},
-		{"value", "while True: pass", `value in \S*mine.py:2: the call took longer than 0.2 s \(value.limit\)`, ExitRefused},
+		{"credit", "return [0]", `advantages in \S*mine.py:1: it has returned a list of 1 for the 8 rollouts`, cmd.ExitRefused},
+		{"credit", "return [[0] * 9] * 8", `stopped: .*mine.py:1: it has returned a list of 9 for the \d turns of rollouts\[0\]`, cmd.ExitGaveUp},
+		{"credit", "x.reverse(); return [0] * 8", `mine.py:1: it has changed a list`, cmd.ExitRefused},
+		{"value", "return [n.reward for n in x]", "value in \\S*mine.py:2: a Node has no `reward`", cmd.ExitRefused},
+		{"value", "while True: pass", `value in \S*mine.py:2: the call took longer than 0.2 s \(value.limit\)`, cmd.ExitRefused},
 	} {
 		name := strings.Replace(c.section, "credit", "advantages", 1)
 		keys := c.section + "={path: "
@@ -227,7 +228,7 @@ def value(nodes):
 `)
 	dir := newDir(t)
 	code, printed := inRooms(t, "run", dir, "tasks.count=12", "search.size=1", "credit="+file, "value="+file, "run.retries=-1", "run.give_up_after=-1")
-	require.Equal(t, ExitDone, code, printed)
+	require.Equal(t, cmd.ExitDone, code, printed)
 	require.Regexp(t, `advantages in \S*mine.py:1: it has returned nan for rollouts\[0\]`, printed)
 	require.Regexp(t, `value in \S*mine.py:3: it has returned nan`, printed)
 	got := map[string]bool{}
@@ -287,7 +288,7 @@ func TestAMissingPythonFileIsNoKey(t *testing.T) {
 	} {
 		code, printed := inRooms(t, "run", newDir(t), key)
 		require.Contains(t, printed, "job.yaml: "+want)
-		require.Equal(t, ExitRefused, code)
+		require.Equal(t, cmd.ExitRefused, code)
 	}
 }
 

@@ -1,10 +1,11 @@
-package cmd
+package jobs
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 )
 
@@ -44,7 +45,7 @@ func TestBadScriptsAreNamed(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			code, _, errs := focus(t, "run", scriptedJob(t, c.script), "--out", newDir(t))
-			require.NotEqual(t, ExitDone, code)
+			require.NotEqual(t, cmd.ExitDone, code)
 			require.Contains(t, errs, c.want)
 			require.Contains(t, errs, "replies.yaml")
 		})

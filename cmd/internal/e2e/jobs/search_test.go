@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -24,7 +25,7 @@ import (
 // searchExamples are the job files of examples/search by name.
 func searchExamples(t *testing.T) map[string]string {
 	t.Helper()
-	files, err := filepath.Glob("../examples/search/*.yaml")
+	files, err := filepath.Glob(repository + "/examples/search/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	out := map[string]string{}
@@ -37,20 +38,20 @@ func searchExamples(t *testing.T) map[string]string {
 // Every strategy has an example with its name.
 func TestEveryStrategyHasAnExample(t *testing.T) {
 	files := searchExamples(t)
-	for _, kind := range Builtin().Strategies.Kinds() {
+	for _, kind := range cmd.Builtin().Strategies.Kinds() {
 		if kind == "python" {
 			continue // its examples are in the gallery of methods
 		}
 		file, ok := files[kind]
 		require.Truef(t, ok, "examples/search has no %s.yaml", kind)
-		plan, err := job.Load(Builtin(), file, nil)
+		plan, err := job.Load(cmd.Builtin(), file, nil)
 		require.NoError(t, err)
 		require.Equal(t, kind, plan.Config.Search.Kind)
-		s, err := Builtin().Strategies.Build(job.Deps{}, plan.Config.Search)
+		s, err := cmd.Builtin().Strategies.Build(job.Deps{}, plan.Config.Search)
 		require.NoError(t, err)
 		require.Equal(t, kind, s.Name)
 		want := cmp.Or(s.Credit, "grpo")
-		require.True(t, Builtin().Estimators.Has(want))
+		require.True(t, cmd.Builtin().Estimators.Has(want))
 		require.Equal(t, want, plan.Config.Credit.Kind, "the example takes what goes with its strategy")
 	}
 }
@@ -104,8 +105,8 @@ func TestTreesAreTheSameForAnyNumberOfWorkers(t *testing.T) {
 			for _, workers := range []int{1, 5, 200} {
 				dir := newDir(t)
 				synctest.Test(t, func(t *testing.T) {
-					r := Builtin()
-					RegisterPolicy(r, "paced", "", func(none) (policy.Policy, error) { return scripted.New(paced), nil })
+					r := cmd.Builtin()
+					cmd.RegisterPolicy(r, "paced", "", func(none) (policy.Policy, error) { return scripted.New(paced), nil })
 					plan, err := job.Parse(r, file, text, []string{"policy={kind: paced}", "tasks.count=3", fmt.Sprintf("run.concurrency=%d", workers)})
 					require.NoError(t, err)
 					live, err := plan.Open(t.Context())

@@ -1,10 +1,12 @@
-package cmd
+package jobs
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
@@ -13,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/cmd/internal/serve"
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -29,24 +31,19 @@ func overServer(url string) []string {
 	return []string{quickstart, "--set", "policy={kind: vllm, url: " + url + ", tokenizer: " + modelDir + ", retries: 0}", "--set", "run.retries=-1"}
 }
 
-// served starts the server of `focus serve`.
+// served runs `focus serve` until the test ends, and returns its address.
 func served(t *testing.T) string {
 	t.Helper()
-	srv := httptest.NewServer(servedHandler(t))
-	t.Cleanup(srv.Close)
-	return srv.URL
-}
-
-func servedHandler(t *testing.T) http.Handler {
-	t.Helper()
-	p, err := tinylm.NewPolicy(tinylm.PolicyConfig{})
-	require.NoError(t, err)
-	tok, err := newTinyTokenizer("")
-	require.NoError(t, err)
-	h, err := serve.New(serveConfig(p, tok, "tinylm", 0, 0), tinyBackend{p})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, p.Close()) })
-	return h
+	printed, stderr := io.Pipe()
+	code := make(chan int)
+	go func() {
+		code <- cmd.Run(t.Context(), cmd.Builtin(), []string{"serve", "--addr", "127.0.0.1:0"}, io.Discard, stderr)
+	}()
+	t.Cleanup(func() { require.Equal(t, cmd.ExitDone, <-code) })
+	line, err := bufio.NewReader(printed).ReadString('\n')
+	require.NoError(t, errors.Join(err, printed.Close()))
+	require.Contains(t, line, "serving tinylm on http://")
+	return strings.Fields(line)[3]
 }
 
 // A job gives the same token ids and logprobs through `focus serve` as with the embedded
@@ -141,7 +138,7 @@ func TestUnusableServersAreRefused(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := newDir(t)
 			code, out, errs := focus(t, append([]string{"run", "--quiet", "--out", dir}, overServer(tc.url)...)...)
-			require.Equal(t, ExitRefused, code, "%s%s", out, errs)
+			require.Equal(t, cmd.ExitRefused, code, "%s%s", out, errs)
 			require.Contains(t, errs, tc.want)
 			require.Contains(t, errs, "policy: vllm server "+tc.url, "key and server are named")
 			require.Equal(t, 1, strings.Count(errs, "\n"), "one line: %q", errs)
@@ -260,7 +257,7 @@ func TestZeroLogprobsDuringAJob(t *testing.T) {
 			defer func() { require.NoError(t, srv.Close()) }()
 			dir := newDir(t)
 			code, out, errs := focus(t, append(append([]string{"run"}, overServer(srv.URL)...), "--quiet", "--out", dir, "--set", "run.concurrency=4")...)
-			require.Equal(t, ExitGaveUp, code, "%s%s", out, errs)
+			require.Equal(t, cmd.ExitGaveUp, code, "%s%s", out, errs)
 			require.Contains(t, errs, "bad_reply")
 			require.Contains(t, errs, "do not come from the model")
 			report, err := dataset.Verify(dir)
@@ -289,7 +286,7 @@ func TestUnreadCallsAreReported(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, srv.Close()) }()
 	code, out, errs := focus(t, append(append([]string{"run"}, overServer(srv.URL)...), "--quiet", "--out", newDir(t), "--set", "tasks.count=2")...)
-	require.Equal(t, ExitDone, code, "%s%s", out, errs)
+	require.Equal(t, cmd.ExitDone, code, "%s%s", out, errs)
 	require.Equal(t, 1, strings.Count(errs, "warning: "), errs)
 	require.Contains(t, errs, `One such reply: "[submit(answer=1)]<|im_end|>"`)
 	require.Contains(t, errs, "perhaps pythonic")
@@ -300,5 +297,5 @@ func TestServeStopsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out, errs strings.Builder
-	require.Equal(t, ExitDone, Run(ctx, Builtin(), []string{"serve", "--addr", "127.0.0.1:0"}, &out, &errs), errs.String())
+	require.Equal(t, cmd.ExitDone, cmd.Run(ctx, cmd.Builtin(), []string{"serve", "--addr", "127.0.0.1:0"}, &out, &errs), errs.String())
 }

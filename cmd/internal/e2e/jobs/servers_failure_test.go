@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"io"
@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 )
 
@@ -21,12 +22,12 @@ func TestResumeWithAnEditedCommandIsRefused(t *testing.T) {
 		require.NoError(t, os.WriteFile(script, []byte(`while read -r line; do printf '%s\n' '{"scores":[`+score+`]}'; done`), 0o600))
 	}
 	write(`{"error":"No module named \"absent\""}`)
-	file := jobFile(t, "tasks: {path: ../examples/questions/tasks.jsonl, count: 2}\npolicy: tinylm\nsearch: {kind: group, size: 1}\n"+
+	file := jobFile(t, "tasks: {path: "+repository+"/examples/questions/tasks.jsonl, count: 2}\npolicy: tinylm\nsearch: {kind: group, size: 1}\n"+
 		"agent: {max_tokens: 2}\nreward: {kind: command, on_error: zero, command: [sh, "+script+"]}\n")
 	status, _, errs := focus(t, "run", file, "--out", dir)
-	require.Equal(t, ExitGaveUp, status, errs)
+	require.Equal(t, cmd.ExitGaveUp, status, errs)
 	status, _, errs = focus(t, "run", file, "--out", dir, "--resume", "--set", "reward.timeout=5m", "--set", "reward.workers=1")
-	require.Equal(t, ExitGaveUp, status, "the time limit and the workers may change: %s", errs)
+	require.Equal(t, cmd.ExitGaveUp, status, "the time limit and the workers may change: %s", errs)
 	write("100")
 	status, _, errs = focus(t, "run", file, "--out", dir, "--resume")
 	require.NotZero(t, status)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/env"
@@ -59,10 +60,10 @@ func (c *countingJob) reply(_ context.Context, call scripted.Call) ([]rollout.To
 	return append(scripted.Encode(reply[len(text)-end:]), scripted.IMEnd), nil
 }
 
-func (c *countingJob) registry() *Registry {
-	r := Builtin()
-	RegisterEnv(r, "lists", "lists of words", func(none) (env.Env, error) { return &envtest.Replayed{}, nil })
-	RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) { return scripted.New(c.reply), nil })
+func (c *countingJob) registry() *cmd.Registry {
+	r := cmd.Builtin()
+	cmd.RegisterEnv(r, "lists", "lists of words", func(none) (env.Env, error) { return &envtest.Replayed{}, nil })
+	cmd.RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) { return scripted.New(c.reply), nil })
 	return r
 }
 

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
+	"focus/cmd/internal/cli"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/training"
 	"focus/dataset"
@@ -61,9 +63,9 @@ func newLists(t *testing.T, conversations ...any) *lists {
 }
 
 func (l *lists) plan(set ...string) (*job.Plan, error) {
-	r := Builtin()
-	RegisterEnv(r, "lists", "lists of words", func(none) (env.Env, error) { return &l.env, nil })
-	RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) {
+	r := cmd.Builtin()
+	cmd.RegisterEnv(r, "lists", "lists of words", func(none) (env.Env, error) { return &l.env, nil })
+	cmd.RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) {
 		return scripted.New(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 			if l.stop != nil {
 				l.stop(l.asked.Add(1))
@@ -139,7 +141,7 @@ func TestSummaryAndReuseKnowOfStarts(t *testing.T) {
 	sum, _, err := l.run(t.Context(), out)
 	require.NoError(t, err)
 	var text strings.Builder
-	require.NoError(t, printSummary(&text, sum, false))
+	require.NoError(t, cli.PrintSummary(&text, sum, false))
 	require.Contains(t, text.String(), "with mean reward 7.000; no rollout from the root has a reward")
 
 	plan, err := l.plan()
@@ -291,7 +293,7 @@ func TestStartsAreRefusedWithAReason(t *testing.T) {
 // The runs of the releases had the bundled model, and the script has another tokenizer.
 func TestStartsFromEarlierRuns(t *testing.T) {
 	slowtest.Mark(t)
-	const released = "testdata/released/"
+	const released = releasedRuns + "/"
 	sources := []string{released + "v1", released + "v2", released + "v3"}
 	for _, name := range []string{"solved.jsonl", "solved.parquet"} {
 		file := filepath.Join(t.TempDir(), name)
@@ -340,8 +342,8 @@ func TestStartsInATerminal(t *testing.T) {
 	}
 	row, err := json.Marshal(map[string]any{"id": "t", "prompt": "Go.", "test": `[ "$(cat n)" = "$(seq 3)" ]`, "demo": demo})
 	require.NoError(t, err)
-	r := Builtin()
-	RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) {
 		return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 			reply := "Done."
 			if n := strings.Count(c.Text(), "<|im_start|>tool"); n < 3 {

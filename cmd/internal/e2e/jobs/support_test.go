@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"io"
@@ -19,7 +19,7 @@ import (
 func TestSupportExample(t *testing.T) {
 	slowtest.Mark(t)
 	needPython(t)
-	job, err := filepath.Abs("../examples/support/job.yaml")
+	job, err := filepath.Abs(repository + "/examples/support/job.yaml")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	var asked atomic.Int64

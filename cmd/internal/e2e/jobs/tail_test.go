@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bufio"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 )
@@ -24,7 +25,7 @@ func TestTailOfACompleteRun(t *testing.T) {
 	dir := newDir(t)
 	sum := ran(t, quickstart, "--out", dir, "--set", "tasks.count=3", "--set", "search.size=4")
 	code, out, errs := focus(t, "tail", dir, "--json")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Empty(t, errs)
 	tasks, rollouts, tokens := map[string]bool{}, 0, 0
 	for line := range strings.Lines(out) {
@@ -38,12 +39,12 @@ func TestTailOfACompleteRun(t *testing.T) {
 	require.EqualValues(t, sum.Tokens, tokens)
 
 	code, out, errs = focus(t, "tail", dir)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Equal(t, 3, strings.Count(out, "\n"))
 	require.Regexp(t, `(?m)^calculator-1-0: 4 rollouts, reward mean \d\.\d{3}, above 0.5 in \d, \d+ tokens$`, out)
 
 	code, _, errs = focus(t, "tail", t.TempDir())
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "manifest.json")
 }
 
@@ -57,7 +58,7 @@ func TestTailOfAnOpenRun(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, bytes.Replace(manifest, []byte(`"complete"`), []byte(`"open"`), 1), 0o600))
 
 	code, out, errs := focus(t, "tail", dir)
-	require.Equal(t, ExitDone, code)
+	require.Equal(t, cmd.ExitDone, code)
 	require.Equal(t, 2, strings.Count(out, "\n"))
 	require.Contains(t, errs, "--resume", "its process was killed")
 
@@ -68,7 +69,7 @@ func TestTailOfAnOpenRun(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	lines := &untilLines{left: 2, then: cancel}
-	require.Equal(t, ExitInterrupt, Run(ctx, Builtin(), []string{"tail", dir}, lines, io.Discard))
+	require.Equal(t, cmd.ExitInterrupt, cmd.Run(ctx, cmd.Builtin(), []string{"tail", dir}, lines, io.Discard))
 	require.Zero(t, lines.left)
 }
 

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -99,7 +99,7 @@ func BenchmarkTaskFolders(b *testing.B) {
 	program := os.Getenv("FOCUS")
 	if program == "" {
 		program = filepath.Join(b.TempDir(), "focus")
-		out, err := exec.Command("go", "build", "-o", program, "./focus").CombinedOutput()
+		out, err := exec.Command("go", "build", "-o", program, "focus/cmd/focus").CombinedOutput()
 		require.NoError(b, err, string(out))
 	}
 	for _, j := range []folderJob{

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/internal/picture/picturetest"
 	"focus/internal/slowtest"
@@ -22,7 +23,7 @@ import (
 )
 
 // pictureSets has the files that Hugging Face datasets wrote.
-const pictureSets = "../dataset/taskfile/testdata/pictures/"
+const pictureSets = repository + "/dataset/taskfile/testdata/pictures/"
 
 // fileJob returns a job that has its tasks among keys.
 func (g *gallery) fileJob(keys string) string {
@@ -85,7 +86,7 @@ func TestADataSetWithPicturesPlaysAsPublished(t *testing.T) {
 			rows := samplesIn(t, dir)
 			last := rows[len(rows)-1]
 			code, out, errs := g.focus(t.Context(), "replay", dir, string(last.RolloutID))
-			require.Equal(t, ExitDone, code, errs)
+			require.Equal(t, cmd.ExitDone, code, errs)
 			assert.Contains(t, out, last.Pictures[0].SHA256)
 		})
 	}
@@ -95,7 +96,7 @@ func TestTasksShowsPictures(t *testing.T) {
 	tasks, err := filepath.Abs(pictureSets + "geometry3k.parquet")
 	require.NoError(t, err)
 	code, out, errs := focus(t, "tasks", jobFile(t, "{tasks: "+tasks+", reward: exact, policy: tinylm}"))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.Regexp(t, `(?m)^pictures +images$`, out)
 	assert.Contains(t, out, "Is [picture 8×6] like [picture 8×6]?")
 }
@@ -107,7 +108,7 @@ func TestATextModelIsRefusedAlsoIfTheFirstRowIsText(t *testing.T) {
 	tasks := writeFile(t, folder, "tasks.jsonl", []byte(`{"prompt": "p", "answer": 1}`+"\n"+`{"prompt": "q", "answer": 1, "screenshot": "a.png"}`))
 	file, dir := jobFile(t, "{tasks: {path: "+tasks+", skip_bad_rows: true}, reward: exact, policy: tinylm, agent: {max_tokens: 1}}"), newDir(t)
 	code, _, errs := focus(t, "run", file, "--quiet", "--out", dir)
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	assert.Contains(t, errs, "policy: the task at "+tasks+":2 has a picture")
 	assert.NoDirExists(t, dir)
 
@@ -118,7 +119,7 @@ func TestATextModelIsRefusedAlsoIfTheFirstRowIsText(t *testing.T) {
 	file, dir = g.fileJob("reward: exact\ntasks: {path: "+tasks+"}"), newDir(t)
 	g.ran(file, dir, "--set", "tasks.ignore_media=true")
 	code, _, errs = g.focus(t.Context(), "run", file, "--quiet", "--out", dir, "--resume")
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	assert.Contains(t, errs, "or set tasks.ignore_media: true")
 }
 
@@ -141,7 +142,7 @@ func TestAPictureFileThatChanges(t *testing.T) {
 			other := picturetest.PNG(t, 64, 64, 9)
 			writeFile(t, folder, "1.png", other)
 			code, _, errs := g.focus(t.Context(), "run", file, "--quiet", "--out", resumed, "--resume")
-			require.Equal(t, ExitBroke, code, errs)
+			require.Equal(t, cmd.ExitBroke, code, errs)
 			require.Contains(t, errs, "tasks.jsonl:2: a picture")
 
 			asked := g.requests()
@@ -178,7 +179,7 @@ func TestEvalTellsProblemsApartByTheirPictures(t *testing.T) {
 		rows = fmt.Appendf(rows, `{"prompt": "Look", "answer": 1, "image": %q}`+"\n", base64.StdEncoding.EncodeToString(picturetest.PNG(t, 64, 64, i)))
 	}
 	code, out, errs := g.focus(t.Context(), "eval", g.fileJob("reward: exact\ntasks: "+writeFile(t, t.TempDir(), "tasks.jsonl", rows)), "--json", "--quiet")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.Contains(t, out, `"problems": 2`)
 }
 

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/slowtest"
 	"focus/policy/render"
@@ -61,7 +62,7 @@ func TestVariablesOfRowsAndSources(t *testing.T) {
 	require.Equal(t, want, promptHeads(t, dir))
 
 	code, out, errs := focus(t, "export", dir, "--keep-truncated")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	exported := map[string]string{}
 	for line := range strings.Lines(out) {
 		row := gjson.Parse(line)
@@ -90,7 +91,7 @@ func TestWrongVariablesOfTasks(t *testing.T) {
 		rows := textFile(t, "t.jsonl", rowWith("1", c.row)+rowWith("2", "{}"))
 		file := variablesJob(t, fmt.Sprintf("tasks: {path: %s, chat_template_kwargs: %s}", rows, c.source))
 		code, _, errs := focus(t, "run", file, "--out", newDir(t))
-		require.Equal(t, ExitRefused, code, errs)
+		require.Equal(t, cmd.ExitRefused, code, errs)
 		require.Regexp(t, c.want, errs)
 		if c.row != "null" {
 			dir := newDir(t)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/policy/server"
@@ -152,8 +153,8 @@ func TestTeacherScoresEveryShape(t *testing.T) {
 		{"tools", []string{quickstart}},
 		{"a tree", []string{quickstart, "--set", "search={kind: spo-tree, widths: [2, 2]}"}},
 		{"folds", []string{quickstart, "--set", "context={kind: summarize, trigger: {kind: prompt_tokens, max: 150}, max_reply_tokens: 8}"}},
-		{"segments", []string{"../examples/countdown.yaml", "--set", "search={kind: spo-tree, widths: [2, 2]}"}},
-		{"prefill", []string{"../examples/questions/job.yaml", "--set", "reward=[]", "--set", "tasks={prefill: true, count: 1, path: " +
+		{"segments", []string{repository + "/examples/countdown.yaml", "--set", "search={kind: spo-tree, widths: [2, 2]}"}},
+		{"prefill", []string{repository + "/examples/questions/job.yaml", "--set", "reward=[]", "--set", "tasks={prefill: true, count: 1, path: " +
 			textFile(t, "begun.jsonl", `{"prompt": [{"role": "user", "content": "3 5"}, {"role": "assistant", "content": "3"}]}`) + "}"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -178,7 +179,7 @@ func TestTeacherScoresEveryShape(t *testing.T) {
 func TestDistillNeedsNoRewardAndNoSpread(t *testing.T) {
 	file, dir := taughtJob(t, "{hint: solution}"), newDir(t)
 	code, out, errs := focus(t, "run", file, "--out", dir, "--set", "search.size=1")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.NotRegexp(t, "zero variance|unscored|without a reward|learns nothing", out+errs)
 	for _, s := range samplesIn(t, dir) {
 		assert.Nil(t, s.Reward)
@@ -192,7 +193,7 @@ func TestDistillIsAddedToTheAdvantageOfAReward(t *testing.T) {
 	f := newFakeTeacher(t, 1)
 	play := func(sets ...string) []*dataset.Sample {
 		dir := newDir(t)
-		args := []string{"../examples/train/job.yaml", "--out", dir, "--set", "tasks.count=4"}
+		args := []string{repository + "/examples/train/job.yaml", "--out", dir, "--set", "tasks.count=4"}
 		for _, set := range sets {
 			args = append(args, "--set", set)
 		}
@@ -235,7 +236,7 @@ func TestAHintThatThePolicyWouldReadIsRefused(t *testing.T) {
 	for _, column := range []string{"system_prompt", "input"} {
 		tasks := textFile(t, "tasks.jsonl", `{"instruction": "3 5", "`+column+`": "zebra 8"}`)
 		code, _, errs := focus(t, "run", taughtJob(t, "{hint: "+column+"}"), "--out", newDir(t), "--set", "tasks="+tasks)
-		assert.Equal(t, ExitRefused, code, column)
+		assert.Equal(t, cmd.ExitRefused, code, column)
 		assert.Contains(t, errs, "so the policy would read it too", column)
 	}
 }
@@ -250,7 +251,7 @@ func TestATeacherIsAskedNothingTwice(t *testing.T) {
 	all := f.next(func(answered int) bool { return answered == 3 })
 
 	code, _, errs := focus(t, "run", file, "--out", dir, "--set", "run={concurrency: 1, outage_wait: 1ms}")
-	require.Equal(t, ExitGaveUp, code, errs)
+	require.Equal(t, cmd.ExitGaveUp, code, errs)
 	assert.Contains(t, errs, "the teacher cannot score task")
 	failures := 0
 	before := f.next(func(int) bool { failures++; return failures <= 2 })
@@ -272,7 +273,7 @@ func TestATeacherIsAskedNothingTwice(t *testing.T) {
 
 	other.close()
 	code, _, errs = focus(t, "run", file, "--out", newDir(t), "--reuse", dir, "--set", "teacher.url="+other.url)
-	assert.Equal(t, ExitRefused, code, "the old answers are not those of a teacher at another address")
+	assert.Equal(t, cmd.ExitRefused, code, "the old answers are not those of a teacher at another address")
 	assert.Contains(t, errs, "no server answers")
 }
 
@@ -281,9 +282,9 @@ func TestResumeRefusesAnotherTeacher(t *testing.T) {
 	file, dir := taughtJob(t, f.section("retries: 0")), newDir(t)
 	f.next(func(int) bool { return true })
 	code, _, errs := focus(t, "run", file, "--out", dir, "--set", "run.outage_wait=-1s")
-	require.Equal(t, ExitGaveUp, code, errs)
+	require.Equal(t, cmd.ExitGaveUp, code, errs)
 	code, _, errs = focus(t, "run", file, "--out", dir, "--resume", "--set", "teacher.url="+other.url)
-	assert.NotEqual(t, ExitDone, code)
+	assert.NotEqual(t, cmd.ExitDone, code)
 	assert.Contains(t, errs, "teacher is not that of the run")
 }
 
@@ -293,7 +294,7 @@ func TestWarningWhenATeacherGetsOtherWeights(t *testing.T) {
 	f.rename("first")
 	f.next(func(int) bool { f.rename("second"); return false })
 	code, _, errs := focus(t, "run", taughtJob(t, f.section()), "--out", newDir(t), "--set", "run.concurrency=1")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.Contains(t, errs, "teacher no longer has the weights first")
 }
 
@@ -304,7 +305,7 @@ func TestWarningOfDistillAtAnotherTemperature(t *testing.T) {
 	for _, set := range [][2]string{{"1", "processed"}, {"2", "processed"}, {"2", "raw"}} {
 		dir := newDir(t)
 		code, _, errs := focus(t, "run", file, "--out", dir, "--set", "sampling.temperature="+set[0], "--set", "policy.logprobs="+set[1])
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		moves := slices.ContainsFunc(samplesIn(t, dir), func(s *dataset.Sample) bool { return max(slices.Max(s.Advantages), -slices.Min(s.Advantages)) > 0.01 })
 		assert.Equal(t, moves, strings.Contains(errs, "Set sampling.temperature to 1"), set)
 	}
@@ -330,7 +331,7 @@ func TestRowsBeyondTheTeachersWindowAreNotTrained(t *testing.T) {
 	f, dir := newFakeTeacher(t, 1), newDir(t)
 	tasks := textFile(t, "long.jsonl", `{"prompt": "3 5"}`+"\n"+`{"prompt": "`+strings.Repeat("7 ", window)+`"}`)
 	code, _, errs := focus(t, "run", taughtJob(t, f.section(fmt.Sprint("window: ", window))), "--out", dir, "--set", "tasks="+tasks)
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.Contains(t, errs, "teacher's window of 128 tokens")
 	var invalid []string
 	for _, s := range samplesIn(t, dir) {
@@ -362,12 +363,12 @@ func TestTeachersAreRefused(t *testing.T) {
 	} {
 		t.Run(c.set, func(t *testing.T) {
 			code, _, errs := focus(t, "run", file, "--out", newDir(t), "--set", c.set)
-			assert.Equal(t, ExitRefused, code, c.set)
+			assert.Equal(t, cmd.ExitRefused, code, c.set)
 			assert.Contains(t, errs, c.want, c.set)
 		})
 	}
 	code, _, errs := focus(t, "run", quickstart, "--out", newDir(t), "--set", "credit=distill")
-	assert.Equal(t, ExitRefused, code)
+	assert.Equal(t, cmd.ExitRefused, code)
 	assert.Contains(t, errs, "teacher: is missing")
 }
 
@@ -376,5 +377,5 @@ func TestEvaluationAsksNoTeacher(t *testing.T) {
 	f.close()
 	file := taughtJob(t, f.section())
 	code, _, errs := focus(t, "eval", file, "--set", "reward=exact", "--set", "mix=[{name: a}, {name: b, teacher: "+f.section()+"}]")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 }

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"net/http"
@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -40,7 +41,7 @@ func TestNoRowHasTheScoresOfASwappedTeacher(t *testing.T) {
 	dir := newDir(t)
 	args := []string{taughtJob(t, first.section("connections: 1")), "--out", dir, "--set", "teacher.url=" + front.URL, "--set", "run.concurrency=1"}
 	code, _, errs := focus(t, append([]string{"run"}, args...)...)
-	require.Equal(t, ExitGaveUp, code, errs)
+	require.Equal(t, cmd.ExitGaveUp, code, errs)
 	assert.Contains(t, errs, "no longer the teacher of the start")
 
 	first.next(nil)
@@ -78,7 +79,7 @@ func TestWarningsOfATeachersFormat(t *testing.T) {
 				require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600))
 			}
 			code, _, errs := focus(t, "run", taughtJob(t, "{kind: tinylm, model: "+folder+"}"), "--out", newDir(t), "--set", "tasks.count=1")
-			require.Equal(t, ExitDone, code, errs)
+			require.Equal(t, cmd.ExitDone, code, errs)
 			assert.Equal(t, c.end, strings.Contains(errs, end), errs)
 			assert.Equal(t, c.template, strings.Contains(errs, template), errs)
 		})

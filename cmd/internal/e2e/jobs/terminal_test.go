@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/internal/notice"
@@ -25,7 +26,7 @@ import (
 func TestTerminalExample(t *testing.T) {
 	slowtest.Mark(t)
 	sandboxtest.Need(t)
-	const file = "../examples/terminal/job.yaml"
+	const file = repository + "/examples/terminal/job.yaml"
 	dir := "sandbox.dir=" + t.TempDir()
 	require.EqualValues(t, 18, ran(t, file, "--out", newDir(t), "--set", dir, "--set", "policy=tinylm", "--set", "agent={max_steps: 4, max_tokens: 4}", "--set", "context=summarize").Scored)
 	code, _, errs := focus(t, "tasks", file, "--check", "--set", dir)
@@ -45,8 +46,8 @@ func TestTerminalTreeGoesOn(t *testing.T) {
 		play := func(stopAt int64) (job.Summary, error) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			r := Builtin()
-			RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) {
+			r := cmd.Builtin()
+			cmd.RegisterPolicy(r, "scripted", "a script", func(none) (policy.Policy, error) {
 				return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 					if asked.Add(1) == stopAt {
 						cancel()
@@ -105,7 +106,7 @@ func TestTasksWhoseReferenceFailsAreLeftOut(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 		}
 	}
-	job := []string{"../examples/terminal/job.yaml", "--set", "tasks=" + dir, "--set", "sandbox.dir=" + t.TempDir(), "--set", "policy=tinylm", "--set", "agent={max_steps: 4, max_tokens: 4}"}
+	job := []string{repository + "/examples/terminal/job.yaml", "--set", "tasks=" + dir, "--set", "sandbox.dir=" + t.TempDir(), "--set", "policy=tinylm", "--set", "agent={max_steps: 4, max_tokens: 4}"}
 
 	code, out, errs := focus(t, append([]string{"tasks", "--check"}, job...)...)
 	require.Equal(t, 2, code)

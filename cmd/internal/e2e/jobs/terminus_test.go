@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/env/reward"
 	"focus/internal/sandbox/sandboxtest"
@@ -27,8 +28,8 @@ func TestTerminus(t *testing.T) {
 	}
 	sandboxtest.Need(t)
 	var sampled atomic.Int64
-	r := Builtin()
-	RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) {
+	r := cmd.Builtin()
+	cmd.RegisterPolicy(r, "scripted", "", func(none) (policy.Policy, error) {
 		return scripted.NewWindow(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 			sampled.Add(1)
 			reply := `{"analysis": "a", "plan": "p", "commands": [], "task_complete": true}`
@@ -38,7 +39,7 @@ func TestTerminus(t *testing.T) {
 			return append(scripted.Encode(reply), scripted.IMEnd), nil
 		}, 30000), nil
 	})
-	RegisterReward(r, "names", "", func(none) (reward.Reward, error) { return naming(func() int { return 1 }), nil })
+	cmd.RegisterReward(r, "names", "", func(none) (reward.Reward, error) { return naming(func() int { return 1 }), nil })
 	tasks := filepath.Join(t.TempDir(), "tasks.jsonl")
 	var rows []byte
 	for _, want := range []string{"2", "3"} {
@@ -49,7 +50,7 @@ func TestTerminus(t *testing.T) {
 		"reward: names\nsearch: {kind: rewind, size: 1, branches: 2, solved_above: 1}\n", tasks, python)
 	var out bytes.Buffer
 	dir := newDir(t)
-	require.Equal(t, ExitDone, Run(t.Context(), r, []string{"run", "--quiet", "--out", dir, jobFile(t, text)}, &out, &out), &out)
+	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), r, []string{"run", "--quiet", "--out", dir, jobFile(t, text)}, &out, &out), &out)
 	require.Contains(t, out.String(), "4 reproduced their parent")
 
 	run, err := dataset.Read(dir)

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -6,20 +6,22 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/cmd"
 )
 
 // examples/train/train.py gives each round the next tasks, and measures on
 // held-out tasks. The rounds must not repeat each other, and training must not see the
 // problems of the measurement.
 func TestTrainingTasks(t *testing.T) {
-	const job = "../examples/train/job.yaml"
+	const job = repository + "/examples/train/job.yaml"
 	tasks := func(sets ...string) (ids, problems []string) {
 		args := []string{"tasks", job, "--jsonl"}
 		for _, set := range sets {
 			args = append(args, "--set", set)
 		}
 		code, out, errs := focus(t, args...)
-		require.Equal(t, ExitDone, code, errs)
+		require.Equal(t, cmd.ExitDone, code, errs)
 		for line := range strings.Lines(out) {
 			var task struct {
 				ID     string

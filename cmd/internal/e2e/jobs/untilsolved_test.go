@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd"
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/tally"
@@ -90,7 +91,7 @@ func checkCompared(t *testing.T, group []*walked) (tokens int64) {
 
 func (w *walker) focus(args ...string) string {
 	var out, errs strings.Builder
-	require.Equal(w.t, ExitDone, Run(w.t.Context(), w.registry(), args, &out, &errs), errs.String())
+	require.Equal(w.t, cmd.ExitDone, cmd.Run(w.t.Context(), w.registry(), args, &out, &errs), errs.String())
 	return out.String()
 }
 
@@ -203,7 +204,7 @@ func TestRepeatedRewindsRefuseKeysThatWouldDoNothing(t *testing.T) {
 		for _, one := range set {
 			args = append(args, "--set", one)
 		}
-		require.Equal(t, ExitRefused, Run(t.Context(), w.registry(), args, &out, &errs))
+		require.Equal(t, cmd.ExitRefused, cmd.Run(t.Context(), w.registry(), args, &out, &errs))
 		require.Contains(t, errs.String(), want)
 	}
 }
@@ -337,7 +338,7 @@ func TestABranchIsNotSparedForAMistakeThatItShares(t *testing.T) {
 
 func TestTheCreditMistakeWithoutAnybodyWhoNamesATurn(t *testing.T) {
 	code, _, errs := focus(t, "run", jobFile(t, "{tasks: {count: 1}, env: countdown, policy: tinylm, credit: mistake}"), "--out", newDir(t))
-	require.Equal(t, ExitRefused, code)
+	require.Equal(t, cmd.ExitRefused, code)
 	require.Contains(t, errs, "add credit.judge")
 
 	w, dir := newWalker(t, mistakeKeys), newDir(t)

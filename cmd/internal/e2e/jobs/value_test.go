@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
 	"focus/rollout"
@@ -105,7 +106,7 @@ func TestMissingValuesAreCountedAndFailNothing(t *testing.T) {
 	require.Zero(t, sum.Failed)
 	url, _ = valueServer(t, 3)
 	code, out, errs := focus(t, "run", "--quiet", jobFile(t, valueJob+"value: {kind: http, url: \""+url+"\", batch: 1}\n"), "--out", newDir(t))
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Regexp(t, `values +\d+ of \d+ checkpoints have one`, out)
 	require.Regexp(t, `no value +status \d+`, out)
 }
@@ -116,7 +117,7 @@ func TestUnreachableValueModelIsRefused(t *testing.T) {
 	refuse := func(value, want string) {
 		t.Helper()
 		code, _, errs := focus(t, "run", jobFile(t, valueJob+"value: "+value+"\n"), "--out", newDir(t))
-		require.NotEqual(t, ExitDone, code)
+		require.NotEqual(t, cmd.ExitDone, code)
 		require.Contains(t, errs, want)
 	}
 	refuse(`{kind: http, url: "`+url+`"}`, `value.url: the value model at `+url+` gives no value (status: status 404: "404 page not found"); start it, or remove the section value`)

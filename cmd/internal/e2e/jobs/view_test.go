@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/internal/slowtest"
 )
 
@@ -57,8 +58,8 @@ func TestViewServesARunUntilItIsStopped(t *testing.T) {
 		base, key, _ := strings.Cut(at, "?key=")
 		require.Contains(t, page(t, base+"metrics", key), "focus_running")
 	}}
-	code := Run(t.Context(), Builtin(), []string{"run", quickstart, "--out", dir, "--set", "tasks.count=2", "--view=127.0.0.1:0"}, io.Discard, errs)
-	require.Equal(t, ExitDone, code, errs.text.String())
+	code := cmd.Run(t.Context(), cmd.Builtin(), []string{"run", quickstart, "--out", dir, "--set", "tasks.count=2", "--view=127.0.0.1:0"}, io.Discard, errs)
+	require.Equal(t, cmd.ExitDone, code, errs.text.String())
 	require.Contains(t, errs.text.String(), "focus view "+dir)
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -67,14 +68,14 @@ func TestViewServesARunUntilItIsStopped(t *testing.T) {
 		require.Contains(t, page(t, base, key), "16 of")
 		stop()
 	}}
-	code = Run(ctx, Builtin(), []string{"view", dir, "--addr", "127.0.0.1:0"}, io.Discard, errs)
-	require.Equal(t, ExitDone, code, errs.text.String())
+	code = cmd.Run(ctx, cmd.Builtin(), []string{"view", dir, "--addr", "127.0.0.1:0"}, io.Discard, errs)
+	require.Equal(t, cmd.ExitDone, code, errs.text.String())
 
 	for args, says := range map[string]string{
 		dir + " --addr 0.0.0.0:0": "only this machine", dir + "/missing": "no such file", "": "at least one run",
 	} {
 		code, _, text := focus(t, append([]string{"view"}, strings.Fields(args)...)...)
-		require.Equal(t, ExitRefused, code)
+		require.Equal(t, cmd.ExitRefused, code)
 		require.Contains(t, text, says)
 	}
 }

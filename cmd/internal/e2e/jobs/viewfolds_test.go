@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd"
 	"focus/cmd/internal/view"
 	"focus/cmd/internal/view/viewtest"
 	"focus/dataset"
@@ -54,7 +55,7 @@ func TestTheViewerTakesNoQuestionForAReplacedMessage(t *testing.T) {
 		}
 		return scripted.Encode("reply<|im_end|>"), nil
 	})
-	j := Job{Agent: agent.Config{Policy: model, MaxSteps: 99}, Log: io.Discard, Keys: `
+	j := cmd.Job{Agent: agent.Config{Policy: model, MaxSteps: 99}, Log: io.Discard, Keys: `
 tasks: {count: 1}
 env: asks.py
 python: {workers: 1}

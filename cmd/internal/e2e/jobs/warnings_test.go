@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/evaluate"
 	"focus/internal/notice"
 )
@@ -33,7 +34,7 @@ func codesOf(all []notice.Warning) []string {
 func TestWarningsAreShownOnceAndStored(t *testing.T) {
 	file, out := warningJob(t), newDir(t)
 	code, summary, errs := focus(t, "run", file, "--out", out, "--quiet")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.Regexp(t, `^warning: .*\[not-trainable]\nwarning: .*\[task-guess]\nwarning: .*\[reward-constant]\n$`, errs)
 	assert.Contains(t, summary, "\nwarnings    not-trainable, task-guess, reward-constant;")
 
@@ -48,32 +49,32 @@ func TestWarningsAreShownOnceAndStored(t *testing.T) {
 
 func TestAWarningAboutRowsComesBeforeARefusal(t *testing.T) {
 	code, _, errs := focus(t, "run", warningJob(t), "--out", newDir(t), "--quiet", "--set", "policy.path=missing.yaml")
-	assert.Equal(t, ExitRefused, code)
+	assert.Equal(t, cmd.ExitRefused, code)
 	assert.Regexp(t, `^warning: .*\[task-guess]\nfocus: .*missing.yaml`, errs)
 }
 
 func TestAnUnknownCodeIsRefused(t *testing.T) {
 	code, _, errs := focus(t, "run", warningJob(t), "--out", newDir(t), "--set", "warnings.task-gues=ignore")
-	assert.Equal(t, ExitRefused, code)
+	assert.Equal(t, cmd.ExitRefused, code)
 	assert.Regexp(t, `warnings.task-gues: .*task-guess`, errs)
 }
 
 func TestAFatalWarningBeforeTheStartWritesNothing(t *testing.T) {
 	file, out := warningJob(t), newDir(t)
 	code, _, errs := focus(t, "run", file, "--out", out, "--set", "warnings.task-guess=error")
-	assert.Equal(t, ExitRefused, code)
+	assert.Equal(t, cmd.ExitRefused, code)
 	assert.Contains(t, errs, "warnings.task-guess is error")
 	assert.NoDirExists(t, out)
 
 	code, _, errs = focus(t, "tasks", file, "--set", "warnings.task-guess=error")
-	assert.Equal(t, ExitRefused, code)
+	assert.Equal(t, cmd.ExitRefused, code)
 	assert.Contains(t, errs, "warnings.task-guess is error")
 }
 
 func TestARunThatAWarningHasStoppedResumesWithItsWarnings(t *testing.T) {
 	file, out := warningJob(t), newDir(t)
 	code, summary, errs := focus(t, "run", file, "--out", out, "--json", "--set", "warnings.reward-constant=error")
-	require.Equal(t, ExitRefused, code, errs)
+	require.Equal(t, cmd.ExitRefused, code, errs)
 	assert.Contains(t, errs, "warnings.reward-constant is error")
 	assert.Contains(t, summary, `"stopped": true`)
 
@@ -107,14 +108,14 @@ func TestStoredWarningsHaveNoSecret(t *testing.T) {
 
 func TestAnEvaluationObeysTheKeyWarnings(t *testing.T) {
 	code, out, errs := focus(t, "eval", warningJob(t), "--json", "--quiet", "--set", "warnings={eval-tasks: ignore, reward-constant: show, task-guess: ignore}")
-	require.Equal(t, ExitDone, code, errs)
+	require.Equal(t, cmd.ExitDone, code, errs)
 	var report evaluate.Report
 	require.NoError(t, json.Unmarshal([]byte(out), &report))
 	assert.Equal(t, []string{"reward-constant", "not-trainable"}, codesOf(report.Notices))
 	assert.Equal(t, 2, strings.Count(errs, "warning: "), errs)
 
 	code, _, errs = focus(t, "eval", warningJob(t), "--quiet", "--set", "warnings.eval-tasks=error")
-	assert.Equal(t, ExitRefused, code)
+	assert.Equal(t, cmd.ExitRefused, code)
 	assert.Contains(t, errs, "warnings.eval-tasks is error")
 }
 

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
@@ -20,7 +21,7 @@ import (
 
 // playUntil resumes a long job, calls during when it has played something, and stops it when it has played more.
 func playUntil(t *testing.T, file, dir string, during func()) {
-	plan, err := job.Load(Builtin(), file, nil)
+	plan, err := job.Load(cmd.Builtin(), file, nil)
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -62,10 +63,10 @@ func TestWeightsChangeUnderARunningJobThatThenResumes(t *testing.T) {
 			file, dir := jobFile(t, "{tasks: {count: 5000}, env: countdown, search: {kind: group, size: 2}, run: {concurrency: 2}, policy: "+c.policy+"}"), newDir(t)
 			playUntil(t, file, dir, func() {
 				code, _, errs := focus(t, "weights", file, filepath.Join(next, "typo"), "--version", "v2", "--out", dir)
-				assert.Equal(t, ExitRefused, code)
+				assert.Equal(t, cmd.ExitRefused, code)
 				assert.Contains(t, errs, "no such folder")
 				code, _, errs = focus(t, "weights", file, next, "--version", "v2", "--out", dir)
-				assert.Equal(t, ExitDone, code, errs)
+				assert.Equal(t, cmd.ExitDone, code, errs)
 			})
 			before := confirmedRows(t, dir, scorer)
 			playUntil(t, file, dir, func() {})

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"os"
@@ -27,9 +27,9 @@ func TestWorlds(t *testing.T) {
 		{"reasoning-gym", "tasks: {count: 2}\nenv: {kind: python, path: reasoning_gym, name: chain_sum, args: {size: 4, seed: 1}}"},
 		{"textarena", "tasks: {count: 2}\nenv: {kind: python, path: textarena, name: GuessTheNumber-v0}"},
 		{"skyrl-gym", "tasks: " + rows + "\nenv: {kind: python, path: skyrl_gym}"},
-		{"skyrl-gym, several turns", "tasks: " + rows + "\nenv: {kind: python, path: ../env/python/testdata/real/echo.py, name: Counting}"},
-		{"gymnasium", "tasks: {count: 2}\nenv: {kind: python, path: ../env/python/testdata/real/echo.py, name: Letters}"},
-		{"verifiers", "tasks: {count: 2}\nenv: {kind: python, path: ../env/python/testdata/real/sums.py}"},
+		{"skyrl-gym, several turns", "tasks: " + rows + "\nenv: {kind: python, path: " + repository + "/env/python/testdata/real/echo.py, name: Counting}"},
+		{"gymnasium", "tasks: {count: 2}\nenv: {kind: python, path: " + repository + "/env/python/testdata/real/echo.py, name: Letters}"},
+		{"verifiers", "tasks: {count: 2}\nenv: {kind: python, path: " + repository + "/env/python/testdata/real/sums.py}"},
 	} {
 		for _, search := range slowtest.Sample([]string{tree}, []string{group, tree}) {
 			t.Run(tc.name+" "+search, func(t *testing.T) {

@@ -1,4 +1,4 @@
-package cmd
+package jobs
 
 import (
 	"math"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/shaping"
 	"focus/dataset"
@@ -15,7 +16,7 @@ import (
 )
 
 // estimator builds the credit section of a job file.
-func estimator(t *testing.T, r *Registry, text string) (Estimator, error) {
+func estimator(t *testing.T, r *cmd.Registry, text string) (cmd.Estimator, error) {
 	t.Helper()
 	doc, err := config.Parse("job.yaml", []byte("credit: "+text))
 	require.NoError(t, err)
@@ -23,7 +24,7 @@ func estimator(t *testing.T, r *Registry, text string) (Estimator, error) {
 		Credit config.Section `yaml:"credit"`
 	}
 	if err := doc.Decode(&c); err != nil {
-		return Estimator{}, err
+		return cmd.Estimator{}, err
 	}
 	return r.Estimators.Build(job.Deps{}, c.Credit)
 }
@@ -38,8 +39,8 @@ func half(leaves []credit.Leaf, _ []credit.Node) [][]float64 {
 }
 
 func TestCreditByYAML(t *testing.T) {
-	r := Builtin()
-	RegisterMethod(r, "mine", "half the reward", credit.Func{Name: "mine", Advantages: half})
+	r := cmd.Builtin()
+	cmd.RegisterMethod(r, "mine", "half the reward", credit.Func{Name: "mine", Advantages: half})
 	options := func(edit func(*credit.Options)) credit.Options {
 		o := credit.DefaultOptions()
 		if edit != nil {
@@ -96,20 +97,20 @@ func TestFoldByYAML(t *testing.T) {
 	rules := shaping.FoldRules{FailedCall: -0.5, RejectedFold: -1, Unfolded: -1, UnfoldedTokens: 100, NeverFolded: -0.25}
 	want := credit.FoldShape{Base: credit.BaseDrGRPO, Lo: -1, Hi: 1}
 	text := "{kind: fold, base: drgrpo, lo: -1, failed_call: -0.5, unfolded_tokens: 100, never_folded: -0.25}"
-	got, err := estimator(t, Builtin(), text)
+	got, err := estimator(t, cmd.Builtin(), text)
 	require.NoError(t, err)
 	require.Equal(t, want, got.Method)
 	require.Equal(t, credit.DefaultOptions(), *got.Options)
 	require.Equal(t, rules, *got.Fold)
-	sum, err := estimator(t, Builtin(), "{kind: combine, terms: [{method: td}, {method: "+text+"}]}")
+	sum, err := estimator(t, cmd.Builtin(), "{kind: combine, terms: [{method: td}, {method: "+text+"}]}")
 	require.NoError(t, err)
 	require.Equal(t, rules, *sum.Fold, "a sum shapes as its term does")
 	require.Equal(t, "combine(1·tree.td{loo} + 1·fold.shape{drgrpo}(-1,1))", sum.ID)
 }
 
 func TestCreditProblemsNameTheirKey(t *testing.T) {
-	r := Builtin()
-	RegisterEstimator(r, "whole", "no method", func(none) (Estimator, error) { return Estimator{Estimate: whole}, nil })
+	r := cmd.Builtin()
+	cmd.RegisterEstimator(r, "whole", "no method", func(none) (cmd.Estimator, error) { return cmd.Estimator{Estimate: whole}, nil })
 	for text, want := range map[string]string{
 		"grbo":                                                       "credit.kind: no credit estimator of kind \"grbo\"",
 		"{kind: grpo, base: rloo}":                                   "credit.base: unknown key",
@@ -151,7 +152,7 @@ func whole(f credit.Tree) (*credit.Credit, error) {
 // Every estimator works on a real tree. The files are valid and name the estimator.
 func TestEveryEstimatorRuns(t *testing.T) {
 	slowtest.Mark(t)
-	r := Builtin()
+	r := cmd.Builtin()
 	for _, kind := range r.Estimators.Kinds() {
 		t.Run(kind, func(t *testing.T) {
 			section, dir := "{kind: "+kind+"}", newDir(t)
@@ -160,9 +161,9 @@ func TestEveryEstimatorRuns(t *testing.T) {
 			}
 			if kind == "python" {
 				needPython(t)
-				section = "{path: ../examples/methods/gigpo.py}"
+				section = "{path: " + repository + "/examples/methods/gigpo.py}"
 			}
-			args := []string{"../examples/search/tree-grpo.yaml", "--out", dir, "--set", "tasks.count=2", "--set", "credit=" + section}
+			args := []string{repository + "/examples/search/tree-grpo.yaml", "--out", dir, "--set", "tasks.count=2", "--set", "credit=" + section}
 			if kind == "distill" {
 				args = append(args, "--set", "teacher={hint: truth}")
 			}

@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"focus/cmd/internal/kinds"
+	"focus/cmd/internal/run/job"
+	"focus/internal/slowtest"
+)
+
+func TestMain(m *testing.M) {
+	slowtest.CollectLess()
+	slowtest.SkipPythonShim()
+	goleak.VerifyTestMain(m)
+}
+
+const (
+	repository = "../../.."
+	quickstart = repository + "/examples/quickstart.yaml"
+	// modelDir is the bundled checkpoint as a folder.
+	modelDir = repository + "/policy/tinylm/model"
+)
+
+// focus runs a command line.
+func focus(t *testing.T, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
+	var out, errs bytes.Buffer
+	code = Run(t.Context(), kinds.Builtin(), args, &out, &errs)
+	return code, out.String(), errs.String()
+}
+
+// jobFile writes a job.
+func jobFile(t *testing.T, text string) string {
+	t.Helper()
+	return textFile(t, "job.yaml", text)
+}
+
+func newDir(t *testing.T) string { return filepath.Join(t.TempDir(), "run") }
+
+// ran runs a job that must succeed.
+func ran(t *testing.T, args ...string) job.Summary {
+	t.Helper()
+	code, out, errs := focus(t, append([]string{"run", "--json", "--quiet"}, args...)...)
+	require.Equal(t, ExitDone, code, errs)
+	var sum job.Summary
+	require.NoError(t, json.Unmarshal([]byte(out), &sum), out)
+	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
+	return sum
+}
+
+// textFile writes a file.
+func textFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+// needPython skips a test of Python files where there is no Python.
+func needPython(t *testing.T) {
+	t.Helper()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
+}
+
+// allPrinted runs a command that must succeed, and returns both of its outputs.
+func allPrinted(t *testing.T, args ...string) string {
+	t.Helper()
+	code, out, errs := focus(t, args...)
+	require.Equal(t, ExitDone, code, errs)
+	return out + errs
+}

@@ -1,0 +1,55 @@
+package cmd
+
+import (
+	"math"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/agent"
+	"focus/cmd/internal/run/job"
+	contexts "focus/context"
+	"focus/env/calculator"
+	"focus/parser"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// A new field of agent.Config fails here, until Job passes it on or refuses it.
+func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
+	sums, err := calculator.New(calculator.Config{})
+	require.NoError(t, err)
+	want := agent.Config{
+		Policy: scripted.New(nil), Env: sums, Parser: parser.Hermes(), Context: contexts.KeepRecent{Keep: 3},
+		Sampling: rollout.SamplingParams{Temperature: 0.7, TopP: 0.9, TopK: 5, MinP: 1e-7}, Arrays: []string{rollout.ArraySamplingMask},
+		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, Stop: []string{"</a>", "\n\n", "null"},
+		FinalAnswer: new(false), FinalInstruction: "a=b: # \u0085 😀", GenerateTimeout: 90 * time.Second, Seed: math.MaxInt64,
+	}
+	var unset []string
+	for field, value := range reflect.ValueOf(want).Fields() {
+		if field.IsExported() && value.IsZero() {
+			unset = append(unset, field.Name)
+		}
+	}
+	require.ElementsMatch(t, []string{"Replies", "RowTools", "BranchPoints", "IgnoreInGiven"}, unset, "these are refused")
+
+	j := Job{Agent: want, Keys: "tasks: {count: 6}"}
+	plan, err := j.plan()
+	require.NoError(t, err)
+	require.Equal(t, job.Agent{
+		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, Stop: want.Stop,
+		FinalAnswer: new(false), FinalInstruction: want.FinalInstruction, GenerateTimeout: 90 * time.Second,
+	}, plan.Config.Agent)
+	require.Equal(t, job.Sampling{Temperature: new(0.7), TopP: new(0.9), TopK: 5, MinP: 1e-7}, plan.Config.Sampling)
+	require.Equal(t, want.Arrays, plan.Config.Arrays)
+	require.Equal(t, want.Seed, plan.Config.Seed)
+
+	for _, s := range []rollout.SamplingParams{{Temperature: 0.5}, {TopP: 1}, {TopK: 2}, {MinP: 0.1}} {
+		j.Agent.Sampling = s
+		alone, err := agent.New(j.Agent)
+		require.NoError(t, err)
+		require.Equal(t, alone.Sampling().Temperature, agentKeys(j.Agent)["sampling.temperature"], "%+v", s)
+	}
+}
