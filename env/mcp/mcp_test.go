@@ -167,7 +167,7 @@ func TestOldSessionsAreEnded(t *testing.T) {
 
 func TestCallOverItsTimeLimit(t *testing.T) {
 	site := newSite(t)
-	e := open(t, mcp.Config{URL: site.URL, Config: remote.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond}}})
+	e := open(t, mcp.Config{URL: site.URL, Config: remote.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond, Grace: time.Hour}}})
 	s := start(t, e)
 	require.Equal(t, env.CauseToolTimeout, step(t, e, s, call("hang", `{}`)).Failure.Cause)
 	site.breaks.Store(true)

@@ -196,9 +196,9 @@ func TestALateStepIsScoredOnlyIfTheJobSaysThatTheModelCausesIt(t *testing.T) {
 		config remote.Config
 		broke  bool
 	}{
-		"by default":                  {remote.Config{Limits: env.Limits{CallTime: limit}}, true},
-		"exceptions: show":            {remote.Config{Limits: env.Limits{CallTime: limit}, Exceptions: "show"}, false},
-		"the episode's time is spent": {remote.Config{Limits: env.Limits{EpisodeTime: limit}}, false},
+		"by default":                  {remote.Config{Limits: env.Limits{CallTime: limit, Grace: time.Hour}}, true},
+		"exceptions: show":            {remote.Config{Limits: env.Limits{CallTime: limit, Grace: time.Hour}, Exceptions: "show"}, false},
+		"the episode's time is spent": {remote.Config{Limits: env.Limits{EpisodeTime: limit, Grace: time.Hour}}, false},
 	} {
 		e := open(t, &openenvtest.Server{}, openenv.Config{Config: c.config})
 		tr := step(t, e, begin(t, e).Session, rollout.Text{Content: "hang"})
@@ -210,7 +210,7 @@ func TestALateStepIsScoredOnlyIfTheJobSaysThatTheModelCausesIt(t *testing.T) {
 // A step without an end is the fault of the action only if the server answers other requests.
 func TestStepOverItsTimeLimit(t *testing.T) {
 	s := &openenvtest.Server{}
-	e := open(t, s, openenv.Config{Config: remote.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond}}})
+	e := open(t, s, openenv.Config{Config: remote.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond, Grace: time.Hour}}})
 	first, second := begin(t, e).Session, begin(t, e).Session
 	tr := step(t, e, first, rollout.Text{Content: "hang"})
 	require.Equal(t, rollout.StopTimeLimit, tr.Stop)

@@ -236,7 +236,7 @@ func TestTimeLimitCannotBeCaught(t *testing.T) {
 func TestOneErrorInAGroup(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h := sharedHost()
+	h := sharedHost(t)
 	for _, c := range []struct {
 		name, result string
 		want         []any

@@ -1,6 +1,7 @@
 package python
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -41,7 +42,7 @@ class Scored(Game):
 func TestWhichErrorsBreakAnEpisode(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h, path := newHost(t, 1, time.Minute), file(t, "env.py", breaking)
+	h, path := newHost(t, 1, time.Second), file(t, "env.py", breaking)
 	for _, c := range []struct {
 		name, class string
 		action      rollout.Action
@@ -57,9 +58,21 @@ func TestWhichErrorsBreakAnEpisode(t *testing.T) {
 		{"get_reward is late after a tool", "SlowScore", calls("submit", `{}`), "env_time_limit", true},
 		{"a tool that is killed is the model's mistake", "Tools", calls("compute", `{}`), "env_time_limit", false},
 	} {
-		w := open(t, h, EnvConfig{Path: path, Name: c.class, Limits: env.Limits{CallTime: time.Second}})
-		tr, err := playOne(t, w, c.action)
+		w := open(t, h, EnvConfig{Path: path, Name: c.class, Limits: env.Limits{CallTime: time.Minute}})
+		s := begin(t, w, boxTask(0))
+		if c.cause == "env_time_limit" {
+			w.limit = time.Second
+		}
+		var tr *rollout.Transition
+		var err error
+		var step sync.WaitGroup
+		step.Go(func() { _, tr, err = w.Step(t.Context(), s, c.action) })
+		if !c.broke {
+			killSoon(t, h, `"compute"`)
+		}
+		step.Wait()
 		require.NoError(t, err, c.name)
+		require.NoError(t, s.Close(), c.name)
 		require.NotNil(t, tr.Failure, c.name)
 		assert.Equal(t, c.cause, tr.Failure.Cause, c.name)
 		assert.Equal(t, c.broke, tr.Broke, c.name)

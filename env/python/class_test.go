@@ -46,7 +46,7 @@ class Doors(Door):
 func TestWhichMethodsAreTools(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h, path := sharedHost(), file(t, "env.py", support)
+	h, path := sharedHost(t), file(t, "env.py", support)
 	for _, c := range []struct {
 		name, convention string
 		earlier          bool
@@ -74,7 +74,7 @@ func TestWhichMethodsAreTools(t *testing.T) {
 
 func TestToolsAndAUser(t *testing.T) {
 	t.Parallel()
-	w := open(t, sharedHost(), EnvConfig{Path: file(t, "env.py", support), Name: "Support", Limits: env.Limits{TurnCalls: 1}})
+	w := open(t, sharedHost(t), EnvConfig{Path: file(t, "env.py", support), Name: "Support", Limits: env.Limits{TurnCalls: 1}})
 	require.True(t, w.Abilities().Moves)
 	s, tr, err := w.Step(t.Context(), begin(t, w, boxTask(0)), rollout.Text{Content: "Which order?"})
 	require.NoError(t, err)

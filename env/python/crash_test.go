@@ -32,10 +32,6 @@ func TestMain(m *testing.M) {
 		}
 		select {}
 	}
-	if _, err := exec.LookPath("python3"); err != nil {
-		_, _ = fmt.Println("skipped: these tests need python3")
-		return
-	}
 	_ = flag.Set("test.parallel", "8") // the tests wait most of the time
 	slowtest.SkipPythonShim()
 	slowtest.CollectLess()
@@ -47,7 +43,7 @@ type closingSharedHost struct{ *testing.M }
 
 func (m closingSharedHost) Run() int {
 	code := m.M.Run()
-	if err := sharedHost().Close(); err != nil {
+	if err := hostOfAllTests().Close(); err != nil {
 		_, _ = fmt.Println("close the shared host:", err)
 		return 1
 	}
@@ -66,7 +62,7 @@ func begin(t *testing.T, w *World, task rollout.Task) env.Session {
 func TestDeadWorkerCostsItsOwnSessions(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h := newHost(t, 2, 2*time.Second)
+	h := newHost(t, 2, time.Minute)
 	w := open(t, h, EnvConfig{Path: file(t, "env.py", box), Name: "Box"})
 	bad := open(t, h, EnvConfig{Path: file(t, "bad.py", badBox), Name: "Bad"})
 	for death := range 3 {
@@ -106,7 +102,7 @@ func TestDeadWorkerCostsItsOwnSessions(t *testing.T) {
 func TestDeadlyCallIsFoundAmongOthers(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	w := open(t, newHost(t, 1, 10*time.Second), EnvConfig{Path: file(t, "env.py", `import asyncio, os
+	w := open(t, newHost(t, 1, time.Minute), EnvConfig{Path: file(t, "env.py", `import asyncio, os
 class Lobby:
     def reset(self, **row):
         pass
@@ -136,7 +132,7 @@ class Lobby:
 func TestToolsThatBreakAreToldToTheModel(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	w := open(t, newHost(t, 1, time.Second), EnvConfig{Path: file(t, "bad.py", badBox), Name: "Bad"})
+	w := open(t, newHost(t, 1, time.Second), EnvConfig{Path: file(t, "bad.py", badBox), Name: "Bad", Limits: env.Limits{CallTime: time.Minute}})
 	for _, tc := range []struct{ name, tool, arguments, want, cause string }{
 		{"raises", "add", `{"n":13}`, "{'error': '13 is not allowed'}", CauseToolRaised},
 		{"takes too long", "hang", `{}`, "error: hang took over 1s", env.CauseToolTimeout},
@@ -144,7 +140,11 @@ func TestToolsThatBreakAreToldToTheModel(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := begin(t, w, boxTask(0))
+			if tc.cause == env.CauseToolTimeout {
+				w.limit = time.Second
+			}
 			_, tr, err := w.Step(t.Context(), s, calls(tc.tool, tc.arguments))
+			w.limit = time.Minute
 			require.NoError(t, err)
 			require.Equal(t, tc.want, tr.Observations[0].Content)
 			require.Equal(t, tc.cause, tr.Failure.Cause)
@@ -158,7 +158,7 @@ func TestToolsThatBreakAreToldToTheModel(t *testing.T) {
 // and when there is no answer.
 func TestGetRewardRaises(t *testing.T) {
 	t.Parallel()
-	h := sharedHost()
+	h := sharedHost(t)
 	path := file(t, "env.py", box+"\n    def get_reward(self):\n        raise ValueError('no reward')\n")
 	for onError, want := range map[string]*float64{"": nil, "zero": new(float64)} {
 		w := open(t, h, EnvConfig{Path: path, OnError: onError})
@@ -188,7 +188,7 @@ func TestGetRewardRaises(t *testing.T) {
 func TestRewardReadsEnvironments(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h := sharedHost()
+	h := sharedHost(t)
 	w := open(t, h, EnvConfig{Path: file(t, "env.py", box)})
 	r := load(t, h, "def reward(completions, environments, **kwargs):\n    return [len(e.numbers) for e in environments]\n")
 	group := samples("a", "b", "c")
@@ -215,7 +215,7 @@ func TestRewardReadsEnvironments(t *testing.T) {
 func TestChildOutlivesWorker(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	r := load(t, newHost(t, 1, 10*time.Second), `import os, time
+	r := load(t, newHost(t, 1, time.Minute), `import os, time
 def reward(response, answer):
     if response == "bad":
         if os.fork() == 0:
@@ -231,6 +231,7 @@ def reward(response, answer):
 
 // No worker, and no program that user code started, outlives focus after kill -9.
 func TestKilledFocusLeavesNothing(t *testing.T) {
+	slowtest.NeedPython(t)
 	t.Parallel()
 	path := file(t, "score.py", `import os, subprocess, sys
 child = subprocess.Popen(["sleep", "600"])
@@ -244,19 +245,19 @@ def reward(response, answer):
 	c.Env = append(os.Environ(), victim+"="+path, "FOCUS_TEST_PIDS="+pids)
 	require.NoError(t, c.Start())
 	var started []string
-	require.Eventually(t, func() bool {
+	slowtest.WaitUntil(t, "both workers have started a program", func() bool {
 		b, err := os.ReadFile(pids)
 		require.NoError(t, err)
 		started = strings.Fields(string(b))
 		return len(started) == 4
-	}, 30*time.Second, 10*time.Millisecond)
+	})
 	for _, pid := range started {
 		require.True(t, alive(pid), pid)
 	}
 	require.NoError(t, c.Process.Kill())
 	_ = c.Wait()
 	for _, pid := range started {
-		require.Eventually(t, func() bool { return !alive(pid) }, 30*time.Second, 10*time.Millisecond, "process %s still runs", pid)
+		slowtest.WaitUntil(t, "process "+pid+" has ended", func() bool { return !alive(pid) })
 	}
 }
 
@@ -270,7 +271,7 @@ func alive(pid string) bool {
 // A call that was given up has had its effects, and nobody wants its answer.
 func TestCancelledCallIsNotSentAgain(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 1, 3*time.Second)
+	h := newHost(t, 1, time.Minute)
 	runs := file(t, "runs", "")
 	r := load(t, h, fmt.Sprintf(`import time
 def reward(response, answer):
@@ -288,7 +289,7 @@ def reward(response, answer):
 		require.NoError(t, err)
 		return len(b)
 	}
-	require.Eventually(t, func() bool { return count() == 1 }, 30*time.Second, time.Millisecond)
+	slowtest.WaitUntil(t, "the call has begun", func() bool { return count() == 1 })
 	cancel()
 	require.NotNil(t, (<-back)[0].Failure)
 	h.mu.Lock()
@@ -302,7 +303,7 @@ def reward(response, answer):
 func TestCrashesCostOnlyThemselves(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h := newHost(t, 2, 10*time.Second)
+	h := newHost(t, 2, time.Minute)
 	for _, kind := range []string{"", "async "} {
 		r := load(t, h, "import os\n"+kind+`def reward(response, answer):
     if response == "bad":

@@ -88,7 +88,7 @@ func open(t *testing.T, h *Host, c EnvConfig) *World {
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 2, 10*time.Second)
+	h := newHost(t, 2, time.Minute)
 	path := file(t, "env.py", box)
 	script := []rollout.Action{
 		calls("roll", `{}`, "add", `{"n":2,"times":2}`), calls("add", `{"n":13}`, "add", `{"n":1}`),

@@ -32,13 +32,18 @@ func TestWhatBreaksIsNoScore(t *testing.T) {
 		{"ends the process", "os._exit(5)", "reward_crashed", "score.py: the call for train.jsonl:7 ended 2 workers"},
 		{"is killed", "os.kill(os.getpid(), 9)", "reward_crashed", "with signal: killed"},
 	} {
-		r := load(t, h, "import os, sys\ndef reward(response, answer):\n    if response == 'bad':\n        "+tc.code+"\n    return 1.0\n")
+		r := load(t, h, "import os, sys\ndef reward(response, answer):\n    if response != 'good':\n        "+tc.code+"\n    return 1.0\n")
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.name == "a regex that never ends" {
 				slowtest.Mark(t) // it keeps a core busy until the limit
 			}
 			t.Parallel()
-			got := r.Score(t.Context(), samples("bad", "good", "good", "good"))
+			back := make(chan []reward.Score)
+			go func() { back <- r.Score(t.Context(), samples(tc.name, "good", "good", "good")) }()
+			if tc.name == "catches everything" {
+				killSoon(t, h, tc.name)
+			}
+			got := <-back
 			require.Nil(t, got[0].Value)
 			require.NotNil(t, got[0].Failure)
 			require.Equal(t, tc.cause, got[0].Failure.Cause, got[0].Failure.Detail)
@@ -54,7 +59,7 @@ func TestWhatBreaksIsNoScore(t *testing.T) {
 // What user code may do without harm.
 func TestWhatWorks(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 1, 5*time.Second)
+	h := newHost(t, 1, time.Minute)
 	one := 1.0
 	for _, tc := range []struct {
 		name, code string
@@ -73,7 +78,7 @@ func TestWhatWorks(t *testing.T) {
 		{"a child that prints", `subprocess.run(['echo', '{"id": 1, "ok": {}}']); return 1`, &one, ""},
 		{"reads the input", "return 1 if sys.stdin.read() == '' else 0", &one, ""},
 		{"prints without an end", "print('x' * 10**6, end=''); return 1", &one, ""},
-		{"sets its own alarm", "signal.signal(signal.SIGALRM, lambda *_: None); signal.alarm(1); signal.alarm(0); return 1", &one, ""},
+		{"sets its own alarm", "signal.signal(signal.SIGALRM, lambda *_: None); signal.alarm(1000); signal.alarm(0); return 1", &one, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := load(t, h, "import os, sys, subprocess, signal\ndef reward(response, answer):\n    "+tc.code+"\n")
@@ -92,7 +97,7 @@ func TestWhatWorks(t *testing.T) {
 func TestWhatWorkersPrintIsLogged(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h := newHost(t, 2, 5*time.Second)
+	h := newHost(t, 2, time.Minute)
 	load(t, h, "print('early')\ndef reward(response, answer):\n    return 1\n")
 	var log strings.Builder
 	h.LogTo(&log)
@@ -105,7 +110,7 @@ func TestWhatWorkersPrintIsLogged(t *testing.T) {
 // A reward that ranks sees its whole group, in order. It must return as many scores.
 func TestBatchSeesItsGroup(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 2, 5*time.Second)
+	h := newHost(t, 2, time.Minute)
 	r := load(t, h, `def reward(completions, **kwargs):
     texts = [c[0]["content"] for c in completions]
     return [sorted(texts).index(t) for t in texts]
@@ -126,7 +131,8 @@ func TestBatchSeesItsGroup(t *testing.T) {
 func TestAsyncCallsRunTogether(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	r := load(t, newHost(t, 1, time.Second), `import asyncio
+	h := newHost(t, 1, time.Minute)
+	r := load(t, h, `import asyncio
 inside = 0
 async def reward(response, answer):
     global inside
@@ -137,13 +143,12 @@ async def reward(response, answer):
         await asyncio.sleep(0.001)
     return 1.0
 `)
-	replies := make([]string, 40)
-	replies[7] = "wait"
-	for i, s := range r.Score(t.Context(), samples(replies...)) {
-		if i == 7 {
-			require.Equal(t, "reward_time_limit", s.Failure.Cause)
-			continue
-		}
+	others := make(chan []reward.Score)
+	go func() { others <- r.Score(t.Context(), samples(make([]string, 39)...)) }()
+	waitForCalls(t, h, 39)
+	h.cfg.Limit = time.Second // only for the call that never ends
+	require.Equal(t, "reward_time_limit", r.Score(t.Context(), samples("wait"))[0].Failure.Cause)
+	for _, s := range <-others {
 		require.Nil(t, s.Failure)
 	}
 }
@@ -153,7 +158,6 @@ async def reward(response, answer):
 func TestStoppedFocusKillsNoWorker(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
-	h.grace = time.Minute
 	folder := t.TempDir()
 	begun, over := filepath.Join(folder, "begun"), filepath.Join(folder, "over")
 	r := load(t, h, fmt.Sprintf(`import os, time
@@ -165,7 +169,7 @@ def reward(response, answer):
 `, begun, over))
 	back := make(chan []reward.Score)
 	go func() { back <- r.Score(t.Context(), samples("a")) }()
-	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, 30*time.Second, time.Millisecond)
+	slowtest.WaitUntil(t, "the call has begun", func() bool { _, err := os.Stat(begun); return err == nil })
 	s := h.slots[0]
 	h.mu.Lock()
 	s.since = s.since.Add(-time.Hour)
@@ -179,7 +183,7 @@ def reward(response, answer):
 // time, however long the others have waited.
 func TestOrdinaryCallsRunBesideAsyncOnes(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 1, 10*time.Second)
+	h := newHost(t, 1, time.Minute)
 	waits := load(t, h, `import asyncio, os
 async def reward(response, answer):
     while "FOCUS_TEST_DONE" not in os.environ:
@@ -198,15 +202,11 @@ def reward(response, answer):
 	back := make(chan []reward.Score)
 	begin := func(r reward.Reward, text string, flying int) {
 		go func() { back <- r.Score(t.Context(), samples(text)) }()
-		require.Eventually(t, func() bool {
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			return len(s.sent) == flying
-		}, 30*time.Second, time.Millisecond)
+		waitForCalls(t, h, flying)
 	}
 	begin(waits, "a", 1)
 	h.mu.Lock()
-	s.since, s.told = s.since.Add(-time.Hour), s.since.Add(-time.Minute)
+	s.since, s.told = s.since.Add(-time.Hour), s.since.Add(-2*h.grace)
 	h.mu.Unlock()
 	begin(ends, "b", 2)
 	h.check(s, s.proc)
@@ -218,7 +218,7 @@ def reward(response, answer):
 
 func TestRefusedFiles(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 1, 10*time.Second)
+	h := newHost(t, 1, time.Minute)
 	for _, tc := range []struct {
 		name string
 		cfg  RewardConfig
@@ -287,7 +287,7 @@ func TestCloseFailsCalls(t *testing.T) {
 	r := load(t, h, "import time\ndef reward(response, answer):\n    open('"+begun+"', 'w').close(); time.sleep(60); return 1\n")
 	back := make(chan []reward.Score)
 	go func() { back <- r.Score(t.Context(), samples("a", "b")) }()
-	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, 10*time.Second, time.Millisecond)
+	slowtest.WaitUntil(t, "the call has begun", func() bool { _, err := os.Stat(begun); return err == nil })
 	require.NoError(t, h.Close())
 	for _, s := range <-back {
 		require.Equal(t, "reward", s.Failure.Cause)
@@ -300,7 +300,7 @@ func TestFileThatIsGone(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
 	path := file(t, "score.py", "import os\ndef reward(response, answer):\n    os._exit(1); return 1\n")
-	r, err := newHost(t, 1, 10*time.Second).Reward(t.Context(), RewardConfig{Path: path})
+	r, err := newHost(t, 1, time.Minute).Reward(t.Context(), RewardConfig{Path: path})
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(path))
 	for range 2 {

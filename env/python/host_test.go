@@ -1,8 +1,10 @@
 package python
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,16 +19,60 @@ import (
 	"focus/rollout"
 )
 
-// newHost returns a host that gives up on stuck calls soon.
-func newHost(t testing.TB, workers int, limit time.Duration) *Host {
+// patientHost returns a host that does not take a worker on a busy machine for a stuck one.
+func patientHost(workers int, limit time.Duration) *Host {
 	h := New(Config{Workers: workers, Limit: limit})
-	h.grace = time.Second
-	t.Cleanup(func() { require.NoError(t, h.Close()) })
+	h.grace = time.Minute
 	return h
 }
 
-// sharedHost serves the tests that harm no worker, because a worker takes long to start. TestMain closes it.
-var sharedHost = sync.OnceValue(func() *Host { return New(Config{Workers: 2, Limit: time.Minute}) })
+// newHost returns a patient host that ends with the test.
+func newHost(t testing.TB, workers int, limit time.Duration) *Host {
+	slowtest.NeedPython(t)
+	h := patientHost(workers, limit)
+	t.Cleanup(func() {
+		h.mu.Lock()
+		h.grace = time.Second // the test is over, so a kill changes no result
+		h.mu.Unlock()
+		require.NoError(t, h.Close())
+	})
+	return h
+}
+
+// hostOfAllTests is closed by TestMain.
+var hostOfAllTests = sync.OnceValue(func() *Host { return patientHost(2, time.Minute) })
+
+// sharedHost serves the tests that harm no worker, because a worker takes long to start.
+func sharedHost(t testing.TB) *Host {
+	slowtest.NeedPython(t)
+	return hostOfAllTests()
+}
+
+// killSoon waits for the call that has a word in its frame, and leaves only this call a second of grace.
+func killSoon(t *testing.T, h *Host, word string) {
+	slowtest.WaitUntil(t, "a worker has the call with "+word, func() bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		for _, s := range h.slots {
+			for _, c := range s.sent {
+				if bytes.Contains(c.body, []byte(word)) {
+					c.patience = time.Second - h.grace
+					return true
+				}
+			}
+		}
+		return false
+	})
+}
+
+// waitForCalls waits until the first worker has n calls.
+func waitForCalls(t *testing.T, h *Host, n int) {
+	slowtest.WaitUntil(t, fmt.Sprintf("the worker has %d calls", n), func() bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return len(h.slots[0].sent) == n
+	})
+}
 
 // file writes a Python file.
 func file(t testing.TB, name, text string) string {
@@ -62,7 +108,7 @@ func TestDefaultWorkersAreTheCoresOfFocus(t *testing.T) {
 
 func TestReward(t *testing.T) {
 	t.Parallel()
-	h := sharedHost()
+	h := sharedHost(t)
 	r := load(t, h, "def reward(response, answer):\n    return float(response == answer)\n")
 	require.Equal(t, "reward", r.Name)
 	scores := r.Score(t.Context(), samples("4", "5", "4"))
@@ -77,7 +123,7 @@ func TestReward(t *testing.T) {
 func TestMissingColumns(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	h := sharedHost()
+	h := sharedHost(t)
 	one := samples("4")[0].Task
 	other := one
 	other.Row, other.Truth = json.RawMessage(`{"question":"2+2?","level":3}`), nil

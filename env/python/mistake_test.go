@@ -30,7 +30,7 @@ class Maze:
 
 func TestAToolNamesAMistake(t *testing.T) {
 	t.Parallel()
-	w := open(t, sharedHost(), EnvConfig{Path: file(t, "env.py", blaming)})
+	w := open(t, sharedHost(t), EnvConfig{Path: file(t, "env.py", blaming)})
 	this := new(rollout.ThisTurn)
 	for _, c := range []struct {
 		action rollout.Action

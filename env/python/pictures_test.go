@@ -75,7 +75,7 @@ func firstStep(t *testing.T, w *World, a rollout.Action) (*rollout.Transition, e
 
 func TestPicturesFromResetStepAndTools(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 1, 10*time.Second)
+	h := newHost(t, 1, time.Minute)
 	code, shown := twoPictures(t)
 	tools := open(t, h, EnvConfig{Path: file(t, "tools.py", code+evalTools)})
 	game := open(t, h, EnvConfig{Path: file(t, "game.py", code+evalGame)})
@@ -117,7 +117,7 @@ func TestPicturesFromResetStepAndTools(t *testing.T) {
 
 func TestWhoCausedABrokenPicture(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 1, 10*time.Second)
+	h := newHost(t, 1, time.Minute)
 	code, _ := twoPictures(t)
 	tools := open(t, h, EnvConfig{Path: file(t, "tools.py", code+evalTools), OnError: "zero"})
 	game := open(t, h, EnvConfig{Path: file(t, "game.py", code+evalGame), OnError: "zero"})
@@ -158,7 +158,7 @@ func TestReplayComparesPictures(t *testing.T) {
 	t.Parallel()
 	code, _ := twoPictures(t)
 	code += "import itertools\nCOUNT = itertools.count()\n"
-	w := newHost(t, 1, 10*time.Second).Env(EnvConfig{Path: file(t, "game.py", code+evalGame), Branching: byReplay, Ignore: `\d+`}, 1)
+	w := newHost(t, 1, time.Minute).Env(EnvConfig{Path: file(t, "game.py", code+evalGame), Branching: byReplay, Ignore: `\d+`}, 1)
 	w.Folds = true
 	require.NoError(t, w.Abilities().Probe(t.Context()))
 	for expression, same := range map[string]bool{`[10 ** next(COUNT), A]`: true, `[[A, B][next(COUNT) % 2]]`: false} {
@@ -182,7 +182,7 @@ func TestReplayComparesPictures(t *testing.T) {
 
 func TestRewardsThatDoNotAskForPictures(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, 1, 10*time.Second)
+	h := newHost(t, 1, time.Minute)
 	all := withPictures(t)
 	all[0].Prompt[0].Pictures[0].File = nil // so reading it fails
 	r := load(t, h, "def score(prompts, completions, **more): return [float(p == [{'role': 'user', 'content': '2+2?'}] and 'pictures' not in more) for p in prompts]")

@@ -63,7 +63,7 @@ func TestOwnTasks(t *testing.T) {
 	slowtest.Mark(t)
 	path := file(t, "reasoning_gym.py", reasoningGym)
 	t.Setenv("PYTHONPATH", filepath.Dir(path))
-	w := open(t, newHost(t, 2, 10*time.Second), EnvConfig{Path: "reasoning_gym", Name: "sums", Args: map[string]any{"size": 4}})
+	w := open(t, newHost(t, 2, time.Minute), EnvConfig{Path: "reasoning_gym", Name: "sums", Args: map[string]any{"size": 4}})
 	list := w.Abilities().List
 	all, err := list(t.Context(), 1, 0, 0)
 	require.NoError(t, err)
@@ -81,7 +81,7 @@ func TestOwnTasks(t *testing.T) {
 // An environment that reads text and makes a task from each seed.
 func TestTextEnvironment(t *testing.T) {
 	t.Parallel()
-	h := sharedHost()
+	h := sharedHost(t)
 	path := file(t, "guess.py", guess)
 	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(path), "gymnasium.py"), []byte(gymnasium), 0o600))
 	w := open(t, h, EnvConfig{Path: path})
@@ -120,7 +120,7 @@ class Game:
     def step(self, action):
         return ([{"role": "user", "content": "no"}] if action == "1" else [1, 2]), 0.0, False
 `
-	w := open(t, sharedHost(), EnvConfig{Path: file(t, "game.py", game), Convention: "gymnasium"})
+	w := open(t, sharedHost(t), EnvConfig{Path: file(t, "game.py", game), Convention: "gymnasium"})
 	start, err := w.Reset(t.Context(), w.Abilities().Task(1, 0))
 	require.NoError(t, err)
 	require.Equal(t, []rollout.Message{rollout.System("Be brief."), rollout.User("Which digit?")}, start.Messages)

@@ -93,9 +93,9 @@ func TestRewardsThatCannotBeUsed(t *testing.T) {
 	t.Run("a script that runs for long", func(t *testing.T) {
 		w.t = t
 		path := filepath.Join(t.TempDir(), "train.py")
-		require.NoError(t, os.WriteFile(path, []byte("def reward(response): return 1\ndef main():\n    while True: pass\nmain()\n"), 0o600))
+		require.NoError(t, os.WriteFile(path, []byte("def reward(response): return 1\ndef main():\n    while True: open(__file__ + '.begun', 'wb').close()\nmain()\n"), 0o600))
 		w.send("load", object{"fn": "r", "kind": "reward", "path": path, "limit": 0.1})
-		got := w.interrupt().Err
+		got := w.interruptAfter(path + ".begun").Err
 		assert.Equal(t, path+":3", got.Line)
 		assert.Contains(t, got.Message, "this line still runs after 0.1 s while the file is imported. Put what the script does")
 	})
@@ -190,8 +190,17 @@ func TestFaultsOfRewards(t *testing.T) {
 			if c.kind == "limit" {
 				limit = 0.05
 			}
-			id := w.send("score", object{"fn": "r", "samples": sample, "limit": limit})
-			got := w.interrupt()
+			begun := filepath.Join(t.TempDir(), "begun")
+			id := w.send("score", object{"fn": "r", "samples": []object{reply(begun, object{})}, "limit": limit})
+			var got answer
+			switch {
+			case c.name == "waits": // an async call ends without a signal
+				got = w.receive()
+			case c.kind == "limit":
+				got = w.interruptAfter(begun)
+			default:
+				got = w.interrupt()
+			}
 			assert.Equal(t, id, got.ID)
 			assert.Equal(t, c.kind, got.Err.Kind)
 			assert.Equal(t, c.errType, got.Err.Type)
@@ -230,9 +239,11 @@ func TestScoresTogether(t *testing.T) {
 	w.ok("load", object{"fn": "slow", "kind": "reward", "path": "testdata/faults.py", "name": "waits"})
 	w.ok("load", object{"fn": "chance", "kind": "reward", "path": "testdata/trl.py", "name": "chance"})
 	sample := []object{reply("", object{})}
-	waiting := w.send("score", object{"fn": "slow", "samples": sample, "limit": 0.2})
+	// A timed call outlasts its limit until it is stopped.
+	waiting := w.send("score", object{"fn": "slow", "samples": sample, "limit": 0.2, "timed": true})
 	first := w.ok("score", object{"fn": "chance", "samples": sample})
 	assert.Equal(t, first, w.ok("score", object{"fn": "chance", "samples": sample}))
+	w.send("stop", object{"id": waiting})
 	late := w.receive()
 	assert.Equal(t, waiting, late.ID)
 	assert.Equal(t, "limit", late.Err.Kind)

@@ -6,10 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 // object is a frame of wire.md, or a part of one.
@@ -103,16 +105,29 @@ func (w *worker) ok(op string, fields object) object {
 // interrupt signals until the worker has answered: the first signal may come before the time of the call is over.
 func (w *worker) interrupt() answer {
 	w.t.Helper()
-	answers := make(chan answer)
-	go func() { answers <- w.receive() }()
-	for {
-		select {
-		case a := <-answers:
-			return a
-		case <-time.After(10 * time.Millisecond):
-			require.NoError(w.t, w.process.Signal(sigusr1))
-		}
-	}
+	answers := make(chan answer, 1)
+	var ended atomic.Bool
+	go func() {
+		defer ended.Store(true)
+		defer close(answers)
+		answers <- w.receive()
+	}()
+	slowtest.WaitUntil(w.t, "the worker has answered", func() bool {
+		require.NoError(w.t, w.process.Signal(sigusr1))
+		return ended.Load()
+	})
+	return <-answers
+}
+
+// interruptAfter interrupts a call once it has made a path. Only a signal ends code that blocks, so the
+// call reaches that line however short its limit is.
+func (w *worker) interruptAfter(path string) answer {
+	w.t.Helper()
+	slowtest.WaitUntil(w.t, "the call has made "+path, func() bool {
+		_, err := os.Stat(path)
+		return err == nil
+	})
+	return w.interrupt()
 }
 
 // reply is a sample with one message of the model.

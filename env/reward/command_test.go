@@ -2,21 +2,26 @@ package reward
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 // interpreter finds Python once, because python3 can be a script that takes much of a time limit to start it.
 var interpreter = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output)
 
-// program returns a reward that is a Python program. It has the function answer, which writes
+// pythonCommand runs a Python program. It has the function answer, which writes
 // a line, and requests, which reads them.
-func program(t *testing.T, code string, change ...func(*CommandConfig)) Reward {
+func pythonCommand(t *testing.T, code string) CommandConfig {
 	t.Helper()
 	python, err := interpreter()
 	if err != nil {
@@ -27,6 +32,29 @@ func program(t *testing.T, code string, change ...func(*CommandConfig)) Reward {
 def answer(x): print(json.dumps(x), flush=True)
 requests = map(json.loads, sys.stdin)
 ` + code}
+	return c
+}
+
+// runningProgram returns when Python has started, so that no time limit has to cover that. A test can
+// change the limit between two requests.
+func runningProgram(t *testing.T, code string) *programs {
+	ready := filepath.Join(t.TempDir(), "ready")
+	r := &programs{cfg: pythonCommand(t, fmt.Sprintf("open(%q, 'w').close()\n%s", ready, code)), free: make(chan *worker, 1)}
+	w := &worker{programs: r}
+	require.NoError(t, w.restart())
+	r.free <- w
+	t.Cleanup(func() { require.NoError(t, r.close()) })
+	slowtest.WaitUntil(t, "Python has started", func() bool {
+		_, err := os.Stat(ready)
+		return err == nil
+	})
+	return r
+}
+
+// program returns the reward of a pythonCommand.
+func program(t *testing.T, code string, change ...func(*CommandConfig)) Reward {
+	t.Helper()
+	c := pythonCommand(t, code)
 	for _, f := range change {
 		f(&c)
 	}
@@ -80,20 +108,20 @@ for r in requests:
 		code, cause, detail string
 	}{
 		"ends":           {loop + `    if bad: sys.exit("no such key: x")`, CauseCrashed, "exit status 1; it wrote last:\nno such key: x"},
-		"hangs":          {loop + `    if bad: time.sleep(1000)`, CauseTimeLimit, "no answer within 3s"},
+		"hangs":          {loop + `    if bad: time.sleep(1000)`, CauseTimeLimit, "no answer within 100ms"},
 		"prints":         {loop + `    if bad: print("hello", flush=True)`, CauseNotANumber, "write only answers to the standard output"},
 		"prints a frame": {loop + `    if bad: answer({"scores": [1, 1]})`, CauseWrongLength, "2 scores for 1 rollouts"},
 		"reports":        {loop + `    if bad: answer({"scores": [{"error": "no model"}]}); continue`, CauseRaised, "no model"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := program(t, c.code+"\n    answer({\"scores\": [1]})", func(cfg *CommandConfig) {
-				if c.cause == CauseTimeLimit {
-					cfg.Timeout = 3 * time.Second
-				}
-			})
+			r := runningProgram(t, c.code+"\n    answer({\"scores\": [1]})")
 			for _, reply := range []string{"good", "bad", "good"} {
-				got := r.Score(t.Context(), []Sample{replied(reply, nil)})[0]
+				r.cfg.Timeout = time.Hour
+				if reply == "bad" && c.cause == CauseTimeLimit {
+					r.cfg.Timeout = 100 * time.Millisecond
+				}
+				got := r.score(t.Context(), []Sample{replied(reply, nil)})[0]
 				if reply == "good" {
 					require.Nil(t, got.Failure)
 					require.Equal(t, 1.0, *got.Value)
@@ -131,8 +159,9 @@ func TestAProgramThatDoesNotAnswerAtOnce(t *testing.T) {
 with open(1, "w") as out: # has a buffer, also with PYTHONUNBUFFERED
     for r in requests: print(json.dumps({"scores": [1 for s in r["samples"]]}), file=out)`,
 	} {
-		r := program(t, code, func(c *CommandConfig) { c.Timeout = time.Second })
-		for _, s := range r.Score(t.Context(), two) {
+		r := runningProgram(t, code)
+		r.cfg.Timeout = time.Second
+		for _, s := range r.score(t.Context(), two) {
 			require.Equal(t, CauseTimeLimit, s.Failure.Cause)
 			require.Contains(t, s.Failure.Detail, "no answer within 1s, but one when its input had ended; the program must answer each line at once")
 		}

@@ -2,7 +2,6 @@ package child
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -12,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"focus/internal/slowtest"
 )
 
 // starter makes this test binary start a child and wait, so that a test can kill it.
@@ -29,10 +30,6 @@ func TestMain(m *testing.M) {
 		<-p.Done()
 		return
 	}
-	if _, err := exec.LookPath("python3"); err != nil {
-		_, _ = fmt.Println("skipped: these tests need python3")
-		return
-	}
 	goleak.VerifyTestMain(m)
 }
 
@@ -41,6 +38,7 @@ const sleeps = `import time; print("ready", flush=True); time.sleep(1000)`
 
 func start(t *testing.T, code string, log *Log) (*Process, *bufio.Reader) {
 	t.Helper()
+	slowtest.NeedPython(t)
 	p, err := Start(exec.Command("python3", "-S", "-c", code), log)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, p.Close(0)) })
@@ -114,6 +112,7 @@ func TestAProgramThatIsNotThere(t *testing.T) {
 // The child has the standard error of the process that is killed, so this only ends when
 // both are dead.
 func TestNoChildOutlivesItsParent(t *testing.T) {
+	slowtest.NeedPython(t)
 	parent := exec.Command(os.Args[0])
 	parent.Env = append(os.Environ(), starter+"=1")
 	stderr, err := parent.StderrPipe()

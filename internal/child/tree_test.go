@@ -7,9 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 func TestATreeEndsWithAllItsProcessesAndItsFolder(t *testing.T) {
@@ -32,6 +35,9 @@ if os.fork() == 0: time.sleep(1000)'`
 		t.Run(c.name, func(t *testing.T) {
 			if c.linuxOnly && runtime.GOOS != "linux" {
 				t.Skip("only Linux has subreapers")
+			}
+			if strings.Contains(c.script, daemon) {
+				slowtest.NeedPython(t)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()

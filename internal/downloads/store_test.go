@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/downloads/downloadstest"
+	"focus/internal/slowtest"
 )
 
 // held is a site that answers when it is released.
@@ -43,7 +44,7 @@ func TestCachesOfOneFolderFetchOnce(t *testing.T) {
 		for range 4 {
 			clients.Go(func() { assert.Equal(t, "late", b.get("http://a.example.test").body) })
 		}
-		require.Eventually(t, func() bool { return b.Report().Open }, time.Minute, time.Millisecond)
+		slowtest.WaitUntil(t, "a request is open", func() bool { return b.Report().Open })
 	}
 	close(slow.release)
 	clients.Wait()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -99,10 +100,20 @@ func TestDownloadThatStallsIsTriedAgain(t *testing.T) {
 		<-r.Context().Done()
 		return true
 	}
-	c := patient(t)
-	c.stall = 200 * time.Millisecond
-	_, err := c.tokenizer(t)
-	require.NoError(t, err)
+	synctest.Test(t, func(t *testing.T) {
+		c := patient(t)
+		c.http.Transport = handlerTransport(func(w http.ResponseWriter, r *http.Request) {
+			server := h.storage
+			if c.isHub(r.URL) {
+				server = h.Server
+			}
+			server.Config.Handler.ServeHTTP(w, r)
+		})
+		began := time.Now()
+		_, err := c.tokenizer(t)
+		require.NoError(t, err)
+		require.Equal(t, c.stall, time.Since(began))
+	})
 }
 
 // TestPartOfEarlierDownload starts with a file that another process has left.

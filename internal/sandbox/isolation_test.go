@@ -132,8 +132,7 @@ func TestAKilledJobLeavesOnlyItsSnapshots(t *testing.T) {
 	require.NotZero(t, traces())
 	require.NoError(t, job.Process.Kill())
 	require.Error(t, job.Wait())
-	for traces() > 0 { // the kernel needs a moment; a process that stays ends the test by its timeout
-	}
+	slowtest.WaitUntil(t, "no process or mount of the job is left", func() bool { return traces() == 0 })
 
 	h, err := sandbox.New(t.Context(), sandbox.Config{Dir: dir + "/boxes", Snapshots: dir + "/kept"})
 	require.NoError(t, err)

@@ -317,8 +317,7 @@ func TestAKilledInitProcessUnderLandlockLeavesNoProcessAndIsNotTheModelsFault(t 
 	_, err = b.Run(t.Context(), bash("sleep 100"))
 	require.ErrorContains(t, err, "ended from outside")
 	require.NotErrorIs(t, err, sandbox.ErrEnded)
-	for isAlive(daemon) { // the kernel needs a moment; a process that stays ends the test by its timeout
-	}
+	slowtest.WaitUntil(t, "the daemon has ended", func() bool { return !isAlive(daemon) })
 }
 
 // This program is also a job that waits to be killed.
@@ -374,12 +373,13 @@ func TestAKilledJobUnderLandlockLeavesNothing(t *testing.T) {
 			}
 			require.NoError(t, job.Process.Kill())
 			require.Error(t, job.Wait())
-			for !c.withInit && isAlive(strconv.Itoa(daemon)) { // a process that stays ends the test by its timeout
+			ended := func() bool { return !isAlive(strconv.Itoa(daemon)) }
+			if !c.withInit {
+				slowtest.WaitUntil(t, "the daemon has ended", ended)
 			}
 
 			landlockHost(t, nil, dir, sandbox.LandlockOptions{})
-			for isAlive(strconv.Itoa(daemon)) {
-			}
+			slowtest.WaitUntil(t, "the daemon has ended", ended)
 			jobs, err := filepath.Glob(dir + "/job*")
 			require.NoError(t, err)
 			assert.Len(t, jobs, 1)

@@ -9,12 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/sandbox"
+	"focus/internal/slowtest"
 )
 
 func TestAProjectThatIsItsOwnVirtualEnvironmentStaysHidden(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("this test needs python3")
-	}
+	slowtest.NeedPython(t)
 	project, err := filepath.EvalSymlinks(t.TempDir())
 	require.NoError(t, err)
 	out, err := exec.Command("python3", "-m", "venv", "--without-pip", project).CombinedOutput()

@@ -5,6 +5,7 @@ package slowtest
 
 import (
 	"os"
+	"os/exec"
 	"testing"
 )
 
@@ -13,5 +14,13 @@ func Mark(t testing.TB) {
 	t.Helper()
 	if os.Getenv("FOCUS_SLOW_TESTS") == "" {
 		t.Skip("a slow test: set FOCUS_SLOW_TESTS=1 to run it")
+	}
+}
+
+// NeedPython skips a test if there is no python3 in the PATH.
+func NeedPython(t testing.TB) {
+	t.Helper()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("this test needs python3")
 	}
 }

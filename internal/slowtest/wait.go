@@ -1,6 +1,7 @@
 package slowtest
 
 import (
+	"context"
 	"testing"
 	"time"
 )
@@ -16,19 +17,32 @@ const (
 // Call it from the test's goroutine. In a bubble of testing/synctest, use synctest.Wait.
 func WaitUntil(t testing.TB, what string, done func() bool) {
 	t.Helper()
+	end, limited := endOfWaits(t)
 	for pause := time.Millisecond; !done(); pause = min(2*pause, longestPause) {
-		if nearDeadline(t) {
+		if limited && time.Now().After(end) {
 			t.Fatalf("the time of the tests ran out while this one waited until %s", what)
 		}
 		time.Sleep(pause)
 	}
 }
 
-func nearDeadline(t testing.TB) bool {
+// Context ends with the test, or when [WaitUntil] would give up. Give it to a program that the test starts:
+// the panic of `go test -timeout` would leave one that hangs running, and show nothing of its output.
+func Context(t testing.TB) context.Context {
+	end, limited := endOfWaits(t)
+	if !limited {
+		return t.Context()
+	}
+	ctx, cancel := context.WithDeadline(t.Context(), end)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func endOfWaits(t testing.TB) (end time.Time, limited bool) {
 	test, ok := t.(interface{ Deadline() (time.Time, bool) })
 	if !ok {
-		return false // a benchmark
+		return time.Time{}, false // a benchmark
 	}
-	deadline, ok := test.Deadline()
-	return ok && time.Until(deadline) < timeToReport
+	deadline, limited := test.Deadline()
+	return deadline.Add(-timeToReport), limited
 }

@@ -22,7 +22,6 @@ func TestGivenTurnsAreMarked(t *testing.T) {
 		id = end.Rollout
 	}})
 	s := serve(t, Config{Runs: []string{dir}})
-	whole(t, s, 0)
 	_, page := get(t, s, "/0123/rollout/"+string(id))
 	require.Equal(t, 1, strings.Count(page, ">given turn 1</span>"))
 	require.Contains(t, page, `id="t2"`, "the first sampled turn is the second of the rollout")

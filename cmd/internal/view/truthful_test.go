@@ -63,7 +63,6 @@ func TestTheHistogramSaysWhatItCounts(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 3, Size: 2, Edit: c.edit})}})
-			whole(t, s, 0)
 			_, page := get(t, s, "/aaaa/")
 			require.Contains(t, page, "<h2>"+c.title)
 			require.Contains(t, page, c.bar)

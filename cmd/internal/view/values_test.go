@@ -22,7 +22,6 @@ func shownIn(page, pattern string) (out []string) {
 func serveTree(t *testing.T, grow func(viewtest.Sentences)) *Server {
 	t.Helper()
 	s := serve(t, Config{Runs: []string{made(t, viewtest.SentenceRun("0123456789", grow))}})
-	whole(t, s, 0)
 	return s
 }
 

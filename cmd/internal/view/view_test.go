@@ -28,6 +28,11 @@ func serve(t *testing.T, cfg Config) *Server {
 	s, err := New(cfg)
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
+	// A page waits only a moment for the index, which is too short on a busy machine.
+	for i, r := range s.runs {
+		whole(t, s, i)
+		r.looked = time.Time{} // the first page sees what the test changes until then
+	}
 	return s
 }
 
@@ -46,9 +51,7 @@ func get(t *testing.T, s *Server, path string, change ...func(*http.Request)) (i
 // whole waits until the run is indexed.
 func whole(t *testing.T, s *Server, i int) *snapshot {
 	t.Helper()
-	for !s.runs[i].ready().Ready() {
-		require.NoError(t, t.Context().Err())
-	}
+	slowtest.WaitUntil(t, "the run is indexed", func() bool { return s.runs[i].ready().Ready() })
 	return s.runs[i].look()
 }
 
@@ -62,7 +65,6 @@ func made(t *testing.T, r viewtest.Run) string {
 func TestPagesShowTheNumbersOfInspect(t *testing.T) {
 	dir := made(t, viewtest.Run{ID: "0123456789", Name: "sums", Tasks: 5, Size: 4, Fold: true})
 	s := serve(t, Config{Runs: []string{dir}})
-	whole(t, s, 0)
 	run, err := dataset.Read(dir)
 	require.NoError(t, err)
 	sum, err := run.Summary(dataset.Query{}, 0)
@@ -198,7 +200,6 @@ func TestDamagedRunsAreShown(t *testing.T) {
 			dir, run := whole2(t)
 			c.damage(t, dir, run)
 			s := serve(t, Config{Runs: []string{dir}})
-			whole(t, s, 0)
 			code, page := get(t, s, "/0123/")
 			require.Equal(t, http.StatusOK, code)
 			require.Contains(t, page, c.says)
@@ -247,8 +248,6 @@ func TestCompare(t *testing.T) {
 	a := made(t, viewtest.Run{ID: "aaaaaaaaaa", Name: "a", Tasks: 4, Size: 2, Reward: func(int, int) float64 { return 0 }})
 	b := made(t, viewtest.Run{ID: "bbbbbbbbbb", Name: "b", Tasks: 3, Size: 2, Reward: func(task, _ int) float64 { return float64(task % 2) }})
 	s := serve(t, Config{Runs: []string{a, b}})
-	whole(t, s, 0)
-	whole(t, s, 1)
 	_, page := get(t, s, "/compare/aaaaaaaa/bbbbbbbb")
 	for _, want := range []string{"On 3 tasks", "0.333 higher", "-1.1 to 1.77", "1 task of <code>aaaaaaaa", "<code>name</code>"} {
 		require.Contains(t, page, want)
@@ -289,7 +288,6 @@ func TestACallThatFailedIsNotOK(t *testing.T) {
 func TestMistakesOpenTheirTurn(t *testing.T) {
 	refuse := func(task, member int) bool { return task == 1 && member > 1 }
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "0123456789", Tasks: 3, Size: 4, Refuse: refuse})}})
-	whole(t, s, 0)
 	_, page := get(t, s, "/0123/?show=mistakes")
 	require.Contains(t, page, `show=rollouts" title="Show all rollouts with this mistake">2</a>`)
 	_, link, ok := strings.Cut(page, `class="open" href="`)

@@ -29,6 +29,8 @@ type Kind[T any] struct {
 	New func(t *testing.T, limit time.Duration) (made T, stop func())
 	// Hidden lists the words whose cause this kind cannot learn. They must fail all the same.
 	Hidden []string
+	// InMemory says that it uses no socket and no process, so its cases run in virtual time.
+	InMemory bool
 }
 
 // failures are the words that must never lead to a reward.
@@ -45,18 +47,16 @@ func (k Kind[T]) verdict(word string) blame.Verdict {
 
 // Env checks a kind of environment.
 func Env(t *testing.T, k Kind[env.Env]) {
-	k.run(t, "errors", func(ctx context.Context, t *testing.T, e env.Env, stop func()) {
+	k.run(t, "errors", longLimit, func(ctx context.Context, t *testing.T, e env.Env, stop func()) {
 		for _, c := range []struct{ arguments, want string }{
 			{`{"do":"ok"}`, "fine"},
 			{`{"do":"mistake"}`, "no such city"},
 			{`{}`, "do"},
 		} {
-			t.Run(c.arguments, func(t *testing.T) {
-				tr, err := play(ctx, e, c.arguments)
-				require.NoError(t, err)
-				assert.Contains(t, tr.Observations[0].Content, c.want)
-				assert.False(t, tr.Done)
-			})
+			tr, err := play(ctx, e, c.arguments)
+			require.NoError(t, err, c.arguments)
+			assert.Contains(t, tr.Observations[0].Content, c.want, c.arguments)
+			assert.False(t, tr.Done, c.arguments)
 		}
 		if warnings := e.Abilities().Warnings; warnings != nil {
 			assert.Contains(t, fmt.Sprint(warnings()), "no such city", "an error that the model reads can be an unknown outage")
@@ -65,16 +65,18 @@ func Env(t *testing.T, k Kind[env.Env]) {
 			_, err := play(ctx, e, fmt.Sprintf(`{"do":%q}`, word))
 			assert.Equal(t, k.verdict(word), blame.Of(err), "%s: %v", word, err)
 		}
-		tr, err := play(ctx, e, `{"do":"hang"}`)
-		require.NoError(t, err, "an endless call is the policy's")
-		assert.True(t, late(tr), "an endless call is marked: %+v", tr)
 		if stop != nil {
 			stop()
 			_, err := play(ctx, e, `{"do":"ok"}`)
 			assert.Equal(t, blame.Gone, blame.Of(err), "%v", err)
 		}
 	})
-	k.run(t, "time in a queue changes nothing", func(ctx context.Context, t *testing.T, e env.Env, _ func()) {
+	k.run(t, "an endless call", shortLimit, func(ctx context.Context, t *testing.T, e env.Env, _ func()) {
+		tr, err := play(ctx, e, `{"do":"hang"}`)
+		require.NoError(t, err, "an endless call is the policy's")
+		assert.True(t, late(tr), "an endless call is marked: %+v", tr)
+	})
+	k.run(t, "time in a queue changes nothing", shortLimit, func(ctx context.Context, t *testing.T, e env.Env, _ func()) {
 		together(func() {
 			if tr, err := play(ctx, e, `{"do":"queue"}`); assert.NoError(t, err) {
 				assert.Nil(t, tr.Failure)

@@ -14,17 +14,8 @@ import (
 
 // Reward checks a kind of reward. The word is the reply of the model.
 func Reward(t *testing.T, k Kind[reward.Reward]) {
-	k.run(t, "errors", func(ctx context.Context, t *testing.T, r reward.Reward, stop func()) {
-		for _, word := range []string{"mistake", "hang"} {
-			scores := r.Score(ctx, samples("ok", word, "ok"))
-			assertScoreOne(t, scores[0])
-			assertScoreOne(t, scores[2])
-			if word == "mistake" {
-				assertFailure(t, blame.Policy, scores[1])
-			} else if assert.NotNil(t, scores[1].Failure) {
-				assert.Equal(t, reward.CauseTimeLimit, scores[1].Failure.Cause)
-			}
-		}
+	k.run(t, "errors", longLimit, func(ctx context.Context, t *testing.T, r reward.Reward, stop func()) {
+		assertFailure(t, blame.Policy, scoreAmongGood(ctx, t, r, "mistake"))
 		for word := range failures() {
 			assertFailure(t, k.verdict(word), r.Score(ctx, samples(word))[0])
 		}
@@ -33,9 +24,24 @@ func Reward(t *testing.T, k Kind[reward.Reward]) {
 			assertFailure(t, blame.Gone, r.Score(ctx, samples("ok"))[0])
 		}
 	})
-	k.run(t, "time in a queue changes nothing", func(ctx context.Context, t *testing.T, r reward.Reward, _ func()) {
+	k.run(t, "an endless call", shortLimit, func(ctx context.Context, t *testing.T, r reward.Reward, _ func()) {
+		// A program that has never answered is not asked again for each sample.
+		assertScoreOne(t, r.Score(ctx, samples("ok"))[0])
+		failure := scoreAmongGood(ctx, t, r, "hang").Failure
+		require.NotNil(t, failure)
+		assert.Equal(t, reward.CauseTimeLimit, failure.Cause)
+	})
+	k.run(t, "time in a queue changes nothing", shortLimit, func(ctx context.Context, t *testing.T, r reward.Reward, _ func()) {
 		together(func() { assertScoreOne(t, r.Score(ctx, samples("queue"))[0]) })
 	})
+}
+
+// scoreAmongGood returns the score of a word, and checks that it costs its neighbours nothing.
+func scoreAmongGood(ctx context.Context, t *testing.T, r reward.Reward, word string) reward.Score {
+	scores := r.Score(ctx, samples("ok", word, "ok"))
+	assertScoreOne(t, scores[0])
+	assertScoreOne(t, scores[2])
+	return scores[1]
 }
 
 func samples(words ...string) []reward.Sample {

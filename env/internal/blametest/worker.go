@@ -18,7 +18,11 @@ var (
 )
 
 // Worker does what a word says. The zero Worker is ready.
-type Worker struct{ lock sync.Mutex }
+type Worker struct {
+	once sync.Once
+	// lock is a channel, because virtual time stands still while a goroutine waits for a mutex.
+	lock chan struct{}
+}
 
 // Do returns nil if the answer is "fine".
 func (w *Worker) Do(ctx context.Context, word string) error {
@@ -33,8 +37,9 @@ func (w *Worker) Do(ctx context.Context, word string) error {
 		<-ctx.Done()
 		return ctx.Err()
 	case "queue":
-		w.lock.Lock()
-		defer w.lock.Unlock()
+		w.once.Do(func() { w.lock = make(chan struct{}, 1) })
+		w.lock <- struct{}{}
+		defer func() { <-w.lock }()
 		<-time.After(hold)
 	}
 	return nil

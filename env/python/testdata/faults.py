@@ -1,4 +1,4 @@
-"""One reward for each way to break."""
+"""One reward for each way to break. One that blocks for ever first makes the folder that the response names."""
 
 import asyncio
 import os
@@ -67,16 +67,16 @@ def reads(response):
 def loops(response):
     asyncio.run(asyncio.sleep(0))  # a function may start an event loop of its own
     while True:
-        pass
+        os.makedirs(response, exist_ok=True)
     return 1
 
 
 def backtracks(response):
-    return bool(re.match(r"(a+)+$", "a" * 40 + "b"))
+    return os.mkdir(response) or bool(re.match(r"(a+)+$", "a" * 40 + "b"))
 
 
 def sleeps(response):
-    return time.sleep(60)
+    return os.mkdir(response) or time.sleep(60)
 
 
 async def waits(response):
@@ -86,7 +86,7 @@ async def waits(response):
 def catches(response):
     try:
         while True:
-            pass
+            os.makedirs(response, exist_ok=True)
     except Exception:
         return 1
 

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -130,7 +129,7 @@ func joinCgroup(t *testing.T, controller, limit string) string {
 			_, err := os.Stat(group)
 			return os.IsNotExist(err)
 		}
-		assert.Eventually(t, removed, time.Minute, 50*time.Millisecond, "remove %s", group)
+		slowtest.WaitUntil(t, group+" is removed", removed)
 	})
 	for name, value := range limits {
 		require.NoError(t, os.WriteFile(filepath.Join(group, name), []byte(value), 0))

@@ -1,7 +1,6 @@
 package truth
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -13,11 +12,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
+
+	"focus/internal/slowtest"
 )
 
 // groupSize equal rollouts play in each job of this file.
@@ -126,9 +126,7 @@ func (j smallJob) prepare(t *testing.T) prepared {
 
 // focus runs a command on the host, and returns its exit code and what it has printed.
 func (p prepared) focus(args ...string) (code int, printed string) {
-	ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Minute)
-	defer cancel()
-	job := start(ctx, p.t, p.dir, p.words, append(args, "job.yaml", "--set=sandbox.dir="+p.boxes)...)
+	job := start(slowtest.Context(p.t), p.t, p.dir, p.words, append(args, "job.yaml", "--set=sandbox.dir="+p.boxes)...)
 	if job.await(regexp.MustCompile(fewerAtOnce)) != "" {
 		require.NoError(p.t, os.WriteFile(filepath.Join(p.signals, filepath.Base(wasShortFile)), nil, 0o644))
 	}

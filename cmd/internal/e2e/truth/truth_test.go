@@ -12,20 +12,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
 	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
 )
 
-const (
-	// parallelTrainings trainings run side by side, because they mostly wait.
-	parallelTrainings = 8
-	// trainingTimeout ends a training that hangs. Each start after a kill may wait minutes for a server that stayed paused.
-	trainingTimeout = 15 * time.Minute
-)
+// parallelTrainings trainings run side by side, because they mostly wait.
+const parallelTrainings = 8
 
 func TestTrainings(t *testing.T) {
 	t.Parallel()
@@ -72,7 +68,7 @@ type training struct {
 }
 
 func play(t *testing.T, seed uint64) {
-	ctx, cancel := context.WithTimeout(t.Context(), trainingTimeout)
+	ctx, cancel := context.WithCancel(slowtest.Context(t))
 	defer cancel()
 	tr := &training{t: t, ctx: ctx, dir: t.TempDir(), sampleLog: &sampleLog{weights: map[sample][]string{}}}
 	tr.setting, tr.rng = settingOf(seed)

@@ -106,13 +106,9 @@ func TestMoreWorkThanCoresIsSeen(t *testing.T) {
 			}
 		})
 	}
-	seen := false
-	for range 100 { // the runtime's counts are approximate
-		seen = seen || starved()
-	}
-	assert.True(t, seen)
-	done.Store(true)
-	spinning.Wait()
+	defer spinning.Wait()
+	defer done.Store(true)
+	slowtest.WaitUntil(t, "the lack of cores is seen", starved) // the runtime's counts are approximate
 }
 
 func TestAdviceNamesTheLimitOfEachReward(t *testing.T) {

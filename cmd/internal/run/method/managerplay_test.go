@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -39,9 +38,7 @@ type managerBench struct {
 
 func newManagerBench(t testing.TB, c python.Config) *managerBench {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	slowtest.NeedPython(t)
 	c.Workers = 1
 	b := &managerBench{dir: t.TempDir()}
 	b.job = &Job{Python: python.New(c), Notice: &b.notices}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -99,9 +98,7 @@ if __name__ == "__main__":
 // The worker has the exception itself, so its verdict on the same code is the right one for a traceback.
 func TestACommandIsBlamedLikeAFunction(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	cases := []struct {
 		name, code, reply string
 		want              blame.Verdict

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,9 +42,7 @@ func TestTheOutputOfACommandIsHiddenAndLogged(t *testing.T) {
 
 func TestWhatAFunctionReturns(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	file := filepath.Join(t.TempDir(), "agent.py")
 	require.NoError(t, os.WriteFile(file, []byte(`
 import dataclasses, json, urllib.request
@@ -162,9 +159,7 @@ func TestWhatABuiltInRewardReads(t *testing.T) {
 
 func TestWhatTheParameterOutputGets(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	host := python.New(python.Config{Workers: 1})
 	defer func() { require.NoError(t, host.Close()) }()
 	const column = `{"output": "column"}`

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -57,9 +56,7 @@ func withPictures(t *testing.T) agent.Expansion {
 
 func TestAFunctionSendsTheMessagesOfATaskAsTheyAre(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	file := filepath.Join(t.TempDir(), "agent.py")
 	require.NoError(t, os.WriteFile(file, []byte(`
 import json, urllib.request

@@ -349,9 +349,7 @@ func TestAProgramThatTakesTooLongIsScoredZero(t *testing.T) {
 
 func TestAFunction(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	file := filepath.Join(t.TempDir(), "agent.py")
 	require.NoError(t, os.WriteFile(file, []byte(`
 import json, urllib.request

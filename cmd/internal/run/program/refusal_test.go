@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -64,9 +63,7 @@ func requireRefused(t *testing.T, s rollout.State, name string) {
 
 func TestARefusalOfAFunctionIsNoReward(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	file := filepath.Join(t.TempDir(), "agent.py")
 	require.NoError(t, os.WriteFile(file, []byte(`
 import json, urllib.error, urllib.request

@@ -20,6 +20,7 @@ import (
 
 	"focus/cmd/internal/view"
 	"focus/cmd/internal/view/viewtest"
+	"focus/internal/slowtest"
 )
 
 // browser starts Chromium, and returns a context for its first tab.
@@ -34,10 +35,8 @@ func browser(t *testing.T) context.Context {
 	if path == "" {
 		t.Skip("there is no Chromium; name one with FOCUS_CHROMIUM")
 	}
-	ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
-	t.Cleanup(stop)
 	// In a container, the tests run as root.
-	ctx, stop = chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox)...)
+	ctx, stop := chromedp.NewExecAllocator(slowtest.Context(t), append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox)...)
 	t.Cleanup(stop)
 	ctx, stop = chromedp.NewContext(ctx)
 	t.Cleanup(stop)
@@ -96,21 +95,12 @@ func eval[T any](t *testing.T, ctx context.Context, js string) T {
 // until waits until an expression is true, also on the next page.
 func until(t *testing.T, ctx context.Context, js string) {
 	t.Helper()
-	ctx, stop := context.WithTimeout(ctx, 5*time.Minute) // only for a hang: on a busy machine, a large index is slow
-	defer stop()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	slowtest.WaitUntil(t, "this is true: "+js, func() bool {
 		// While a page is left, there is nothing that could evaluate the expression.
-		if ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("!!("+js+")")); ok && err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("this did not become true: %s", js)
-		}
-	}
+		ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("!!("+js+")"))
+		require.NoError(t, ctx.Err(), "the browser has ended before this was true: %s", js)
+		return ok && err == nil
+	})
 }
 
 // click clicks on an element as a script does, which needs no picture of the whole page.
