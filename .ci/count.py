@@ -4,6 +4,8 @@
         Prints the tests that failed, and slow packages. Fails too if none passed. With a PATTERN, each of
         its alternatives must match a test that passed, and no test may be skipped,
         except for want of the outside data.
+    go test -json ... | count.py slow
+        Prints the arguments with which `go test` runs the tests that asked for FOCUS_SLOW_TESTS, one on each line.
     count.py idle
         Prints the tests that every stage skipped, except those of not-run.txt.
     count.py total REPEAT
@@ -55,6 +57,16 @@ def tests(pattern: str = "") -> bool:
             if assertion := re.search(r"(?s)(Error Trace:|DATA RACE).{,600}", "".join(output[key])):
                 file.write(f"why\t{key[1]}: {' '.join(assertion[0].split())}\n")
     return not bad and not unmatched
+
+
+def slow() -> None:
+    events = (json.loads(line) for line in sys.stdin if line.startswith("{"))
+    asking = [event for event in events if "Test" in event and "FOCUS_SLOW_TESTS" in event.get("Output", "")]
+    if not asking:
+        return
+    names = sorted({event["Test"].partition("/")[0] for event in asking})
+    print(f"-run=^({'|'.join(names)})$")
+    print(*sorted({event["Package"] for event in asking}), sep="\n")
 
 
 def alternatives(pattern: str) -> list[str]:
@@ -109,6 +121,8 @@ def total(repeat: str) -> bool:
 match sys.argv[1:]:
     case ["tests", *pattern]:
         sys.exit(not tests(*pattern))
+    case ["slow"]:
+        slow()
     case ["idle"]:
         sys.exit(not idle())
     case ["total", repeat]:

@@ -86,11 +86,20 @@ locked() { { flock 9 && "${@:2}"; } 9>"$1.lock"; }
 # go_tests PACKAGE 'A|B' [FLAG...] runs the tests that match, slow ones too.
 # It fails if A or B matches no test, or if a test is skipped.
 go_tests() {
-	FOCUS_SLOW_TESTS=1 go test -json -vet=off -count=1 -timeout 40m -run "$2" "${@:3}" "$1" 2>&1 | python3 "$ci/count.py" tests "$2"
+	local program # Go does not link again if the program that -o names is up to date
+	program=$scratch/$(sha256sum <<<"$PWD $1 ${*:3}" | cut -c-16).test
+	FOCUS_SLOW_TESTS=1 go test -json -vet=off -count=1 -timeout 40m -o "$program" -run "$2" "${@:3}" "$1" 2>&1 | python3 "$ci/count.py" tests "$2"
 }
 
 # go_suite [FLAG...] PACKAGE... runs whole packages. A test may be skipped if another stage runs it.
-go_suite() { go test -json -vet=off -count=1 -timeout 75m "$@" 2>&1 | python3 "$ci/count.py" tests; }
+go_suite() { go test -json -vet=off -count=1 -timeout 60m "$@" 2>&1 | python3 "$ci/count.py" tests; }
+
+# go_slow_tests LOG [FLAG...] runs the tests that have left something out in LOG, the output of a plain `go test -json`.
+go_slow_tests() {
+	local arguments
+	python3 "$ci/count.py" slow <"$1" >"$work/slow" && readarray -t arguments <"$work/slow" || return
+	[ ${#arguments[@]} = 0 ] || FOCUS_SLOW_TESTS=1 go_suite "${@:2}" "${arguments[@]}"
+}
 
 # python_tests PYTHON ARG... runs unittest. It fails if there is no test, or if one is skipped.
 python_tests() {
