@@ -7,7 +7,6 @@ import pathlib
 import socket
 import subprocess
 import tempfile
-import time
 import unittest
 import unittest.mock
 import urllib.request
@@ -15,6 +14,7 @@ import urllib.request
 import numpy
 import routed
 from focus_rollouts import Job, Run, _program, arrays, pack, trainers
+from waiting import wait_until
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -127,11 +127,12 @@ class ArraysTest(unittest.TestCase):
         )
         command = [_program.find(None), "run", path, "--json", "--quiet", "--out"]
         with subprocess.Popen([*command, self.dir / "run"]) as first:
-            while first.poll() is None and not self.stats()["faults"]:
-                time.sleep(0.05)
+            wait_until("the server holds a request", lambda: first.poll() is not None or self.stats()["faults"])
             log = self.dir / "run/replies/000000.log"
-            while first.poll() is None and not (log.exists() and b"routed_experts" in log.read_bytes()):
-                time.sleep(0.05)
+            wait_until(
+                "the log has a reply",
+                lambda: first.poll() is not None or (log.exists() and b"routed_experts" in log.read_bytes()),
+            )
             first.kill()
         resumed, whole = (
             json.loads(subprocess.check_output([*command, self.dir / name, "--resume"])) for name in ("run", "whole")

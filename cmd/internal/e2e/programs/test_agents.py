@@ -10,7 +10,6 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 import unittest.mock
 import urllib.request
@@ -18,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from focus_rollouts import Job, JobError, Run, filled, info, trainers
 from focus_rollouts.plugins._samples import agents_differ, scored
+from waiting import wait_until
 
 FOCUS, EXAMPLES = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parents[4] / "examples/programs"
 PLAYERS = """
@@ -168,8 +168,7 @@ class AgentsTest(unittest.TestCase):
             PLAYERS.replace("    return {", (count + later).replace("'plays'", repr(str(plays))) + "    return {")
         )
         with subprocess.Popen([FOCUS, "run", path, "--out", "run", "--quiet"]) as process:
-            while plays.stat().st_size < 3 and process.poll() is None:
-                time.sleep(0.05)
+            wait_until("the third rollout plays", lambda: plays.stat().st_size >= 3 or process.poll() is not None)
             process.kill()
         self.focus("run", path, "--out", "run", "--resume")
         self.assertEqual(plays.read_text(), "....")

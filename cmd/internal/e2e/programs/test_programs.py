@@ -10,13 +10,13 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 import unittest.mock
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from focus_rollouts import Job, JobError, Run, pack
+from waiting import wait_until
 
 FOCUS, HERE = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parent
 QUICKSTART = HERE.parents[3] / "examples/quickstart.yaml"
@@ -38,13 +38,6 @@ ask(prompt)
 with open(os.environ["NOTES"], "a") as notes:
     print(prompt, os.getpid(), left.pid, os.getcwd(), file=notes)
 """
-
-
-def until(condition):
-    deadline = time.monotonic() + 120
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
 
 
 class ProgramsTest(unittest.TestCase):
@@ -151,12 +144,12 @@ while prompt == "endless":
         )
         job = self.job(
             code,
-            ["fails", "late", "killed", "endless"],
-            player={"timeout": "3s"},
+            ["fails", "killed", "endless"],
             agent={"max_steps": 3, "max_tokens": 200},
             run={"retries": -1},
         )
         rows = self.play(job)
+        rows |= self.play(self.job(code, ["late"], player={"timeout": "3s"}), out="late")
         self.assertEqual(
             {name: (row["stop_reason"], row["reward"] is not None) for name, row in rows.items()},
             {
@@ -188,10 +181,10 @@ while prompt == "endless":
         wait.touch()
         with subprocess.Popen([FOCUS, "run", job, "--out", self.dir / "run", "--quiet"]) as process:
             try:
-                until(lambda: len(self.noted()) == 3)
+                wait_until("the third rollout plays", lambda: len(self.noted()) == 3)
             finally:
                 process.kill()
-        until(self.nothing_is_left)
+        wait_until("no process or folder is left", self.nothing_is_left)
         wait.unlink()
         self.play(job, "--resume")
         self.assertEqual(len(self.noted()), 5)
@@ -211,15 +204,9 @@ async def play(row, base_url, api_key):
     await asyncio.sleep(600 if row["id"] == "late" else 0)
     return {"good": len(row["answer"]), "none": None, "text": "five"}[row["id"]]
 """
-        rows = self.play(
-            self.job(
-                code,
-                ["good", "raises", "late", "none", "text"],
-                "path",
-                {"timeout": "2s"},
-                run={"retries": -1, "give_up_after": -1},
-            )
-        )
+        run = {"retries": -1, "give_up_after": -1}
+        rows = self.play(self.job(code, ["good", "raises", "none", "text"], "path", run=run))
+        rows |= self.play(self.job(code, ["late"], "path", {"timeout": "2s"}, run=run), out="late")
         self.assertEqual(
             {name: row["reward"] for name, row in rows.items()},
             {"good": 6, "raises": 0, "late": 0, "none": None, "text": None},

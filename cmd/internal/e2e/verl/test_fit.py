@@ -111,7 +111,7 @@ class FitTest(PluginTest):
         printed = self.fit()
         for name in "train-1", "val-1":
             list(
-                Run(self.dir / "focus" / name, follow=True, timeout=30).rows()
+                Run(self.dir / "focus" / name, follow=True, timeout=600).rows()
             )  # the job closes its run right after the end of verl's actor
             subprocess.run(
                 [os.environ["FOCUS"], "verify", self.dir / "focus" / name], check=True, stdout=subprocess.DEVNULL

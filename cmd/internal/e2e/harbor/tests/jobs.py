@@ -10,10 +10,10 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
 import pyarrow as pa
+from waiting import wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[5]
 sys.path.insert(0, str(ROOT / "cmd/internal/e2e/containers"))
@@ -61,7 +61,7 @@ class JobTest(unittest.TestCase):
 
     def reply_to(self, prompt, seed):
         if self.gather and "SCRIPT" in prompt:
-            self.wait_until(lambda: not self.gather or f"alive {self.gather}" in self.log(), pause=0.5)
+            wait_until("all sandboxes run", lambda: not self.gather or f"alive {self.gather}" in self.log(), pause=0.5)
             self.gather = 0
         return reply_to(prompt)
 
@@ -145,12 +145,6 @@ class JobTest(unittest.TestCase):
 
     def log(self):
         return (self.provider / "log").read_text().splitlines()
-
-    def wait_until(self, done, pause=0.05):
-        deadline = time.monotonic() + 120
-        while not done():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(pause)
 
     def assert_rewards(self, rows, count):
         """The id of each task ends with its reward."""

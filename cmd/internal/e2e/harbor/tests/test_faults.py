@@ -8,6 +8,7 @@ import subprocess
 
 from jobs import KEY, OPTION, JobTest
 from test_rewards import TERMINAL, row
+from waiting import wait_until
 
 
 class Faults(JobTest):
@@ -61,7 +62,7 @@ class Faults(JobTest):
     def test_a_long_outage_stops_the_job_and_resume_finishes_it(self):
         job = self.rented(self.job(run={"outage_wait": "1s"}), start_seconds=0.5)
         process = self.start("rented", job)
-        self.wait_until(lambda: "alive 3" in self.log())
+        wait_until("the sandboxes run", lambda: "alive 3" in self.log())
         (self.provider / "down").touch()
         self.assertEqual(process.wait(120), 3, self.printed("rented"))
         self.assertIn("run.outage_wait", self.printed("rented"))
@@ -104,28 +105,28 @@ class Faults(JobTest):
         for number, options in [(signal.SIGINT, {}), (signal.SIGTERM, {"start_seconds": 2})]:
             with self.subTest(number.name):
                 process = self.start(number.name, self.rented(self.job("sleep 100", run={"drain": "1ms"}), **options))
-                self.wait_until(lambda least=1 if options else 4: len(self.alive()) >= least)
+                wait_until("the sandboxes run", lambda least=1 if options else 4: len(self.alive()) >= least)
                 os.killpg(process.pid, number)
                 self.assertEqual(process.wait(120), 130, self.printed(number.name))
                 # After a signal focus waits only a few seconds for the bridge, which then goes on alone.
-                self.wait_until(lambda: not self.alive())
+                wait_until("no sandbox is left", lambda: not self.alive())
 
     def test_a_kill_while_the_job_ends(self):
         process = self.start("rented", self.rented(self.job(run={"drain": "1ms"}), start_seconds=4))
-        self.wait_until(self.alive)
+        wait_until("the sandboxes run", self.alive)
         process.send_signal(signal.SIGINT)
         # The bridge waits for the start, because it does not know the sandbox before that.
         with contextlib.suppress(subprocess.TimeoutExpired):
             process.wait(2)
         process.kill()
-        self.wait_until(lambda: not self.alive())
+        wait_until("no sandbox is left", lambda: not self.alive())
 
     def test_kills(self):
         slow = self.rented(self.job("sleep 100", run={"drain": "1ms"}))
         for killed in ["focus", "bridge", "both"]:
             with self.subTest(killed):
                 process = self.start(killed, slow)
-                self.wait_until(lambda: len(self.alive()) == 4)
+                wait_until("the sandboxes run", lambda: len(self.alive()) == 4)
                 if killed == "both":
                     self.kill_with_bridge(process)
                 else:
@@ -134,5 +135,5 @@ class Faults(JobTest):
                 if killed == "both":
                     self.assertEqual(len(self.alive()), 4)
                     self.assert_rewards(self.play("next", self.rented(self.job())), 4)
-                self.wait_until(lambda: not self.alive())
+                wait_until("no sandbox is left", lambda: not self.alive())
         self.assertEqual([f.name for f in (self.home / "sandboxes/harbor").iterdir()], ["LOCK"])

@@ -11,6 +11,7 @@ import tarfile
 
 from jobs import JobTest, by_task, commands
 from test_rewards import TERMINAL, harbor_task, row
+from waiting import wait_until
 
 PROGRAMS = "bash sh base64 cat chmod chown cp dd find grep head id ln mkdir mkfifo mv readlink rm setsid sha256sum sleep stat tail tar test"
 
@@ -121,7 +122,7 @@ verifier.collect = [{{service = "adder", command = "cp /tmp/answer /app/out"}}]
             **self.offline(),
         )
         process = self.start("killed", job)
-        self.wait_until(lambda: self.alive())
+        wait_until("a container runs", lambda: self.alive())
         self.kill_with_bridge(process)
         self.assertNotEqual(self.alive(), [])
         # This job is refused after its bridge has started.
