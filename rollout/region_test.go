@@ -142,6 +142,7 @@ func TestWhichRepliesAreWholeAndWhichAreCut(t *testing.T) {
 		{"the last segment is cut", open.WithTurn(turn("qA", "B", cut, last)), 1, 1},
 		{"a limit comes between segments", settled(open, rollout.Transition{}), 1, 1},
 		{"notes come between segments", open.WithTurn(turn("r", "N", fold), turn("qn", "B", unbroken("qA"))), 1, 0},
+		{"a limit comes after the last", settled(open.WithTurn(turn("qA", "B")), rollout.Transition{}), 1, 0},
 		{"cut notes", logOf(turn("r", "N", fold, cut)), 0, 0},
 		{"a cut reply that is not trained", logOf(turn("q", "A", cut, untrained)), 0, 0},
 		{"a given reply", logOf(turn("q", "A")).AsGiven().WithTurn(turn("qAo", "B")), 2, 0},
@@ -157,6 +158,7 @@ func TestWhichRepliesAreWholeAndWhichAreCut(t *testing.T) {
 func TestRewardsReadAReplyUnbrokenAndRowsDoNot(t *testing.T) {
 	rewritten := turn("n", "C", unbroken("qAB"))
 	assert.Equal(t, "task qAB[C]", drawRows(turns{rewritten.Unbroken()}))
+	assert.Equal(t, "task q[A]", drawRows(turns{turn("q", "A").Unbroken()}))
 	assert.Equal(t, "task n[C]", drawRows(turns{rewritten}))
 }
 

@@ -156,6 +156,11 @@ func TestTheEpisodeOfAProgram(t *testing.T) {
 			"it drops the replies and shows the same again",
 			turns{second, request("u:task | u:door | A:go")}, twoSteps + " | u:door | a:go",
 		},
+		{"an observation equals the reply", turns{request("u:look | A:go")}, "a:look | u:look | a:go"},
+		{
+			"it drops the task and edits an old reply",
+			turns{second, request("u:gist | a:plan | u:ok | a:LOOK | u:door | A:open | u:hall | A:go")}, thirdStep,
+		},
 		{"it never got a reply", turns{second, request("u:task | A:lost", lost)}, twoSteps},
 
 		{"the request for notes shows the news", turns{summed, request("u:NOTES | u:go on | A:open")}, twoSteps},
@@ -166,6 +171,11 @@ func TestTheEpisodeOfAProgram(t *testing.T) {
 		},
 		{"the news follow the notes", turns{retold, request("u:task | u:So far NOTES | u:door | A:open")}, twoSteps},
 		{"the notes follow the news", turns{retold, request("u:task | A:look | u:door | u:NOTES | A:open")}, twoSteps},
+		{
+			"a second request for notes shows no news",
+			turns{summed, request("u:task | A:look | u:door | u:sum up | A:NOTES | u:shorter | A:N", fold)},
+			"a:look | u:door",
+		},
 		{"the task after notes is no news", turns{retold, request("u:task | u:NOTES | A:open")}, "a:look | a:open"},
 		{
 			"the news quote the notes",
@@ -292,4 +302,19 @@ func TestRepliesWithoutTextAreToldApartByTheirCalls(t *testing.T) {
 		s := logOf(ending(first), ending(first, door, second), ending(first, door, rollout.Assistant("go")))
 		assert.Equal(t, "a: | u:door | a: | a:go", drawChat(s.Episode().Completion()))
 	}
+}
+
+func TestTheAgentsLoopNamesNoAgent(t *testing.T) { assert.Empty(t, logOf(turn("q", "A")).AgentNames()) }
+
+func TestWithoutThreadsEachAgentHasOneConversation(t *testing.T) {
+	s := logOf(request("u:find it | A:found", subagent), request("u:task | A:42"))
+	assert.Equal(t, "a:42", drawChat(s.Episode().Main().Completion()))
+}
+
+func TestTheReplyOfAPlayerWithItsOwnLoop(t *testing.T) {
+	start := rollout.NewState(rollout.Task{}, chat("u:task"), nil, nil)
+	silent := start.WithTurn(&rollout.Turn{Tag: rollout.TagTask})
+	assert.Equal(t, "a:", drawChat(silent.Episode().Completion()), "it keeps no messages")
+	planned := start.WithMessages(chat("a:plan | A:42")...).WithTurn(&rollout.Turn{Tag: rollout.TagTask, Covers: 3})
+	assert.Equal(t, "42", planned.Episode().Replies[0].Content, "Covers tells it from the player's own message")
 }

@@ -64,11 +64,14 @@ func TestTheRewardsOfAJob(t *testing.T) {
 		zero     = rows{"4: +2", "0: -2"}
 		neither  = rows{"none: no credit", "none: no credit"}
 	)
+	crashWithNaN := value(math.NaN())
+	crashWithNaN.Agents = rollout.AgentScores{"x": crashWithNaN.Value}
+	crashWithNaN.Failure = rollout.InfrastructureFailure(errBug, "crash")
 	calls := 0
 	recovers := scoredBy(1, func([]reward.Sample) []reward.Score {
 		calls++
 		if calls == 1 {
-			return []reward.Score{{Failure: blame.Failure(blame.Outage, "down", errOutage)}, value(9)}
+			return []reward.Score{{Failure: raised}, {Failure: blame.Failure(blame.Outage, "down", errOutage)}}
 		}
 		return []reward.Score{value(4), value(0)}
 	})
@@ -83,6 +86,7 @@ func TestTheRewardsOfAJob(t *testing.T) {
 		{"NaN under on_error zero", two, settings{second(value(math.NaN())), onErrorZero}, zero},
 		{"too large with its weight", two, settings{scores(4, value(1), value(-rollout.MaxReward/2))}, noReward},
 		{"a crash is never 0", two, settings{crashes, onErrorZero}, noReward},
+		{"nor is one beside NaN", two, settings{second(crashWithNaN), onErrorZero}, noReward},
 		{"a panic is never 0", two, settings{panics, onErrorZero}, neither},
 		{"too few scores", two, settings{values(1), onErrorZero}, neither},
 		{"too many scores", two, settings{values(1, 2, 3)}, neither},
@@ -286,4 +290,16 @@ func TestARewardReadsAWholeReplyAfterARewriteInsideIt(t *testing.T) {
 	var got []reward.Sample
 	play(t, tree{root(segment, rest)}, recorded(&got))
 	assert.Equal(t, "ab", got[0].Text)
+}
+
+func TestAProgramIsMultiTurnIfItOffersTools(t *testing.T) {
+	for want, tools := range map[bool][]rollout.ToolSchema{false: nil, true: {{Name: "look"}}} {
+		answer := turn(func(t *rollout.Turn) {
+			t.Conversation = &rollout.Conversation{Name: "main", Tools: tools}
+			t.Transition.Done = true
+		})
+		var got []reward.Sample
+		play(t, tree{root(answer)}, recorded(&got), func(j *job) { j.source.Rewards[0].Text = engine.TextAnswer })
+		assert.Equal(t, want, got[0].MultiTurn)
+	}
 }

@@ -109,6 +109,10 @@ func TestTheCreditPunishesOnlyATurnThatTheJudgeHasNamed(t *testing.T) {
 		{"a turn", two, judge("Mistake turn: 1"), rows{"0: +0 -2.5", "1: +0.5 +0.5"}},
 		{"none", two, judge("Mistake turn: none"), plain},
 		{"a turn that does not exist", two, judge("Mistake turn: 2"), plain},
+		{
+			"it is asked only about failures", tree{won, root(unscored)},
+			settings{punishMistakes, judgedBy(t, http.StatusUnauthorized, "")}, rows{"1: +0", "none: no credit"},
+		},
 		{"no readable answer", two, judge("Who knows?"), plain},
 	})
 }

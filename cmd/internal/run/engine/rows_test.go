@@ -44,18 +44,20 @@ func wholeRun(j *job) {
 
 func dropBy(name string) setting { return func(j *job) { j.credit.Options.DropBy = name } }
 
+func onlyDistill(j *job)    { j.config.OnlyDistill = true }
 func neverWait(j *job)      { j.config.OutageWait.Limit = -1 }
 func dropZeroSpread(j *job) { j.credit.Options.DropZeroSpread = true }
 func maskOverlong(j *job)   { j.credit.Options.Overlong = credit.OverlongMask }
 
+// soft leaves one token free. Two cost 0.5, and three cost 1.
+func soft(j *job) {
+	j.credit.Options.Overlong = credit.OverlongSoft
+	j.credit.Options.Soft = credit.SoftOverlong{Max: 3, Buffer: 2}
+}
+
 func TestWhatCountsInAnAdvantage(t *testing.T) {
 	atLimit := stopped(rollout.StopMaxSteps, rollout.Transition{Reward: new(2.0), Outcome: new(4.0)})
 	untrained := turn(func(t *rollout.Turn) { t.Conversation = &rollout.Conversation{Unused: "untrained"} })
-	// One token is free, two cost 0.5, and three cost 1.
-	soft := func(j *job) {
-		j.credit.Options.Overlong = credit.OverlongSoft
-		j.credit.Options.Soft = credit.SoftOverlong{Max: 3, Buffer: 2}
-	}
 	checkRows(t, []rowsCase{
 		{"the outcome", tree{won, lost}, nil, rows{"1: +0.5", "0: -0.5"}},
 		{"each step, once", tree{root(step(1), step(2), end(1)), lost}, nil, rows{"4: +2 +2 +2", "0: -2"}},
@@ -152,6 +154,11 @@ func TestWhichGroupsAreDroppedForEqualRewards(t *testing.T) {
 			settings{dropZeroSpread, dropBy("key"), scores(1, reward.Score{Failure: raised}), onErrorZero},
 			rows{"0: zero-spread", "0: zero-spread"},
 		},
+		{
+			"the named reward does not apply", tree{won, won},
+			settings{dropZeroSpread, dropBy("reward1"), values(1, 0), scores(1, reward.Score{}, reward.Score{})},
+			rows{"1: +0.5", "0: -0.5"},
+		},
 		{"by the return", penalised, settings{dropZeroSpread, dropBy("return")}, rows{"1: -0.25", "1: -0.25", "1: +0.25"}},
 		{
 			"by a key", tree{won, won}, settings{dropZeroSpread, dropBy("acc"), scores(1, right(1), right(2))},
@@ -202,22 +209,31 @@ func TestTheTurnOfAMistakeIsPunished(t *testing.T) {
 	})
 }
 
+// by is a turn of one agent of a program.
+func by(name string) move { return within(rollout.Conversation{Name: name}) }
+
+func within(c rollout.Conversation) move {
+	return turn(func(t *rollout.Turn) {
+		t.Agent = c.Name
+		t.Conversation = &c
+	})
+}
+
+// ends gives the agent x its own score, and all others 9.
+func ends(why rollout.StopReason, x float64) move {
+	return stopped(why, rollout.Transition{Outcome: new(9.0), Agents: rollout.AgentScores{"x": &x}})
+}
+
 func TestTheBaselineOfAnAgent(t *testing.T) {
-	by := func(name string) move {
-		return turn(func(t *rollout.Turn) {
-			t.Agent = name
-			t.Conversation = &rollout.Conversation{Name: name}
-		})
-	}
-	ends := func(why rollout.StopReason, x float64) move {
-		return stopped(why, rollout.Transition{Outcome: new(9.0), Agents: rollout.AgentScores{"x": &x}})
-	}
 	beside := func(third edge) tree {
 		return tree{root(by("x"), ends(rollout.StopAnswered, 1)), root(by("x"), ends(rollout.StopAnswered, 0)), third}
 	}
 	right := func(x float64) reward.Score {
 		return reward.Score{Agents: rollout.AgentScores{"x": &x}, Extra: []byte(`{"acc": true}`)}
 	}
+	common := stopped(rollout.StopAnswered, rollout.Transition{Outcome: new(5.0)})
+	unused := within(rollout.Conversation{Name: "x", Unused: "superseded"})
+	envTwice := func(j *job) { j.source.Rewards = []engine.Reward{{Reward: reward.Env(), Weight: 2}} }
 	absent := beside(root(by("o"), ends(rollout.StopAnswered, 7)))
 	untrained := beside(root(by("x"), ends(rollout.StopPictureToken, 7)))
 	checkRows(t, []rowsCase{
@@ -226,6 +242,17 @@ func TestTheBaselineOfAnAgent(t *testing.T) {
 			"is dropped by a key", absent[:2], settings{dropZeroSpread, dropBy("acc"), scores(1, right(1), right(2))},
 			rows{"1: zero-spread", "2: zero-spread"},
 		},
+		{
+			"lacks it also beside a teacher",
+			absent, settings{taught(1), onlyDistill}, rows{"1: +0.75", "0: -0.25", "9: +0.25"},
+		},
+		{"has a rollout with only a common score", beside(root(by("x"), common)), nil, rows{"1: -1", "0: -2", "5: +3"}},
+		{
+			"has no penalty for the length of an unused reply",
+			beside(root(unused, by("x"), ends(rollout.StopAnswered, 5))), settings{soft},
+			rows{"1: -1", "0: -2", "5: superseded", "5: +3"},
+		},
+		{"is kept by the reward env", absent[:2], settings{envTwice}, rows{"2: +1", "0: -1"}},
 		{"lacks a rollout that is not trained", untrained, nil, rows{"1: +0.5", "0: -0.5", "7: picture-token"}},
 	})
 }
@@ -276,7 +303,6 @@ func taught(weight float64) setting {
 
 func TestWhatATeacherAdds(t *testing.T) {
 	none := root(unscored)
-	alone := func(j *job) { j.config.OnlyDistill = true }
 	checkRows(t, []rowsCase{
 		{"beside rewards", tree{won, lost}, settings{taught(1)}, rows{"1: +0.75", "0: -0.25"}},
 		{"without rewards", tree{none, none}, settings{taught(1)}, rows{"none: +0.25", "none: +0.25"}},
@@ -294,13 +320,18 @@ func TestWhatATeacherAdds(t *testing.T) {
 		},
 		{"the credit broke", tree{won}, settings{taught(1), ownCredit(nil, errBug)}, rows{"1: credit-failed"}},
 		{"a missing reward is no 0", tree{won, none}, settings{taught(1)}, rows{"1: +0.25", "none: no credit"}},
-		{"rewards do not count", tree{lost, none}, settings{taught(1), alone}, rows{"0: +0.25", "none: +0.25"}},
+		{"rewards do not count", tree{lost, none}, settings{taught(1), onlyDistill}, rows{"0: +0.25", "none: +0.25"}},
+		{
+			"an outage that is not waited for", tree{won, failing(root(reply, end(1)), errOutage, errOutage)},
+			settings{taught(1), neverWait}, rows{"1: +0.25", "none: failed"},
+		},
 		{"it only gives logprobs", tree{none}, settings{taught(0)}, rows{"none: no credit"}},
 		{"too long", tree{won, root(reply, reply, end(1))}, settings{taught(1)}, rows{"1: +0.25", "1: teacher-window"}},
 	})
 }
 
 func TestWhichGroupsAreMarkedAsZeroSpread(t *testing.T) {
+	agentWon := root(by("x"), ends(rollout.StopAnswered, 1))
 	for _, c := range []struct {
 		name string
 		tree tree
@@ -309,6 +340,9 @@ func TestWhichGroupsAreMarkedAsZeroSpread(t *testing.T) {
 	}{
 		{"equal rewards", tree{won, won}, nil, true},
 		{"different rewards", tree{won, lost}, nil, false},
+		{"equal scores of an agent", tree{agentWon, agentWon}, nil, true},
+		{"those beside a teacher", tree{agentWon, agentWon}, settings{taught(1)}, false},
+		{"no score of an agent counts", tree{root(by("x"), ends(rollout.StopPictureToken, 1))}, nil, false},
 		{"a teacher has something to teach", tree{won, won}, settings{taught(1)}, false},
 		{"the credit broke", tree{won, won}, settings{ownCredit(nil, errBug)}, false},
 	} {
@@ -475,4 +509,20 @@ func TestEachSeedAndDrawGivesRowsTheirOwnIDs(t *testing.T) {
 	}
 	assert.Len(t, groups, 4)
 	assert.Len(t, rollouts, 8)
+}
+
+func TestTheBestRewardSaysWhetherATaskIsSolved(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		tree          tree
+		tasks, solved int
+	}{
+		{"one success", tree{lost, won, lost}, 1, 1},
+		{"a negative reward", tree{root(end(-1))}, 1, 0},
+		{"an unfinished rollout", tree{lost, root(step(1))}, 1, 0},
+		{"no reward", tree{root(unscored)}, 0, 0},
+	} {
+		got := play(t, c.tree).count.SolvedTasks
+		assert.Equal(t, []int{c.tasks, c.solved}, []int{got.Tasks, got.Solved}, c.name)
+	}
 }

@@ -176,8 +176,9 @@ type job struct {
 
 	fed  bool
 	rows dataset.Rows
-	// failure is that of the group that was written.
+	// failure and count are those of the group that was written.
 	failure *rollout.Failure
+	count   tally.Tally
 	// handedBack is what the feed has heard, and err what the run has returned.
 	handedBack, err error
 }
@@ -196,6 +197,7 @@ func (*job) Flush() error                       { return nil }
 func (j *job) Write(g engine.Group) error {
 	j.rows = g.Rows
 	j.failure = g.Failure
+	j.count = g.Count
 	return nil
 }
 
