@@ -45,3 +45,14 @@ func TestCutReplyIsMarked(t *testing.T) {
 		})
 	}
 }
+
+func TestACutAnswerCountsAlsoBeforeATurnOfASubagent(t *testing.T) {
+	answer := &rollout.Turn{Tag: rollout.TagTask, Finish: rollout.FinishLength, Transition: &rollout.Transition{}}
+	answer.Context = rollout.NewTokens('a')
+	answer.Sampling.MaxTokens = 1
+	side := &rollout.Turn{Tag: rollout.TagTask, Agent: "sub", Conversation: &rollout.Conversation{}}
+	s := rollout.State{}.WithTurn(answer, side).Ended(rollout.StopAnswered, nil)
+	newAgent(t, Config{Policy: scripted.New(nil)}).MarkCut(&s)
+	require.Equal(t, rollout.StopMaxTokens, s.Reason())
+	require.True(t, s.Truncated)
+}

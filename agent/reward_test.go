@@ -123,3 +123,22 @@ func TestATaskThatAllowsNoReplyHasNoReward(t *testing.T) {
 		assert.Zero(t, s.Scores(), c.name)
 	}
 }
+
+func TestUnusableRepliesInARowEndARolloutWithItsScore(t *testing.T) {
+	const bad = "<tool_call>\n{oops\n</tool_call>"
+	for _, c := range []struct {
+		name   string
+		limit  int
+		stop   rollout.StopReason
+		reward float64
+	}{
+		{"at the limit", 2, rollout.StopParseFailures, 1},
+		{"a good reply begins the count again", 3, rollout.StopAnswered, 3},
+		{"no limit", -1, rollout.StopAnswered, 3},
+	} {
+		model := scripted.New(scripted.Say(bad, add(1), bad, bad, add(2), "three"))
+		s := playTask(t, newAgent(t, Config{Policy: model, MaxSteps: 9, MaxParseFailures: c.limit}))
+		assert.Equal(t, c.stop, s.Reason(), c.name)
+		assert.Equal(t, c.reward, reward(t, s), c.name)
+	}
+}

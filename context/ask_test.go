@@ -247,3 +247,11 @@ func TestAQuestionInsideAReplyDoesNotShowIt(t *testing.T) {
 	assert.NotContains(t, w.foldPrompts[0], "0.0")
 	assert.Equal(t, []string{`assistant: {"page": "0.0"}`, "tool: (0.0 x 0.0)", "assistant: 42"}, told(s))
 }
+
+func TestAFollowUpInPlaceHasWhatItsRowHasLeft(t *testing.T) {
+	s := evenWalk(2, 10).play(t, agent.Config{MaxResponseTokens: 1000}, asking(onLive, limitedTo(1000, followUp)))
+	require.Equal(t, "ttff t", rowTags(s))
+	turns := slices.Collect(s.Turns())
+	used := turns[3].PrefixLen - turns[0].PrefixLen
+	assert.Equal(t, 1000-used, turns[3].Sampling.MaxTokens)
+}

@@ -7,6 +7,9 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
+	"focus/policy"
+	"focus/policy/scripted"
+	"focus/rollout"
 )
 
 func TestThePenaltyForMalformedNotes(t *testing.T) {
@@ -53,4 +56,31 @@ func TestAFoldThatCannotWaitKeepsFewerTurns(t *testing.T) {
 	assert.NoError(t, err)
 	assert.Equal(t, "tt f t", rowTags(steps(t, a, s, 1)))
 	assert.Equal(t, []int{1}, w.shown(w.prompts[2]), "the notes must replace a turn")
+}
+
+func TestAFoldInPlaceContinuesItsRowAfterAnEarlierFold(t *testing.T) {
+	for name, wrap := range map[string]func(*scripted.Policy) policy.Policy{
+		"the template drops reasoning": withTemplate(t, ""),
+		"the window is unknown":        func(p *scripted.Policy) policy.Policy { return windowless{p} },
+	} {
+		w := evenWalk(4, 10)
+		w.before = "<think>hmm</think>"
+		w.wrap = wrap
+		assert.Equal(t, "ttf ttf t", rowTags(w.play(t, agent.Config{}, inPlace(t, 2))), name)
+	}
+}
+
+func TestStructuredNotesInPlaceNeedRoomForARepair(t *testing.T) {
+	m := summarize(t, contexts.SummarizeConfig{
+		InPlace: true, Trigger: contexts.Turns{Every: 2}, MaxReplyTokens: 200, StructuredSummary: true,
+	})
+	playIn := func(window int) rollout.State {
+		w := evenWalk(2, 1000)
+		w.window = window
+		w.notes = []string{`{"facts": ["a"], "done": [], "open": [], "next": "go on"}`}
+		return w.play(t, agent.Config{}, m)
+	}
+	needed := foldTurns(playIn(100_000))[0].PrefixLen + 2*200
+	assert.Equal(t, "ttf t", rowTags(playIn(needed)))
+	assert.Equal(t, "tt f t", rowTags(playIn(needed-1)))
 }
