@@ -8,22 +8,30 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/downloads/downloadstest"
+	"focus/internal/slowtest"
 )
 
 func TestEachWaitEnds(t *testing.T) {
 	sites := http.NewServeMux()
 	sites.Handle("/file", says("a"))
 	downloadstest.Start(t, sites)
-	told := make(chan bool, 2)
-	b := newBrowser(t, openCache(t, Config{}), Client{Waits: func(waits bool) { told <- waits }})
+	// On a busy machine the site can seem silent for a while, so one request can have several waits.
+	var begun, waiting atomic.Bool
+	b := newBrowser(t, openCache(t, Config{}), Client{Waits: func(waits bool) {
+		assert.NotEqual(t, waits, waiting.Swap(waits), "beginnings and ends alternate")
+		if waits {
+			begun.Store(true)
+		}
+	}})
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
 		for _, address := range []string{site + "/file", site + "/file", "http://a.example.test/file", site + "/missing", "https://dead.test"} {
 			b.do(method, address, "")
-			require.True(t, <-told, address)
-			require.False(t, <-told, address)
+			require.True(t, begun.Swap(false), address)
+			slowtest.WaitUntil(t, "the wait for "+address+" has ended", func() bool { return !waiting.Load() })
 		}
 	}
 }
