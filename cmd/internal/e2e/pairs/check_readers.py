@@ -194,7 +194,7 @@ def check_batches(found: Findings, run: Run, batches: list[Batch]) -> None:
 
 def hashes_of_pack(found: Findings, pack: focus_rollouts.Pack) -> list[int]:
     """Returns, for each token of a pack, the hash of all that it attends to."""
-    pictures = {picture["start"]: [picture["sha256"]] for picture in pack.pictures}
+    pictures = {picture["start"]: picture["sha256"] for picture in pack.pictures}
     ends = pack.ends.tolist()
     hashes: list[int] = []
     path: list[int] = []
@@ -202,7 +202,7 @@ def hashes_of_pack(found: Findings, pack: focus_rollouts.Pack) -> list[int]:
         while path and ends[path[-1]] <= i:
             path.pop()
         found.equal("pack positions", position, len(path))
-        hashes += tokens.hashes([token], pictures.get(i, ()), hashes[path[-1]] if path else 1)
+        hashes.append(tokens.next_hash(hashes[path[-1]] if path else 1, token, pictures.get(i, "0")))
         path.append(i)
     return hashes
 
@@ -215,8 +215,7 @@ def check_packs(found: Findings, run: Run, folder: Path) -> None:
     for pack in focus_rollouts.pack(rows, 3000):
         before = hashes_of_pack(found, pack)
         hashes = [
-            tokens.hashes([token], before=before[at])[0]
-            for at, token in zip(pack.predictors.tolist(), pack.targets.tolist())
+            tokens.next_hash(before[at], token) for at, token in zip(pack.predictors.tolist(), pack.targets.tolist())
         ]
         got.update(zip(hashes, pack.old_logprobs.tolist(), pack.advantages.tolist(), pack.weights.tolist()))
     want: Counter[tuple[float, ...]] = Counter()

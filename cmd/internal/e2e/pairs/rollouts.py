@@ -271,9 +271,8 @@ def rollout_of(job: Job, rows: list[Json]) -> Rollout:
     source = rows[-1]["info"]["task"].get("source", "a")
     turns = [turn for row in rows for turn in turns_of(job, row)]
     if job.envs[source] == "agents":
-        turns.sort(
-            key=lambda turn: (turn.prompt.count(tokens.REPLY), "You are o" in turn.prompt)
-        )  # x begins each round
+        # x begins each round.
+        turns.sort(key=lambda turn: (turn.prompt.count(tokens.REPLY), "You are o" in turn.prompt))
     else:
         turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
     rollout = Rollout(

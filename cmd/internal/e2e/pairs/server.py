@@ -36,18 +36,23 @@ def prompt_of(request: Json) -> tuple[list[int], list[int]]:
     """Returns the ids of a prompt with the pads of its pictures, and their hashes."""
     pictures = [base64.b64decode(part["url"].partition(",")[2]) for part in request.get("content_parts", [])]
     pads = map(tokens.pads, pictures)
-    ids = []
-    for token in request.get("token_ids") or request["prompt"]:
-        ids += [token] * (next(pads) if token == tokens.PAD_ID else 1)
+    ids = list(request.get("token_ids") or request["prompt"])
+    end = 0
+    for _ in range(ids.count(tokens.PAD_ID)):
+        start = ids.index(tokens.PAD_ID, end)
+        end = start + next(pads)
+        ids[start : start + 1] = [tokens.PAD_ID] * (end - start)
     return ids, tokens.hashes(ids, [hashlib.sha256(picture).hexdigest() for picture in pictures])
 
 
 def until_stop(reply: list[int], options: Json) -> Json:
     """Returns the choice that has a reply up to its first stop or its limit."""
     ids = []
+    text = ""
     for token in reply[: options["max_tokens"]]:
         ids.append(token)
-        matched = next((stop for stop in options.get("stop", []) if stop in tokens.decode(ids[-len(stop) :])), None)
+        text += tokens.TEXTS[token]
+        matched = next((stop for stop in options.get("stop", []) if stop in text), None)
         if matched or token == tokens.END_ID or token in options["stop_token_ids"]:
             return {"index": 0, "token_ids": ids, "finish_reason": "stop", "stop_reason": matched}
     return {"index": 0, "token_ids": ids, "finish_reason": "length", "stop_reason": None}

@@ -3,7 +3,8 @@
 import json
 import re
 import struct
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from pathlib import Path
 
 START = "<|im_start|>"
@@ -15,6 +16,8 @@ TEXTS = [chr(byte) for byte in range(256)] + MARKS
 END_ID = TEXTS.index(END)
 PICTURE_ID = TEXTS.index("<|vision_start|>")
 PAD_ID = TEXTS.index("<|image_pad|>")
+BLOCK = 64  # tokens
+CACHED_BLOCKS = 4096
 ANY_MARK = re.compile("(" + "|".join(map(re.escape, MARKS)) + ")")
 
 # The lines are joined without their indentation. As in Qwen3's template, reasoning goes after the next user message.
@@ -54,8 +57,19 @@ def encode(text: str) -> list[int]:
     return ids
 
 
+def blocks(ids: Iterable[int]) -> Iterator[tuple[int, ...]]:
+    """Splits ids for the caches below. The prompts and rows of a job share most of their blocks."""
+    whole = tuple(ids)
+    return (whole[start : start + BLOCK] for start in range(0, len(whole), BLOCK))
+
+
+@lru_cache(CACHED_BLOCKS)
+def text_of_block(block: tuple[int, ...]) -> str:
+    return "".join([TEXTS[token] for token in block])
+
+
 def decode(ids: Iterable[int]) -> str:
-    return "".join([TEXTS[token] for token in ids])
+    return "".join(map(text_of_block, blocks(ids)))
 
 
 def without_special(text: str) -> str:
@@ -85,13 +99,29 @@ def pads(png: bytes) -> int:
     return 2 + width // 16
 
 
-def hashes(ids: Iterable[int], pictures: Iterable[str] = (), before: int = 1) -> list[int]:
-    """Returns, for each token, a hash of all tokens and pictures up to and with it. pictures has their SHA-256."""
+def next_hash(before: int, token: int, picture: str = "0") -> int:
+    """Extends a hash by one token. picture is the SHA-256 of the picture that begins there."""
+    return hash((before, int(picture[:12], 16) if token == PICTURE_ID else token))
+
+
+@lru_cache(CACHED_BLOCKS)
+def hashes_of_block(before: int, block: tuple[int, ...], pictures: tuple[str, ...]) -> tuple[int, ...]:
     remaining = iter(pictures)
     out = []
-    for token in ids:
-        before = hash((before, int(next(remaining, "0")[:12], 16) if token == PICTURE_ID else token))
+    for token in block:
+        before = next_hash(before, token, next(remaining, "0") if token == PICTURE_ID else "0")
         out.append(before)
+    return tuple(out)
+
+
+def hashes(ids: Iterable[int], pictures: Iterable[str] = (), before: int = 1) -> list[int]:
+    """Returns, for each token, a hash of all tokens and pictures up to and with it. pictures has their SHA-256."""
+    remaining = tuple(pictures)
+    out: list[int] = []
+    for block in blocks(ids):
+        shown = block.count(PICTURE_ID) if remaining else 0
+        out += hashes_of_block(before, block, remaining[:shown])
+        before, remaining = out[-1], remaining[shown:]
     return out
 
 
