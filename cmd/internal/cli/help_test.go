@@ -88,7 +88,10 @@ func TestLinksInATerminal(t *testing.T) {
 	}
 }
 
-// sources returns the texts of the repository's files that match a pattern, without tests and their data.
+// notShipped matches tests, their data, and the builder of the site.
+var notShipped = regexp.MustCompile(`_test\.go$|/(tests|testdata|e2e)/|^cmd/site/`)
+
+// sources returns the texts of the shipped files that match a pattern.
 func sources(t *testing.T, patterns ...string) map[string]string {
 	t.Helper()
 	root := os.DirFS(repository)
@@ -98,7 +101,7 @@ func sources(t *testing.T, patterns ...string) map[string]string {
 		require.NoError(t, err)
 		require.NotEmpty(t, names, pattern)
 		for _, name := range names {
-			if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/tests/") || strings.Contains(name, "/testdata/") {
+			if notShipped.MatchString(name) {
 				continue
 			}
 			text, err := fs.ReadFile(root, name)
