@@ -53,10 +53,11 @@ class Chat(vf.Harness[vf.HarnessConfig]):  # type: ignore[misc, unused-ignore]
 
 
 def configure(order: Order, seed: int) -> vf.AgentConfig:
+    # So that it appends to a prompt, and does not render it again.
     renderer = {
         "name": "qwen3",
         "thinking_retention": "all",
-    }  # so that it appends to a prompt, and does not render it again
+    }
     return vf.AgentConfig(
         model="fake",
         harness={"id": "with_verifiers"},

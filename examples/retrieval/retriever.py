@@ -42,9 +42,8 @@ def build(corpus: str, folder: str) -> None:
         os.makedirs(folder)
         index = Index(SCHEMA, folder)
         index.register_tokenizer("english", ENGLISH)
-        writer = index.writer(
-            heap_size=500_000_000, num_threads=1
-        )  # more threads would shuffle passages of equal score
+        # More threads would shuffle passages of equal score.
+        writer = index.writer(heap_size=500_000_000, num_threads=1)
         for number, line in enumerate(lines, 1):
             if line.isspace():
                 continue

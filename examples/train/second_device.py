@@ -49,7 +49,6 @@ class SecondDevice(TorchDispatchMode):  # type: ignore[misc, unused-ignore]
         result = operation(*plain_args, **plain_kwargs)
         if not moved:
             return result
-        given = {
-            id(one.held): one for one in tensors if isinstance(one, Moved)
-        }  # an operation in place returns its argument
+        # An operation in place returns its argument.
+        given = {id(one.held): one for one in tensors if isinstance(one, Moved)}
         return tree_map_only(torch.Tensor, lambda one: given[id(one)] if id(one) in given else Moved(one), result)

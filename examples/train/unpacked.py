@@ -16,9 +16,8 @@ def unpacked(model: PreTrainedModel, rows: list[Row]) -> Iterator[Computed]:
     alone = sorted((one for row in rows for one in pack([row])), key=lambda one: len(one.ids))
     for start in range(0, len(alone), ROWS):
         batch = alone[start : start + ROWS]
-        ids = pad_sequence([torch.from_numpy(one.ids) for one in batch], batch_first=True).to(
-            model.device
-        )  # on the right, so that no token sees it
+        # On the right, so that no token sees it.
+        ids = pad_sequence([torch.from_numpy(one.ids) for one in batch], batch_first=True).to(model.device)
         hidden = model.base_model(input_ids=ids, use_cache=False).last_hidden_state.flatten(0, 1)
         trained = torch.cat([torch.from_numpy(one.predictors) + i * ids.shape[1] for i, one in enumerate(batch)]).to(
             model.device

@@ -94,9 +94,8 @@ def for_skyrl(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any]
     """Returns columns of SkyRL's `GeneratorOutput`, or none if no row has a picture."""
     if not any(row.pictures for row in rows):
         return {}
-    if not all(
-        row.pictures for row in rows
-    ):  # with empty tensors, a micro-batch of such rows would crash the vision tower
+    # With empty tensors, a micro-batch of such rows would crash the vision tower.
+    if not all(row.pictures for row in rows):
         raise ValueError(
             "only some rows of the batch have pictures, and SkyRL takes them for all rows or for none: give each prompt a picture, or train with TRL or verl"
         )

@@ -115,9 +115,8 @@ def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: s
 
 
 def _stop(process: subprocess.Popen[bytes], pid: int, url: str, key: str) -> None:
-    with contextlib.suppress(
-        ProcessLookupError, JobError, TimeoutError
-    ):  # an older build has no such route, and ends with the signal
+    # An older build has no such route, and ends with the signal.
+    with contextlib.suppress(ProcessLookupError, JobError, TimeoutError):
         os.kill(pid, signal.SIGTERM)
         request(url, key, "DELETE /v1/job", timeout=5)
     try:

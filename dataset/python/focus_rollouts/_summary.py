@@ -51,9 +51,8 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
     yield "trainable", f"{counts['trainable_tokens']} tokens"
     if counts.get("folds"):
         yield "folds", _folds(counts["folds"])
-    truncated = max(
-        counts.get("rollouts_truncated", 0), counts.get("rollouts_with_cut_reply", 0)
-    )  # earlier releases have only the second
+    # Earlier releases have only the second.
+    truncated = max(counts.get("rollouts_truncated", 0), counts.get("rollouts_with_cut_reply", 0))
     if truncated:
         yield "truncated", f"{truncated} of {counts['rollouts']} rollouts"
     for name, key in (

@@ -56,9 +56,8 @@ hangup: contextvars.ContextVar[Hangup] = contextvars.ContextVar("hangup")
 
 def records(rows: Iterable[Any]) -> list[dict[str, Any]]:
     """Returns a trainer's rows as dictionaries."""
-    if (
-        hasattr(rows, "iloc") and hasattr(rows, "to_dict") and hasattr(rows, "columns")
-    ):  # a loop over a DataFrame gives its column names
+    # A loop over a DataFrame gives its column names.
+    if hasattr(rows, "iloc") and hasattr(rows, "to_dict") and hasattr(rows, "columns"):
         rows = rows.to_dict("records")
     listed = list(rows)
     if not all(hasattr(row, "keys") for row in listed):

@@ -63,9 +63,8 @@ def filled(group: Sequence[Row], size: int) -> list[Row]:
     mean = statistics.mean([optimised_reward(rows[-1]) for rows in found if usable(rows)] or [0.0])
     # Trainers cannot take an empty response, which a failed rollout may have.
     model = next((row for row in group if any(row["sampled_mask"])), group[0])
-    model = next(
-        (row for row in group if row.get("teacher_logprobs")), model
-    )  # they want a field for all rows or for none
+    # They want a field for all rows or for none.
+    model = next((row for row in group if row.get("teacher_logprobs")), model)
     out: list[Row] = []
     for place in range(size):
         out += found[place] if place < len(found) and usable(found[place]) else [_filler(model, place, mean)]

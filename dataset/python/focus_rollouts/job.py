@@ -33,9 +33,8 @@ Settings = Mapping[str, Any] | Sequence[str]
 """Keys of the job file: `{"search.size": 4}`, or `["search.size=4"]` as for `--set`."""
 
 _pausing: contextvars.ContextVar[Job | None] = contextvars.ContextVar("pausing", default=None)
-_started: weakref.WeakValueDictionary[tuple[str, ...], Job] = (
-    weakref.WeakValueDictionary()
-)  # by what decides the folder
+# By what decides the folder.
+_started: weakref.WeakValueDictionary[tuple[str, ...], Job] = weakref.WeakValueDictionary()
 
 
 class Job:

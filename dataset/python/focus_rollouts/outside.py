@@ -115,9 +115,8 @@ def _traceback(error: BaseException, seen: set[int]) -> str:
                 if cause is handled
                 else "The above exception was the direct cause:\n"
             )
-    kind = (
-        ConnectionError if isinstance(error, ConnectionError) else type(error)
-    )  # the name of a subclass can be anything
+    # The name of a subclass can be anything.
+    kind = ConnectionError if isinstance(error, ConnectionError) else type(error)
     name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
     message = str(error).partition("\n")[0][:1000].strip()
     line = f"{name}: {message}" if message else name

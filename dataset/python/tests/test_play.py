@@ -52,9 +52,8 @@ class PlayTest(unittest.TestCase):
     def setUp(self):
         self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
         self.said = self.enterContext(contextlib.redirect_stderr(io.StringIO()))
-        self.addCleanup(
-            signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler)
-        )  # a background job ignores it
+        # A background job ignores it.
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
 
     def play(self, **keys):
         return play(JOB, **{"tasks": ROWS, "reward": score} | keys)

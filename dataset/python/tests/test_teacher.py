@@ -87,9 +87,8 @@ class TeacherTest(unittest.TestCase):
         (self.dir / "score.py").write_text("def score(response): return len(response)")
         for row in self.job("run", "tinylm", "credit=grpo", f"reward={self.dir}/score.py").batch(1).rows():
             sample = trainers.slime(row)
-            np.testing.assert_allclose(
-                sample["teacher_log_probs"], sample["rollout_log_probs"], atol=1e-3
-            )  # it is the same model
+            # It is the same model.
+            np.testing.assert_allclose(sample["teacher_log_probs"], sample["rollout_log_probs"], atol=1e-3)
 
     def test_a_trainer_that_gets_only_rewards_is_refused(self):
         batch = self.job("run", "tinylm").batch(1)

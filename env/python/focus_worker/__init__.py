@@ -24,9 +24,10 @@ wire.md describes. It needs nothing but the standard library of Python 3.9 or ne
 These use smaller modules, whose first lines say what they do.
 """
 
+# Among the workers in one process, which have their own copy of each other module.
 SHARED = (
     "caches",
     "clock",
     "current",
     "threads",
-)  # among the workers in one process, which have their own copy of each other module
+)

@@ -110,9 +110,8 @@ def is_library(file: str) -> bool:
 
 def is_in_network(error: BaseException, frames: Iterable[FrameType]) -> bool:
     modules = [str(frame.f_globals.get("__name__")) for frame in frames]
-    modules += re.findall(
-        r'File ".*/(socket|ssl|aiohttp)[./]', read(str, lambda: str(error.__cause__)) or ""
-    )  # from a pool of processes
+    # From a pool of processes.
+    modules += re.findall(r'File ".*/(socket|ssl|aiohttp)[./]', read(str, lambda: str(error.__cause__)) or "")
     return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
 
 
@@ -249,9 +248,8 @@ def unknown_types(names: Iterable[str]) -> dict[str, str]:
     for name in names:
         NAMED.add(name)
         try:
-            pkgutil.resolve_name(
-                name if "." in name else "builtins"
-            )  # the user's code may import the module only later
+            # The user's code may import the module only later.
+            pkgutil.resolve_name(name if "." in name else "builtins")
         except (ImportError, AttributeError, ValueError) as error:
             unknown[name] = f"{name}: {error}"
             continue

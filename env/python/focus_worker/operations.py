@@ -111,9 +111,8 @@ def declared_branching(kind: type) -> str:
     declared = getattr(kind, "branching", None)
     if isinstance(declared, str) and declared in ("copy", "replay"):
         return declared
-    code = getattr(
-        getattr(kind, "__deepcopy__", None), "__code__", None
-    )  # that of a library knows nothing of the class
+    # That of a library knows nothing of the class.
+    code = getattr(getattr(kind, "__deepcopy__", None), "__code__", None)
     return "copy" if code and "-packages" not in code.co_filename else ""
 
 

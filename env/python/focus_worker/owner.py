@@ -21,13 +21,14 @@ from . import versions
 from .blame import fatal
 
 STANDARD = (os.path.dirname(os.__file__) + os.sep, "<frozen ", "<focus>")
+# They list the folders of sys.path.
 IMPORTERS = (
     "importlib",
     "_frozen_importlib",
     "pkgutil",
     "pkg_resources",
     "focus_worker",
-)  # they list the folders of sys.path
+)
 
 
 class Guard:

@@ -7,13 +7,14 @@ import inspect
 from typing import Any
 
 ASKED = ("notes", "turn_agents")  # a function gets these only by a parameter
+# Conventions in which each part has parameters of its own.
 BY_NAME = (
     "plain",
     "trl",
     "verl",
     "verl-batch",
     "verifiers",
-)  # conventions in which each part has parameters of its own
+)
 PARAMETERS = {
     "prompt": {"prompt", "prompts"},
     "messages": {"completion", "completions"},

@@ -131,9 +131,8 @@ def describe(error: BaseException) -> dict[str, object]:
     line = f"{short(own[-1].filename)}:{own[-1].lineno}" if own else ""
     if isinstance(error, NoScore):
         line = error.line
-    if (
-        isinstance(error, SyntaxError) and error.filename and os.path.isfile(error.filename)
-    ):  # else it is a text of the model
+    # Otherwise it is a text of the model.
+    if isinstance(error, SyntaxError) and error.filename and os.path.isfile(error.filename):
         line = f"{short(error.filename)}:{error.lineno}"
     frame = FRAME.get()
     frame["starved"] = frame.get("starved") or is_starved(error)

@@ -154,16 +154,16 @@ class Reward:
         elif convention == "plain":
             self.only_columns = signature.preset & {*STAND_INS, *self.truths[1:]} - {self.reply}
         self.truths = [name for name in self.truths if name not in self.only_columns]
-        self.answer = (
-            self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""
-        )  # the parameter for the truth
+        # The parameter for the truth.
+        self.answer = self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""
         self.needed_truths = [name for name in self.truths if name in needed]
+        # A reward for the format has them, but reads none.
         for truth in (
             "ground_truth",
             "ground_truths",
             "labels",
             "answers",
-        ):  # a reward for the format has them, but reads none
+        ):
             if truth in signature.names and truth not in (*self.truths, *options) and uses(source, truth):
                 self.needed_truths += [truth] * ("verl" in convention or self.batch and truth in needed)
         if convention == "slime" and re.search(r"\bsample\.label\b", source):
@@ -280,9 +280,8 @@ class Reward:
                 if name in row
             }
         info = row.get("info") or {}
-        named = (
-            self.answer and sample.get("truth_column", self.answer) not in self.signature.names
-        )  # the job chose what self.answer gets
+        # The job chose what self.answer gets.
+        named = self.answer and sample.get("truth_column", self.answer) not in self.signature.names
         values = {
             **dict.fromkeys(self.columns),  # other rows have them
             **dict.fromkeys(["answer", "solution", "label", *self.truths], truth),

@@ -14,9 +14,8 @@ from concurrent.futures import Future
 from typing import Any
 
 GENERATORS = {"random": "Random", "numpy.random": "RandomState"}
-LOCAL = (
-    threading.local()
-)  # a thread with its own random numbers has `generators`, and `refuse`, which returns an error that stops its job
+# A thread with its own random numbers has `generators`, and `refuse`, which returns an error that stops its job.
+LOCAL = threading.local()
 
 
 class Lane:

@@ -21,11 +21,12 @@ class SlimeSample(SimpleNamespace):
         FAILED = "failed"
 
     def __reduce__(self) -> tuple[Any, ...]:
+        # Another process cannot import this module.
         return (
             SimpleNamespace,
             (),
             {**vars(self), "status": self.status.value},
-        )  # another process cannot import this module
+        )
 
 
 def slime_sample(index: int, sample: dict[str, Any], prompt: str, response: str) -> Any:

@@ -110,9 +110,8 @@ class Wire:
         self.write(answer)
 
     def write(self, answer: str) -> None:
-        if (
-            Call.ending and answer != ALIVE
-        ):  # the interruption may have changed the answer, so focus must not take it for a result
+        # The interruption may have changed the answer, so focus must not take it for a result.
+        if Call.ending and answer != ALIVE:
             return
         line = memoryview(answer.encode() + b"\n")
         while line:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 Curve = Sequence[Mapping[str, float]]
+# By the number of seeds.
 T_95 = {
     2: 12.706,
     3: 4.303,
@@ -17,7 +18,7 @@ T_95 = {
     8: 2.365,
     9: 2.306,
     10: 2.262,
-}  # by the number of seeds
+}
 
 
 def mean_log_success(curve: Curve, every: int, budget: int) -> float:

@@ -163,9 +163,8 @@ class RunTest(unittest.TestCase):
                     for row in run.rows()
                 ]
                 for got, want in zip(run.to_dataset(), rows, strict=True):
-                    self.assertEqual(
-                        repr(sorted(got.items())), repr(sorted(want.items()))
-                    )  # NaN is not equal to itself
+                    # NaN is not equal to itself.
+                    self.assertEqual(repr(sorted(got.items())), repr(sorted(want.items())))
                 self.assertEqual([list(ids) for ids in run.to_pandas().token_ids], [row["token_ids"] for row in rows])
                 self.assertEqual(list(run.to_pandas(columns=["source", "reward"])), ["source", "reward"])
                 self.assertEqual(len(run.to_dataset("nodes")), sum(len(batch) for batch in run.batches("nodes")))

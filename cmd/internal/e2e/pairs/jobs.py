@@ -193,9 +193,8 @@ def rewards(f: Features, env: str) -> list[Json | str]:
     if env != "single" and f["reward"] != "own":
         found.append({**last_reply, "weight": ADDED_WEIGHT})
     if f["episode"] != "no":
-        alone = (
-            {"compares": False} if f["search"] == "python" else {}
-        )  # the search reads each reward when its rollout ends
+        # The search reads each reward when its rollout ends.
+        alone = {"compares": False} if f["search"] == "python" else {}
         found.append({"path": "whole_episode.py", "name": episode_reward(f), "weight": ADDED_WEIGHT, **alone})
     if f["episode"] == "texts":
         found += [{"path": "texts.py", "name": text, "text": text} for text in TEXTS]

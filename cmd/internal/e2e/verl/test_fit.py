@@ -26,11 +26,12 @@ QUIET_RAY = {
     "RAY_memory_monitor_refresh_ms": "0",
     "RAY_enable_worker_prestart": "0",
 }
+# For a busy machine.
 RAY_TIMEOUTS = {
     "RAY_raylet_start_wait_time_s": "300",
     "RAY_agent_register_timeout_ms": "300000",
     "RAY_worker_register_timeout_seconds": "300",
-}  # for a busy machine
+}
 RAY = (
     "{num_cpus: 8, num_gpus: 0, include_dashboard: false, object_store_memory: 200000000, _node_ip_address: 127.0.0.1}"
 )
@@ -99,9 +100,8 @@ class FitTest(PluginTest):
             overrides = subprocess.check_output([RECIPE / "run.sh"], env=environment, text=True).splitlines()[2:]
             with self.subTest(gpus=gpus), hydra.initialize_config_dir(str(CONFIGS), version_base=None):
                 config = hydra.compose("ppo_trainer", overrides)
-                queue = (
-                    1 + config.transfer_queue.backend.SimpleStorage.num_data_storage_units
-                )  # a controller and the units, each with one CPU
+                # A controller and the units, each with one CPU.
+                queue = 1 + config.transfer_queue.backend.SimpleStorage.num_data_storage_units
                 # Ray starts verl's other actors only while one CPU is free.
                 self.assertGreater(
                     config.ray_kwargs.ray_init.num_cpus, queue + gpus * ResourcePoolManager.max_colocate_count
@@ -110,9 +110,8 @@ class FitTest(PluginTest):
     def test_two_steps_of_a_tree_with_folds(self):
         printed = self.fit()
         for name in "train-1", "val-1":
-            list(
-                Run(self.dir / "focus" / name, follow=True, timeout=600).rows()
-            )  # the job closes its run right after the end of verl's actor
+            # The job closes its run right after the end of verl's actor.
+            list(Run(self.dir / "focus" / name, follow=True, timeout=600).rows())
             subprocess.run(
                 [os.environ["FOCUS"], "verify", self.dir / "focus" / name], check=True, stdout=subprocess.DEVNULL
             )

@@ -52,9 +52,8 @@ class Files(unittest.TestCase):
         for target in TARGETS:
             output("tar", "-xf", one(RELEASE, f"*-{target}.tar.gz"), "-C", temporary)
             cls.archives[target] = one(temporary, f"focus-*-{target}")
-            output(
-                sys.executable, "-m", "wheel", "unpack", "--dest", temporary / target, wheel_of(target)
-            )  # checks the hashes of RECORD
+            # Checks the hashes of RECORD.
+            output(sys.executable, "-m", "wheel", "unpack", "--dest", temporary / target, wheel_of(target))
             cls.wheels[target] = one(temporary / target, "*")
 
     def test_checksums_cover_every_file(self):

@@ -66,9 +66,8 @@ def interval(statistic: Array) -> tuple[float, float] | None:
     if not np.isfinite(statistic).all():
         return None
     freedom = len(statistic) - 2
-    student = (
-        1.96 + 2.372 / freedom + 2.823 / freedom**2 + 2.556 / freedom**3
-    )  # the series of the quantile of Student's t
+    # The series of the quantile of Student's t.
+    student = 1.96 + 2.372 / freedom + 2.823 / freedom**2 + 2.556 / freedom**3
     return float(statistic[0]), student * math.sqrt(freedom * float(statistic[1:].var()))
 
 

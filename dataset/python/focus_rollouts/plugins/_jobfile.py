@@ -43,9 +43,8 @@ class JobFile:
         if self.keys:  # the script may change its folder before the job starts
             self.keys.file = self.path
         self.settings = self.keys.settings if self.keys else _assignments(settings)
-        self._facts = _program.describe(
-            program, self.path, self.settings
-        )  # `focus help reference/formats` has its fields
+        # `focus help reference/formats` has its fields.
+        self._facts = _program.describe(program, self.path, self.settings)
         self._keys: dict[str, Any] = self._facts["keys"]
         refuse(
             "a trainer",
@@ -162,9 +161,8 @@ class JobFile:
         # The limit is that of each worker, so with the whole batch the first of them would take all tasks.
         # Commands need memory, and a service may not take so many sessions. For those, the job's default decides.
         light = not self._any_source("starts_processes") and not self._any_source("env_is_service")
-        if (
-            light and not self.has_workers and not self.section("run").get("concurrency")
-        ):  # give_up_after would grow with it
+        # give_up_after would grow with it.
+        if light and not self.has_workers and not self.section("run").get("concurrency"):
             keys |= {
                 "run.concurrency": _WHOLE_BATCH,
                 "run.give_up_after": self.section("run").get("give_up_after") or 512,

@@ -91,9 +91,8 @@ class TransformersEngine:
 
     def _score(self, request: Request) -> None:
         inputs = self._inputs([request])
-        logits = self._model(**inputs, use_cache=False).logits[
-            0, -len(request.prompt) : -1
-        ]  # prompt tuning adds rows in front
+        # Prompt tuning adds rows in front.
+        logits = self._model(**inputs, use_cache=False).logits[0, -len(request.prompt) : -1]
         request.tokens = _sampler_logits.scored(logits, inputs["input_ids"][0, 1:], request.top)
         request.end("length")
 

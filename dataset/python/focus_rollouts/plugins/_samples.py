@@ -152,9 +152,8 @@ def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:
             part["extra"] if isinstance(part.get("extra"), dict) else {},
             **({} if agents else {part["name"]: part["value"]}),
         )
-    found.update(
-        {f"agents/{name}": reward for name, reward in agents.items()}
-    )  # a value of the row would be that of one agent
+    # A value of the row would be that of one agent.
+    found.update({f"agents/{name}": reward for name, reward in agents.items()})
     return {name: float(value) for name, value in found.items() if isinstance(value, (int, float))}
 
 

@@ -117,9 +117,8 @@ def follow(args: Any, file: JobFile) -> dict[str, object]:
     found = KNOWN.problems(flags_of(args), file, lambda name: f"--{name.replace('_', '-')}")
     for dataset in args.eval_datasets or ():
         found |= KNOWN_OF_EVALUATION.problems(vars(dataset), file, "{} of an evaluation".format)
-    if (
-        args.grpo_std_normalization is False and args.n_samples_per_prompt > 1
-    ):  # slime switches it off for single rollouts
+    # slime switches it off for single rollouts.
+    if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:
         found |= file.follow_unscaled("--disable-grpo-std-normalization")
     how = Sampling(1, None, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)
     return (

@@ -44,9 +44,8 @@ class Episode:
         try:
             self.environment = self._generation.take_environment(self._source)
             self._borrowed = True
-            observation = self.environment.reset(
-                **copy.deepcopy(columns)
-            )  # or the rollouts of a group would share a board
+            # Otherwise the rollouts of a group would share a board.
+            observation = self.environment.reset(**copy.deepcopy(columns))
             self.prompt = _with_observation(self.prompt, observation)
         except Exception as error:
             self._generation.errors.append(error)

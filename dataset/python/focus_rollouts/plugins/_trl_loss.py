@@ -51,9 +51,8 @@ class RowsTrainer(Hooked):
 
     def __init__(self, *args: Any, **more: Any) -> None:
         super().__init__(*args, **more)
-        refuse(
-            "TRL", parallelism_problems(self.accelerator.parallelism_config)
-        )  # also the launcher or the model can set it
+        # Also the launcher or the model can set it.
+        refuse("TRL", parallelism_problems(self.accelerator.parallelism_config))
 
     def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
         """Returns the rows for the prompts of all ranks, the same on each."""
@@ -285,9 +284,8 @@ class RowsTrainer(Hooked):
         if self.model.training and self.args.gradient_accumulation_steps % (
             self.args.steps_per_generation * self.num_iterations
         ):
-            part["old_per_token_logps"] = self._logprobs(
-                self.model, part
-            )  # the weights change before all rows are trained
+            # The weights change before all rows are trained.
+            part["old_per_token_logps"] = self._logprobs(self.model, part)
         if self.beta and self.ref_model is not None:
             part["ref_per_token_logps"] = self._logprobs(self.ref_model, part)
         elif self.beta:
@@ -298,9 +296,8 @@ class RowsTrainer(Hooked):
 
     def _pictures(self, rows: Sequence[Sample]) -> Tensors:
         """Returns the arguments for pictures that TRL's loss hands to the model. Without pictures there are none."""
-        made = _pixels.tensors(
-            self.processing_class, [s.shown for s in rows]
-        )  # it also checks the processor against the ids
+        # It also checks the processor against the ids.
+        made = _pixels.tensors(self.processing_class, [s.shown for s in rows])
         if not made:
             return {}
         listed = {

@@ -123,13 +123,11 @@ class Script:
         trainer, row = generation.trainer, generation.rows[place]
         task: dict[str, Any] = {name: row[name] for name in _TRUTHS if isinstance(row.get(name), (str, int, float))}
         prompt = generation.prompt(place)
-        task["prompt"] = (
-            [{"role": "user", "content": prompt}] if isinstance(prompt, str) else prompt
-        )  # or a text in JSON would be read as messages
+        # Otherwise a text in JSON would be read as messages.
+        task["prompt"] = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else prompt
         name = hashlib.sha256(json.dumps(task, default=lambda _: None).encode()).hexdigest()[:16]
-        if (
-            self._episodes
-        ):  # the id seeds `random` in tools and in `reset`, which must draw other numbers in the next epoch
+        # The id seeds `random` in tools and in `reset`, which must draw other numbers in the next epoch.
+        if self._episodes:
             name += f"-{trainer.state.global_step}-{next(self._tasks)}"
         task |= {"id": name, "place": place}
         if images := _trl_prompts.images_of(row):

@@ -254,16 +254,14 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
 
     @functools.cached_property
     def _processor(self) -> Any:
-        return AutoProcessor.from_pretrained(
-            self.cfg.trainer.policy.model.path, trust_remote_code=True
-        )  # as SkyRL loads the model
+        # As SkyRL loads the model.
+        return AutoProcessor.from_pretrained(self.cfg.trainer.policy.model.path, trust_remote_code=True)
 
     def compute_advantages_and_returns(self, data: Any) -> Any:
         data = super().compute_advantages_and_returns(data)  # for its metrics of rewards
         advantages = torch.zeros_like(data["advantages"])
-        for row, mask, own in zip(
-            advantages, data["response_mask"], self._focus_advantages
-        ):  # SkyRL's padding comes last
+        # SkyRL's padding comes last.
+        for row, mask, own in zip(advantages, data["response_mask"], self._focus_advantages):
             row[mask.bool()] = row.new_tensor(own)
         data["advantages"] = data["returns"] = advantages
         trained = advantages[data["loss_mask"].bool()]

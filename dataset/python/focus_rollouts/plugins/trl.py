@@ -279,9 +279,8 @@ class FocusTrainer(RowsTrainer):
             keys["arrays"] = file.arrays
         if self._script:
             keys |= self._script.settings(file, mode)
-        if not self._why_repeated and not file.has(
-            "warnings.rows-repeat"
-        ):  # _warn_of_repeats counts what is left after packing
+        # _warn_of_repeats counts what is left after packing.
+        if not self._why_repeated and not file.has("warnings.rows-repeat"):
             keys["warnings.rows-repeat"] = "ignore"
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()
@@ -321,9 +320,8 @@ class FocusTrainer(RowsTrainer):
         """Returns what decides the arguments that TRL would pass to a reward."""
         told = {"max_steps": self.state.max_steps, "parses_replies": parses_replies(Internals(self).tokenizer)}
         batches = self.callback_handler.train_dataloader
-        if (
-            self._own_tasks or batches is None or not has_length(batches)
-        ):  # TRL's epochs are then not those of the tasks
+        # TRL's epochs are then not those of the tasks.
+        if self._own_tasks or batches is None or not has_length(batches):
             return told
         return told | {
             "num_train_epochs": self.state.num_train_epochs,

@@ -255,9 +255,8 @@ class SlimePluginTest(SlimeRoundTest):
             if mask.any():
                 routed.assert_experts(ids, experts)
                 keep = keep_mask(len(ids), 2048, "cpu", sets[:1], sets[1:], [len(ids)], [len(mask)], False)
-                routed.assert_sets(
-                    ids, mask, [row.nonzero()[:, 0] for row in keep[-len(mask) - 1 : -1]]
-                )  # logits predict the next token
+                # Logits predict the next token.
+                routed.assert_sets(ids, mask, [row.nonzero()[:, 0] for row in keep[-len(mask) - 1 : -1]])
 
     def test_it_distils_from_the_teacher_of_the_job(self):
         line = ["--use-dynamic-batch-size", "--use-opd", "--opd-type=sglang"]

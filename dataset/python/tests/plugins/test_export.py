@@ -107,9 +107,8 @@ class Export(unittest.TestCase):
                 )
                 self.assertEqual(got, want[: len(got)])
         before = next(trainer.model.parameters()).clone()
-        self.assertAlmostEqual(
-            trainer.train().training_loss, math.log(2), places=3
-        )  # the model still equals its reference
+        # The model still equals its reference.
+        self.assertAlmostEqual(trainer.train().training_loss, math.log(2), places=3)
         self.assertFalse(before.equal(next(trainer.model.parameters())))
 
     def test_trl_finds_each_picture_in_its_place(self):

@@ -117,11 +117,10 @@ class Chunks(unittest.TestCase):
         for model in hooked, Own(hooked.config):
             model.temperature = torch.nn.Parameter(torch.ones(()))
             self.assertGreater(self.widest(model), 9)
+            # Cohere stands for a listed model that begins to scale its logits.
             self.assertGreater(self.widest(with_lora(model)), 9)
 
-    @mock.patch.object(
-        _head, "PLAIN", ("llama", "cohere")
-    )  # Cohere stands for a listed model that begins to scale its logits
+    @mock.patch.object(_head, "PLAIN", ("llama", "cohere"))
     def test_other_models_compute_their_own_logits(self):
         sharded = small("llama")
         sharded.lm_head.weight.ds_id = 1
@@ -183,8 +182,7 @@ class Models(unittest.TestCase):
         self.assertLess(blocks.to_dense().sum(), torch.ones_like(blocks.to_dense()).tril().sum())
         theirs = create_block_mask(packed.block_mask().mask_mod, None, None, len(packed.ids), len(packed.ids), "cpu")
         self.assertEqual(blocks.to_dense().tolist(), theirs.to_dense().tolist())
-        kernel = (
-            torch.compile(flex_attention) if "FOCUS_COMPILE" in os.environ else flex_attention
-        )  # compiling takes half a minute
+        # Compiling takes half a minute.
+        kernel = torch.compile(flex_attention) if "FOCUS_COMPILE" in os.environ else flex_attention
         want = torch.nn.functional.scaled_dot_product_attention(q, k, v, torch.from_numpy(packed.mask(window=150)))
         torch.testing.assert_close(kernel(q, k, v, block_mask=blocks), want)

@@ -192,9 +192,8 @@ class RewardTextsTest(PluginTest):
                 with self.subTest("verl", history=history, prompt=prompt):
                     self.assertEqual(text, verls)
                 with self.subTest("TRL", history=history, prompt=prompt):
-                    self.assertEqual(
-                        without_ids(messages), [m | {"content": m["content"].rstrip()} for m in trls[0]]
-                    )  # focus trims both ends
+                    # focus trims both ends.
+                    self.assertEqual(without_ids(messages), [m | {"content": m["content"].rstrip()} for m in trls[0]])
                     self.assertEqual(model.tokenizer.decode(ids), model.tokenizer.decode(trls[1]))
 
     def test_qwen3(self):

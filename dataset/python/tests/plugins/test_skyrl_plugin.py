@@ -171,9 +171,8 @@ class SkyRLPluginTest(SkyRLTrainerTest):
             self.generate(trainer, PROMPTS[:1])
 
     def test_it_replays_experts_and_masks(self):
-        masks = "generator.inference_engine.enable_return_sample_support_set" in names(
-            plugin.SkyRLTrainConfig
-        )  # since 0.5
+        # Since 0.5.
+        masks = "generator.inference_engine.enable_return_sample_support_set" in names(plugin.SkyRLTrainConfig)
         settings = [
             "generator.inference_engine.enable_return_routed_experts=true",
             "generator.sampling_params.top_k=3",

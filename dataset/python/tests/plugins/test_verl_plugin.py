@@ -409,12 +409,13 @@ class VerlPluginTest(VerlTrainerTest):
             ("actor_rollout_ref.rollout", RolloutConfig),
             *(("actor_rollout_ref.actor", one) for one in (FSDPActorConfig, McoreActorConfig)),
         ]
+        # With +key=value.
         added = {
             f"{section}.{field.name}"
             for section, kind in classes
             for field in dataclasses.fields(kind)
             if field.name[0] != "_"
-        }  # with +key=value
+        }
         self.assertEqual(
             KNOWN.unknown(
                 sorted(names | {one for one in added if not any(name.startswith(f"{one}.") for name in names)})

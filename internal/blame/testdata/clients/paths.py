@@ -57,9 +57,8 @@ def answer(method, params):
         return {"tools": [{"name": "look_up", "inputSchema": {"type": "object"}}]}
     if method == "tools/call":
         try:
-            fail(
-                bytes.fromhex(params["arguments"]["error"]).decode()
-            )  # words that the model has written would prove nothing
+            # Words that the model has written would prove nothing.
+            fail(bytes.fromhex(params["arguments"]["error"]).decode())
         except Exception as error:  # noqa: BLE001 (a server reports any error of a tool)
             return {"content": [{"type": "text", "text": f"Error executing tool look_up: {error}"}], "isError": True}
     return None

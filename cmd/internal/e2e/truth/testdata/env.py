@@ -15,9 +15,8 @@ class Game:
         return "Begin."
 
     def step(self, reply):
-        if not re.fullmatch(
-            "[a-h]+", reply
-        ):  # the model says no such thing, so a trial with made-up replies learns nothing
+        # The model says no such thing, so a trial with made-up replies learns nothing.
+        if not re.fullmatch("[a-h]+", reply):
             return "Say letters.", 0.0, False
         self.step_number += 1
         self.note(reply + " ")
