@@ -54,10 +54,7 @@ class Chat(vf.Harness[vf.HarnessConfig]):  # type: ignore[misc, unused-ignore]
 
 def configure(order: Order, seed: int) -> vf.AgentConfig:
     # So that it appends to a prompt, and does not render it again.
-    renderer = {
-        "name": "qwen3",
-        "thinking_retention": "all",
-    }
+    renderer = {"name": "qwen3", "thinking_retention": "all"}
     return vf.AgentConfig(
         model="fake",
         harness={"id": "with_verifiers"},

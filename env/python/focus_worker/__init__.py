@@ -25,9 +25,4 @@ These use smaller modules, whose first lines say what they do.
 """
 
 # Among the workers in one process, which have their own copy of each other module.
-SHARED = (
-    "caches",
-    "clock",
-    "current",
-    "threads",
-)
+SHARED = ("caches", "clock", "current", "threads")

@@ -22,13 +22,7 @@ from .blame import fatal
 
 STANDARD = (os.path.dirname(os.__file__) + os.sep, "<frozen ", "<focus>")
 # They list the folders of sys.path.
-IMPORTERS = (
-    "importlib",
-    "_frozen_importlib",
-    "pkgutil",
-    "pkg_resources",
-    "focus_worker",
-)
+IMPORTERS = ("importlib", "_frozen_importlib", "pkgutil", "pkg_resources", "focus_worker")
 
 
 class Guard:

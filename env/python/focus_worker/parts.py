@@ -8,13 +8,7 @@ from typing import Any
 
 ASKED = ("notes", "turn_agents")  # a function gets these only by a parameter
 # Conventions in which each part has parameters of its own.
-BY_NAME = (
-    "plain",
-    "trl",
-    "verl",
-    "verl-batch",
-    "verifiers",
-)
+BY_NAME = ("plain", "trl", "verl", "verl-batch", "verifiers")
 PARAMETERS = {
     "prompt": {"prompt", "prompts"},
     "messages": {"completion", "completions"},

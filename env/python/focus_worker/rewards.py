@@ -158,12 +158,7 @@ class Reward:
         self.answer = self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""
         self.needed_truths = [name for name in self.truths if name in needed]
         # A reward for the format has them, but reads none.
-        for truth in (
-            "ground_truth",
-            "ground_truths",
-            "labels",
-            "answers",
-        ):
+        for truth in ("ground_truth", "ground_truths", "labels", "answers"):
             if truth in signature.names and truth not in (*self.truths, *options) and uses(source, truth):
                 self.needed_truths += [truth] * ("verl" in convention or self.batch and truth in needed)
         if convention == "slime" and re.search(r"\bsample\.label\b", source):

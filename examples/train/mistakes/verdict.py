@@ -8,17 +8,7 @@ from typing import Any
 
 Curve = Sequence[Mapping[str, float]]
 # By the number of seeds.
-T_95 = {
-    2: 12.706,
-    3: 4.303,
-    4: 3.182,
-    5: 2.776,
-    6: 2.571,
-    7: 2.447,
-    8: 2.365,
-    9: 2.306,
-    10: 2.262,
-}
+T_95 = {2: 12.706, 3: 4.303, 4: 3.182, 5: 2.776, 6: 2.571, 7: 2.447, 8: 2.365, 9: 2.306, 10: 2.262}
 
 
 def mean_log_success(curve: Curve, every: int, budget: int) -> float:

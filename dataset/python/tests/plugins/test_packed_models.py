@@ -117,9 +117,9 @@ class Chunks(unittest.TestCase):
         for model in hooked, Own(hooked.config):
             model.temperature = torch.nn.Parameter(torch.ones(()))
             self.assertGreater(self.widest(model), 9)
-            # Cohere stands for a listed model that begins to scale its logits.
             self.assertGreater(self.widest(with_lora(model)), 9)
 
+    # Cohere stands for a listed model that begins to scale its logits.
     @mock.patch.object(_head, "PLAIN", ("llama", "cohere"))
     def test_other_models_compute_their_own_logits(self):
         sharded = small("llama")
