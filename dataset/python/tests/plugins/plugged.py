@@ -38,6 +38,13 @@ OWN_MANAGER = [
     *FOLDS[:3],
     f"context=[{{kind: segments, tokens: 6}}, {{path: {pathlib.Path(__file__).with_name('noting.py')}}}]",
 ]
+JOB = {
+    "name": "plugged",
+    "seed": 1,
+    "reward": "reward.py",
+    "search": {"kind": "group", "size": 7},
+    "python": {"workers": 1},  # by default, each job would start one Python for each core
+}
 TREE = "search={kind: tree-grpo}"
 TASKS = [
     {"prompt": [{"role": "user", "content": f"Tell me about the number {n}."}], "data_source": "numbers"}
@@ -94,15 +101,13 @@ class PluginTest(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.job = self.dir / "job.yaml"
-        self.job.write_text(
-            json.dumps({"name": "plugged", "seed": 1, "reward": "reward.py", "search": {"kind": "group", "size": 7}})
-        )
+        self.job.write_text(json.dumps(JOB))
         (self.dir / "reward.py").write_text(REWARD)
 
     def game(self):
         """Returns the settings of a job whose two agents have their own scores."""
         (self.dir / "game.py").write_text(GAME)
-        return [f"player={{kind: program, path: {self.dir / 'game.py'}}}", "reward=[]", "python.workers=1"]
+        return [f"player={{kind: program, path: {self.dir / 'game.py'}}}", "reward=[]"]
 
     def rewriting(self):
         """Returns a model with Qwen3's template, and the settings of a job of many turns. Each turn becomes a row."""
@@ -114,7 +119,6 @@ class PluginTest(unittest.TestCase):
         return str(model), [
             f"env={self.dir / 'walk.py'}",
             "reward=[]",
-            "python.workers=1",
             "agent={max_steps: 30, max_tokens: 3}",
         ]
 
