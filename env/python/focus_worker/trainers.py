@@ -22,7 +22,7 @@ class SlimeSample(SimpleNamespace):
 
     def __reduce__(self) -> tuple[Any, ...]:
         # Another process cannot import this module.
-        return (SimpleNamespace, (), {**vars(self), "status": self.status.value})
+        return SimpleNamespace, (), {**vars(self), "status": self.status.value}
 
 
 def slime_sample(index: int, sample: dict[str, Any], prompt: str, response: str) -> Any:

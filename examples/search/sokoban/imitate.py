@@ -18,7 +18,7 @@ from tokenizers import Tokenizer, decoders, models, pre_tokenizers
 from transformers import Qwen3Config, Qwen3ForCausalLM
 
 # compare.py has lower seeds; by chance, one of its 150 puzzles is also among these.
-FIRST_SEED, PUZZLES = (1_000_000, 3000)
+FIRST_SEED, PUZZLES = 1_000_000, 3000
 STEPS, BATCH = 900, 16
 END = "<|end|>"
 TEMPLATE = "{% for m in messages %}{{ m.content }}{% if m.role == 'assistant' %}" + END + "{% endif %}{% endfor %}"
