@@ -67,5 +67,8 @@ system_tool() {
 release() { locked "$cache/release" build_release "$1"; }
 build_release() {
 	old=$cache/$(go env GOVERSION)/focus-$1
-	[ -x "$old/focus" ] || { mkdir -p "$old" && git archive "$1" | tar -x -C "$old" && go -C "$old" build -buildvcs=false -o focus ./cmd/focus; }
+	[ -x "$old/focus" ] || { release_source "$1" "$old" && go -C "$old" build -buildvcs=false -o focus ./cmd/focus; }
 }
+
+# release_source COMMIT FOLDER unpacks only the source.
+release_source() { mkdir -p "$2" && git archive "$1" | tar -x -C "$2"; }
