@@ -4,7 +4,7 @@
 # Only a debugger needs DWARF. Arrow's compute kernels take long to optimize, and Parquet hardly calls them.
 # cmd/wheel/hook.py gives the compiler the same flags, and so shares the build cache.
 focus_flags="-trimpath -gcflags=all=-dwarf=false -ldflags=-w"
-focus_flags+=" '-gcflags=github.com/apache/arrow-go/v18/arrow/compute/...=-dwarf=false -N -l'"
+focus_flags="$focus_flags '-gcflags=github.com/apache/arrow-go/v18/arrow/compute/...=-dwarf=false -N -l'"
 GOFLAGS=$(go env GOFLAGS)
 export GOFLAGS="${GOFLAGS%" $focus_flags"} $focus_flags" # once, also if this shell has them already
 unset focus_flags
