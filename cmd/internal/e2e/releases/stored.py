@@ -5,6 +5,7 @@
 What the run holds is read from its shards with plain pyarrow.
 """
 
+import functools
 import html
 import json
 import pathlib
@@ -25,11 +26,19 @@ run = Run(folder, verify=True)
 for want, got in zip(stored, run.rows(), strict=True):
     assert want.items() <= dict(got).items(), f"Python reads {want['sample_id']} differently"
 
-for row in stored:
-    with urllib.request.urlopen(f"{url}/{run.manifest()['run_id']}/rollout/{row['rollout_id']}") as page:
+
+@functools.cache  # a rollout with folds has many rows
+def pages(rollout: str) -> dict[str, str]:
+    """Returns the text that each command shows of a rollout."""
+    with urllib.request.urlopen(f"{url}/{run.manifest()['run_id']}/rollout/{rollout}") as page:
         viewed = html.unescape(re.sub("<[^>]*>", "", page.read().decode()))
-    inspected = subprocess.check_output([program, "inspect", folder, row["rollout_id"], "--max-text=0"], text=True)
+    inspected = subprocess.check_output([program, "inspect", folder, rollout, "--max-text=0"], text=True)
+    return {"view": viewed, "inspect": inspected}
+
+
+for row in stored:
+    texts = pages(row["rollout_id"])
     for message in json.loads(row["messages"] or "[]"):  # a fold has none
-        for name, shown in (("view", viewed), ("inspect", inspected)):
+        for name, shown in texts.items():
             for line in (message.get("content") or "").splitlines():  # inspect indents each
                 assert line in shown, f"{name} of {row['rollout_id']} lacks {line!r}"
