@@ -194,6 +194,8 @@ func TestNumber(t *testing.T) {
 		{"It is 5x + 6", 6, false, "none"},
 		{"It is 6 - x", 6, false, "none"},
 		{"So x - y = 6.", 6, false, "none"},
+		{"So x - y = -6.", -6, false, "none"},
+		{"So x = -6.", -6, true, "-6"},
 		{"x > 6", 6, false, "none"},
 		{"\\boxed{6\\text{cm}^2}", 6, true, "6"},
 		{"\\boxed{6 kJ}", 6, true, "6"},
