@@ -23,8 +23,9 @@ type lister struct {
 // list returns what matches the patterns, with all below it.
 func list(request Listing, _ []byte) ([]Entry, []byte, error) {
 	l := &lister{since: request.Since, seen: map[string]bool{}}
+	root := newCachedFolders(os.DirFS("/").(fs.StatFS), maxEntries)
 	for i, pattern := range request.Patterns {
-		matches, err := fs.Glob(os.DirFS("/"), strings.TrimPrefix(pattern.Glob, "/"))
+		matches, err := fs.Glob(root, strings.TrimPrefix(pattern.Glob, "/"))
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", pattern.Glob, err)
 		}
