@@ -9,6 +9,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"focus/internal/slowtest"
 )
 
 // An editor checks the examples with the schema in the same folder. So does this test.
@@ -46,7 +48,7 @@ func TestEnvironmentsInTheDocs(t *testing.T) {
 
 // The game in the docs runs as it is.
 func TestGameInTheDocs(t *testing.T) {
-	needPython(t)
+	slowtest.NeedPython(t)
 	docs, err := os.ReadFile(repository + "/docs/guides/environments.md")
 	require.NoError(t, err)
 	_, code, _ := strings.Cut(string(docs), "```python\nimport random\n")

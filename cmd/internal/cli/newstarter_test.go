@@ -57,7 +57,7 @@ func TestStartersAreTheExamples(t *testing.T) {
 // The scripts have one right and one wrong reply for each task. Which is which is plain from the task's text.
 func TestSandboxStartersShowSuccessAndFailure(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	sandboxtest.Need(t)
 	for _, c := range []struct {
 		name  string
@@ -99,7 +99,7 @@ func TestSandboxStartersShowSuccessAndFailure(t *testing.T) {
 
 func TestContextStarterFolds(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	dir := t.TempDir()
 	code, _, errs := focus(t, "new", "context", dir)
 	require.Equal(t, ExitDone, code, errs)

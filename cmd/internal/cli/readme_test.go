@@ -41,7 +41,7 @@ func readmeBlocks(t *testing.T, language string) (blocks []string) {
 // README shows.
 func TestReadmeCommands(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	commands := readmeBlocks(t, "sh")
 	shown := readmeBlocks(t, "text")
 	search := readmeBlocks(t, "python")[0]

@@ -64,7 +64,7 @@ var endsOfARun = []struct {
 
 func TestTheEndSaysWhetherAResumeHelps(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Parallel()
 	for _, c := range endsOfARun {
 		t.Run(c.part+" "+string(c.want), func(t *testing.T) {
@@ -95,7 +95,7 @@ func TestTheEndSaysWhetherAResumeHelps(t *testing.T) {
 // The test is not parallel, because a worker changes the working directory.
 func TestWorkersTellTheOwnerWhetherAResumeHelps(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	for _, c := range endsOfARun {
 		t.Run(c.part+" "+string(c.want), func(t *testing.T) {
 			file, _ := failingJob(t, c.part, c.statement)

@@ -58,7 +58,7 @@ func TestEachFormatGivesTheSameDigest(t *testing.T) {
 // A job with the listed tasks plays the same problems as the environment that made them.
 func TestTasksAreListedForAFile(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	guess := filepath.Join(t.TempDir(), "guess.py") // it writes the first message itself
 	require.NoError(t, os.WriteFile(guess, []byte(`class Guess:
     def reset(self, seed=None, options=None):

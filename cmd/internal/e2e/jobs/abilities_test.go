@@ -262,7 +262,7 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 		const script = `import os, urllib.request as u; u.urlopen(u.Request(os.environ["OPENAI_BASE_URL"] + "/chat/completions", ` +
 			`b'{"model": "m", "messages": [{"role": "user", "content": "Hi"}]}', ` +
 			`{"Content-Type": "application/json", "Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]})); open("a", "w")`
-		needPython(t)
+		slowtest.NeedPython(t)
 		live, _, err := openJob(t, withWrappers(), "Done.", fmt.Sprintf("%s, player: {kind: program, command: [python3, -c, %q]}", keys, script))
 		require.NoError(t, err)
 		sum, err := live.Run(t.Context(), job.Options{Out: newDir(t)})
@@ -274,7 +274,7 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 func TestAWrapperOfTestsLosesNothing(t *testing.T) {
 	slowtest.Mark(t)
 	sandboxtest.Need(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	tasks := rowsFile(t, `{"text": "Add one.", "test_list": ["assert f(1) == 2"], "code": "def f(x): return x"}`)
 	keys := fmt.Sprintf("tasks: %q, reward: graded, sandbox: {dir: %q}", tasks, t.TempDir())
 	r := withWrappers()

@@ -40,7 +40,7 @@ async def play(row, base_url, api_key):
 
 func TestAReplyEqualsItsAnswer(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{"game.py": equalGame, "equal.py": equalReward, "agent.py": equalProgram} {
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))

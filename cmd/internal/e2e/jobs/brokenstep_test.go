@@ -52,7 +52,7 @@ func lastRows(t *testing.T, dir string) (rows []*dataset.Sample) {
 
 func TestAnErrorOfTheEnvironmentIsNeverScoredByAReward(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Parallel()
 	withReward := "reward=" + textFile(t, "score.py", "def score(response): return 7")
 	const zero = "env.on_error=zero"
@@ -93,7 +93,7 @@ func TestAnErrorOfTheEnvironmentIsNeverScoredByAReward(t *testing.T) {
 
 func TestAnEvaluationShowsTheErrorOfStep(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Parallel()
 	withReward := "reward=" + textFile(t, "score.py", "def score(response): return 7")
 	for _, onError := range []string{`""`, "zero"} {
@@ -105,7 +105,7 @@ func TestAnEvaluationShowsTheErrorOfStep(t *testing.T) {
 
 func TestAResumedRunOfAReleaseStillIgnoresGetReward(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Parallel()
 	file := walkJob(t, "stop")
 	first := newDir(t)

@@ -14,7 +14,7 @@ import (
 
 func TestCodeExample(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	sandboxtest.Need(t)
 	const job = repository + "/examples/code/job.yaml"
 	dir := "sandbox.dir=" + t.TempDir()

@@ -153,6 +153,9 @@ func whole(f credit.Tree) (*credit.Credit, error) {
 func TestEveryEstimatorRuns(t *testing.T) {
 	slowtest.Mark(t)
 	r := cmd.Builtin()
+	const file = repository + "/examples/search/tree-grpo.yaml"
+	played := newDir(t) // the model plays the trees once
+	ran(t, file, "--out", played, "--set", "tasks.count=2")
 	for _, kind := range r.Estimators.Kinds() {
 		t.Run(kind, func(t *testing.T) {
 			section, dir := "{kind: "+kind+"}", newDir(t)
@@ -160,10 +163,10 @@ func TestEveryEstimatorRuns(t *testing.T) {
 				section = "{kind: combine, terms: [{method: td}, {method: fold}]}"
 			}
 			if kind == "python" {
-				needPython(t)
+				slowtest.NeedPython(t)
 				section = "{path: " + repository + "/examples/methods/gigpo.py}"
 			}
-			args := []string{repository + "/examples/search/tree-grpo.yaml", "--out", dir, "--set", "tasks.count=2", "--set", "credit=" + section}
+			args := []string{file, "--reuse", played, "--out", dir, "--set", "tasks.count=2", "--set", "credit=" + section}
 			if kind == "distill" {
 				args = append(args, "--set", "teacher={hint: truth}")
 			}

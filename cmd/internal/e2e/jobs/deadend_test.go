@@ -32,7 +32,7 @@ const asksTooMuchAfterStuck = `async def compact(c):
 
 func TestBranchesBeforeAFoldWithoutRoomCountOnce(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	var firstReplies atomic.Int64
 	reply := func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 		text := "end"
@@ -67,7 +67,7 @@ func TestBranchesBeforeAFoldWithoutRoomCountOnce(t *testing.T) {
 
 func TestBranchesBeforeAPromptThatAChatAPIRefusesCountOnce(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	var firstReplies atomic.Int64
 	url := chatAPI(t, func(request gjson.Result) string {
 		switch request.Get(`messages.#(role=="assistant").content`).Str {

@@ -143,7 +143,7 @@ func TestRehearsalLoadsItsCheckpoint(t *testing.T) {
 
 func TestRehearsalFailsIfMoreThanOneTaskDoes(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	const key = "sk-0123456789abcdefghij"
 	t.Setenv("JUDGE_API_KEY", key)
 	for bad, code := range map[string]int{"d": cmd.ExitDone, "cd": cmd.ExitProblems, "abcd": cmd.ExitProblems} {
@@ -165,7 +165,7 @@ func TestRehearsalFailsIfMoreThanOneTaskDoes(t *testing.T) {
 
 func TestRehearsalNeedsRewardsFromEachSource(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	for want, rewards := range map[string][2]string{
 		"ZeroDivisionError":  {"1", "1 / ('played' not in solution_str)"},
 		"no rollout has one": {"None", "None"},

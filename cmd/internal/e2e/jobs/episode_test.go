@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -203,9 +202,7 @@ func (p screenplay) registry(t *testing.T, f *performance, history render.Histor
 var rewardForms = []string{"plain", "verl", "trl", "verifiers", "slime", "areal", "openrlhf", "easyr1", "verl_batch", "rllm", "nemo", "Swift"}
 
 func (p screenplay) perform(t *testing.T, history render.History, set ...string) *performance {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("there is no python3")
-	}
+	slowtest.NeedPython(t)
 	f := &performance{given: map[string]bool{}}
 	server := httptest.NewServer(f)
 	defer server.Close()

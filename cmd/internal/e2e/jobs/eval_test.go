@@ -58,7 +58,7 @@ func TestEvalWarnsAboutRepeatedProblems(t *testing.T) {
 
 func TestEvalOfDataSet(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	dir := t.TempDir()
 	rows, score := filepath.Join(dir, "rows.jsonl"), filepath.Join(dir, "score.py")
 	require.NoError(t, os.WriteFile(rows, []byte(`{"prompt": "1+1", "answer": "2", "level": "easy"}
@@ -80,7 +80,7 @@ func TestEvalOfDataSet(t *testing.T) {
 // The tasks of a data set that an environment has can be the same for each seed.
 func TestEvalOfListedTasks(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "reasoning_gym.py"), []byte(`import sys, types
 

@@ -13,7 +13,7 @@ import (
 
 func TestEvalPicksAnswersWithoutTheirRewards(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	evaluate := func(search, estimate string, flags ...string) string {
 		value := textFile(t, "prm.py", "def value(nodes):\n    return ["+estimate+" for n in nodes]\n")
 		return playCoins(t, cmd.Builtin(), 12, fmt.Sprintf("value: %q, python: {workers: 1}, search: {%s}", value, search), append(flags, "eval", "--keep-search")...)

@@ -26,7 +26,7 @@ def score(response):
 
 func TestAResumedEvaluationHasTheSameResult(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	reward := textFile(t, "score.py", signallingReward)
 	file := jobFile(t, "{env: calculator, policy: tinylm, agent: {max_tokens: 12, max_steps: 1}, run: {concurrency: 2}, python: {workers: 1}, reward: "+reward+"}")
 	args := []string{file, "--count=30", "--rollouts=2"}
@@ -99,7 +99,7 @@ func TestACompleteEvaluationRepeatsItsWarnings(t *testing.T) {
 
 func TestAResumedEvaluationKnowsThatTheEnvironmentBroke(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	env := textFile(t, "env.py", `class Game:
     def reset(self, answer, **row):
         self.answer = answer

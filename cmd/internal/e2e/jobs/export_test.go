@@ -106,7 +106,7 @@ func TestExportTakesTheRolloutsOfATreeThatEnded(t *testing.T) {
 
 func TestExportGivesEachAgentOfAProgramAConversation(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	program := textFile(t, "agent.py", `
 import json, urllib.request
 async def play(messages, base_url, api_key):
@@ -130,7 +130,7 @@ async def play(messages, base_url, api_key):
 
 func TestExportChoosesEachAgentByItsOwnReward(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	program := textFile(t, "game.py", `
 import json, urllib.request
 games = iter([{"x": 1, "o": 0.25}, {"x": -1, "o": 0.75}, {"x": 0, "o": None}])

@@ -42,7 +42,7 @@ const threeTurns = `class Game:
 
 func TestReadersOfARunKnowTheFoldsOfPythonManagers(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	r := cmd.Builtin()
 	cmd.RegisterPolicy(r, "spells", "", func(none) (policy.Policy, error) { return scripted.New(spellAndToss), nil })
 	const (

@@ -100,7 +100,7 @@ func TestExportHasEachRequestOfTheModelOnce(t *testing.T) {
 
 func TestExportHasEachRequestOfAProgramOnce(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	program := textFile(t, "agent.py", `
 import json, urllib.request
 async def play(messages, base_url, api_key):

@@ -58,7 +58,7 @@ func playCoins(t *testing.T, r *cmd.Registry, tasks int, keys string, args ...st
 
 func TestStepValuesLieWithinTheirSamplingError(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	failures := textFile(t, "search.py", `async def search(t):
     for path in await t.expand([t.root] * 12):
         if not path[-1].reward:

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,9 +28,7 @@ os.system(answer["choices"][0]["message"]["content"].splitlines()[1])
 func hackJob(t *testing.T, row, honest, hack, keys string) string {
 	slowtest.Mark(t)
 	sandboxtest.Need(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	slowtest.NeedPython(t)
 	dir := t.TempDir()
 	var tasks, replies []byte
 	for _, task := range [][2]string{{"honest", honest}, {"hack", hack}} {

@@ -34,7 +34,7 @@ async def play(row, base_url, api_key):
 // A reward that looks for tags in the content must not find those of the reasoning only in the shortest rollouts.
 func TestTheFormOfAReplyDependsOnTheEnvironmentAndNotOnTheLength(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Setenv("PYTHONPATH", filepath.Dir(textFile(t, "reasoning_gym.py", oneQuestionGym)))
 	class := func(method string) string {
 		return "tasks: TASKS, env: " + textFile(t, "env.py", "class Env:\n    def reset(self, **row): pass\n    def "+method+"\n")

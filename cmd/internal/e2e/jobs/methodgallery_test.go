@@ -46,7 +46,7 @@ func TestMethodGalleryIsShortAndListed(t *testing.T) {
 
 func TestMethodGalleryRuns(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	hasCode := methodGalleryFiles(t, ".py")
 	for name, text := range methodGalleryFiles(t, ".yaml") {
 		t.Run(name, func(t *testing.T) {

@@ -80,7 +80,7 @@ func playMarked(t *testing.T, method string, script scripted.Script, keys ...str
 // its own syntax. The other cases follow the method's description, or the gallery's table of differences.
 func TestMethodGalleryPrompts(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	type turn struct{ prompt, reply string }
 	for _, c := range []struct {
 		method, name string
@@ -206,7 +206,7 @@ var inftyThinkKeys = []string{`context.0={kind: segments, tokens: 256, stop: ["<
 // proportions of its configuration for 24K. A bar stands between what was kept and what was sampled.
 func TestMethodGalleryDelethinkHasTheAuthorsChunks(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	for _, c := range []struct {
 		reply string
 		rows  []string
@@ -235,7 +235,7 @@ func TestMethodGalleryDelethinkHasTheAuthorsChunks(t *testing.T) {
 // These methods read replies. An error would take the reward from a rollout, so the model would never learn from such a reply.
 func TestMethodGalleryCopesWithBadReplies(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	var pieces [][]rollout.TokenID
 	for _, text := range []string{
 		"", "\xff{0}{", "<tool_call>{", "<report>", "</report>", "<summary>", "</summary>", "<fold 1>", "<fold 99999999999-1>", "</fold>",

@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -34,9 +33,7 @@ class Walk:
 
 func TestMetricsDependOnlyOnTheEpisode(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	slowtest.NeedPython(t)
 	for _, c := range []struct {
 		name, keys string
 		moves, end float64
@@ -84,9 +81,7 @@ func TestMetricsDependOnlyOnTheEpisode(t *testing.T) {
 
 func TestSegmentsOfAReplyAreOneStepOfAMetric(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	slowtest.NeedPython(t)
 	w := newWalker(t, "env: {kind: python, path: walk.py, convention: gymnasium}, python: {workers: 1}, context: {kind: segments, tokens: 1}, agent: {max_steps: 8}, search: {size: 2}")
 	w.write("walk.py", reportingWalk)
 	w.reply = func(c scripted.Call, move string) string {

@@ -15,7 +15,7 @@ import (
 
 func TestNewEnvironmentPlaysAtOnce(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	code, out, errs := focus(t, "new", "env", "sums")
 	require.Equal(t, cmd.ExitDone, code, errs)
@@ -51,7 +51,7 @@ func TestNewEnvironmentKeepsFiles(t *testing.T) {
 // from any folder.
 func TestQuestionsExample(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	example, err := filepath.Abs(repository + "/examples/questions")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
@@ -70,7 +70,7 @@ func TestQuestionsExample(t *testing.T) {
 // A reward that raises an error on the model's text gives nothing, or 0 if the job says so.
 func TestRewardThatRaises(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	allPrinted(t, "new", "env", "sums")
 	require.NoError(t, os.WriteFile("score.py", []byte("def score(response, answer):\n    return int(response) / 0\n"), 0o600))

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"os"
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -69,9 +68,7 @@ const shopReplies = `- prompt: Shop.
 // shopFile writes a job with that code.
 func shopFile(t *testing.T, keys string) string {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("shop.py", []byte(closedShop), 0o600))
 	require.NoError(t, os.WriteFile("replies.yaml", []byte(shopReplies), 0o600))

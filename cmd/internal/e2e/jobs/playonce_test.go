@@ -46,7 +46,7 @@ class Sums:
 // written yet.
 func TestFinishedRolloutsArePlayedOnce(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	program := focusProgram(t)
 	t.Chdir(t.TempDir())
 	allPrinted(t, "new", "env", "sums")

@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -50,34 +50,38 @@ func TestAPoolLosesNothing(t *testing.T) {
 		require.NoError(t, err)
 		replicas, urls = append(replicas, r), append(urls, r.URL)
 	}
-	back := make(chan *fake.Endpoint, 1)
-	go func() {
-		awaitAnswers(t, replicas[0], 50)
+	var restart sync.WaitGroup
+	var ended atomic.Bool
+	awaitAnswers := func(r *fake.Endpoint) {
+		n := r.Stats().Answered + 50
+		slowtest.WaitUntil(t, "a replica has answered", func() bool { return r.Stats().Answered >= n || ended.Load() })
+	}
+	t.Cleanup(func() {
+		ended.Store(true)
+		restart.Wait()
+	})
+	restart.Go(func() {
+		awaitAnswers(replicas[0])
 		_ = replicas[0].Close() // it complains about connections that were never used
-		awaitAnswers(t, replicas[1], 50)
-		r, err := fake.StartOn(c, strings.TrimPrefix(urls[0], "http://"))
-		assert.NoError(t, err)
-		back <- r
-	}()
+		awaitAnswers(replicas[1])
+		replicas[0], err = fake.StartOn(c, strings.TrimPrefix(urls[0], "http://"))
+	})
 	got, gotLogprobs := play(urls...)
-	replicas[0] = <-back
+	ended.Store(true)
+	restart.Wait()
+	require.NoError(t, err)
 
 	require.Equal(t, [3]int{2000, 2000, 0}, [3]int{got.Finished, got.Scored, got.Failed}, "%v", got.Failures)
 	require.Equal(t, want.Reward, got.Reward)
 	require.Equal(t, wantLogprobs, gotLogprobs, "each logprob is a hash of all ids up to it")
 	require.Positive(t, got.Servers[0].Ejections)
 	require.Greater(t, replicas[0].Stats().Answered, int64(20), "it got more than a probe after its return")
-	require.Eventually(t, func() bool { return sockets() <= before+5 }, time.Minute, 10*time.Millisecond, "only the five listeners are left")
+	slowtest.WaitUntil(t, "only the five listeners are left", func() bool { return sockets() <= before+5 })
 	for i, r := range replicas {
 		t.Logf("%+v %v", got.Servers[i], r.Stats().Faults)
 		require.NoError(t, r.Close())
 	}
 	require.NoError(t, honest.Close())
-}
-
-func awaitAnswers(t *testing.T, r *fake.Endpoint, more int64) {
-	n := r.Stats().Answered + more
-	assert.Eventually(t, func() bool { return r.Stats().Answered >= n }, time.Minute, 10*time.Millisecond)
 }
 
 // sockets counts those of this process, on Linux.

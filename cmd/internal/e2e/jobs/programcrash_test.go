@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -36,9 +35,7 @@ sys.exit({"crash": "<i>no plan</i>\x1b[2J", "75": 75}.get(prompt, 0))
 // crashJob writes a job of that agent with a task for each prompt.
 func crashJob(t *testing.T, keys string, prompts ...string) string {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	var rows strings.Builder
 	for _, prompt := range prompts {

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -52,9 +51,7 @@ func requireOwnPictures(t *testing.T, dir string) {
 
 func TestAProgramPlaysATaskFileWithPictures(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	program := filepath.Join(t.TempDir(), "agent.py")
 	require.NoError(t, os.WriteFile(program, []byte(`
 import json, urllib.request

@@ -3,7 +3,6 @@ package jobs
 import (
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -23,9 +22,7 @@ sys.exit("{SERVICE_TOKEN} and {DB_PASSWORD} were refused at step 11".format(**os
 
 func TestAShortSecretOfAProgramReachesNoFileAndChangesNoRow(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("agent.py", []byte(crashingAgent), 0o600))
 	require.NoError(t, os.WriteFile("score.py", []byte("def score(response): return len(response)"), 0o600))

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -37,9 +36,7 @@ def score(response, answer):
 func TestUsersPythonOpensASandbox(t *testing.T) {
 	slowtest.Mark(t)
 	h := sandboxtest.Host(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip(err)
-	}
+	slowtest.NeedPython(t)
 	path := filepath.Join(t.TempDir(), "score.py")
 	require.NoError(t, os.WriteFile(path, []byte(usesASandbox), 0o644))
 	workers := python.New(python.Config{Workers: 1, Limit: time.Minute})

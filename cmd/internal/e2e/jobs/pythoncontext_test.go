@@ -34,7 +34,7 @@ def forget(c):
 
 func withPythonManagers(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("managers.py", []byte(pythonManagers), 0o600))
 }

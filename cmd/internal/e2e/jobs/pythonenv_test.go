@@ -39,7 +39,7 @@ class Sums:
 // trees, where sessions are copied or, if that is not possible, played again.
 func TestRandomEnvironmentsRepeat(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	allPrinted(t, "new", "env", "sums")
 	for _, tc := range []struct{ name, state, answer, search string }{
@@ -64,7 +64,7 @@ func TestRandomEnvironmentsRepeat(t *testing.T) {
 // root still count.
 func TestEnvironmentThatNeverRepeats(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Chdir(t.TempDir())
 	allPrinted(t, "new", "env", "sums")
 	text := fmt.Appendf(nil, lucky, "self.numbers = (n for n in range(9))", "str(time.perf_counter_ns())")

@@ -33,7 +33,7 @@ type searcher struct {
 
 func newSearcher(t *testing.T, name string) *searcher {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	s := &searcher{walker: newWalker(t, "env: walk, python: {workers: 1}, run: {retries: -1}, agent: {max_steps: 12}, search: {path: searches.py, name: "+name+"}")}
 	require.NoError(t, os.CopyFS(s.beside(""), os.DirFS("testdata/searches")))
 	for name, code := range methodGalleryFiles(t, ".py") {
@@ -271,9 +271,11 @@ func TestPythonSearchRefusesKeys(t *testing.T) {
 
 func TestPythonSearchNamesItsMistakes(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
-	host := python.New(python.Config{Workers: 1, Limit: time.Second})
-	defer func() { require.NoError(t, host.Close()) }()
+	slowtest.NeedPython(t)
+	patient := python.New(python.Config{Workers: 1, Limit: time.Hour})
+	defer func() { require.NoError(t, patient.Close()) }()
+	impatient := python.New(python.Config{Workers: 1, Limit: 2 * time.Second})
+	defer func() { require.NoError(t, impatient.Close()) }()
 	const first = "[path] = await t.expand([t.root]); "
 	for i, c := range []struct{ code, want string }{
 		{"t.expand([t.root])", "rehearsal.*py:3.*without an `await`"},
@@ -287,11 +289,15 @@ func TestPythonSearchNamesItsMistakes(t *testing.T) {
 		{first + "await t.expand([path])", "rehearsal.*py:3.*got a list"},
 		{first + "path[0].score", "rehearsal.*py:3.*no `score`"},
 		{first + "getattr(path[0], 'REWARD'.lower())", "rehearsal.*py:3.*has not seen"},
-		{first + "asyncio.create_task(asyncio.sleep(9))", "rehearsal.*py:2.*before a task"},
+		{first + "asyncio.create_task(asyncio.sleep(999))", "rehearsal.*py:2.*before a task"},
 		{first + "await asyncio.sleep(999)", "rehearsal.*py:3.*python.limit"},
 		{first + "int(path[0].text)", "^<nil>.*made-up turns.*py:3: ValueError"},
 		{first + "await asyncio.wait([asyncio.create_task(asyncio.sleep('x'))])", "^<nil>.*TypeError"},
 	} {
+		host := patient
+		if strings.HasSuffix(c.want, "python.limit") {
+			host = impatient
+		}
 		var warned strings.Builder
 		file := textFile(t, fmt.Sprintf("bad%d.py", i), "import asyncio\nasync def search(t):\n    "+c.code+"\n")
 		own, err := (&method.Job{Python: host, Notice: &warned}).NewSearch(t.Context(), method.Config{Path: file}, search.Cost{Leaves: 8})

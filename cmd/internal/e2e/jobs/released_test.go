@@ -61,7 +61,7 @@ func TestReleasedRunsOf050(t *testing.T) {
 
 	t.Run("methods-killed", func(t *testing.T) {
 		slowtest.Mark(t)
-		needPython(t)
+		slowtest.NeedPython(t)
 		t.Chdir(filepath.Join(dir, "methods-killed"))
 		resumed := ran(t, "job.yaml", "--out", "run", "--resume")
 		require.Equal(t, "f2950567c1cc122fa6617a738e1342ce2eb13a9c3df05927a8d5c84a05e852a9", resumed.Verified.Digest)
@@ -72,7 +72,7 @@ func TestReleasedRunsOf050(t *testing.T) {
 	for _, want := range finished {
 		t.Run("the log of "+want.name, func(t *testing.T) {
 			slowtest.Mark(t)
-			needPython(t)
+			slowtest.NeedPython(t)
 			t.Chdir(filepath.Join(dir, want.name))
 			reused := ran(t, "job.yaml", "--reuse", "run", "--out", "again")
 			require.Equal(t, storedRows(t, "run"), storedRows(t, "again"))
@@ -100,7 +100,7 @@ func TestReleasedRunsOf040(t *testing.T) {
 
 	t.Run("the log of two-agents", func(t *testing.T) {
 		slowtest.Mark(t)
-		needPython(t)
+		slowtest.NeedPython(t)
 		t.Chdir(filepath.Join(dir, "two-agents"))
 		reused := ran(t, "job.yaml", "--reuse", "run", "--out", "again")
 		require.Equal(t, storedRows(t, "run"), storedRows(t, "again"))
@@ -128,7 +128,7 @@ func TestReleasedRunsOf030(t *testing.T) {
 
 	t.Run("the log of program", func(t *testing.T) {
 		slowtest.Mark(t)
-		needPython(t)
+		slowtest.NeedPython(t)
 		t.Chdir(filepath.Join(dir, "program"))
 		reused := ran(t, "job.yaml", "--reuse", "run", "--out", "again")
 		require.Equal(t, storedRows(t, "run"), storedRows(t, "again"))

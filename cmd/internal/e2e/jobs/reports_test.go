@@ -70,7 +70,7 @@ func TestEvalOfAnotherFileKeepsThePrompt(t *testing.T) {
 // Both sources have a task with the id a, and it comes in two epochs.
 func TestReportsBySource(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	source := func(name string, weight int, reward string) string {
 		return fmt.Sprintf("- {name: %s, weight: %d, reward: %s}\n", name, weight, textFile(t, name+".py", "def score(response):\n    return "+reward))
 	}
@@ -88,7 +88,7 @@ func TestReportsBySource(t *testing.T) {
 }
 
 func TestSecretsAndEscapesReachNoOutput(t *testing.T) {
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Setenv("JUDGE_API_KEY", "SECRETenv")
 	judge := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, password, _ := r.BasicAuth(); password != "SECRETpw" {
@@ -118,7 +118,7 @@ class Leaky:
 }
 
 func TestErrorOfAToolHasNoSecret(t *testing.T) {
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Setenv("SEARCH_API_KEY", "SECRETenv")
 	tools := textFile(t, "tools.py", `import os
 class Sums:

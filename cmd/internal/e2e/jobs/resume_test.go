@@ -40,7 +40,7 @@ func TestResume(t *testing.T) {
 // Rows of two versions of a reward must not get into one run.
 func TestResumeWithOtherCodeIsRefused(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	code, dir := t.TempDir(), newDir(t)
 	write := func(name, text string) {
 		require.NoError(t, os.WriteFile(filepath.Join(code, name), []byte(text), 0o600))

@@ -14,7 +14,7 @@ import (
 // The example of docs/guides/rewards.md: a finished run with another reward.
 func TestReuseWithAnotherReward(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	t.Chdir(repository)
 	old, dir := newDir(t), newDir(t)
 	first := ran(t, "examples/questions/job.yaml", "--out", old)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -334,9 +333,7 @@ def compute_score(completion, first_turn):
 
 func TestRewindInPython(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	slowtest.NeedPython(t)
 	game := func(result string) string {
 		return strings.NewReplacer("LENGTH", fmt.Sprint(walkLength), "RESULT", `f"[{self.moves}]", `+result).Replace(pythonWalk)
 	}

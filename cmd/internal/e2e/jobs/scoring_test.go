@@ -30,7 +30,7 @@ const (
 func inRooms(t *testing.T, command, dir string, more ...string) (code int, printed string) {
 	t.Helper()
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	r := cmd.Builtin()
 	cmd.RegisterPolicy(r, "random", "", func(none) (policy.Policy, error) {
 		return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
@@ -203,12 +203,12 @@ func TestScoringErrorsNameTheirLine(t *testing.T) {
 		{"credit", "return [[0] * 9] * 8", `stopped: .*mine.py:1: it has returned a list of 9 for the \d turns of rollouts\[0\]`, cmd.ExitGaveUp},
 		{"credit", "x.reverse(); return [0] * 8", `mine.py:1: it has changed a list`, cmd.ExitRefused},
 		{"value", "return [n.reward for n in x]", "value in \\S*mine.py:2: a Node has no `reward`", cmd.ExitRefused},
-		{"value", "while True: pass", `value in \S*mine.py:2: the call took longer than 0.2 s \(value.limit\)`, cmd.ExitRefused},
+		{"value", "while True: pass", `value in \S*mine.py:2: the call took longer than 2 s \(value.limit\)`, cmd.ExitRefused},
 	} {
 		name := strings.Replace(c.section, "credit", "advantages", 1)
 		keys := c.section + "={path: "
 		if strings.HasPrefix(c.body, "while") {
-			keys = "value={limit: 200ms, path: "
+			keys = "value={limit: 2s, path: "
 		}
 		code, printed := inRooms(t, "run", newDir(t), keys+scoringFile(t, "def "+name+"(x):\n    "+c.body+"\n")+"}")
 		require.Regexp(t, c.want, printed)

@@ -178,7 +178,7 @@ func TestStartsSurviveAResume(t *testing.T) {
 // The class vouches for copies, so the environment plays the given turns once for the group.
 func TestStartsInAPythonEnvironment(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	for _, c := range []struct {
 		branching string
 		steps     int

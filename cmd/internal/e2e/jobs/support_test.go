@@ -18,7 +18,7 @@ import (
 // steps and no turn for a final answer, unless the job asks for one.
 func TestSupportExample(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	job, err := filepath.Abs(repository + "/examples/support/job.yaml")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())

@@ -111,7 +111,10 @@ def score(response, wait=None):
 	player := exec.CommandContext(t.Context(), program, "run", filepath.Join(dir, "job.yaml"), "--out", run, "--quiet")
 	player.Stderr = &errs
 	require.NoError(t, player.Start())
-	require.Eventually(t, func() bool { _, err := os.Stat(filepath.Join(run, dataset.ManifestName)); return err == nil }, 60e9, 1e8)
+	slowtest.WaitUntil(t, "the run has a manifest", func() bool {
+		_, err := os.Stat(filepath.Join(run, dataset.ManifestName))
+		return err == nil
+	})
 
 	reader := exec.CommandContext(t.Context(), program, "tail", run)
 	out, err := reader.StdoutPipe()

@@ -314,7 +314,7 @@ func TestWarningOfDistillAtAnotherTemperature(t *testing.T) {
 // Under the race detector, this also shows that a teacher does not read what the engine notes about rewards.
 func TestATeacherScoresRolloutsWhoseRewardBroke(t *testing.T) {
 	slowtest.Mark(t)
-	needPython(t)
+	slowtest.NeedPython(t)
 	f, dir := newFakeTeacher(t, 1), newDir(t)
 	reward := textFile(t, "score.py", "def score(response, answer): return 1 / (int(answer) - 9)")
 	ran(t, taughtJob(t, f.section()), "--out", dir, "--set", "reward={on_error: zero, path: "+reward+"}", "--set", "python.workers=1")

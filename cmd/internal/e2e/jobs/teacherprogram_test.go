@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -31,9 +30,7 @@ if __name__ == "__main__":
 
 func TestAProgramLearnsFromAHintWithoutAReward(t *testing.T) {
 	slowtest.Mark(t)
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("needs python3")
-	}
+	slowtest.NeedPython(t)
 	f, script := newFakeTeacher(t, 1), textFile(t, "taught.py", taughtProgram)
 	tasks := textFile(t, "tips.jsonl", `{"prompt": "Apples: 3 5", "tip": "zebra"}`)
 	for _, player := range []string{"command: [python3, '" + script + "']", "path: '" + script + "', name: play"} {

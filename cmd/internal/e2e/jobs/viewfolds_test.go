@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -20,6 +19,7 @@ import (
 	"focus/cmd/internal/view"
 	"focus/cmd/internal/view/viewtest"
 	"focus/dataset"
+	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -77,11 +77,11 @@ context: [{kind: segments, tokens: 3}, {path: asks.py, name: drop}, asks.py]`}
 		require.NoError(t, err)
 		t.Cleanup(pages.Close)
 		var page *httptest.ResponseRecorder
-		require.Eventually(t, func() bool { // the run is indexed in the background
+		slowtest.WaitUntil(t, "the run is indexed", func() bool {
 			page = httptest.NewRecorder()
 			pages.ServeHTTP(page, httptest.NewRequest(http.MethodGet, fmt.Sprintf("http://localhost/%.4s/rollout/%s", run.Manifest.RunID, row.RolloutID), nil))
 			return page.Code == http.StatusOK
-		}, time.Minute, 10*time.Millisecond)
+		})
 		var got []string
 		for _, panel := range panels.FindAllString(page.Body.String(), -1) {
 			got = append(got, strings.Join(strings.Fields(tags.ReplaceAllString(panel, " ")), " "))

@@ -1,11 +1,9 @@
 package jobs
 
 import (
-	"context"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -23,12 +21,10 @@ import (
 func playUntil(t *testing.T, file, dir string, during func()) {
 	plan, err := job.Load(cmd.Builtin(), file, nil)
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
 	stop, turns := make(chan struct{}), make(chan int)
 	go func() {
 		defer close(turns)
-		_, err = plan.Run(ctx, job.Options{Out: dir, Resume: true, Stop: stop, Report: func(p rundir.Progress) {
+		_, err = plan.Run(t.Context(), job.Options{Out: dir, Resume: true, Stop: stop, Report: func(p rundir.Progress) {
 			select {
 			case turns <- int(p.Turns):
 			default:
