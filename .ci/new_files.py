@@ -2,7 +2,7 @@
 
     new_files.py COMMIT [FOLDER...]
 
-A file is old if the commit has its path, or if more than half of its long lines were moved
+A file is old if the commit has it, here or before a move, or if more than half of its long lines were moved
 to it from files of the commit. Git's own detection of renames misses a file that was split.
 """
 
@@ -24,8 +24,18 @@ def long_lines(lines: list[str]) -> set[str]:
     return {line for line in map(str.strip, lines) if len(line) >= 20}
 
 
-def main(commit: str, *folders: str) -> None:
+def old_paths(commit: str) -> set[str]:
+    """Returns the paths of the commit, and those to which a later commit moved one of its files unchanged."""
     old = set(git("ls-tree", "-r", "--name-only", commit))
+    for move in git("log", "--reverse", "--format=", "--name-status", "-M100%", "--diff-filter=R", f"{commit}.."):
+        _, source, target = move.split("\t")
+        if source in old:
+            old.add(target)
+    return old
+
+
+def main(commit: str, *folders: str) -> None:
+    old = old_paths(commit)
     diff = git("diff", "--no-color", "--no-renames", "--unified=0", commit, "--", *SOURCES)
     removed = long_lines([line[1:] for line in diff if line.startswith("-")])
     for name in git("ls-files", "--cached", "--others", "--exclude-standard", "--", *folders):
