@@ -11,7 +11,7 @@ jobs:
   # This job runs the code of dependencies, so it cannot write to the repository.
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     permissions:
       contents: read
     steps:
