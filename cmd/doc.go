@@ -1,5 +1,6 @@
-// Package cmd is the focus command line; docs/reference/commands.md lists its commands. It has the names that a Go program uses. The commands are in
-// internal/cli, the built-in kinds in internal/kinds, and what runs a job in internal/run.
+// Package cmd is the focus command line; docs/reference/commands.md lists its commands.
+// It has the names that a Go program uses. The commands are in internal/cli, the built-in kinds in
+// internal/kinds, and what runs a job in internal/run.
 //
 // [Job] writes a whole run from Go values: an agent, a strategy and an estimator.
 //

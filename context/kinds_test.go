@@ -10,7 +10,7 @@ import (
 	"focus/internal/config"
 )
 
-// This file builds the managers that scenarios name. Package cmd tests how a job file builds them.
+// This file builds the managers that scenarios name. Package kinds tests how a job file builds them.
 
 // triggered has the keys of a manager, and its trigger.
 type triggered[C any] struct {

@@ -111,9 +111,11 @@ def score(response, wait=None):
 	player := exec.CommandContext(t.Context(), program, "run", filepath.Join(dir, "job.yaml"), "--out", run, "--quiet")
 	player.Stderr = &errs
 	require.NoError(t, player.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- player.Wait() }()
 	slowtest.WaitUntil(t, "the run has a manifest", func() bool {
 		_, err := os.Stat(filepath.Join(run, dataset.ManifestName))
-		return err == nil
+		return err == nil || len(ended) > 0
 	})
 
 	reader := exec.CommandContext(t.Context(), program, "tail", run)
@@ -128,5 +130,5 @@ def score(response, wait=None):
 	require.Regexp(t, "^second: 2 rollouts, reward mean", lines.Text())
 	require.False(t, lines.Scan(), lines.Text())
 	require.NoError(t, reader.Wait())
-	require.NoError(t, player.Wait(), "%s", &errs)
+	require.NoError(t, <-ended, "%s", &errs)
 }
