@@ -14,7 +14,7 @@ const (
 
 // WaitUntil asks done until it says true. It has no time limit of its own, because a busy machine would exceed any.
 // It fails the test shortly before the deadline of `go test -timeout`. what completes "waited until".
-// Call it from the test's goroutine. In a bubble of testing/synctest, use synctest.Wait.
+// The test must outlive the goroutine that calls it. In a bubble of testing/synctest, use synctest.Wait.
 func WaitUntil(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	end, limited := endOfWaits(t)
