@@ -30,7 +30,7 @@ const (
 
 // Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
 // those that it began with.
-const Rules = RulesOfTaskPrompts
+const Rules = RulesOfOneLoop
 
 // The first rules with each change.
 const (
@@ -42,6 +42,13 @@ const (
 	RulesOfGetReward = 2
 	// RulesOfTaskPrompts: tags in the prompt of a row get their ids, and its column chat_template_kwargs counts.
 	RulesOfTaskPrompts = 3
+	// RulesOfDeclarations: declarations decide what users' Python means, tools get typed arguments, and the id of
+	// a call is unique in its rollout.
+	RulesOfDeclarations = 4
+	// RulesOfOneLoop: segments use no steps of a game, what a manager appends is part of the reply, and notes leave
+	// room for a reply. No final turn is sampled that nothing reads. A side question does not end a row, a branch
+	// without a reward has no loss, and a search can fork at notes.
+	RulesOfOneLoop = 5
 )
 
 // File is run.json. It describes the run and is written once.
