@@ -22,6 +22,8 @@ type frame struct {
 	Timed   bool `json:"timed,omitempty"`
 
 	ListedTypes []string `json:"listed_types,omitempty"`
+	// BeforeDeclarations is that of the [Host].
+	BeforeDeclarations bool `json:"before_declarations,omitempty"`
 
 	Kind       string            `json:"kind,omitempty"`
 	Path       string            `json:"path,omitempty"`

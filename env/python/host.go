@@ -44,6 +44,9 @@ type Host struct {
 	Trainer json.RawMessage
 	// SetNoText lets a reward say that it reads no text. Leave it off if your code wraps the reward and reads the text itself.
 	SetNoText bool
+	// BeforeDeclarations continues a run of release 0.5.0 or earlier, which reads the code of users by the rules
+	// that it began with. Set it before the first use of the host.
+	BeforeDeclarations bool
 	// Environ has more variables for the workers, as NAME=value. Set it before the first use of the host.
 	Environ []string
 	// Outages is the job's section `outages`. Set it before the first use of the host.

@@ -22,6 +22,7 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 		return err
 	}
 	f.Op, f.Owner = "load", h.owner
+	f.BeforeDeclarations = h.job.BeforeDeclarations
 	c, err := f.call(importLimit, f.Path)
 	if err != nil {
 		return err

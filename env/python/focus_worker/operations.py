@@ -17,6 +17,7 @@ from .outside import Watch
 from .parts import input_of
 from .programs import cancel, load_program, play, used
 from .reward_files import load_reward
+from .rules import Rules
 from .sessions import Frame, Session
 from .shared import Globals
 
@@ -25,6 +26,7 @@ SESSIONS: dict[str, Session] = {}  # open sessions, and those that rewards can s
 
 
 async def load(frame: Frame) -> Frame:
+    Rules.before_declarations = frame.get("before_declarations", False)
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:
         from .owner import watch

@@ -79,6 +79,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.python.Notice = p.notices()
 	l.python.SetNoText = true
+	l.python.BeforeDeclarations = p.Rules < rundir.RulesOfDeclarations
 	l.python.Outages = p.Config.Outages
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()

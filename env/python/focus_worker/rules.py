@@ -1,0 +1,7 @@
+"""Says which rules the run follows. A resumed run keeps those that it began with."""
+
+
+class Rules:
+    """The frame `load` sets these before any code of the user runs. A worker serves only one run."""
+
+    before_declarations = False  # the run began with release 0.5.0 or an earlier one
