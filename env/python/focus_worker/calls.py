@@ -9,7 +9,7 @@ import sys
 import types
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from . import clock
 from .blame import FATAL, fatal
@@ -17,7 +17,6 @@ from .blame import FATAL, fatal
 if TYPE_CHECKING:  # they take long to import
     from asyncio import Future
 
-    from .guest import Guard
     from .threads import Lane
 
 FRAME: contextvars.ContextVar[dict[str, Any]] = contextvars.ContextVar("frame")  # that is being answered
@@ -58,6 +57,16 @@ def host_is_short(error: OSError) -> OSError:
     for hit in [frame] if id(frame) in UNANSWERED else list(UNANSWERED.values()):
         hit["short"] = error
     return error
+
+
+class Guard(Protocol):
+    """Protects the caller's process while the worker is a guest in it."""
+
+    def enter(self) -> None:
+        """Runs before each piece of the user's code."""
+
+    def raised(self, error: object) -> None:
+        """Gets what such a piece has raised."""
 
 
 class Call:

@@ -4,11 +4,8 @@ from __future__ import annotations
 
 import contextvars
 from collections.abc import Callable
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from .dialogue import Dialogue
+from typing import Any
 
 RESTORE: dict[str, Callable[[], object]] = {}  # each puts a random generator of the caller back
-# The call of a method that a task belongs to. An event loop has only one task factory, which reads it.
-CURRENT: contextvars.ContextVar[Dialogue | None] = contextvars.ContextVar("dialogue", default=None)
+# The Dialogue that a task belongs to. An event loop has only one task factory, which reads it.
+CURRENT: contextvars.ContextVar[Any] = contextvars.ContextVar("dialogue", default=None)

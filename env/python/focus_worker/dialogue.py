@@ -185,7 +185,7 @@ class Dialogue:
 
 def make_task(loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
     """Gives the tasks that a method starts, as asyncio.gather does, its time limit and its random numbers."""
-    dialogue = CURRENT.get()
+    dialogue: Dialogue | None = CURRENT.get()
     if not dialogue or dialogue.ended:
         return asyncio.Task(coroutine, loop=loop, **options)
     dialogue.has_tasks = True
