@@ -56,6 +56,12 @@ var (
 	PythonObject = define("python-object",
 		"The job has Python objects, and a setting that helps only code in files.",
 		"Put the code into a file, or remove the setting.")
+	ObjectWaits = define("object-waits",
+		"A call of a Python object has waited for a minute.",
+		"Look at the line that the warning names. To end such calls, set `python.limit`.")
+	TaskValues = define("task-values",
+		"Your code gets a column of tasks from Python in another form than the script gave.",
+		"Convert the column in your script, or check that your code expects this form.")
 	ObjectVariables = define("object-variables",
 		"A Python object reads variables that had other values when the run began.",
 		"If the earlier rows must get the new values too, start a new run.")
