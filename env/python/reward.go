@@ -223,6 +223,10 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 	if err == nil && len(scores) != len(samples) {
 		err = fmt.Errorf("%s: the Python worker returned %d scores for %d rollouts", s.path, len(scores), len(samples))
 	}
+	if blame.Of(err) == blame.Neighbour && !blame.IsShortage(err) {
+		// The call has had its free tries. If the job asked again, the sessions of the other rollouts would be gone.
+		err = blame.Mark(blame.Infrastructure, err)
+	}
 	if err != nil {
 		for i := range out {
 			out[i].Failure = failure(err)

@@ -93,7 +93,7 @@ func (e *engine) numbersOfAgent(s *source, t *search.Tree, whole credit.Tree, na
 		}
 		if compared(n) && takesPart(n.State, name) {
 			state := n.State.ScoredAs(name)
-			c.Reward = outcome(state)
+			c.Reward = s.Shares().Outcome(state)
 			c.Filter = e.filter.valueOf(state)
 		}
 	}

@@ -52,10 +52,14 @@ func rowsOfGames(t *testing.T, options credit.Options, games ...rollout.State) [
 	return rowsOfTree(t, credit.Estimator{Method: credit.Chain{Base: credit.BaseDrGRPO}, Options: options}, chainsOf(t, games...))
 }
 
+func forAllAgents(e credit.Estimator) estimator {
+	return func(_ string, numbers credit.Tree) (*credit.Credit, error) { return e.Estimate(numbers) }
+}
+
 func rowsOfTree(t *testing.T, estimator credit.Estimator, tree *search.Tree) []*dataset.Sample {
 	t.Helper()
-	e := &engine{Config: Config{Estimate: estimator.Estimate}, filter: newFilter("", nil)}
-	described, err := e.describe(&source{Source: &Source{}}, tree, nil)
+	e := &engine{filter: newFilter("", nil)}
+	described, err := e.describe(&source{Source: &Source{}}, tree, nil, forAllAgents(estimator))
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)
 	require.NoError(t, err)
@@ -260,8 +264,8 @@ func TestTheMistakeOfOnePlayerDoesNotSpareTheOther(t *testing.T) {
 	lost, won := scoredGame("xox", xo(0, 0)), scoredGame("xox", xo(1, 1))
 	won.Branch = "1"
 	estimator := credit.Estimator{Method: credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
-	e := &engine{Config: Config{Estimate: estimator.Estimate, CreditsMistakes: true}, filter: newFilter("", nil)}
-	described, err := e.describe(&source{Source: &Source{}}, chainsOf(t, lost, won), findings{1: {Turn: 2}})
+	e := &engine{Config: Config{CreditsMistakes: true}, filter: newFilter("", nil)}
+	described, err := e.describe(&source{Source: &Source{}}, chainsOf(t, lost, won), findings{1: {Turn: 2}}, forAllAgents(estimator))
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)
 	require.NoError(t, err)

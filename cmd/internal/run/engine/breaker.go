@@ -60,7 +60,7 @@ type Results struct {
 	Plays, Rewards Streak
 	// Searches counts the searches of a user's code. Their rollouts can end well while each of them fails.
 	Searches Streak `json:",omitzero"`
-	// Credit counts the groups that the user's estimator was asked about.
+	// Credit counts the groups that the credit was asked about.
 	Credit Streak `json:",omitzero"`
 }
 

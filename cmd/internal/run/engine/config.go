@@ -54,25 +54,19 @@ type Config struct {
 	// Sources play the tasks, by [rollout.Task].Source.
 	Sources  map[string]*Source
 	Strategy search.Strategy
-	// Estimate computes advantages. Fold has the rewards of single turns, or is nil.
-	Estimate func(credit.Tree) (*credit.Credit, error)
-	Fold     *shaping.FoldRules
-	// OwnCredit takes the place of Estimate if it is not nil.
-	OwnCredit OwnCredit
+	// Credit computes advantages. Fold has the rewards of single turns, or is nil.
+	Credit Credit
+	Fold   *shaping.FoldRules
 	// DropBy is [credit.Options.DropBy].
 	DropBy string
 	// OnlyDistill says that advantages come from the teachers alone.
 	OnlyDistill bool
 	// Values is the value model, or nil.
-	Values Values
-	// OwnValues takes its place if the value model is code of the user.
-	OwnValues OwnValues
-	// ValuesReadPictures says that Values may get states with pictures.
-	ValuesReadPictures bool
+	Values *Values
 	// Judge names the mistakes that no reward names. It can be nil. JudgeKey is its key in the job.
 	Judge    *rewind.Judge
 	JudgeKey string
-	// CreditsMistakes says that Estimate reads [credit.Node].Mistake.
+	// CreditsMistakes says that Credit reads [credit.Node].Mistake.
 	CreditsMistakes bool
 	// Policy is asked for the replies that Log does not have.
 	Policy policy.Policy
@@ -119,8 +113,25 @@ func (c Config) Before(source string) *tally.Tally {
 	return cmp.Or(all.Sources[source], &tally.Tally{})
 }
 
-// Values returns the expected reward of each state, or nil where it is missing.
-type Values = func(context.Context, []rollout.State) []*float64
+// Credit computes the advantages of a tree. agent is empty unless numbers has the scores of that agent. After an
+// error no row of the group is valid.
+type Credit = func(ctx context.Context, t *search.Tree, agent string, numbers credit.Tree) (*credit.Credit, error)
+
+// defectError is an error of a [Credit] that the text of no rollout can have caused. It ends the run.
+type defectError struct{ error }
+
+func (d defectError) Unwrap() error { return d.error }
+
+// CreditOf returns the credit of an estimator that reads only numbers.
+func CreditOf(estimate func(credit.Tree) (*credit.Credit, error)) Credit {
+	return func(_ context.Context, _ *search.Tree, _ string, numbers credit.Tree) (*credit.Credit, error) {
+		worth, err := estimate(numbers)
+		if err != nil {
+			return nil, defectError{err}
+		}
+		return worth, nil
+	}
+}
 
 // Seed is the seed of a run, as text. All ids of a task's group come from it and the key of the task.
 type Seed string

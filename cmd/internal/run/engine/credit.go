@@ -10,16 +10,12 @@ import (
 	"focus/search/credit"
 )
 
-// describe converts a finished tree, with its advantages, for the data set.
-func (e *engine) describe(s *source, t *search.Tree, found findings) (dataset.Tree, error) {
-	return e.describeWith(s, t, found, func(_ string, numbers credit.Tree) (*credit.Credit, error) { return e.Estimate(numbers) })
-}
-
-// estimator gives one tree its credit. agent is as in [OwnCredit].
+// estimator gives one tree its credit. agent is as in [Credit].
 type estimator func(agent string, numbers credit.Tree) (*credit.Credit, error)
 
-func (e *engine) describeWith(s *source, t *search.Tree, found findings, estimate estimator) (dataset.Tree, error) {
-	numbers, err := numbersOf(t, e.Fold, len(s.Rewards) > 0)
+// describe converts a finished tree, with its advantages, for the data set.
+func (e *engine) describe(s *source, t *search.Tree, found findings, estimate estimator) (dataset.Tree, error) {
+	numbers, err := numbersOf(t, e.Fold, s.Shares())
 	if err == nil {
 		err = e.filter.fill(t, numbers)
 	}
@@ -77,8 +73,8 @@ func leftOut(n *search.Node, worth *credit.Credit) string {
 }
 
 // numbersOf converts a tree for the estimators. It has the same nodes, with rewards instead of
-// checkpoints. judged says that the rewards of the job replace those of the environment.
-func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tree, error) {
+// checkpoints.
+func numbersOf(t *search.Tree, rules *shaping.FoldRules, shares shaping.Shares) (credit.Tree, error) {
 	out := credit.Tree{Task: string(t.Task.ID), Nodes: make([]credit.Node, t.Len())}
 	shaped := make([][]float64, t.Len())
 	if rules != nil && *rules != (shaping.FoldRules{}) {
@@ -102,35 +98,15 @@ func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tr
 				c.Tokens += turn.Context.Len() - turn.PrefixLen
 			}
 			c.EdgeReward += turn.Penalty
-			if !judged && turn.Transition != nil && turn.Transition.Reward != nil {
-				c.EdgeReward += *turn.Transition.Reward
-			}
+			c.EdgeReward += shares.Step(turn)
 		}
 		c.Shaping = shaped[n.ID]
 		if compared(n) {
-			c.Reward, c.Truncated = outcome(n.State), n.State.Truncated || n.State.Reason().Truncated()
-		}
-		// `on_error: zero` gives the whole rollout 0. Its edges keep their rewards, because other branches share
-		// them, so its end takes them back.
-		if c.Reward != nil && n.State.BrokenEnd() != nil {
-			c.Reward = new(0.0)
-			if !judged {
-				*c.Reward -= stepRewards(n.State)
-			}
+			c.Reward, c.Truncated = shares.Outcome(n.State), n.State.Truncated || n.State.Reason().Truncated()
 		}
 		out.Nodes[n.ID] = c
 	}
 	return out, nil
-}
-
-// stepRewards adds up what the environment has given for the sampled turns of a rollout.
-func stepRewards(s rollout.State) (sum float64) {
-	for turn := range s.Turns() {
-		if turn.Transition != nil && turn.Transition.Reward != nil {
-			sum += *turn.Transition.Reward
-		}
-	}
-	return sum
 }
 
 // finished reports whether a node is the end of a rollout that did not fail.
@@ -142,21 +118,5 @@ func compared(n *search.Node) bool {
 	return finished(n) && !n.Pruned && n.State.Reason() != rollout.StopPictureToken
 }
 
-// outcome returns the reward at the end of a rollout, without those of its sampled turns. It is nil if
-// the rollout has no reward.
-func outcome(s rollout.State) *float64 {
-	if _, ok := s.Return(); !ok {
-		return nil
-	}
-	sum := 0.0
-	if o := s.Scores().Outcome; o != nil {
-		sum = *o
-	}
-	if s.Parts == nil && s.Settled != nil && s.Settled.Reward != nil {
-		sum += *s.Settled.Reward
-	}
-	if given := s.GivenReward(); s.Parts == nil && given != nil {
-		sum += *given
-	}
-	return &sum
-}
+// Shares divides the returns of the source's rollouts.
+func (s *Source) Shares() shaping.Shares { return shaping.Shares{Judged: len(s.Rewards) > 0} }

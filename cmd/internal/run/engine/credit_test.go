@@ -51,7 +51,7 @@ func TestFoldRulesAreCreditedTurnByTurn(t *testing.T) {
 	o := credit.DefaultOptions()
 	o.Eps = 0
 	rules := shaping.DefaultFoldRules()
-	e := Config{Estimate: credit.Estimator{Method: credit.DefaultFoldShape(), Options: o}.Estimate, Fold: &rules}
+	e := Config{Credit: CreditOf(credit.Estimator{Method: credit.DefaultFoldShape(), Options: o}.Estimate), Fold: &rules}
 	got := described(t, tree, e).Nodes
 	const a = 0.7071067811865475
 	require.InDeltaSlice(t, []float64{a, -a, -a, a}, got[1].Advantages, 1e-12)
@@ -69,7 +69,7 @@ func TestNoRewardsAreNotZeroSpread(t *testing.T) {
 	o := credit.DefaultOptions()
 	o.DropZeroSpread = true
 	end := func(t *rollout.Turn) { t.Transition.Done = true }
-	e := Config{Estimate: credit.Estimator{Method: credit.TreeRL{}, Options: o}.Estimate, Fold: nil}
+	e := Config{Credit: CreditOf(credit.Estimator{Method: credit.TreeRL{}, Options: o}.Estimate), Fold: nil}
 	unscored := described(t, chainsOf(t, logOf(sent(1, end)), logOf(sent(1, end))), e)
 	require.False(t, unscored.ZeroSpread)
 	require.Empty(t, unscored.Nodes[1].LeftOut)
@@ -80,7 +80,10 @@ func TestNoRewardsAreNotZeroSpread(t *testing.T) {
 // described returns the tree as the data set gets it.
 func described(t *testing.T, tree *search.Tree, c Config) dataset.Tree {
 	t.Helper()
-	out, err := (&engine{filter: newFilter("", nil), Config: c}).describe(&source{Source: &Source{}}, tree, nil)
+	ask := func(agent string, n credit.Tree) (*credit.Credit, error) {
+		return c.Credit(t.Context(), tree, agent, n)
+	}
+	out, err := (&engine{filter: newFilter("", nil), Config: c}).describe(&source{Source: &Source{}}, tree, nil, ask)
 	require.NoError(t, err)
 	return out
 }
@@ -98,6 +101,6 @@ func TestStepsBeforeAnErrorAreNoReward(t *testing.T) {
 		s := logOf(sent(3, step), sent(3, func(t *rollout.Turn) {
 			t.Transition = &rollout.Transition{Done: true, Stop: c.stop, Outcome: c.outcome, Failure: &rollout.Failure{Class: rollout.FailureTask}}
 		}))
-		require.Equal(t, c.want, outcome(s), c.stop)
+		require.Equal(t, c.want, shaping.Shares{}.Outcome(s), c.stop)
 	}
 }

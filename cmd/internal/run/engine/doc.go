@@ -28,15 +28,15 @@
 //     the rollouts in which that agent has a trained turn.
 //  11. A search that waits, for a judge or for a user's code, does so on another goroutine. If that code fails, one
 //     failed rollout takes the place of its tree.
-//  12. A user's estimator and value model run beside the goroutine of the searches. If the estimator fails, no
+//  12. Each credit and value model runs beside the goroutine of the searches. If the credit fails, no
 //     row of its group is valid. If the value model does, its rollout fails.
 //
 // # Who waits or retries
 //
 // A request for a reply passes five layers, from the outside in:
 //
-//  1. After a failure of the environment, attempts in play.go plays the rollout again, run.retries times.
-//     A failure that a neighbour caused uses no retry.
+//  1. After a failure of the environment, retrier.run plays the rollout again, run.retries times.
+//     A failure that a neighbour caused uses no retry. The same function repeats searches, rewards and credits.
 //  2. After a shortage or a neighbour's failure, throttle.Work.Try waits for a place, so that fewer run at once.
 //  3. If a server or site of the environment is gone, blame.Await plays the rollout again until run.outage_wait is over.
 //  4. If the model's servers are gone, blame.Await in policy/server/retry.go sends only that request again, just as long.

@@ -4,71 +4,70 @@ import (
 	"context"
 	"math"
 
-	"focus/agent"
 	"focus/internal/blame"
 	"focus/internal/replies"
 	"focus/rollout"
 	"focus/search"
 )
 
-// OwnValues is a value model that runs code of the user. It returns a value or nil for each state of a path that
-// begins after from, also for a finished one.
-type OwnValues = func(ctx context.Context, log *replies.Answers, from *rollout.State, path []*rollout.State) ([]*float64, error)
+// Values is a value model.
+type Values struct {
+	// Ask returns a value or nil for each of some states of a path that begins after from.
+	Ask func(ctx context.Context, log *replies.Answers, from *rollout.State, path []rollout.State) ([]*float64, error)
+	// EveryNode says that Ask gets whole paths, with their ends, of the attempts that have worked. Otherwise it
+	// gets only the checkpoints from which a search can go on.
+	EveryNode bool
+	// ReadsPictures says that Ask may get states with pictures.
+	ReadsPictures bool
+}
 
-// askOwnValues sets the estimates of an attempt, before the job's rewards run. An error fails the attempt and leaves
+// estimates are the values of some places of a path. why counts those that were not numbers.
+type estimates struct {
+	places []int
+	values []*float64
+	why    map[string]int
+}
+
+// askValues sets the estimates of an attempt, before the job's rewards run. An error fails the attempt and leaves
 // no path: without its values, a beam would rank the nodes by confidence, and the rows would not show that.
 //
 //go:noinline
-func (e *engine) askOwnValues(ctx context.Context, at *start, log *replies.Answers, path []agent.Checkpoint) ([]agent.Checkpoint, error) {
-	var states []*rollout.State
-	for i := range path {
-		// Only the last one can have failed.
-		if s := &path[i].State; !s.Done() || s.Reason().Scored() {
-			states = append(states, s)
+func (e *engine) askValues(ctx context.Context, at *start, log *replies.Answers) error {
+	var states []rollout.State
+	var got estimates
+	for i, c := range at.path {
+		hasFailed := c.State.Done() && !c.State.Reason().Scored()
+		if e.Values.EveryNode && !hasFailed || c.Branchable && !at.x.Probe {
+			states = append(states, c.State)
+			got.places = append(got.places, i)
 		}
+	}
+	if len(states) == 0 {
+		return nil
 	}
 	e.gauges.scoring.Add(1)
 	defer e.gauges.scoring.Add(-1)
-	err := blame.Await(ctx, func() (err error) {
-		at.estimates, err = e.OwnValues(ctx, log, &at.from, states)
-		return err
+	err := blame.Await(ctx, func() error {
+		return got.fill(func() ([]*float64, error) { return e.Values.Ask(ctx, log, &at.from, states) })
 	})
 	if err != nil {
-		at.estimates = nil
-		releaseAll(path)
-		return nil, err
+		at.discardAttempt()
+		return err
 	}
-	return path, nil
+	at.estimates = got
+	return nil
 }
 
-// estimated adds the estimates of the value model to the checkpoints that can be continued. If
-// the model fails, the estimate is missing and the job goes on.
-func (e *engine) estimated(ctx context.Context, at *start, path []agent.Checkpoint) []search.Checkpoint {
-	out := make([]search.Checkpoint, len(path))
-	var states []rollout.State
-	var index []int
-	for i, c := range path {
+// estimated returns the path of the last attempt with its estimates, and counts them.
+func (at *start) estimated() []search.Checkpoint {
+	out := make([]search.Checkpoint, len(at.path))
+	for i, c := range at.path {
 		out[i] = search.Checkpoint{State: c.State, Branchable: c.Branchable, Replay: c.Replay}
-		if c.Branchable {
-			states, index = append(states, c.State), append(index, i)
-		}
 	}
-	if at.estimates != nil {
-		for i, v := range at.estimates {
-			out[i].Estimate = v
-		}
-		at.count.Estimates(at.estimates, nil)
+	for i, place := range at.estimates.places {
+		out[place].Estimate = at.estimates.values[i]
 	}
-	if e.Values == nil || at.x.Probe || len(states) == 0 || ctx.Err() != nil {
-		return out
-	}
-	values, why := scores(ctx, e.Values, states)
-	for i, v := range values {
-		out[index[i]].Estimate = v
-	}
-	if ctx.Err() == nil {
-		at.count.Estimates(values, why)
-	}
+	at.count.Estimates(at.estimates.values, at.estimates.why)
 	return out
 }
 
@@ -79,29 +78,27 @@ const (
 	causeNotFinite = "not_finite"
 )
 
-// scores returns one value per state, or nil if it is missing or not a number. why counts the
-// values that are not numbers.
-func scores(ctx context.Context, values Values, states []rollout.State) (out []*float64, why map[string]int) {
-	out, why = make([]*float64, len(states)), map[string]int{}
+// fill sets one value for each place, or nil if it is missing or not a number.
+func (s *estimates) fill(ask func() ([]*float64, error)) error {
+	s.values, s.why = make([]*float64, len(s.places)), map[string]int{}
 	defer func() {
 		if recover() != nil {
-			clear(out)
-			why = map[string]int{causePanic: len(states)}
+			s.why[causePanic] = len(s.places)
 		}
 	}()
-	got := values(ctx, states)
-	if len(got) != len(states) {
-		why[causeLength] = len(states)
-		return out, why
+	got, err := ask()
+	if len(got) != len(s.places) {
+		s.why[causeLength] = len(s.places)
+		return err
 	}
 	for i, v := range got {
 		switch {
 		case v == nil:
 		case math.IsNaN(*v) || math.IsInf(*v, 0):
-			why[causeNotFinite]++
+			s.why[causeNotFinite]++
 		default:
-			out[i] = v
+			s.values[i] = v
 		}
 	}
-	return out, why
+	return err
 }

@@ -22,7 +22,8 @@ func TestAnAttemptThatNeverPlaysHasNoEarlierEstimates(t *testing.T) {
 		defer stop()
 		e := &engine{governor: &governor{tries: tries{onSettled: func() {}}}}
 		e.Growth = &Growth{Weight: InPython}
-		e.OwnValues = func(context.Context, *replies.Answers, *rollout.State, []*rollout.State) ([]*float64, error) {
+		e.Values = &Values{EveryNode: true}
+		e.Values.Ask = func(context.Context, *replies.Answers, *rollout.State, []rollout.State) ([]*float64, error) {
 			e.governor.tries.shed(0)
 			return []*float64{new(0.5)}, nil
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/shaping"
 	"focus/rollout"
 )
 
@@ -16,7 +17,7 @@ func filtered(t *testing.T, f *filter, source string, parts ...rollout.Part) (fl
 	s.Parts = parts
 	tree := chainsOf(t, s)
 	tree.Task.Source = source
-	numbers, err := numbersOf(tree, nil, parts != nil)
+	numbers, err := numbersOf(tree, nil, shaping.Shares{Judged: parts != nil})
 	require.NoError(t, err)
 	if err := f.fill(tree, numbers); err != nil {
 		return 0, err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"focus/cmd/internal/run/rewind"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/internal/blame"
@@ -41,8 +40,10 @@ type active struct {
 	hasFailure bool
 	// results are those of its [Group].
 	results Results
-	// ownCredit is nil unless the user's estimator was asked.
-	ownCredit *ownCredit
+	// described is the finished tree with its credit, unless describeErr is set. After creditFailure it trains nothing.
+	described     dataset.Tree
+	describeErr   error
+	creditFailure *rollout.Failure
 	// rows are set when a teacher has scored them, and teacherErr says why it has not.
 	rows       *dataset.Rows
 	teacherErr error
@@ -69,9 +70,10 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 		return
 	}
 	a := &active{source: from, search: s, count: e.Count.Begin(task.Source), neverScored: e.NeverScored != nil && e.NeverScored(task)}
+	e.open[a] = true
 	if s.Done() {
 		// The limits of the search do not allow a single expansion.
-		e.complete(a)
+		e.finish(ctx, a)
 		return
 	}
 	// Such a search grows another tree if its results arrive in another order, so the order is logged.
@@ -81,7 +83,6 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 	}
 	a.planner, _ = s.Waiting().(planner)
 	a.tries = tries
-	e.open[a] = true
 	e.serveWaiting(ctx, a)
 	e.enqueue(a)
 }
@@ -101,29 +102,6 @@ func (e *engine) receive(ctx context.Context, p played) {
 	for next, ok := a.order.next(ctx, a.search); ok; next, ok = a.order.next(ctx, a.search) {
 		e.apply(ctx, a, next)
 	}
-}
-
-// receiveScored takes a tree back from its rewards, its judge and its teacher. No group is written without them.
-func (e *engine) receiveScored(ctx context.Context, a *active, found []rewind.Finding) {
-	if a.scorer.together() {
-		for n := range a.search.Tree().Nodes() {
-			if n.State.Done() {
-				e.countReward(a, n.State, apartStart(a.search.Tree(), n.Expansion))
-			}
-		}
-	}
-	e.countMistakes(a)
-	if e.recordJudge(ctx, a, found) && e.recordOwnCredit(ctx, a) && a.teacherErr == nil {
-		e.complete(a)
-		return
-	}
-	// A teacher or judge that fails because the run is being cancelled is no reason to give up.
-	if ctx.Err() == nil {
-		e.gaveUp = cmp.Or(e.gaveUp, a.teacherErr)
-		e.cancel() // the others would wait as long
-	}
-	delete(e.open, a)
-	e.drop(a)
 }
 
 // apply adds a result to its tree, and finishes the tree after the last one.
@@ -151,45 +129,18 @@ func (e *engine) apply(ctx context.Context, a *active, p played) {
 
 // advance starts what a search needs next, or finishes its tree.
 func (e *engine) advance(ctx context.Context, a *active) {
-	if a.planner != nil && a.search.Done() {
+	if !a.search.Done() {
+		e.discardSpent(ctx, a)
+		e.serveWaiting(ctx, a)
+		e.enqueue(a)
+		return
+	}
+	if a.planner != nil {
 		a.planner.Finish()
 		a.breaker.Searches.succeed(1)
 		a.results.Searches.succeed(1)
 	}
-	switch tree := a.search.Tree(); {
-	case !a.search.Done():
-		e.discardSpent(ctx, a)
-		e.serveWaiting(ctx, a)
-		e.enqueue(a)
-	case !a.scorer.together() && a.Teacher == nil && !e.CreditsMistakes && e.OwnCredit == nil || cancelled(tree):
-		// Each rollout has its reward already, or the group will be dropped.
-		e.complete(a)
-	default:
-		e.beside(slotsOf(tree), func() func() {
-			if a.scorer.together() {
-				a.scorer.tree(ctx, tree)
-			}
-			found := e.findForCredit(ctx, a)
-			a.ownCredit = e.askOwnCredit(ctx, a)
-			a.rows, a.teacherErr = e.teach(ctx, a)
-			return func() { e.receiveScored(ctx, a, found) }
-		})
-	}
-}
-
-// slotTokens is how many tokens that wait for a reward take the slot of one rollout.
-const slotTokens = 4096
-
-// slotsOf returns how much of the concurrency a tree takes while it waits for its rewards. So slow
-// rewards slow the job down, and its trees do not fill the memory.
-func slotsOf(t *search.Tree) int {
-	tokens := 0
-	for n := range t.Nodes() {
-		if last := n.State.Last(); last != nil && n.State.Done() {
-			tokens += min(last.Context.Len(), slotTokens)
-		}
-	}
-	return max(1, tokens/slotTokens)
+	e.finish(ctx, a)
 }
 
 // countReward counts the reward of a rollout, if it has ended and can have one.
@@ -247,7 +198,7 @@ func (e *engine) complete(a *active) {
 	a.breaker.Groups++
 	tree := a.search.Tree()
 	a.count.Spread(search.SpreadOf(tree))
-	switch f := cmp.Or(a.judgeOutage, a.creditFailure(), a.failure(tree), a.judgeFailure); {
+	switch f := cmp.Or(a.judgeOutage, a.creditFailure, a.failure(tree), a.judgeFailure); {
 	case cancelled(tree):
 		e.drop(a)
 	case f != nil && playedAgain(f) && e.OutageWait.Limit >= 0:

@@ -109,26 +109,27 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 	}
 }
 
-// ask returns the scores of a reward. It waits for a server that is gone, and asks again after an
-// outage. All samples are sent again, because a reward can compare them.
+// ask returns the scores of a reward. A retry sends all samples again, because a reward can compare them.
 func (j *judge) ask(ctx context.Context, p Reward, samples []reward.Sample) (scores []reward.Score) {
-	for retry := 0; ; retry++ {
-		var at int
-		err := blame.Await(ctx, func() error {
-			scores = p.safely(ctx, samples)
-			if at = slices.IndexFunc(scores, func(s reward.Score) bool { return s.Failure != nil && playedAgain(s.Failure) }); at < 0 {
-				return nil
+	var at int
+	r := retrier{limit: j.retries, isFinal: isNoOutage}
+	err := r.run(ctx, func(ctx context.Context) error {
+		scores = p.safely(ctx, samples)
+		for _, is := range []func(*rollout.Failure) bool{playedAgain, byNeighbour} {
+			at = slices.IndexFunc(scores, func(s reward.Score) bool { return s.Failure != nil && is(s.Failure) })
+			if at >= 0 {
+				return scores[at].Failure
 			}
-			return scores[at].Failure
-		})
-		if errors.Is(err, blame.ErrStillGone) {
-			scores[at].Failure = blame.Failure(blame.Gone, scores[at].Failure.Cause, err)
 		}
-		if blame.Of(err) != blame.Outage || retry >= j.retries || between.Wait(ctx, retry, 0) != nil {
-			return scores
-		}
+		return nil
+	})
+	if errors.Is(err, blame.ErrStillGone) {
+		scores[at].Failure = blame.Failure(blame.Gone, scores[at].Failure.Cause, err)
 	}
+	return scores
 }
+
+func byNeighbour(f *rollout.Failure) bool { return blame.Of(f) == blame.Neighbour }
 
 // safely calls the reward. One that panics or returns too few scores has broken.
 func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []reward.Score) {

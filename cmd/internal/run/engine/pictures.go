@@ -19,15 +19,15 @@ func (blindValues) Error() string {
 
 func (blindValues) Unwrap() error { return policy.ErrNoPictures }
 
-// checkValuePictures returns an error if the value model would be asked about a picture that it cannot see.
+// checkPictures returns an error if the value model would be asked about a picture that it cannot see.
 //
 //go:noinline
-func (e *engine) checkValuePictures(path []agent.Checkpoint) error {
-	if e.Values == nil && e.OwnValues == nil || e.ValuesReadPictures {
+func (v *Values) checkPictures(path []agent.Checkpoint) error {
+	if v == nil || v.ReadsPictures {
 		return nil
 	}
 	for i := range path {
-		if s := &path[i].State; (path[i].Branchable || e.OwnValues != nil) && content.Pictures(s.Messages.AppendTo(nil)) != nil {
+		if s := &path[i].State; (path[i].Branchable || v.EveryNode) && content.Pictures(s.Messages.AppendTo(nil)) != nil {
 			return fmt.Errorf("task %s: %w", s.Task.ID, ErrBlindValues)
 		}
 	}

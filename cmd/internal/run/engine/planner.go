@@ -7,9 +7,7 @@ import (
 	"slices"
 
 	"focus/agent"
-	"focus/internal/blame"
 	"focus/internal/replies"
-	"focus/internal/secret"
 	"focus/internal/throttle"
 	"focus/rollout"
 	"focus/search"
@@ -84,26 +82,16 @@ func (e *engine) plan(ctx context.Context, a *active) {
 func (e *engine) planAttempts(ctx context.Context, a *active) (picks int, err error) {
 	log := e.Log.Answers(ctx, a.search.Tree().Task.Key(), planBranch)
 	turns, _ := a.Player.Bounds(rollout.State{}, 0)
-	for freeRetries := 0; ; {
-		err = blame.Await(ctx, func() (err error) {
-			picks, err = a.planner.Plan(ctx, log, turns)
-			return err
-		})
-		switch {
-		case err == nil || ctx.Err() != nil || a.planner.Diverged():
-			return picks, err
-		case blame.Of(err) == blame.Neighbour && freeRetries < throttle.MaxFreeRetries:
-			freeRetries++
-		case a.tries.retries >= e.Retries || permanent(err):
-			return 0, err
-		default:
-			a.tries.retries++
+	r := retrier{limit: e.Retries, used: a.tries.retries, isFinal: permanent, onRetry: func(error) { a.count.Retry() }}
+	last := r.run(ctx, func(ctx context.Context) error {
+		picks, err = a.planner.Plan(ctx, log, turns)
+		if a.planner.Diverged() {
+			return nil // only a new tree can help
 		}
-		a.count.Retry()
-		if err := between.Wait(ctx, max(0, a.tries.retries-1), 0); err != nil {
-			return 0, err
-		}
-	}
+		return err
+	})
+	a.tries.retries = r.used
+	return picks, cmp.Or(last, err)
 }
 
 // releaseLeftBehind closes the sessions of the nodes that the planner has given up. After a stop or a failure their
@@ -130,15 +118,13 @@ func (e *engine) planFailed(ctx context.Context, a *active, err error) {
 		a.tries.restarts++
 		e.restart(ctx, a)
 	default:
-		f = secret.Of(ctx).Failure(rollout.InfrastructureFailure(err, "search"))
-		f.Err = err
-		e.failWhole(a, f)
+		e.failWhole(ctx, a, failureOf(ctx, err, "search"))
 	}
 }
 
 // failWhole puts one failed rollout in the place of a tree. Its rollouts so far are those that the code happened to
 // reach, so neither a trainer nor an evaluation may take them for the result of the search.
-func (e *engine) failWhole(old *active, f *rollout.Failure) {
+func (e *engine) failWhole(ctx context.Context, old *active, f *rollout.Failure) {
 	e.forget(old)
 	tree := old.search.Tree()
 	end := rollout.State{Task: tree.Task, Branch: "0"}.Ended(rollout.StopFailed, f)
@@ -156,5 +142,6 @@ func (e *engine) failWhole(old *active, f *rollout.Failure) {
 	a.count.Failure(tree.Task, f)
 	a.count.Rollout(end, f)
 	e.recordResult(a, &a.breaker.Searches, &a.results.Searches, f)
-	e.complete(a)
+	e.open[a] = true
+	e.finish(ctx, a)
 }

@@ -11,19 +11,12 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/tally"
 	"focus/env"
-	"focus/internal/backoff"
-	"focus/internal/blame"
 	"focus/internal/kvslot"
 	"focus/internal/replies"
 	"focus/internal/secret"
-	"focus/internal/throttle"
-	"focus/policy"
 	"focus/rollout"
 	"focus/search"
 )
-
-// between is the wait between two attempts.
-var between = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time.Second}
 
 // start is the beginning of an edge. A rollout holds its stack while it waits, so the functions that it
 // waits in take large values by pointer, and leave their copies to other functions, which are not inlined.
@@ -41,95 +34,79 @@ type start struct {
 	given *givenStart
 	// replies answers the requests of the present attempt.
 	replies agent.Replies
-	// estimates are those of [Config.OwnValues] for the path of the present attempt.
-	estimates []*float64
+	// path and estimates are what the present attempt has made.
+	path      []agent.Checkpoint
+	estimates estimates
+	// counted is the number of turns that earlier attempts have added to the counts of the run.
+	counted int
 	// run ends when the run is stopped. The context of an attempt can end with that attempt.
 	run context.Context
 }
 
-// attempts plays an edge and tries again after a failure, until the retries are used or ctx is
-// done. The log of replies has what the model said before the failure, so it is not asked again. A
-// failure that another rollout caused uses no retry. The cost is that of the last attempt.
+// attempts plays an edge, and again after a failure. The log of replies has what the model said before the
+// failure, so it is not asked again. The cost is that of the last attempt.
 func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
-	var (
-		// freeRetries counts those that a neighbour has caused, since the job had this many successes.
-		retries, freeRetries int
-		successes            int64
-		// counted is the number of turns that earlier attempts have added to the counts of the run.
-		counted int
-	)
-	out := &search.Result{Ticket: at.x.Ticket}
+	out := &search.Result{Ticket: at.x.Ticket, Attempt: 1}
 	at.run = ctx
-	work := at.lane.Work(ctx)
-	for attempt := 1; ; attempt++ {
-		began := time.Now()
-		out.Attempt = attempt
-		var path []agent.Checkpoint
-		err := work.Try(ctx, func(ctx context.Context) error {
-			began = time.Now() // the wait for a place is no cost of the rollout
-			return blame.Await(ctx, func() error {
-				releaseAll(path)
-				out.Cost = search.Cost{}
-				at.estimates = nil
-				return e.watch(ctx, func(ctx context.Context, from agent.Replies) (err error) {
-					at.replies = from
-					path, err = e.try(ctx, at, &out.Cost, &counted)
-					return err
-				})
-			})
-		})
-		if path == nil {
-			path = at.unplayed()
-			at.estimates = nil // they are those of an earlier attempt
-		}
-		end := &path[len(path)-1].State
-		end.Failure = secret.Of(ctx).Failure(end.Failure)
-		f := end.Failure
+	r := retrier{limit: e.Retries, isFinal: permanent, work: at.lane.Work(ctx), successes: &e.successes}
+	r.onRetry = func(err error) {
 		if err != nil {
-			f = secret.Of(ctx).Failure(rollout.InfrastructureFailure(err, "environment"))
-			f.Err = err
+			at.count.Failure(at.task, failureOf(ctx, err, "environment"))
 		}
-		// Another rollout has ended well meanwhile, so the machine is not broken.
-		if now := e.successes.Load(); now > successes {
-			freeRetries, successes = 0, now
-		}
-		var pause time.Duration // 0 after the last attempt
-		switch {
-		case err == nil:
-			out.Failure = at.ownFailure(end)
-			if at.scorer.early {
-				at.scorer.score(ctx, end)
-			}
-		case ctx.Err() != nil:
-			end.Stop = rollout.StopCancelled
-		case work.Again(err):
-			// The host has run out of memory, disk or processes. The lane ends these tries, by stopping the job.
-			pause = between.First
-		case blame.Of(err) == blame.Neighbour && freeRetries < throttle.MaxFreeRetries:
-			// Another rollout has killed the worker that this one shared. If that used a retry, long rollouts
-			// would fail more often than short ones.
-			freeRetries++
-			pause = between.First
-		case retries >= e.Retries || permanent(err):
-			// The rollout fails and has no reward. A 0 would teach the model to avoid what it has not caused.
-			out.Failure = at.giveUp(end, f)
-		default:
-			at.count.Failure(at.task, f)
-			pause = between.Delay(retries, 0)
-			retries++
-		}
-		if pause == 0 {
-			out.Path = e.estimated(ctx, at, path)
-			out.Cost.WallTime += time.Since(began)
-			return out
-		}
-		releaseAll(path)
 		at.count.Retry()
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		at.discardAttempt()
+		out.Attempt++
 	}
+	began := time.Now()
+	err := r.run(ctx, func(ctx context.Context) error {
+		began = time.Now()  // the wait for a place or a server is no cost of the rollout
+		at.discardAttempt() // after the wait for a server
+		out.Cost = search.Cost{}
+		return e.watch(ctx, func(ctx context.Context, from agent.Replies) error {
+			at.replies = from
+			return e.try(ctx, at, &out.Cost)
+		})
+	})
+	out.Failure = at.settle(ctx, err)
+	out.Path = at.estimated()
+	out.Cost.WallTime += time.Since(began)
+	return out
+}
+
+func (at *start) discardAttempt() {
+	releaseAll(at.path)
+	at.path = nil
+	at.estimates = estimates{}
+}
+
+// settle ends the last attempt, and returns the failure of the edge or nil.
+//
+//go:noinline
+func (at *start) settle(ctx context.Context, err error) *rollout.Failure {
+	if len(at.path) == 0 {
+		at.path = at.unplayed()
+	}
+	end := &at.path[len(at.path)-1].State
+	end.Failure = secret.Of(ctx).Failure(end.Failure)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		end.Stop = rollout.StopCancelled
+	case err != nil:
+		// The rollout fails and has no reward. A 0 would teach the model to avoid what it has not caused.
+		f := failureOf(ctx, err, "environment")
+		at.count.Failure(at.task, f)
+		*end = end.Ended(rollout.StopFailed, f)
+		return end.Failure
+	case end.Reason() == rollout.StopFailed:
+		// The player has ended it so, as when its prompt is too long. Another attempt would end in the same way.
+		if f := end.Failure; f != nil && !tally.Dropped(f) {
+			at.count.Failure(at.task, f)
+		}
+		return end.Failure
+	case at.scorer.early:
+		at.scorer.score(ctx, end)
+	}
+	return nil
 }
 
 // watch calls play with the source of its replies. The governor watches rollouts that are not light.
@@ -140,39 +117,17 @@ func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Rep
 	return e.governor.tries.watch(ctx, e.replies, play)
 }
 
-// ownFailure counts and returns the failure of a rollout that its player has ended as failed without an error,
-// as when its prompt is too long. Another attempt would end in the same way.
-func (at *start) ownFailure(end *rollout.State) *rollout.Failure {
-	if end.Reason() != rollout.StopFailed {
-		return nil
-	}
-	if f := end.Failure; f != nil && !tally.Dropped(f) {
-		at.count.Failure(at.task, f)
-	}
-	return end.Failure
-}
-
-// giveUp ends a rollout after its last attempt, and returns its failure.
-//
-//go:noinline
-func (at *start) giveUp(end *rollout.State, f *rollout.Failure) *rollout.Failure {
-	at.count.Failure(at.task, f)
-	*end = end.Ended(rollout.StopFailed, f)
-	return end.Failure
-}
-
-// try plays an edge once and adds its cost to cost. The path is never empty. counted is the number
-// of turns that were counted in earlier attempts, which have the same turns.
-func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted *int) ([]agent.Checkpoint, error) {
+// try plays an edge once, asks for its values, and adds its cost to cost.
+func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 	began := time.Now()
-	x := e.expansion(at, counted)
+	x := e.expansion(at)
 	if x.From != nil {
 		cost.ToolCalls += at.replay
 	} else {
 		var err error
 		x.Start, err = e.startOf(ctx, at)
 		if err != nil {
-			return at.unplayed(), err
+			return err
 		}
 	}
 	x.Log = e.Log.Answers(at.run, at.task.Key(), at.x.Branch)
@@ -184,18 +139,17 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted 
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
 	e.gauges.playing.Add(-1)
 	if err == nil {
-		err = e.checkValuePictures(path)
+		err = e.Values.checkPictures(path)
 	}
 	// Logged answers come without a session. So they are logged only if no branch will fork this one.
 	// The environment of a try that was shed may have scored the cancellation, and the next try would get that answer.
 	if steps != nil && err == nil && at.needsNoSession(path) && !wasShed(ctx) {
 		steps.Finish()
 	}
-	if err == nil && e.OwnValues != nil {
-		path, err = e.askOwnValues(ctx, at, x.Log, path)
-	}
-	if len(path) == 0 {
-		path = at.unplayed()
+	at.path = path
+	// Branches can start from the checkpoints before a failure, so those need values too.
+	if e.Values != nil && (err == nil || !e.Values.EveryNode) {
+		err = cmp.Or(err, e.askValues(ctx, at, x.Log))
 	}
 	for _, t := range turns {
 		cost.Turns++
@@ -208,7 +162,7 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted 
 			cost.ToolCalls += t.Transition.ToolCalls
 		}
 	}
-	return path, err
+	return err
 }
 
 // recordSteps makes the log of an expansion keep its steps. It returns nil if the player may play them again.
@@ -223,7 +177,7 @@ func (at *start) recordSteps(x *agent.Expansion) *replies.Steps {
 }
 
 // expansion returns what the player gets in one attempt.
-func (e *engine) expansion(at *start, counted *int) *agent.Expansion {
+func (e *engine) expansion(at *start) *agent.Expansion {
 	seen := 0
 	tools := at.tools(at.task)
 	x := &agent.Expansion{
@@ -232,8 +186,8 @@ func (e *engine) expansion(at *start, counted *int) *agent.Expansion {
 			// A retry plays the turns of the earlier attempts again, and they must count only once.
 			before := seen
 			seen += len(added)
-			added = added[min(len(added), max(0, *counted-before)):]
-			*counted = max(*counted, seen)
+			added = added[min(len(added), max(0, at.counted-before)):]
+			at.counted = max(at.counted, seen)
 			at.count.Step(added)
 			at.count.Read(added, e.decode, tools)
 		},
@@ -294,18 +248,6 @@ func withTurns(path []agent.Checkpoint, from *rollout.State, err error) ([]agent
 		return nil, nil, errors.Join(err, edgeErr)
 	}
 	return path, turns, err
-}
-
-// permanent reports whether the expansion must not be played again. This is also so after a request
-// to the model failed, because the policy has already sent it again.
-func permanent(err error) bool {
-	_, request := errors.AsType[*policy.Error](err)
-	return request || blame.Of(err) == blame.Refused || faultOfJob(err) || errors.Is(err, blame.ErrStillGone)
-}
-
-// faultOfJob reports whether one such error stops the job.
-func faultOfJob(err error) bool {
-	return blame.Of(err) == blame.Job || errors.Is(err, policy.ErrNoPictures)
 }
 
 // release closes the resources of all checkpoints of a finished tree.

@@ -264,7 +264,7 @@ func ownCredit(advantages [][]*float64, errs ...error) setting {
 	}}
 	return func(j *job) {
 		calls := 0
-		j.config.OwnCredit = func(_ context.Context, _ *search.Tree, _ string, n credit.Tree) (*credit.Credit, error) {
+		j.config.Credit = func(_ context.Context, _ *search.Tree, _ string, n credit.Tree) (*credit.Credit, error) {
 			calls++
 			if calls <= len(errs) {
 				return nil, errs[calls-1]
@@ -369,7 +369,6 @@ func TestAGroupThatWouldBeBiasedIsHandedBack(t *testing.T) {
 	shown := func(s rollout.State) rollout.State {
 		return s.WithMessages(rollout.User("see").WithPicture(rollout.Picture{SHA256: "a"}))
 	}
-	blindValues := func(j *job) { j.config.Values = func(context.Context, []rollout.State) []*float64 { return nil } }
 	teacherFails := func(j *job) {
 		j.source.Teacher.Score = func(context.Context, rollout.Tokens, []rollout.TokenID, int) (policy.Scores, error) {
 			return policy.Scores{}, errBug
@@ -385,7 +384,7 @@ func TestAGroupThatWouldBeBiasedIsHandedBack(t *testing.T) {
 		{"an outage of a reward", tree{won, lost}, settings{scores(1, value(1), down), onErrorZero}},
 		{"an outage of the credit", tree{won}, settings{ownCredit([][]*float64{{new(1.0)}}, errOutage, errOutage)}},
 		{"a reward has never worked", tree{won, lost}, settings{scores(1, raises, raises), onErrorZero, wholeRun}},
-		{"the value model cannot see a picture", tree{won, root(reply, shown)}, settings{blindValues}},
+		{"the value model cannot see a picture", tree{won, root(reply, shown)}, settings{model()}},
 		{"a teacher fails", tree{won, lost}, settings{taught(1), teacherFails}},
 		{"a rollout is cancelled", tree{won, root(reply, stopped(rollout.StopCancelled, rollout.Transition{}))}, nil},
 	} {
@@ -454,10 +453,15 @@ func TestOnlyASuccessIsGivenAsAPrefix(t *testing.T) {
 	}
 }
 
-func TestANodeHasItsEstimateOnlyWithoutARewardBelow(t *testing.T) {
-	model := func(answer ...*float64) setting {
-		return func(j *job) { j.config.Values = func(context.Context, []rollout.State) []*float64 { return answer } }
+// model adds a value model that always gives this answer.
+func model(answer ...*float64) setting {
+	ask := func(context.Context, *replies.Answers, *rollout.State, []rollout.State) ([]*float64, error) {
+		return answer, nil
 	}
+	return func(j *job) { j.config.Values = &engine.Values{Ask: ask} }
+}
+
+func TestANodeHasItsEstimateOnlyWithoutARewardBelow(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		last move
@@ -478,7 +482,8 @@ func TestANodeHasItsEstimateOnlyWithoutARewardBelow(t *testing.T) {
 
 func TestARolloutFailsIfTheUsersValueModelDoes(t *testing.T) {
 	j := play(t, tree{won, root(reply, end(0))}, func(j *job) {
-		j.config.OwnValues = func(_ context.Context, _ *replies.Answers, _ *rollout.State, path []*rollout.State) (
+		j.config.Values = &engine.Values{EveryNode: true}
+		j.config.Values.Ask = func(_ context.Context, _ *replies.Answers, _ *rollout.State, path []rollout.State) (
 			[]*float64, error,
 		) {
 			if path[0].Len() > 1 {

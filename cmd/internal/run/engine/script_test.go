@@ -224,7 +224,9 @@ func play(t *testing.T, edges tree, with ...setting) *job {
 		for _, set := range with {
 			set(j)
 		}
-		j.config.Estimate = j.credit.Estimate
+		if j.config.Credit == nil {
+			j.config.Credit = engine.CreditOf(j.credit.Estimate)
+		}
 		j.config.DropBy = j.credit.Options.DropBy
 		log, err := replies.Open(t.TempDir(), replies.Header{})
 		require.NoError(t, err)

@@ -7,48 +7,36 @@ import (
 
 	"focus/cmd/internal/run/teacher"
 	"focus/dataset"
-	"focus/internal/secret"
-	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
 )
 
-// teach makes the rows of a finished tree, and lets the teacher of its source score them. A group that
-// will be dropped needs none.
+// teach makes the rows of a finished tree, and lets the teacher of its source score them.
 func (e *engine) teach(ctx context.Context, a *active) (*dataset.Rows, error) {
 	s := a.source
 	t := a.search.Tree()
-	if s.Teacher == nil {
+	if s.Teacher == nil || a.creditFailure != nil {
 		return nil, nil
 	}
-	if e.willBeDropped(t) || a.creditFailure() != nil {
-		return nil, nil
-	}
-	described, err := e.describeGroup(a)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := dataset.Build(described)
+	rows, err := a.buildRows()
 	if err != nil {
 		return nil, err
 	}
 	unfit, err := s.Teacher.Unfit(t.Task, rows.Samples)
 	// A rollout that is longer than the teacher's context cannot be scored, so it is left out of training.
 	if err == nil && len(unfit) > 0 {
-		for i, n := range described.Nodes {
+		for i, n := range a.described.Nodes {
 			if unfit[n.Rollout] {
-				described.Nodes[i].LeftOut = teacher.TooLong
+				a.described.Nodes[i].LeftOut = teacher.TooLong
 			}
 		}
-		rows, err = dataset.Build(described) // other rows now own the turns that they share
+		rows, err = a.buildRows() // other rows now own the turns that they share
 	}
 	if err == nil {
 		err = s.Teacher.Teach(ctx, e.Log, t.Task, rows.Samples)
 	}
 	if err != nil {
-		f := rollout.InfrastructureFailure(fmt.Errorf("the teacher cannot score task %s: %w", t.Task.ID, err), "teacher")
-		f = secret.Of(ctx).Failure(f)
-		f.Err = err
+		f := failureOf(ctx, fmt.Errorf("the teacher cannot score task %s: %w", t.Task.ID, err), "teacher")
 		return nil, &GaveUpError{Last: f}
 	}
 	return &rows, nil
@@ -81,10 +69,7 @@ func (e *engine) needsNoReward(s *source, t *search.Tree, numbers credit.Tree) (
 			continue
 		}
 		// An episode that broke after a step reward of 4 has no reward either, so it must not beat the others.
-		c.Reward = new(0.0)
-		if len(s.Rewards) == 0 {
-			*c.Reward -= stepRewards(n.State)
-		}
+		c.Reward = new(s.Shares().End(n.State))
 		changed = true
 	}
 	return changed

@@ -25,7 +25,7 @@ func (e *engine) write(a *active) {
 	if best, scored := bestReward(a.search.Tree()); scored && len(a.given.start.Given) == 0 {
 		a.count.Task(best, e.Strategy.SolvedAbove())
 	}
-	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: cmp.Or(a.creditFailure(), a.failure(a.search.Tree()))}
+	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: cmp.Or(a.creditFailure, a.failure(a.search.Tree()))}
 	valued := a.countValued(g.Tree)
 	one := make(chan builtGroup, 1)
 	// The replies reach the file before the rows do, so that a run never has rows without their replies.
@@ -33,7 +33,7 @@ func (e *engine) write(a *active) {
 	e.groups <- one
 	go func() {
 		var err error
-		g.Rows, err = e.rowsOf(a)
+		g.Rows, err = a.buildRows()
 		g.FirstValues = a.valuesOf(g.Tree, valued)
 		release(g.Tree)
 		a.given.release()
@@ -52,35 +52,22 @@ func bestReward(t *search.Tree) (best float64, scored bool) {
 	return best, scored
 }
 
-func (e *engine) rowsOf(a *active) (dataset.Rows, error) {
+// buildRows returns the rows of a described group.
+func (a *active) buildRows() (dataset.Rows, error) {
 	if a.rows != nil {
 		return *a.rows, nil
 	}
-	described, err := e.describeGroup(a)
-	if err != nil {
-		return dataset.Rows{}, err
-	}
-	return dataset.Build(described)
-}
-
-// describeGroup is describe with the start of the group.
-func (e *engine) describeGroup(a *active) (described dataset.Tree, err error) {
-	if a.ownCredit != nil {
-		described, err = a.ownCredit.tree, a.ownCredit.err
-	} else {
-		described, err = e.describe(a.source, a.search.Tree(), a.findings)
-	}
-	if err != nil {
-		return described, err
+	if a.describeErr != nil {
+		return dataset.Rows{}, a.describeErr
 	}
 	if a.planner != nil {
-		described.OutcomeAdaptive = a.planner.ReadOutcomes()
+		a.described.OutcomeAdaptive = a.planner.ReadOutcomes()
 	}
-	described.GivenTurns = len(a.given.start.Given)
+	a.described.GivenTurns = len(a.given.start.Given)
 	if why := a.given.skipped; why != "" {
-		described.Nodes[0].Note = "the solved conversation is not reproduced: " + why
+		a.described.Nodes[0].Note = "the solved conversation is not reproduced: " + why
 	}
-	return described, nil
+	return dataset.Build(a.described)
 }
 
 // writeAll gives groups to the sink until their channel is closed. An error cancels the run, and the

@@ -239,8 +239,8 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Seed:        l.Plan.seed(),
 		Sources:     map[string]*engine.Source{},
 		Strategy:    l.Strategy,
-		Estimate:    l.Estimate.Estimate,
-		OwnCredit:   l.ownCredit(log),
+		Credit:      l.credit(log),
+		Values:      l.values(log),
 		Fold:        l.Estimate.Fold,
 		DropBy:      cmp.Or(l.Estimate.Options, &credit.Options{}).DropBy,
 		Judge:       l.judge,
@@ -265,13 +265,6 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 	for _, s := range l.Sources {
 		s.Sandboxed = s.Env.Abilities().Terminal != nil
 		c.Sources[s.Plan.Source] = &s.Source
-	}
-	if l.Values.python != nil {
-		c.OwnValues = l.Values.python.Estimate
-	}
-	if l.Values.Values != nil {
-		c.Values = log.Values(l.valueID, l.prompt, l.Values.Values)
-		c.ValuesReadPictures = l.Values.ReadsPictures
 	}
 	return c
 }

@@ -20,13 +20,31 @@ func ValueInPython(v *method.Value) ValueModel {
 
 func (m ValueModel) exists() bool { return m.Values != nil || m.python != nil }
 
-// ownCredit returns nil unless the estimator calls Python.
-func (l *Live) ownCredit(log *replies.Log) engine.OwnCredit {
-	if !method.HasCredit(l.Estimate.Method) {
+// values returns the value model, or nil.
+func (l *Live) values(log *replies.Log) *engine.Values {
+	switch {
+	case !l.Values.exists():
 		return nil
+	case l.Values.python != nil:
+		return &engine.Values{Ask: l.Values.python.Estimate, EveryNode: true}
+	}
+	logged := log.Values(l.valueID, l.prompt, l.Values.Values)
+	ask := func(ctx context.Context, _ *replies.Answers, _ *rollout.State, path []rollout.State) ([]*float64, error) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return logged(ctx, path), ctx.Err()
+	}
+	return &engine.Values{Ask: ask, ReadsPictures: l.Values.ReadsPictures}
+}
+
+// credit returns the estimator. One in Python also gets the texts of its group.
+func (l *Live) credit(log *replies.Log) engine.Credit {
+	if !method.HasCredit(l.Estimate.Method) {
+		return engine.CreditOf(l.Estimate.Estimate)
 	}
 	return func(ctx context.Context, t *search.Tree, agent string, numbers credit.Tree) (*credit.Credit, error) {
-		g := method.Group{Tree: t, Agent: agent, Judged: len(l.SourceOf(t.Task).Rewards) > 0, Log: log.Answers(ctx, t.Task.Key(), "")}
+		g := method.Group{Tree: t, Agent: agent, Shares: l.SourceOf(t.Task).Shares(), Log: log.Answers(ctx, t.Task.Key(), "")}
 		return credit.Estimator{Method: method.BindCredit(ctx, l.Estimate.Method, g), Options: *l.Estimate.Options}.Estimate(numbers)
 	}
 }

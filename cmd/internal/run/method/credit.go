@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"focus/cmd/internal/run/shaping"
 	"focus/internal/replies"
 	"focus/rollout"
 	"focus/search"
@@ -18,8 +19,8 @@ type Group struct {
 	Tree *search.Tree
 	// Agent is empty unless the numbers are the scores of one agent.
 	Agent string
-	// Judged says that the rewards of the job replace those of the environment.
-	Judged bool
+	// Shares gives each turn its reward.
+	Shares shaping.Shares
 	Log    *replies.Answers
 }
 

@@ -184,12 +184,7 @@ func (g Group) shows(t *rollout.Turn) bool {
 }
 
 // rewardOf returns the part of a turn in the return of its rollout.
-func (g Group) rewardOf(t *rollout.Turn) float64 {
-	if g.Judged || t.Transition == nil || t.Transition.Reward == nil {
-		return t.Penalty
-	}
-	return t.Penalty + *t.Transition.Reward
-}
+func (g Group) rewardOf(t *rollout.Turn) float64 { return t.Penalty + g.Shares.Step(t) }
 
 // repliesAndNotes returns the sampled replies of an episode and the turns of its folds, in the order of their beginnings.
 func repliesAndNotes(s *rollout.State, episode rollout.Episode) []rollout.Reply {

@@ -93,12 +93,13 @@ func (v *Value) warnOfSplit(nodes int, err error) {
 
 // Estimate returns a value or nil for each state of a path that begins after from. The log has each node by itself,
 // because batches differ from run to run.
-func (v *Value) Estimate(ctx context.Context, log *replies.Answers, from *rollout.State, path []*rollout.State) ([]*float64, error) {
+func (v *Value) Estimate(ctx context.Context, log *replies.Answers, from *rollout.State, path []rollout.State) ([]*float64, error) {
 	values := make([]*float64, len(path))
 	keys := make([]replies.Key, len(path))
 	var unknown []json.RawMessage
 	var places []int
-	for i, s := range path {
+	for i := range path {
+		s := &path[i]
 		node, err := v.describe(from, s)
 		if err != nil {
 			return nil, err
