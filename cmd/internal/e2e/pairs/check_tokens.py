@@ -9,7 +9,7 @@ from collections import Counter
 import jobs
 import model
 import tokens
-from check_credit import gets_none, method_of
+from check_credit import gets_none, masked, method_of
 from findings import Findings
 from jobs import Job
 from managers import NOTES_TOKENS
@@ -37,12 +37,16 @@ def check_record(found: Findings, run: Run, record: list[Sampled]) -> None:
 
 def check_trained_once(found: Findings, run: Run) -> None:
     turns = [(rollout, turn) for rollout in run.rollouts for turn in rollout.turns]
+    scored_trees = {rollout.last["tree_id"] for rollout in run.rollouts if rollout.reward is not None}
     for turn_id, copies in grouped(turns, lambda copy: copy[1].id).items():
         trained = sum(turn.trained for _, turn in copies)
         want = max(turn.length if turn.row["valid"] and rollout.owns(turn) else 0 for rollout, turn in copies)
-        # A credit in Python trains only the turns that it gives a number. A row without advantages keeps its mask.
-        if method_of(run.job) == "python" and all(
-            gets_none(run.job, r, turn) for r, turn in copies if r.owns(turn) and r.reward is not None
+        # Only turns with a number from the credit are trained. A row without advantages keeps its mask.
+        only_distilled = method_of(run.job) == "combine" and turn_id[0] not in scored_trees
+        if not only_distilled and all(
+            gets_none(run.job, r, turn) or masked(run.job, r)
+            for r, turn in copies
+            if r.owns(turn) and r.reward is not None
         ):
             want = min(want, sum(turn.trained for _, turn in copies if not turn.row["advantages"]))
         found.at(f"turn {turn_id}").equal("trained once", trained, want)

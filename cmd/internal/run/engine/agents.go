@@ -57,7 +57,7 @@ func (e *engine) creditAgents(s *source, t *search.Tree, numbers credit.Tree, es
 		for n := range t.Nodes() {
 			c := dataset.AgentCredit{LeftOut: leftOut(n, worth)}
 			c.Advantages, c.Weight = worth.Turns(int(n.ID))
-			c.Weights = worth.TurnWeights(int(n.ID))
+			c.Weights = e.turnWeights(t, n, worth)
 			out.Nodes[n.ID].Agents[name] = c
 		}
 		isScored := slices.ContainsFunc(worth.Nodes, func(n credit.NodeCredit) bool { return n.Leaves > 0 })

@@ -61,6 +61,8 @@ type Config struct {
 	DropBy string
 	// OnlyDistill says that advantages come from the teachers alone.
 	OnlyDistill bool
+	// UnscoredKeepLoss leaves the loss mask on the own turns of a branch without a reward, as older runs have it.
+	UnscoredKeepLoss bool
 	// Values is the value model, or nil.
 	Values *Values
 	// Judge names the mistakes that no reward names. It can be nil. JudgeKey is its key in the job.

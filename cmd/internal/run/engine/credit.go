@@ -46,11 +46,26 @@ func (e *engine) describe(s *source, t *search.Tree, found findings, estimate es
 			c.Value = n.Estimate
 		}
 		c.Advantages, c.Weight = worth.Turns(int(n.ID))
-		c.Weights = worth.TurnWeights(int(n.ID))
+		c.Weights = e.turnWeights(t, n, worth)
 		out.Nodes = append(out.Nodes, c)
 	}
 	err = e.creditAgents(s, t, numbers, estimate, &out)
 	return out, err
+}
+
+// turnWeights returns the weight of each turn of an edge, where 0 masks a turn. It is nil if none is masked.
+func (e *engine) turnWeights(t *search.Tree, n *search.Node, worth *credit.Credit) []float64 {
+	if e.UnscoredKeepLoss || worth.Nodes[n.ID].Advantage != nil {
+		return worth.TurnWeights(int(n.ID))
+	}
+	// A branch whose reward broke has the advantages of its shared turns, so a trainer takes its row. Its own
+	// tokens would then count in a KL term and in a mean over tokens.
+	for above := range t.Path(n.ID) {
+		if worth.Nodes[above.ID].Advantage != nil {
+			return make([]float64, n.State.Len()-t.Node(n.Parent).State.Len())
+		}
+	}
+	return worth.TurnWeights(int(n.ID))
 }
 
 // leftOut says why a rollout is not trained. It is empty if the rollout is trained.

@@ -531,3 +531,25 @@ func TestTheBestRewardSaysWhetherATaskIsSolved(t *testing.T) {
 		assert.Equal(t, []int{c.tasks, c.solved}, []int{got.Tasks, got.Solved}, c.name)
 	}
 }
+
+func TestABranchWithoutARewardHasNoLossOfItsOwn(t *testing.T) {
+	fork := tree{root(reply), from(1, unscored), from(1, end(1)), lost}
+	older := func(j *job) { j.config.UnscoredKeepLoss = true }
+	checkRows(t, []rowsCase{
+		{"it trains the shared turn", fork, nil, rows{"none: +0.5 _", "1: _ +0.5", "0: -0.5"}},
+		{"an older run", fork, settings{older}, rows{"none: +0.5 +0*0", "1: _ +0.5", "0: -0.5"}},
+		{
+			"several edges",
+			tree{root(reply), from(1, end(1)), from(1, reply), from(3, broke), lost},
+			nil, rows{"1: +0.5 +0.5", "none: _ _ _", "0: -0.5"},
+		},
+		{
+			"only a teacher counts",
+			tree{root(reply), from(1, unscored), from(1, end(0))},
+			settings{taught(1), onlyDistill},
+			rows{"none: +0.25*2 +0.25", "0: _ +0.25"},
+		},
+	})
+	// A trainer can bring its own rewards.
+	assert.Equal(t, []int8{0, 1}, play(t, tree{root(unscored), won}).rows.Samples[0].LossMask)
+}

@@ -260,7 +260,8 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Warnings:    l.Plan.Warnings,
 		OnlyDistill: l.Estimate.distill.Only,
 
-		CreditsMistakes: l.Estimate.readsMistakes(),
+		CreditsMistakes:  l.Estimate.readsMistakes(),
+		UnscoredKeepLoss: l.Plan.Rules < rundir.RulesOfOneLoop,
 	}
 	for _, s := range l.Sources {
 		s.Sandboxed = s.Env.Abilities().Terminal != nil
