@@ -23,6 +23,8 @@ type transcript struct {
 	prompt string
 	// edges has the replies and observations that lead to each node.
 	edges map[int32][]byte
+	// notes are those that edges does not have yet.
+	notes []spoken
 }
 
 // spoken is a whole reply to the task.
@@ -47,6 +49,10 @@ func (c *Chosen) transcriptOf(end *node) (*transcript, error) {
 		return nil, nil
 	}
 	out := &transcript{prompt: plainText(episode[:positions[0]]...), edges: map[int32][]byte{}}
+	out.notes, err = c.notesOf(end)
+	if err != nil {
+		return nil, err
+	}
 	for i, r := range replies {
 		if err := out.addReply(r, c.choice.Tokenizer); err != nil {
 			return nil, err
@@ -57,11 +63,13 @@ func (c *Chosen) transcriptOf(end *node) (*transcript, error) {
 			out.edges[at] = fmt.Append(out.edges[at], betweenMessages, plainText(episode[positions[i]+1:positions[i+1]]...), betweenMessages)
 		}
 	}
+	out.addNotesBefore(turnID{node: end.id + 1}) // a limit can end a rollout after its notes
 	return out, nil
 }
 
 func (t *transcript) addReply(r spoken, tok Tokenizer) error {
 	if at := r.segments[0].Node; len(r.segments) == 1 {
+		t.addNotesBefore(r.id())
 		t.edges[at] = append(t.edges[at], plainText(r.message)...)
 		return nil
 	}
@@ -69,6 +77,7 @@ func (t *transcript) addReply(r spoken, tok Tokenizer) error {
 		return errors.New("--steps: the run stores the segments of a reply as token ids: name its model with --tokenizer")
 	}
 	for _, s := range r.segments {
+		t.addNotesBefore(turnID{s.Node, s.Turn})
 		ids := s.ids()
 		if n := len(ids) - 1; n >= 0 && s.Finish == rollout.FinishStop && tok.Special(ids[n]) {
 			ids = ids[:n]

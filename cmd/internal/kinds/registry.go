@@ -51,8 +51,12 @@ func RegisterStrategy[C any](r *job.Registry, kind, doc string, build func(C) (s
 
 // RegisterStrategyDefaults implements [focus/cmd.RegisterStrategyDefaults].
 func RegisterStrategyDefaults[C any](r *job.Registry, kind, doc string, defaults C, build func(C) (search.Strategy, error)) {
-	config.RegisterDefaults(&r.Strategies, kind, doc, treeConfig[C]{Own: defaults}, func(_ job.Deps, c treeConfig[C]) (search.Strategy, error) {
-		s, err := build(c.Own)
+	registerWithDeps(r, kind, doc, defaults, func(_ job.Deps, c C) (search.Strategy, error) { return build(c) })
+}
+
+func registerWithDeps[C any](r *job.Registry, kind, doc string, defaults C, build func(job.Deps, C) (search.Strategy, error)) {
+	config.RegisterDefaults(&r.Strategies, kind, doc, treeConfig[C]{Own: defaults}, func(d job.Deps, c treeConfig[C]) (search.Strategy, error) {
+		s, err := build(d, c.Own)
 		if err != nil {
 			return s, err
 		}

@@ -142,5 +142,11 @@ func (c scoredConfig[S]) Validate() error {
 
 func registerScored[S strategist](r *job.Registry, kind, doc string, defaults S, score func(*S) *search.Uncertainty) {
 	c := scoredConfig[S]{Own: defaults, scoreKeys: scoreKeys{Score: (*score(&defaults)).Name()}, score: score}
-	RegisterStrategyDefaults(r, kind, doc, c, func(c scoredConfig[S]) (search.Strategy, error) { return c.scored().Strategy(), nil })
+	registerWithDeps(r, kind, doc, c, func(d job.Deps, c scoredConfig[S]) (search.Strategy, error) {
+		s := c.scored()
+		if job.SearchReadsNotes(d) {
+			*score(&s) = withNotes{*score(&s)}
+		}
+		return s.Strategy(), nil
+	})
 }

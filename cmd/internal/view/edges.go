@@ -22,6 +22,8 @@ type edge struct {
 	Reason string
 	// Untrained says why the rollout that ends here is not trained.
 	Untrained string
+	// HasNotes says that the model has written notes on the edge.
+	HasNotes bool
 	// Current marks the edge whose text is open, and OnPath also those that lead to it.
 	Current, OnPath bool
 
@@ -103,6 +105,7 @@ func (b edgeBuilder) edgeFrom(first *dataset.NodeView) *edge {
 		e.nodes = append(e.nodes, n.Node)
 		e.Tokens += int(n.Tokens)
 		e.Turns += int(n.Turns)
+		e.HasNotes = e.HasNotes || b.texts.hasNotes(n)
 		if len(n.Advantages) > 0 && len(n.Weights) > 0 {
 			e.Advantage, e.Weight = &n.Advantages[len(n.Advantages)-1], &n.Weights[len(n.Weights)-1]
 		}

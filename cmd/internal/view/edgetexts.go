@@ -50,10 +50,28 @@ func (e edgeTexts) start(nodes []int32) string {
 			if !known {
 				return shortened(text)
 			}
+			if e.isNotes(node, turn) {
+				text += "[notes] "
+			}
 			text += more
 		}
 	}
 	return shortened(text)
+}
+
+// isNotes is false for a turn that no row has.
+func (e edgeTexts) isNotes(node int32, turn int) bool {
+	at, inRow := e.turns[turnPlace{node, turn}]
+	return inRow && at.row.Info.Turns[at.k].Fold != nil
+}
+
+func (e edgeTexts) hasNotes(n *dataset.NodeView) bool {
+	for turn := range int(n.Turns) {
+		if e.isNotes(n.Node, turn) {
+			return true
+		}
+	}
+	return false
 }
 
 // replyEnd stands between two replies.

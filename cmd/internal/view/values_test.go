@@ -92,3 +92,13 @@ func TestAnEdgeShowsItsMessagesWithoutATokenizer(t *testing.T) {
 	_, page := get(t, s, "/0123/tree/task-0")
 	require.Contains(t, page, "<span>I add 0 and 0. add(1, x) ¶ It is 0.</span>")
 }
+
+func TestTheTreeMarksNotes(t *testing.T) {
+	for fold, marks := range map[bool]int{false: 0, true: 1} {
+		s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1, Fold: fold})}})
+		whole(t, s, 0)
+		_, page := get(t, s, "/0123/tree/task-0")
+		require.Equal(t, marks, strings.Count(page, ">notes</b>"))
+		require.Equal(t, fold, strings.Contains(page, "¶ [notes] notes ¶ It is"))
+	}
+}

@@ -32,6 +32,10 @@ class Node:
     """Says that the rollout has ended here."""
     truncated: bool
     """Says that a limit has ended the rollout or cut one of its replies."""
+    notes: str = ""
+    """The trained notes that the policy has written on the edge into the node, or an empty text."""
+    notes_logprobs: list[float] | None = field(default_factory=list)
+    """The logprob of each token that was sampled for `notes`. It is None if the policy gives no logprobs."""
 
 
 @dataclass(eq=False)

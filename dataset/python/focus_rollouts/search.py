@@ -33,6 +33,10 @@ class Node:
     """What the policy has sampled for the task since the parent, without special tokens. A fold has none."""
     logprobs: list[float]
     """The logprob of each token that was sampled for `text`, with the token that ends a reply."""
+    notes: str
+    """The trained notes that the policy has written since the parent, or an empty text."""
+    notes_logprobs: list[float]
+    """The logprob of each token that was sampled for `notes`."""
     folds: int
     """How often the context was rewritten since the root."""
     done: bool

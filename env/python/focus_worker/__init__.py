@@ -15,6 +15,7 @@ and never in a circle, not even for a type. ../layers.toml names the layer of ea
     methods       loads and calls one of them, through the adapter in method_SECTION
     dialogue      keeps such a call alive while focus gets what it needs
     compaction    the argument of a context manager
+    sampled       the notes and logprobs of a node
     search_tree   the argument of a search
 
 3. Conventions: what rewards, environments and programs get, and what their results mean.

@@ -8,7 +8,14 @@ from typing import Any
 from focus_rollouts.scoring import Node
 
 from .dialogue import Dialogue, Frame
+from .sampled import NO_NOTES, unpacked
 from .scorers import Scorer
+
+
+def node_of(given: Frame) -> Node:
+    notes = given.get("notes", NO_NOTES)
+    logprobs = None if notes["logprobs"] is None else unpacked(notes["logprobs"])
+    return Node(**{**given, "notes": notes["text"], "notes_logprobs": logprobs})
 
 
 class Adapter(Scorer):
@@ -23,4 +30,4 @@ class Adapter(Scorer):
                 for value in values
             ]
 
-        return self.call(dialogue, given, [[Node(**node) for node in given["nodes"]]], read)
+        return self.call(dialogue, given, [[node_of(node) for node in given["nodes"]]], read)

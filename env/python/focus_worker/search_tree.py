@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import binascii
 import numbers
 import random
-import struct
 import weakref
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, NoReturn
@@ -14,6 +12,7 @@ from focus_rollouts.search import Node, Tree
 
 from .conversations import copy_of
 from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
+from .sampled import NO_NOTES, unpacked
 
 MOST_IDLE_CALLS = 10_000  # in a row that play nothing. They cost no budget, so nothing else would end their loop
 
@@ -24,6 +23,12 @@ class NoAttribute(AttributeError):
 
 def refuse(message: str) -> NoReturn:
     raise BadValue(message, line_of(user_frame()))
+
+
+def logprobs_of(sampled: Frame) -> list[float]:
+    if sampled["logprobs"] is None:
+        refuse("the policy gives no logprobs: use policy: {kind: server}")
+    return unpacked(sampled["logprobs"])
 
 
 class NoReward(float):
@@ -61,6 +66,9 @@ class GivenNode(Node):
             raise NoAttribute(f"a node has no `{name}`. It has {', '.join(Node.__annotations__)}")
         return READERS[name](self)
 
+    def __dir__(self) -> list[str]:
+        return [*super().__dir__(), *READERS]
+
     def __hash__(self) -> int:
         return self.id  # with the address, the order of a set would differ between runs
 
@@ -88,12 +96,6 @@ class GivenNode(Node):
         self._outcomes.were_read = True
         return float(self._given[name])
 
-    def _logprobs(self) -> list[float]:
-        if self._given["logprobs"] is None:
-            refuse("the policy gives no logprobs: use policy: {kind: server}")
-        packed = binascii.a2b_base64(self._given["logprobs"])
-        return list(struct.unpack(f"<{len(packed) // 4}f", packed))
-
     def _messages(self) -> list[Frame]:
         node, changes = self, [self._given]
         while node.parent:
@@ -115,7 +117,9 @@ class GivenNode(Node):
 
 READERS: dict[str, Callable[[GivenNode], Any]] = {
     "messages": GivenNode._messages,
-    "logprobs": GivenNode._logprobs,
+    "logprobs": lambda node: logprobs_of(node._given),
+    "notes": lambda node: node._given.get("notes", NO_NOTES)["text"],
+    "notes_logprobs": lambda node: logprobs_of(node._given.get("notes", NO_NOTES)),
     "reward": GivenNode._reward,
     "value": lambda node: node._outcome("value"),
     "text": lambda node: node._given.get("text", ""),

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -92,6 +93,11 @@ func TestReadersOfARunKnowTheFoldsOfPythonManagers(t *testing.T) {
 				assert.Equal(t, "Play.", l.Get("prompt").Str)
 				assert.Equal(t, "a;b;1\n\nnext\n\na;b;2\n\nnext\n\na;b;"+[]string{"T", "H"}[l.Get("values.0").Int()], l.Get("completions.0").Str)
 			}
+			lines, _ = exported(t, dir, "--steps", "--notes")
+			assert.Regexp(t, cmp.Or(map[string]string{
+				"rival notes":                           `^<notes>\nnoted \d+\n</notes>\n\na;b;1[^<]*$`,
+				"notes and a rewrite in the last reply": `^[^<]*a;b;<notes>\nnoted \d+\n</notes>\n\n[HT]$`,
+			}[c.name], `^[^<]*$`), lines[0].Get("completions.0").Str)
 			checkStartsOfSpelling(t, dir)
 		})
 	}

@@ -4,7 +4,7 @@ import tokens
 from check_credit import masked
 from findings import Findings
 from jobs import Job
-from rollouts import Rollout, grouped
+from rollouts import Rollout
 from user import marks
 
 
@@ -54,21 +54,23 @@ def last_shared(one: Rollout, other: Rollout) -> int:
 
 
 def least_likely(rollout: Rollout) -> int:
-    """Returns that node of a rollout, but not its end. Notes have no part in it."""
+    """Returns that node of a rollout, but not its end. Untrained notes have no part in it."""
     logprobs: dict[int, float] = dict.fromkeys(rollout.last["branch"][:-1], 0)
     for turn in rollout.turns:
-        if not turn.fold and turn.node in logprobs:
+        if not turn.untrained and turn.node in logprobs:
             logprobs[turn.node] += sum(turn.row["logprobs"][turn.span])
     return min(logprobs, key=logprobs.__getitem__)
 
 
 def highest_mark(rollout: Rollout) -> int:
-    edges = grouped((turn for turn in rollout.turns if not turn.fold), lambda turn: turn.node)
+    def mark(node: int) -> float:
+        turns = [turn for turn in rollout.turns if turn.node == node and not turn.untrained]
+        text = "".join(turn.sampled for turn in turns if not turn.fold)
+        notes = "\n\n".join(turn.sampled for turn in turns if turn.fold)
+        return marks.of_text(tokens.without_special(text + notes))
+
     inner: list[int] = rollout.last["branch"][:-1]
-    return max(
-        inner,
-        key=lambda node: marks.of_text(tokens.without_special("".join(turn.sampled for turn in edges.get(node, [])))),
-    )
+    return max(inner, key=mark)
 
 
 def check_own_search(found: Findings, fresh: list[Rollout], rivals: list[Rollout]) -> None:

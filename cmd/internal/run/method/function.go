@@ -22,6 +22,8 @@ import (
 type Job struct {
 	Python *python.Host
 	Seed   int64
+	// HidesNotes leaves the notes out of nodes, so that an older run finds its decisions in its log.
+	HidesNotes bool
 	// Notice gets lines and warnings before the start.
 	Notice io.Writer
 	// Reuses says that another run may have all answers, so no service has to be up.

@@ -1,8 +1,6 @@
 package method
 
 import (
-	"encoding/binary"
-	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -25,12 +23,13 @@ type searchNode struct {
 	messageChange
 	Text string `json:"text,omitempty"`
 	// Logprobs has a little-endian float32 for each token. It is nil if the policy gives none.
-	Logprobs []byte   `json:"logprobs"`
-	Folds    int      `json:"folds,omitempty"`
-	Done     bool     `json:"done,omitempty"`
-	Failed   bool     `json:"failed,omitempty"`
-	Reward   *float64 `json:"reward,omitempty"`
-	Value    *float64 `json:"value,omitempty"`
+	Logprobs []byte     `json:"logprobs"`
+	Notes    *nodeNotes `json:"notes,omitempty"`
+	Folds    int        `json:"folds,omitempty"`
+	Done     bool       `json:"done,omitempty"`
+	Failed   bool       `json:"failed,omitempty"`
+	Reward   *float64   `json:"reward,omitempty"`
+	Value    *float64   `json:"value,omitempty"`
 }
 
 // messageChange turns one list of messages into another: the last Drop ones go, the last of the rest gets More content
@@ -97,6 +96,7 @@ func (p *planner) describe(n *search.Node) searchNode {
 	out := searchNode{ID: n.ID, Failed: n.Failure != nil, Done: s.Done() || n.Failure != nil, Value: n.Estimate, Folds: ownFolds(s)}
 	turns, _ := p.tree.Edge(n.ID) // the search has checked the edge
 	out.Text, out.Logprobs = p.sampledIn(turns)
+	out.Notes = p.job.notesIn(turns)
 	if p.ReadsRewards() && out.Done && !out.Failed {
 		reward, scored := s.Reward()
 		out.Failed = !scored
@@ -110,19 +110,9 @@ func (p *planner) describe(n *search.Node) searchNode {
 // sampledIn returns what the policy has sampled for the task, without the notes of folds.
 func (p *planner) sampledIn(turns []*rollout.Turn) (text string, logprobs []byte) {
 	turns = slices.DeleteFunc(slices.Clone(turns), func(t *rollout.Turn) bool { return !t.IsReply() })
-	tokens := 0
-	logprobs = []byte{}
-	for _, t := range turns {
-		tokens += t.Context.Len() - t.PrefixLen
-		for _, logprob := range t.Logprobs {
-			logprobs = binary.LittleEndian.AppendUint32(logprobs, math.Float32bits(logprob))
-		}
-	}
+	logprobs = packedLogprobs(turns)
 	if p.isRehearsal {
 		return madeUp, logprobs
-	}
-	if len(logprobs) != 4*tokens {
-		logprobs = nil
 	}
 	return p.job.sampledText(turns...), logprobs
 }

@@ -51,6 +51,7 @@ type valueNode struct {
 	Text      string             `json:"text"`
 	Done      bool               `json:"done"`
 	Truncated bool               `json:"truncated"`
+	Notes     *nodeNotes         `json:"notes,omitempty"`
 }
 
 type valueInput struct {
@@ -124,6 +125,7 @@ func (v *Value) describe(parent, s *rollout.State) (json.RawMessage, error) {
 	if err != nil {
 		return nil, err
 	}
+	notes := v.job.notesIn(turns)
 	turns = slices.DeleteFunc(slices.Clone(turns), func(t *rollout.Turn) bool { return !t.IsReply() })
 	main := s.Episode().Main()
 	messages := slices.Concat(main.Prompt, main.Completion())
@@ -131,7 +133,7 @@ func (v *Value) describe(parent, s *rollout.State) (json.RawMessage, error) {
 	if n := len(main.Replies); n > 0 && s.Done() {
 		messages = messages[:len(messages)-len(main.Replies[n-1].Observations)]
 	}
-	return json.Marshal(valueNode{forPython(messages), v.job.sampledText(turns...), s.Done(), s.Truncated || s.Reason().Truncated()})
+	return json.Marshal(valueNode{forPython(messages), v.job.sampledText(turns...), s.Done(), s.Truncated || s.Reason().Truncated(), notes})
 }
 
 // Rehearse asks for the values of two made-up replies to a prompt, together and then one alone.

@@ -18,11 +18,14 @@ async def search(t: Tree) -> None:
     """Branches two rollouts at their least likely steps. If the first has not solved the task, it gets two rivals."""
     paths = await t.expand([t.root] * 2)
     await asyncio.gather(
-        *(in_two_rounds(t, min([t.root, *path[:-1]], key=lambda node: sum(node.logprobs))) for path in paths)
+        *(
+            in_two_rounds(t, min([t.root, *path[:-1]], key=lambda node: sum(node.logprobs + node.notes_logprobs)))
+            for path in paths
+        )
     )
     *inner, end = paths[0]
     if not end.failed and (end.reward or 0) <= 0.5:
-        start = max([t.root, *inner], key=lambda node: marks.of_text(node.text))
+        start = max([t.root, *inner], key=lambda node: marks.of_text(node.text + node.notes))
         rivals = await t.expand([start] * 2, steps=1, apart=True)
         await t.expand([path[-1] for path in rivals])
 

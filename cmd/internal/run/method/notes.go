@@ -1,0 +1,45 @@
+package method
+
+import (
+	"encoding/binary"
+	"math"
+	"strings"
+
+	"focus/rollout"
+)
+
+// nodeNotes has the trained notes on the edge into a node.
+type nodeNotes struct {
+	Text     string `json:"text"`
+	Logprobs []byte `json:"logprobs"`
+}
+
+// notesIn returns nil if the turns have no trained notes of the main agent.
+func (j *Job) notesIn(turns []*rollout.Turn) *nodeNotes {
+	var notes []*rollout.Turn
+	var texts []string
+	for _, t := range turns {
+		if t.Tag == rollout.TagFold && t.Main() && !j.HidesNotes {
+			notes = append(notes, t)
+			texts = append(texts, j.sampledText(t))
+		}
+	}
+	if notes == nil {
+		return nil
+	}
+	return &nodeNotes{strings.Join(texts, "\n\n"), packedLogprobs(notes)}
+}
+
+// packedLogprobs returns a little-endian float32 for each sampled token, or nil if the policy gives none.
+func packedLogprobs(turns []*rollout.Turn) []byte {
+	packed := []byte{}
+	for _, t := range turns {
+		if len(t.Logprobs) < t.Context.Len()-t.PrefixLen {
+			return nil
+		}
+		for _, logprob := range t.Logprobs {
+			packed = binary.LittleEndian.AppendUint32(packed, math.Float32bits(logprob))
+		}
+	}
+	return packed
+}
