@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from focus_rollouts.context import Compaction, Message
 
+reads_open_reply = True
+
 
 def compact(c: Compaction, chunk: int = 8192, head: int = 100) -> list[Message] | None:
     tail = chunk // 2 - head

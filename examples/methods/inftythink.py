@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from focus_rollouts.context import Compaction, Message
 
+reads_open_reply = True
+
 
 def compact(c: Compaction, start: str = "<summary>", end: str = "</summary>") -> list[Message] | None:
     _, opened, rest = c.open_text.rpartition(start)

@@ -13,7 +13,7 @@ import (
 // kindAnswer is what a sandbox or a judge answered to one question.
 const kindAnswer kind = 24
 
-// kindDecision is what a user's method has decided.
+// kindDecision is what a user's method has decided, or what another model has replied to it.
 const kindDecision kind = 25
 
 // ErrStale says that a branch cannot go on, because the files of its logged start are lost. The entries that
@@ -38,6 +38,8 @@ type Answers struct {
 type Key struct {
 	kind    kind
 	request uint64
+	// isDecision tells the two uses of kindDecision apart.
+	isDecision bool
 }
 
 // Answers returns the log of a branch. ctx ends when the run is stopped.
@@ -57,31 +59,38 @@ func (a *Answers) Branch() string {
 // and not only the actions that led to it: `echo $RANDOM >f` leaves other files each time.
 func (a *Answers) QuestionKey(after string, question ...string) Key {
 	asked, _ := json.Marshal(append([]string{a.Branch(), after}, question...)) // texts can always be written
-	return Key{kindAnswer, short(append([]byte{'t'}, asked...))}
+	return Key{kind: kindAnswer, request: short(append([]byte{'t'}, asked...))}
 }
 
-// DecisionKey names what a user's method has decided in this branch. A run that reuses this one takes the entry too, as
-// it takes replies. So code must name the method with its version, and given all that the method could read.
+// DecisionKey names what a user's method has decided in this branch. code must name the method with its version, and
+// given all that it was given. The entry serves only its own run, because a method can read data that focus does not see.
 func (a *Answers) DecisionKey(code string, given ...string) Key {
-	asked, _ := json.Marshal(append([]string{a.Branch(), code}, given...)) // texts can always be written
-	return Key{kindDecision, short(append([]byte{'d'}, asked...))}
+	k := a.OtherModelKey(code, given...)
+	k.isDecision = true
+	return k
+}
+
+// OtherModelKey names the reply of another model to a method. A run that reuses this one takes the entry too.
+func (a *Answers) OtherModelKey(model string, request ...string) Key {
+	asked, _ := json.Marshal(append([]string{a.Branch(), model}, request...)) // texts can always be written
+	return Key{kind: kindDecision, request: short(append([]byte{'d'}, asked...))}
 }
 
 // RolloutKey names the whole rollout of this branch, for a player that cannot go on in the middle of one.
 func (a *Answers) RolloutKey() Key {
-	return Key{kindSteps, ^stepsKey(a.Branch()).request}
+	return Key{kind: kindSteps, request: ^stepsKey(a.Branch()).request}
 }
 
 // stepsKey names the [Steps] of a branch.
 func stepsKey(branch string) Key {
-	return Key{kindSteps, short([]byte("e" + branch))}
+	return Key{kind: kindSteps, request: short([]byte("e" + branch))}
 }
 
 func (a *Answers) name(k Key) name { return name{taskHash(string(a.task)), k.request} }
 
 // Get reads an entry into answer, and reports whether the log has one.
 func (a *Answers) Get(k Key, answer any) bool {
-	if a == nil {
+	if a == nil || k.isDecision && a.log.mustDecideAgain(a.name(k)) {
 		return false
 	}
 	_, payload, ok := a.log.get(a.name(k), k.kind)

@@ -30,6 +30,8 @@ type Log struct {
 	// SameEnv says that the other runs have the same environment as this one, so the log also
 	// answers from their steps.
 	SameEnv bool
+	// SameMethods lets the log also answer from the decisions and the values of the other runs.
+	SameMethods bool
 	// RotateBytes is for a log that no later life reads. A file ends at this size, and is deleted when
 	// all its tasks are finished. Default 0: one file, which stays.
 	RotateBytes int64

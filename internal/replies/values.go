@@ -25,7 +25,7 @@ func (l *Log) Values(model string, prompt func(rollout.State) (rollout.Tokens, e
 				return ask(ctx, states)
 			}
 			names[i] = name{taskHash(string(s.Task.Key())), valueKey(model, s, tokens)}
-			if _, payload, ok := l.get(names[i], kindValue); ok {
+			if payload, ok := l.loggedValue(names[i]); ok {
 				out[i] = decodeValue(payload)
 			} else {
 				unknown, at = append(unknown, s), append(at, i)
@@ -44,6 +44,14 @@ func (l *Log) Values(model string, prompt func(rollout.State) (rollout.Tokens, e
 		}
 		return out
 	}
+}
+
+func (l *Log) loggedValue(n name) (payload []byte, ok bool) {
+	if l.mustDecideAgain(n) {
+		return nil, false
+	}
+	_, payload, ok = l.get(n, kindValue)
+	return payload, ok
 }
 
 // encodeValue returns no bytes for a missing value.

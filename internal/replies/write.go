@@ -140,6 +140,13 @@ func (l *Log) get(n name, kinds ...kind) (kind, []byte, bool) {
 	return k, payload, true
 }
 
+// mustDecideAgain reports whether the decision or value of this name is that of another run, and so may be stale.
+func (l *Log) mustDecideAgain(n name) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.index[n.task][n.request].origin == another && !l.SameMethods
+}
+
 // find returns the place of an entry. The entry is then in the file, and counts as used.
 func (l *Log) find(n name) (*os.File, place, bool) {
 	l.mu.Lock()

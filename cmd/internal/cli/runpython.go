@@ -101,20 +101,12 @@ func (p pythonRun) playIn(ctx context.Context, dir string) error {
 	plan.Caller = p.caller
 	plan.FixedVariables = p.Out == "" // nobody has asked for this run, so a new one is better than mixed rewards
 	plan.Warnings.Listen(func(w notice.Warning) { p.events.say("warning", w.String()) })
-	o := job.Options{Out: dir, Resume: !p.Replace, Replace: p.Replace, Reuse: p.Reuse, Stop: ctx.Done(), AlwaysComparesCode: true}
-	opened := false
-	o.Opened = func(*job.Live) error {
-		opened = true
-		return nil
-	}
+	o := job.Options{Out: dir, Resume: !p.Replace, Replace: p.Replace, Reuse: p.Reuse, Stop: ctx.Done(), ChecksComplete: true}
 	if !p.quiet {
 		plan.Notice = p.events
 		o.Report = p.reporter(dir)
 	}
 	sum, err := plan.Run(ctx, o)
-	if err == nil && !opened && !p.quiet {
-		p.events.say("note", dir+" is complete, so nothing was played; replace=True plays it again")
-	}
 	if err == nil && (sum.Stopped || ctx.Err() != nil) {
 		return &exit{ExitInterrupt, fmt.Errorf("a signal has stopped the run in %s; the same call continues it", dir)}
 	}

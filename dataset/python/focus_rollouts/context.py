@@ -80,9 +80,9 @@ class Compaction(_Subscriptable, ABC):
     state: Any
     """A JSON value that belongs to this branch. It starts as `{}`."""
     open_ids: list[int]
-    """What the model sees of its unfinished reply, or `[]`. Code that reads it is also called between segments."""
+    """What the model sees of its unfinished reply, or `[]`. Declare `reads_open_reply = True` to read it."""
     open_text: str
-    """The text of `open_ids`. Code that reads it is also called between segments."""
+    """The text of `open_ids`."""
 
     @abstractmethod
     def last_turns(self, count: int) -> list[Message]:

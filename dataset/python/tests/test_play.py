@@ -1,5 +1,6 @@
 """`play`, against `focus run` with the same job in files."""
 
+import argparse
 import contextlib
 import io
 import json
@@ -14,7 +15,7 @@ import unittest
 import unittest.mock
 
 import runs
-from focus_rollouts import JobError, Run, _bar, _program, play
+from focus_rollouts import JobError, Run, _bar, _program, context, play
 
 ROWS = [{"prompt": f"3 {n}\n{3 + n}", "answer": n} for n in range(4)]
 JOB = {"policy": "tinylm", "search": {"size": 2}, "agent": {"max_tokens": 6}, "run": {"concurrency": 2}}
@@ -90,7 +91,7 @@ class PlayTest(unittest.TestCase):
 
     def test_a_complete_run_is_only_returned_for_its_own_code_and_rows(self):
         self.play(out="a")
-        self.play(out="a")
+        self.play(out="a", quiet=True)
         self.assertIn("a is complete", self.said.getvalue())
         self.assertRaisesRegex(
             JobError, 'score.* has changed.* replace=True.* reuse="a"', self.play, out="a", reward=edited()
@@ -98,6 +99,39 @@ class PlayTest(unittest.TestCase):
         self.assertRaisesRegex(JobError, "rows are different.* replace=True", self.play, out="a", tasks=ROWS[::-1])
         self.assertEqual(replies(self.play(reward=edited(), reuse="a").path)["asked"], 0)
         self.assertEqual({row["reward"] for row in self.play(out="a", reward=edited(), replace=True).rows()}, {-1})
+
+    def test_a_complete_run_of_other_weights_is_refused(self):
+        focus("new", "quickstart")
+        keys = {"tasks": {"count": 1}, "env": "calculator", "set": {"policy.model": "quickstart/tinylm"}, "out": "a"}
+        play(JOB, **keys)
+        weights = pathlib.Path("quickstart/tinylm/model.safetensors")
+        weights.write_bytes(weights.read_bytes()[:-64] + bytes(64))
+        self.assertRaisesRegex(JobError, "not that of the run: weights.* replace=True", play, JOB, **keys)
+        weights.unlink()
+        self.assertEqual(play(JOB, **keys).state, "complete")
+        self.assertIn("The weights could not be compared", self.said.getvalue())
+
+    def test_a_sweep_with_reuse_gets_each_setting(self):
+        args = argparse.Namespace(advantage=0.25)
+
+        def advantages(rollouts):
+            return [args.advantage for _ in rollouts]
+
+        self.play(credit=advantages, out="a")
+        args.advantage = 0.75
+        run = self.play(credit=advantages, reuse="a")
+        self.assertEqual({row["advantages"][-1] for row in run.rows()}, {0.75})
+        self.assertEqual(replies(run.path)["asked"], 0)
+
+    def test_cut_replies_name_the_manager_that_limits_them(self):
+        class Short(context.ContextManager):
+            max_tokens = 1
+
+            def compact(self, c):
+                return None
+
+        self.play(context=Short)
+        self.assertRegex(self.said.getvalue(), r"Raise max_tokens of the context manager \S*Short \(now 1\)")
 
     def test_other_values_of_variables_continue_only_a_named_and_unfinished_run(self):
         def with_bonus(bonus):

@@ -94,7 +94,10 @@ class Visit:
         if name == "state":
             return json.loads(self.given["state"])
         if name in OPEN_NAMES and "open" not in self.given:
-            message = f"focus has not seen that `compact` uses c.{name}, so it does not call it inside replies. Name c.{name} in `compact` itself"
+            message = (
+                f"focus does not expect this manager to read c.{name}, so it does not call it inside replies. "
+                "Write `reads_open_reply = True` beside `compact`"
+            )
             raise BadValue(message, line_of(user_frame()))
         return self.given["open"][name] if name in OPEN_NAMES else self.given[name]
 

@@ -1,10 +1,9 @@
-"""Reads what a context manager defines: its triggers, its tools, and whether it acts inside replies."""
+"""Reads what a context manager defines: its triggers and its tools."""
 
 from __future__ import annotations
 
 import inspect
 import keyword
-import types
 from collections.abc import Iterator
 from typing import Any
 
@@ -19,8 +18,8 @@ from focus_rollouts.context import (
 
 from .calls import Unsupported
 from .dialogue import Frame
-from .files import Signature, is_async, root_of
-from .methods import code_object, definition_of
+from .files import Signature, is_async
+from .methods import definition_of
 from .tools import SIMPLE_TYPES, tool_schema
 
 GO_ONLY = (
@@ -135,19 +134,3 @@ def fits(value: Any, schema: Frame) -> bool:
         items = items * len(value) if len(items) == 1 else items
         return len(items) == len(value) and all(map(fits, value, items))
     return value in schema.get("enum", [value])
-
-
-def names_used(function: Any, owner: object) -> set[str]:
-    """Returns the names in a function, and in the functions and methods of the job's files that it names."""
-    names: set[str] = set()
-    functions = [inspect.unwrap(getattr(function, "func", function))]
-    for one in functions:
-        codes = [code] if (code := code_object(one)) else []
-        for code in codes:
-            codes += [inner for inner in code.co_consts if isinstance(inner, types.CodeType)]
-        for name in {name for code in codes for name in code.co_names} - names:
-            names.add(name)
-            for other in (getattr(one, "__globals__", {}).get(name), getattr(type(owner), name, None)):
-                if inspect.isfunction(other) and root_of(other.__code__.co_filename):
-                    functions.append(other)
-    return names

@@ -22,8 +22,10 @@ from .compaction import OPEN_NAMES, NoAttribute, NoRoom, Visit
 from .conversations import Conversation
 from .dialogue import BadValue, Dialogue, Frame
 from .files import is_async
-from .managers import Tool, keys_of, leaves, names_used, refuse_hooks, tool_names
+from .manager_surprises import surprises
+from .managers import Tool, keys_of, leaves, refuse_hooks, tool_names
 from .messages import is_chat
+from .method_reads import declaration, names_used
 from .methods import UNKNOWN, bind, find
 from .results import describe
 from .unshared import Unshared
@@ -53,12 +55,16 @@ class Adapter:
         self.waits = any(map(is_async, [self.compact, *(tool.method for tool in tools)]))
         settings = owner if isinstance(owner, ContextManager) else ContextManager
         names = frame["object"].reach.names() if frame["object"] else names_used(self.compact, owner)
+        declared = declaration("reads_open_reply", self.compact, owner, module, frame)
+        in_reply = not names.isdisjoint(OPEN_NAMES) if declared is None else declared
         self.about: Frame = {
             "compacts": bool(self.compact),
             "tools": [tool.schema for tool in tools],
             "triggers": list(filter(None, map(keys_of, triggers))),
             "own_trigger": bool(self.trigger.triggers),
-            "in_reply": bool(self.compact) and not names.isdisjoint(OPEN_NAMES),
+            "in_reply": bool(self.compact) and in_reply,
+            "declared": declared is not None,
+            "surprises": list(surprises(owner, self.compact)),
             "max_tokens": int(settings.max_tokens or 0),
             "final_answer": bool(settings.final_answer),
         }
@@ -120,7 +126,7 @@ class Adapter:
             if isinstance(messages, CompactionResult):
                 messages, c.state = messages.messages, messages.state
             if messages is None:
-                return visit.state()
+                return visit.state() if visit.edited_messages() is None else {"unreturned": True, **visit.state()}
             described = visit.describe(messages, "the result of compact", visit.line)
             if given["own_trigger"]:
                 c.state = self.trigger.relieve(c.state)

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import ast
-import os
 import types
-from pathlib import Path
 
 from .blame import JobError
 from .calls import Unsupported
 from .dialogue import BadValue, Dialogue, Frame
-from .files import is_async, locate, root_of
-from .methods import bind, code_of, definition_of, find
+from .files import is_async, locate
+from .method_reads import attributes_in, declaration, names_used
+from .methods import bind, definition_of, find
 from .results import describe
 from .search_tree import GivenTree, NoAttribute
 from .tasks import Tasks
@@ -31,13 +29,20 @@ class Adapter:
         self.unshared = Unshared([owner])
         given = frame["object"]
         names = given.reach.names() | given.reach.texts() if given else attributes_in(locate(frame["path"]))
-        self.about: Frame = {"reward": "reward" in names, "value": "value" in names}
+        own_names = names if given else names_used(self.search, owner)
+        declared = declaration("reads_rewards", self.search, owner, module, frame)
+        self.about: Frame = {
+            "declared": declared is not None,
+            "reward": "reward" in names if declared is None else declared,
+            "reward_in_search": "reward" in own_names,
+            "value": "value" in names,
+        }
 
     def forget(self, task: str) -> None:
         """Does nothing, because a tree ends with its dialogue."""
 
     async def run(self, dialogue: Dialogue, given: Frame) -> Frame:
-        tree = GivenTree(dialogue, given, has_rewards=self.about["reward"])
+        tree = GivenTree(dialogue, given, has_rewards=given["rewards"])
 
         def report() -> Frame:
             self.unshared.check(self.search, "Keep the data of a search in local variables")
@@ -77,12 +82,3 @@ class Adapter:
                 )
         finally:
             tasks.cancel()
-
-
-def attributes_in(file: str) -> set[object]:
-    """Returns the attributes that a file and its neighbours name, also as in attrgetter("reward")."""
-    root = root_of(file) or os.path.dirname(file)
-    parts = [part for path in code_of(file) for part in ast.walk(ast.parse(Path(root, path).read_bytes()))]
-    return {part.attr for part in parts if isinstance(part, ast.Attribute)} | {
-        part.value for part in parts if isinstance(part, ast.Constant)
-    }

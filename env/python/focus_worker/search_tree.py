@@ -86,7 +86,8 @@ class GivenNode(Node):
     def _reward(self) -> float | None:
         if not self._outcomes.has_rewards:
             refuse(
-                "focus has not seen that this search reads rewards, so it computes them later. Write `.reward` in the search's own file"
+                "focus does not expect this search to read rewards, so it computes them later. "
+                "Write `reads_rewards = True` beside the search"
             )
         return NoReward("nan") if self.failed else self._outcome("reward")
 

@@ -15,8 +15,6 @@ import (
 )
 
 const pythonManagers = `
-import os
-
 def recent(c, keep):
     return c.seed + c.messages[-keep:]
 
@@ -24,9 +22,6 @@ def mask(c, keep):
     for result in [m for m in c.messages if m["role"] == "tool"][:-keep]:
         result["content"] = "[old output removed]"
     return c.messages
-
-def noisy(c):
-    return c.seed + [{"role": "user", "content": os.urandom(4).hex()}]
 
 def forget(c):
     return c.messages + [{"ids": c.open_ids[-1:]}]
@@ -68,17 +63,22 @@ func TestManagersInPythonGiveTheRowsOfTheBuiltInOnes(t *testing.T) {
 	}
 }
 
-func TestReuseTakesTheDecisionsOfAnUnchangedManager(t *testing.T) {
+func TestReuseCallsAManagerAgain(t *testing.T) {
 	withPythonManagers(t)
-	const keys = "context: {path: managers.py, name: noisy}"
-	first, all := playWithContext(t, keys, "first", "")
+	const code = "def compact(c):\n    return c.messages + [{'role': 'user', 'content': open('hint').read()}]"
+	require.NoError(t, os.WriteFile("hint.py", []byte(code), 0o600))
+	require.NoError(t, os.WriteFile("hint", []byte("Think."), 0o600))
+	const keys = "context: hint.py"
+	first, _ := playWithContext(t, keys, "first", "")
 	second, asked := playWithContext(t, keys, "second", "first")
 	assert.Equal(t, first, second)
 	assert.Zero(t, asked)
 
-	require.NoError(t, os.WriteFile("managers.py", []byte(pythonManagers+"# changed\n"), 0o600))
-	_, asked = playWithContext(t, keys, "third", "first")
-	assert.Equal(t, all, asked)
+	require.NoError(t, os.WriteFile("hint", []byte("Guess."), 0o600))
+	fresh, _ := playWithContext(t, keys, "fresh", "")
+	third, _ := playWithContext(t, keys, "third", "first")
+	assert.NotEqual(t, first, third)
+	assert.Equal(t, fresh, third)
 }
 
 func TestARewardReadsAReplyThatTheModelHasForgotten(t *testing.T) {

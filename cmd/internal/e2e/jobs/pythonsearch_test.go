@@ -140,14 +140,13 @@ func TestPythonSearchHasOneDigest(t *testing.T) {
 	}
 }
 
-func TestPythonSearchTakesItsDecisionsFromTheLog(t *testing.T) {
+func TestPythonSearchRunsAgainInAnotherRun(t *testing.T) {
 	s := newSearcher(t, "impure")
 	want := s.play()
 	require.Len(t, s.noted(), 6, "each line runs once")
 	code, printed := runWith(t, s.registry(), "run", s.file, "--reuse", s.dir, "--out", newDir(t))
 	require.Equal(t, cmd.ExitDone, code, printed)
-	require.Contains(t, printed, want.Verified.Digest)
-	require.Len(t, s.noted(), 6)
+	require.Len(t, s.noted(), 12)
 	require.True(t, samplesIn(t, s.dir)[0].OutcomeAdaptive)
 	require.Equal(t, want.Finished, s.stopAndResume(100).Finished)
 }
@@ -260,6 +259,30 @@ func TestPythonSearchAndRewardsThatCompare(t *testing.T) {
 	require.Equal(t, 3.0, *lastRows(t, s.dir)[0].Reward)
 }
 
+func TestPythonSearchDeclaresWhetherItReadsRewards(t *testing.T) {
+	s := newSearcher(t, "halves")
+	s.write("size.py", "def size(completions, **_):\n    return [len(completions)] * len(completions)\n")
+	const begin = "async def search(t):\n    paths = await t.expand([t.root] * 3)\n"
+	const credit = "def advantages(rollouts):\n    return [r.reward for r in rollouts]\n"
+	for _, c := range []struct {
+		code, reward string
+		inOneCall    float64
+	}{
+		{credit, "size.py", 3},
+		{"    t.row.get('x') and t.row['x'].reward\nreads_rewards = False", "size.py", 3},
+		{"    getattr(paths[0][-1], 'REWARD'.lower()) + 1\nreads_rewards = True", "{path: size.py, compares: false}", 1},
+	} {
+		s.write("own.py", begin+c.code)
+		s.play("search={path: own.py}", "reward="+c.reward)
+		require.Equal(t, c.inOneCall, *lastRows(t, s.dir)[0].Reward, c.code)
+	}
+
+	s.write("own.py", begin+credit)
+	s.write("flaky.py", "import itertools\ncalls = itertools.count()\ndef score(response):\n    return None if next(calls) == 9 else 1\n")
+	sum := s.playWithFailures("search={path: own.py}", "reward=flaky.py")
+	require.Contains(t, fmt.Sprint(sum.Warnings), "reads_rewards = True")
+}
+
 func TestPythonSearchRefusesKeys(t *testing.T) {
 	for key, want := range map[string]string{
 		"search.budget.turns=2": "budget: turns is too small", "search.order=arrival": "whole rounds", "search.gate.width=2": "decides itself",
@@ -288,7 +311,7 @@ func TestPythonSearchNamesItsMistakes(t *testing.T) {
 		{"while True: await t.expand([])", "rehearsal.*py:3.*nothing to play"},
 		{first + "await t.expand([path])", "rehearsal.*py:3.*got a list"},
 		{first + "path[0].score", "rehearsal.*py:3.*no `score`"},
-		{first + "getattr(path[0], 'REWARD'.lower())", "rehearsal.*py:3.*has not seen"},
+		{first + "getattr(path[0], 'REWARD'.lower())", "rehearsal.*py:3.*reads_rewards = True"},
 		{first + "asyncio.create_task(asyncio.sleep(999))", "rehearsal.*py:2.*before a task"},
 		{first + "await asyncio.sleep(999)", "rehearsal.*py:3.*python.limit"},
 		{first + "int(path[0].text)", "^<nil>.*made-up turns.*py:3: ValueError"},

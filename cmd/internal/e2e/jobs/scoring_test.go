@@ -259,14 +259,15 @@ func TestScoringSteersABeam(t *testing.T) {
 	require.Regexp(t, `chosen by the value model.* 100.*without the ground truth`, printed)
 }
 
-func TestScoringIsReusedUnlessItsCodeHasChanged(t *testing.T) {
+func TestReuseCallsValuesAndCreditsAgain(t *testing.T) {
 	const impure = "import random\ndef value(nodes):\n    return [%d + random.SystemRandom().random() / 2 for _ in nodes]\n"
 	file := scoringFile(t, fmt.Sprintf(impure, 1))
 	keys := []string{"value=" + file, roomsCredit("by_value", "")}
 	dir := newDir(t)
 	first := roomRows(t, dir, keys...)[0]
 	again := roomRows(t, newDir(t), append(keys, "--reuse="+dir)...)[0]
-	require.Equal(t, first.Advantages, again.Advantages)
+	require.Equal(t, first.TokenIDs, again.TokenIDs)
+	require.NotEqual(t, first.Advantages, again.Advantages)
 
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, impure, 5), 0o600))
 	changed := newDir(t)

@@ -129,6 +129,7 @@ func (l *Live) openLog(dir string) (*replies.Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	log.SameMethods = l.Plan.reusesDecisions()
 	if l.Plan.Driven() {
 		log.RotateBytes = l.Plan.Config.Output.SizeLimit().Replies()
 	}

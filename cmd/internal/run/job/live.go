@@ -90,7 +90,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 		l.python.Trainer = []byte(p.Trainer)
 		l.python.Version = func() rollout.PolicyVersion { return l.Policy.Version() }
 	}
-	l.methods = &method.Job{Python: l.python, Seed: p.Config.Seed, Notice: p.notices(), Reuses: p.reused != nil}
+	l.methods = &method.Job{Python: l.python, Seed: p.Config.Seed, Notice: p.notices(), Reuses: p.reused != nil, ReusesDecisions: p.reusesDecisions()}
 	l.closers = append(l.closers, l.methods.Close)
 	l.methods.HidesNotes = p.Rules < rundir.RulesOfOneLoop
 	p.Mode.prepare(l)
@@ -121,6 +121,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	for _, s := range l.Sources {
 		if err := l.openSource(ctx, s, d); err != nil {
 			return nil, s.Plan.named(err)
+		}
+		if err := l.fitSearchToRewards(s); err != nil {
+			return nil, s.Plan.named(c.Search.Under(err))
 		}
 	}
 	if err := l.openMistakes(ctx); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"focus/cmd/internal/run/method"
 	contexts "focus/context"
 	"focus/internal/config"
 )
@@ -49,11 +50,13 @@ func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 		return nil, err
 	}
 	if len(managers) == 1 {
+		method.WarnOfOpenReplies(managers[0])
 		return managers[0], nil
 	}
 	list, err := contexts.Combine(managers...)
 	if err != nil {
 		return nil, p.Config.underContext(err)
 	}
+	method.WarnOfOpenReplies(list)
 	return list, nil
 }

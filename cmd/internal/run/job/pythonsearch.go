@@ -5,21 +5,44 @@ import (
 	"fmt"
 
 	"focus/cmd/internal/run/method"
+	"focus/internal/notice"
 	"focus/rollout"
 	"focus/search"
 )
 
-// checkPythonSearch refuses a search in Python that does not fit the rewards or the budget, or fails its rehearsal.
+// rewardOfScript is the name under which the plug-in for TRL gives the reward functions of a script.
+const rewardOfScript = "reward_funcs"
+
+// fitSearchToRewards settles whether a search in Python gets rewards, if one of them may need its whole group.
+func (l *Live) fitSearchToRewards(from *Source) error {
+	own := method.SearchOf(l.Strategy)
+	for i, r := range from.Rewards {
+		if own == nil || !r.Compares {
+			continue
+		}
+		own.PreferWholeGroups()
+		if !own.ReadsRewards() {
+			return nil
+		}
+		// Each function of a script takes a list, so there that is no sign of a comparison.
+		isOfScript := l.Plan.Trainer != "" && r.Name == rewardOfScript
+		if !isOfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
+			return fmt.Errorf("it reads node.reward, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
+				"If it does not, give it the key `compares: false`; otherwise choose by node.value. "+
+				"If the search reads no reward, write `reads_rewards = False` beside it", r.Name)
+		}
+		l.Plan.Warnings.Warn(notice.RewardAlone, "the search reads node.reward, so each call of a reward function gets one completion. "+
+			`That changes only a function that compares completions. If none does, pass set={"reward.compares": False}. `+
+			"If the search reads no reward, write `reads_rewards = False` beside it")
+	}
+	return nil
+}
+
+// checkPythonSearch refuses a search in Python that does not fit the budget, or fails its rehearsal.
 func (l *Live) checkPythonSearch(ctx context.Context, from *Source) error {
 	own := method.SearchOf(l.Strategy)
 	if own == nil {
 		return nil
-	}
-	for _, r := range from.Rewards {
-		if r.Compares && own.ReadsRewards() {
-			return fmt.Errorf("it reads node.reward, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
-				"If it does not, give it the key `compares: false`; otherwise choose by node.value", r.Name)
-		}
 	}
 	s, err := search.New(search.NewTree("", from.first), l.Strategy, search.Config{Bound: from.Bound})
 	if err != nil {

@@ -82,6 +82,12 @@ func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 	return nil
 }
 
+// reusesDecisions reports whether methods and value models are answered from the other run too. A replay must show
+// that very run, and a resumed run keeps the rules that it began with.
+func (p *Plan) reusesDecisions() bool {
+	return p.reused != nil && (p.reused.replay || p.resumed != "" && p.Rules < rundir.RulesOfDeclarations)
+}
+
 // afterReplies matches the keys that do not change what the model is asked. The tokenizer is compared by its hash.
 var afterReplies = regexp.MustCompile(`^(name|credit|policy\.tokenizer|(mix\[\d+\]\.)?(reward|teacher))\b`)
 

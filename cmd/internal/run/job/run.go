@@ -21,8 +21,8 @@ type Options struct {
 	Out string
 	// Resume continues the run in the output folder, if it has one.
 	Resume bool
-	// AlwaysComparesCode lets Resume refuse other code also if the run is complete. It loads the code for that.
-	AlwaysComparesCode bool
+	// ChecksComplete lets Resume refuse a complete run of other code or another model, and warn of any other one.
+	ChecksComplete bool
 	// Replace deletes the run in the output folder, if it has one, and starts a new run.
 	Replace bool
 	// Reuse is the folder of a run whose replies are used again, or empty.
@@ -90,8 +90,8 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err != nil {
 		return sum, &OutputError{err}
 	}
-	if complete != nil && o.AlwaysComparesCode {
-		if err := p.compareCode(ctx, dir, o.Stop); err != nil {
+	if complete != nil && o.ChecksComplete {
+		if err := p.checkComplete(ctx, dir, o.Stop); err != nil {
 			return sum, err
 		}
 	}

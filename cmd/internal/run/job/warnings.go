@@ -198,6 +198,9 @@ func (r *running) cutWarning(p rundir.Progress) string {
 			limits.MaxTokens = a.MaxReplyTokens()
 		}
 		advice := "Raise " + replyLimits(limits)
+		if path := method.ManagerWithLimit(s.agent.Context, limits.MaxTokens); path != "" {
+			advice = fmt.Sprintf("Raise max_tokens of the context manager %s (now %d)", path, limits.MaxTokens)
+		}
 		if limits.MaxRolloutTokens > 0 {
 			advice += fmt.Sprintf(" or agent.max_rollout_tokens (now %d)", limits.MaxRolloutTokens)
 		}

@@ -16,6 +16,7 @@ import (
 
 	modules "focus/dataset/python"
 	"focus/env/python"
+	"focus/internal/notice"
 )
 
 // Job is what the methods of one job share.
@@ -26,8 +27,10 @@ type Job struct {
 	HidesNotes bool
 	// Notice gets lines and warnings before the start.
 	Notice io.Writer
-	// Reuses says that another run may have all answers, so no service has to be up.
+	// Reuses says that another run may have all replies, so no model has to be up.
 	Reuses bool
+	// ReusesDecisions says that it may have all decisions too, so no service that a method calls has to be up.
+	ReusesDecisions bool
 
 	// steering has the SHA-256 of each file that decides what the policy is asked.
 	steering map[string]string
@@ -127,6 +130,11 @@ func (f *function) say(text string) {
 	if f.job.Notice != nil {
 		_, _ = fmt.Fprintf(f.job.Notice, "%s %s: %s\n", f.section, f.path, text) // a job needs no reader
 	}
+}
+
+// warn gives each text once in a job.
+func (f *function) warn(code notice.Code, text string) {
+	notice.To(f.job.Notice).WarnEach(code, fmt.Sprintf("%s %s: %s", f.section, f.path, text))
 }
 
 // badValue says that a method has returned or passed something that cannot be used. It wraps no error: the agent

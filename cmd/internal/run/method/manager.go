@@ -12,6 +12,7 @@ import (
 	contexts "focus/context"
 	"focus/internal/chatapi"
 	"focus/internal/content"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -47,6 +48,9 @@ type definition struct {
 	InReply     bool `json:"in_reply"`
 	MaxTokens   int  `json:"max_tokens"`
 	FinalAnswer bool `json:"final_answer"`
+	// Declared says that InReply is no guess. Surprises has a warning for each part that may not do what was meant.
+	Declared  bool
+	Surprises []string
 }
 
 // trigger returns Triggers as one, or nil.
@@ -99,8 +103,11 @@ func (j *Job) NewManager(ctx context.Context, c ManagerConfig, trigger contexts.
 	if !m.defined.Compacts && (m.Trigger != nil || m.defined.OwnTrigger) {
 		return nil, fmt.Errorf("trigger: %s has no `compact` for it to call: define one, or remove the trigger", c.Path)
 	}
-	if m.defined.InReply {
-		m.say("`compact` reads the open reply, so it is also called between two segments. That needs `segments` in the list")
+	for _, text := range m.defined.Surprises {
+		m.warn(notice.MethodIgnored, text)
+	}
+	if m.defined.MaxTokens > 0 {
+		m.say(fmt.Sprintf("its max_tokens limits each reply to %d tokens", m.defined.MaxTokens))
 	}
 	return m, nil
 }
@@ -168,6 +175,9 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	}
 	if out.Refused {
 		return contexts.Result{}, v.incomplete(out.Text, out.Truncated)
+	}
+	if out.Unreturned {
+		v.warn(notice.MethodIgnored, "`compact` has changed c.messages and returned None, so the conversation stays as it was. Return c.messages, or edit a copy")
 	}
 	v.memory.askedBefore = next
 	if !out.Idle {

@@ -132,7 +132,7 @@ func (v *visit) askOther(ctx context.Context, q question, asked *conversation, l
 	model := v.models[q.Model]
 	sampling := samplingOf(q, rollout.DeriveSeed("model", strconv.FormatInt(v.seed, 10), strconv.Itoa(v.questions)))
 	request, _ := json.Marshal([]any{forPython(asked.messages), sampling.MaxTokens, sampling.Seed}) // texts and numbers can always be written
-	key := v.log.DecisionKey(model.id, digestOf(request))
+	key := v.log.OtherModelKey(model.id, digestOf(request))
 	if v.log.Get(key, &a) {
 		return a, nil
 	}

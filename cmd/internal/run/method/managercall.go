@@ -1,7 +1,6 @@
 package method
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,7 +51,9 @@ type openReply struct {
 // managerResult is its result. Messages and State are empty if they stay.
 type managerResult struct {
 	Messages []item
-	State    string
+	State    stateChange
+	// Unreturned says that `compact` has edited c.messages, and returned None.
+	Unreturned bool
 	// Idle says that no trigger has fired.
 	Idle bool
 	// Text is the result of a tool, or the reason why a call or notes are Refused. Truncated says that a limit is the cause.
@@ -143,10 +144,13 @@ func (v *visit) call(ctx context.Context) (out managerResult, err error) {
 			return out, err
 		}
 	}
+	if err := out.State.shorten(&d.steps[len(d.steps)-1], v.memory.state); err != nil {
+		return out, fmt.Errorf("log the state of %s: %w", v.path, err)
+	}
 	d.keep()
 	v.memory.calls++
-	v.memory.state = cmp.Or(out.State, v.memory.state)
-	return out, nil
+	v.memory.state, err = out.State.apply(v.memory.state)
+	return out, err
 }
 
 func (v *visit) newDialogue() (*dialogue, error) {

@@ -57,7 +57,7 @@ func TestAFaultOfAManagerNamesItsLine(t *testing.T) {
 		`c.state[3] = 1`:                             "the key 3",
 		`return c.seed + [{"ids": [65]}]`:            "no reply is open",
 		`return c.seed + [{"ids": [99999]}]`:         "no token of this model",
-		`getattr(c, "open" + "_ids")`:                "Name c.open_ids",
+		`getattr(c, "open" + "_ids")`:                "reads_open_reply = True",
 	} {
 		b.failsInLine5(t, "async def", statement, want)
 	}
@@ -71,6 +71,16 @@ func TestAFaultOfAManagerNamesItsLine(t *testing.T) {
 
 	_, err = reading{replies: []string{oddCall("sum", "{}")}}.try(t, b.load(t, "\nclass M:\n    async def sum(self, c):\n        'Sum.'\n        await c.ask(c.seed)"))
 	assert.ErrorContains(t, err, ".py:5: c.ask: a tool cannot ask the policy")
+}
+
+func TestAHugeResultIsRefusedBeforeItIsEncoded(t *testing.T) {
+	b := newManagerBench(t, python.Config{})
+	m := b.load(t, "\ndef compact(c):\n    return c.seed + [user('x' * 5_500_000)]")
+	_, err := reading{window: 4096}.try(t, m)
+	assert.ErrorContains(t, err, ".py:3: the new conversation has 5 MiB of text")
+
+	b.job.Python.BeforeDeclarations = true
+	assert.True(t, reading{window: 4096}.play(t, m).Done(), "a resumed run of a release keeps its rule")
 }
 
 func TestAHangOfAManagerNamesItsLine(t *testing.T) {

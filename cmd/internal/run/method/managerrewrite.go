@@ -45,6 +45,9 @@ func (v *visit) rewrite(items []item, line string) error {
 		}
 		items = append(items, item{At: &last})
 	}
+	if err := v.checkSize(items); err != nil {
+		return v.badValueAt(line, err)
+	}
 	next, err := v.resolve(items)
 	if err != nil {
 		return v.badValueAt(line, err)

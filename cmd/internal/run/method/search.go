@@ -19,16 +19,23 @@ const (
 // Search is a search in Python. The zero value stands for one while a job file is checked, and plays nothing.
 type Search struct {
 	*function
-	// names says which attributes of a node occur in the code.
-	names            struct{ Reward, Value bool }
+	reads            searchReads
 	budget           search.Cost
 	hasDefaultBudget bool
+}
+
+// searchReads says which attributes of a node the code may read.
+type searchReads struct {
+	// Reward and Value say that the name occurs anywhere in the files. If Declared, the user has chosen Reward.
+	Reward, Value, Declared bool
+	// RewardInSearch says that it occurs in the search itself, or in a function that it calls by name.
+	RewardInSearch bool `json:"reward_in_search"`
 }
 
 // NewSearch loads a search. budget is the one that the job has written.
 func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *Search, err error) {
 	s = &Search{budget: budget}
-	s.function, err = j.load(ctx, "search", c, &s.names)
+	s.function, err = j.load(ctx, "search", c, &s.reads)
 	if err != nil {
 		return nil, err
 	}
@@ -60,11 +67,19 @@ func (*Search) Name() string { return searchName }
 
 // Traits says what the code can do. Each tree records what it has done there.
 func (s *Search) Traits() search.Traits {
-	return search.Traits{Inner: true, OutcomeAdaptive: s.names.Reward || s.names.Value}
+	return search.Traits{Inner: true, OutcomeAdaptive: s.reads.Reward || s.reads.Value}
 }
 
 // ReadsRewards reports whether the code gets rewards. If not, they are never sent to it.
-func (s *Search) ReadsRewards() bool { return s.names.Reward }
+func (s *Search) ReadsRewards() bool { return s.reads.Reward }
+
+// PreferWholeGroups gives up rewards that only other code in the file names, such as a credit. If the search reads one
+// after all, it gets an error that names the declaration. Call it before the first tree.
+func (s *Search) PreferWholeGroups() {
+	if !s.reads.Declared && !s.reads.RewardInSearch {
+		s.reads.Reward = false
+	}
+}
 
 // Open returns a [search.Waiter]. It does not call Python.
 func (s *Search) Open(v *search.View) search.Selector {

@@ -104,6 +104,7 @@ func (p *planner) describe(n *search.Node) searchNode {
 			out.Reward = &reward
 		}
 	}
+	p.hasUnscored = p.hasUnscored || p.ReadsRewards() && out.Failed
 	return out
 }
 

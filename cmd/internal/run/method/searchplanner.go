@@ -18,6 +18,7 @@ import (
 type searchInput struct {
 	Row       json.RawMessage `json:"row"`
 	Seed      int64           `json:"seed"`
+	Rewards   bool            `json:"rewards"`
 	Rehearsal bool            `json:"rehearsal"`
 }
 
@@ -54,6 +55,8 @@ type planner struct {
 	leftBehind []*search.Node
 
 	isRehearsal, hasRead, hasDiverged bool
+	// hasUnscored says that a search with rewards was given a failed node.
+	hasUnscored bool
 	// hasReturned says that the function has ended, and isSpent that no round may follow.
 	hasReturned, isSpent bool
 }
@@ -103,7 +106,7 @@ func (p *planner) newDialogue(log *replies.Answers) *dialogue {
 	seed := rollout.DeriveSeed("search", strconv.FormatInt(p.job.Seed, 10), string(task.Key()))
 	seedText := strconv.FormatInt(seed, 10)
 	// With one seed, t.random and the module random would give the same numbers.
-	input := searchInput{Row: rowOf(task), Seed: rollout.DeriveSeed("t.random", seedText), Rehearsal: p.isRehearsal}
+	input := searchInput{Row: rowOf(task), Seed: rollout.DeriveSeed("t.random", seedText), Rewards: p.ReadsRewards(), Rehearsal: p.isRehearsal}
 	return &dialogue{function: p.function, task: task, seed: seed, input: input, log: log, key: log.DecisionKey(p.version, seedText, digestOf(input.Row))}
 }
 
@@ -182,6 +185,10 @@ func (p *planner) limit(turns int) {
 // Finish logs the decisions. Those of half a search would not help: the code has to run again to go on from them.
 func (p *planner) Finish() {
 	p.dialogue.keep()
+	if p.hasUnscored && !p.hasRead && !p.reads.Declared {
+		p.warn(notice.MethodGuessed, "node.failed also tells of a reward that has broken, because the code names `reward`. "+
+			"Declare that with `reads_rewards = True` beside the search, or prevent it with False")
+	}
 	if !p.hasReturned && p.hasDefaultBudget {
 		notice.To(p.job.Notice).Warn(notice.SearchCut, fmt.Sprintf(
 			"search %s: the default budget of %d leaves has ended a search before it returned. Set search.budget, as in {leaves: 1024}", p.path, defaultLeaves))

@@ -1,6 +1,7 @@
 """A context manager that asks for an untrained draft and trims the first reply, and takes notes before the third."""
 
 REQUEST = {"role": "user", "content": "Take notes."}
+reads_open_reply = True
 
 
 async def compact(c):

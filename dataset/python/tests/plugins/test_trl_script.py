@@ -1,6 +1,7 @@
 """What `FocusTrainer` adds to a script for TRL, and what it refuses."""
 
 import itertools
+import pathlib
 import random
 import warnings
 from unittest import mock
@@ -9,6 +10,7 @@ import numpy
 import torch
 from accelerate import ParallelismConfig
 from datasets import Dataset
+from focus_rollouts import JobError
 from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins.trl import FocusTrainer
 from trl_script import (
@@ -39,8 +41,15 @@ class FocusTrainerTest(ScriptTest):
             return [len(messages[0]["content"]) for messages in completions]
 
         model = Model(self.tokenizer, {"First": [["a"], ["bb"], ["ccc"], ["dddd"]]})
-        self.ours(model, length, rows_for(["First"]), ONE_GROUP, search=search, set=["reward.compares=false"]).train()
+        trainer = self.ours(model, length, rows_for(["First"]), ONE_GROUP, search=search)
+        trainer.train()
         self.assertEqual(sorted(seen[-4:]), [1, 2, 3, 4])
+        (described,) = pathlib.Path(trainer.args.output_dir).rglob("run.json")
+        self.assertIn("gets one completion", described.read_text())
+        with self.assertRaisesRegex(JobError, "may compare the rollouts"):
+            self.ours(
+                model, length, rows_for(["First"]), ONE_GROUP, search=search, set=["reward.compares=true"]
+            ).train()
 
     def test_each_branch_of_a_tree_has_its_own_environment(self):
         class Copied(Counter):

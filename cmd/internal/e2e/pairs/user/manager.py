@@ -33,6 +33,8 @@ async def take_notes(c: Compaction, plan: plans.Plan) -> str:
 
 
 class Manager:
+    reads_open_reply = True
+
     def __init__(self, seed: int, asks_at_start: bool) -> None:
         self.seed = seed
         self.asks_at_start = asks_at_start
@@ -42,6 +44,7 @@ class Manager:
         letters = plans.first_letters(last[0]["content"]) if last else ""
         trail = plans.extended(c.state.get("trail", self.seed), c.row["id"], c.turn, letters, c.open_text)
         c.state["trail"] = trail
+        c.state["padding"] = list(range(50 + c.turn))  # the log has only the changes of a state of this size
         plan = plans.plan(trail, inside=bool(c.open_ids), may_ask=bool(self.asks_at_start or c.turn or c.open_ids))
         notes = await take_notes(c, plan)
         if plan.change in ("edit", "none"):  # with None, focus must forget the edits

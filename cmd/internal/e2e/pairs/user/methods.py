@@ -8,6 +8,8 @@ from focus_rollouts.scoring import Node as Scored
 from focus_rollouts.scoring import Rollout, Segment, Turn
 from focus_rollouts.search import Node, Tree
 
+reads_rewards = True
+
 
 async def in_two_rounds(t: Tree, node: Node) -> None:
     [path] = await t.expand([node], steps=t.random.choice([1, 2]))

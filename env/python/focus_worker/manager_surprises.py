@@ -1,0 +1,70 @@
+"""Finds the parts of a context manager that have no effect, or an unexpected one. It only warns."""
+
+from __future__ import annotations
+
+import dis
+import inspect
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from focus_rollouts.context import ContextManager
+
+from .managers import GO_ONLY, tool_names
+from .method_reads import codes_of, globals_of, names_used
+
+SETTINGS = ("max_tokens", "final_answer")
+
+
+def surprises(owner: object, compact: Any) -> Iterator[str]:
+    """Yields a warning for each such part. owner is None for a function, and compact for a class with only tools."""
+    if owner is None:
+        if "should_compact" in globals_of(compact) and "should_compact" not in names_used(compact, None):
+            yield never_called("should_compact")
+        return
+    methods = dict(inspect.getmembers(type(owner), inspect.isfunction))
+    tools = tool_names(type(owner))
+    # A name that the class uses itself has the user's own meaning.
+    used = read_from_self(methods.values())
+    helpers = read_from_self(method for name, method in methods.items() if name not in tools)
+    for name, method in methods.items():
+        if name in tools and (name in helpers or name == "should_compact"):
+            yield f"the model gets `{name}` as a tool, because it has a docstring. If it is a helper, name it `_{name}`"
+        elif name in (*tools, *used, "compact") or name.startswith("_"):
+            continue
+        elif name in GO_ONLY:
+            yield never_called(name)
+        elif inspect.signature(method).parameters.keys() & {"c", "compaction"}:
+            yield f"`{name}` is no tool, because it has no docstring: give it one, or name it `_{name}`"
+    yield from of_settings(owner, used)
+
+
+def of_settings(owner: object, used: set[str]) -> Iterator[str]:
+    if isinstance(owner, ContextManager):
+        if owner.max_tokens and "max_tokens" in used:
+            yield (
+                f"`max_tokens` of a ContextManager also cuts each reply of the model at {owner.max_tokens} tokens. "
+                "Rename the attribute, and set agent.max_tokens if you want that limit"
+            )
+        return
+    for name in SETTINGS:
+        if isinstance(inspect.getattr_static(owner, name, None), int) and name not in used:
+            yield f"focus reads `{name}` only from a ContextManager: derive your class from that, or set agent.{name}"
+
+
+def never_called(name: str) -> str:
+    return f"focus never calls `{name}`: use `trigger`, or call it from `compact`"
+
+
+def read_from_self(methods: Iterable[Any]) -> set[str]:
+    """Returns each NAME that the methods read as `self.NAME`."""
+    names = set()
+    for code in (code for method in methods for code in codes_of(method)):
+        steps = [step for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
+        for i, step in enumerate(steps):
+            if step.opname not in ("LOAD_ATTR", "LOAD_METHOD"):
+                continue
+            loaded = steps[i - 1].argval
+            # Since Python 3.13, one instruction can load two variables.
+            if loaded == "self" or isinstance(loaded, tuple) and loaded[-1:] == ("self",):
+                names.add(step.argval)
+    return names
