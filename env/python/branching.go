@@ -44,6 +44,7 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	var a struct {
 		Replay    string
 		Elsewhere bool
+		DrawsFrom string `json:"draws_from"`
 	}
 	err = w.host.do(ctx, c, &a)
 	// The class needs a sandbox, so each worker tries it and decides for itself.
@@ -56,6 +57,11 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	transient := ok && (e.kind == kindLimit || e.kind == kindLost)
 	if err != nil && !transient {
 		return w.marked(located(w.cfg.Path, err), nil)
+	}
+	if a.DrawsFrom != "" {
+		w.warn(notice.RandomShared, "seed", "reset draws from %s, which gives all rollouts of a task the same numbers. "+
+			"If it names a session or a folder with them, the rollouts share that: use uuid or tempfile. "+
+			"If it only makes up the task, set warnings.random-shared to ignore", a.DrawsFrom)
 	}
 	if unwatched {
 		a.Replay = "focus does not watch what an object shares with the rest of your process"

@@ -2,6 +2,7 @@ package python
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -48,8 +49,16 @@ func (k *code) load(ctx context.Context, f frame, out any) error {
 	f.Path = k.path
 	f.Threads = cap(k.threads) > 0
 	f.ListedTypes = k.listedTypes()
-	if err := k.host.load(ctx, f, out); err != nil {
+	var loaded json.RawMessage
+	if err := k.host.load(ctx, f, &loaded); err != nil {
 		return k.marked(err, nil)
+	}
+	var tools struct{ Untyped []string }
+	if err := errors.Join(json.Unmarshal(loaded, &out), json.Unmarshal(loaded, &tools)); err != nil {
+		return fmt.Errorf("read what %s defines: %w", k.path, err)
+	}
+	for _, text := range tools.Untyped {
+		k.warn(notice.ToolUntyped, text, "%s", text)
 	}
 	if err := checkTypes([]*Host{k.host}, k.outages.Add, k.outages.Remove); err != nil {
 		return k.marked(&Error{kind: kindJob, line: k.path, text: err.Error()}, nil)

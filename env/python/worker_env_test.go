@@ -86,7 +86,7 @@ func TestForkedSessions(t *testing.T) {
 func TestProbe(t *testing.T) {
 	t.Parallel()
 	w := startWorker(t, "python3")
-	for name, want := range map[string]object{"Game": {}, "Generator": {"replay": "copy.deepcopy: cannot pickle 'generator' object"}} {
+	for name, want := range map[string]object{"Game": {"draws_from": "random"}, "Generator": {"replay": "copy.deepcopy: cannot pickle 'generator' object"}} {
 		w.ok("load", object{"fn": name, "kind": "environment", "path": "testdata/game.py", "name": name, "watch": true})
 		assert.Equal(t, want, w.ok("probe", object{"fn": name, "row": object{}, "seed": 1}), name)
 	}

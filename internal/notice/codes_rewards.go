@@ -26,6 +26,12 @@ var (
 	ToolError = define("tool-error",
 		"A tool or its server reported an error, which the model reads as its own mistake.",
 		"If the error means that a service is down, name it in `outages`. If it is a bug, mend the tool.").atMost(12) // the model can cause any number of kinds of errors
+	ToolUntyped = define("tool-untyped",
+		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model.",
+		"Install pydantic 2, and let the hint and the code of the tool agree.")
+	RandomShared = define("random-shared",
+		"`reset` draws random numbers, which are the same in all rollouts of a task.",
+		"Name sessions and folders with `uuid` or `tempfile`. If the numbers only make up the task, ignore this warning.")
 	TimeLimit = define("time-limit",
 		"A tool or a program reached its time limit, which counts as a mistake of the model.",
 		"If it is only slow, raise the limit that the warning names, or lower `run.concurrency`.")

@@ -7,6 +7,7 @@ import sys
 from contextlib import suppress
 from typing import Any
 
+from .adapters import BadArgument
 from .calls import FRAME, Call, Limit, Unsupported
 from .columns import task_pictures, with_images
 from .files import Signature, import_module, is_async, locate, read_tree, short
@@ -16,7 +17,9 @@ from .metrics import metrics_of
 from .object_environments import complete, parts_of_object
 from .pictures import has_picture, is_picture
 from .results import as_number, as_score, describe, mistake_of, split_mistake, text_of
-from .tools import tool_schema
+from .rules import Rules
+from .tools import is_method
+from .typed_tools import TypedTool
 
 
 class Environment:
@@ -72,7 +75,8 @@ class WithTools(Environment):
     def offer(self, names):
         self.methods = names
         self.functions = {}  # more tools by their names, which all states share
-        self.tools = [tool_schema(name, getattr(self.kind, name)) for name in names]
+        self.typed = {name: TypedTool(name, getattr(self.kind, name), self.kind) for name in names}
+        self.tools = [tool.schema for tool in self.typed.values()]
         self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
 
     async def use(self, call, state, tool):
@@ -85,13 +89,22 @@ class WithTools(Environment):
         except TypeError as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
         try:
+            if self.typed[name].converters:
+                arguments = await call.run(self.typed[name].convert, arguments)
             result, named = split_mistake(await call.run(method, **arguments))
             answer = {**tool_result(name, result), **named}
-        except Exception as error:  # TRL shows the message to the model, and the episode goes on
+        except BadArgument as error:
+            return {**tool_result(name, {"error": str(error)}), "refused": True}
+        except (Exception, SystemExit) as error:  # TRL shows the message to the model, and the episode goes on
+            # A tool can run code of the model. If sys.exit() cost the reward, the model could escape a bad one with it.
+            exits = isinstance(error, SystemExit)
+            if exits and Rules.before_declarations:
+                raise
+            message = f"SystemExit: {error.code}" if exits else str(error)
             broke = describe(error)
             if broke["kind"] in ("short", "job"):
                 raise
-            return {**tool_result(name, {"error": str(error)}), "broke": broke, **mistake_of(getattr(error, "mistake_turn", None))}
+            return {**tool_result(name, {"error": message}), "broke": broke, **mistake_of(getattr(error, "mistake_turn", None))}
         if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool
             try:
                 return {**answer, "done": True, **await self.outcome(call, state), **named}
@@ -115,7 +128,7 @@ class Trl(WithTools):
         self.kind = make if isinstance(make, type) else type(sample(make, options))
         if not callable(getattr(self.kind, "reset", None)):
             raise Unsupported(f"{self.kind.__name__} has no method `reset`")
-        methods = {n: f for n, f in inspect.getmembers(self.kind, inspect.isfunction) if n[0] != "_" and n not in ("reset", "get_reward")}
+        methods = {n: f for n, f in inspect.getmembers(self.kind, is_method) if n[0] != "_" and n not in ("reset", "get_reward")}
         if "close" in methods and not as_written() and not Signature.of(methods["close"]).missing({"self"}):
             del methods["close"]
         self.offer(list(methods))

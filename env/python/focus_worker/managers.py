@@ -19,8 +19,10 @@ from focus_rollouts.context import (
 from .calls import Unsupported
 from .dialogue import Frame
 from .files import Signature, is_async
+from .hints import is_enum
 from .methods import definition_of
-from .tools import SIMPLE_TYPES, tool_schema
+from .tools import SIMPLE_TYPES
+from .typed_tools import TypedTool
 
 GO_ONLY = (
     "should_compact",
@@ -61,9 +63,11 @@ def keys_of(trigger: Trigger) -> Frame | None:
 
 def tool_names(kind: type) -> list[str]:
     """Returns the public methods with a docstring, in the order of the file."""
-    if issubclass(kind, Trigger):
+    # The file can also define the types of parameters. pydantic's methods have docstrings.
+    if issubclass(kind, Trigger) or is_enum(kind):
         return []
-    names = dict.fromkeys(name for base in reversed(kind.__mro__) for name in vars(base))
+    bases = [base for base in reversed(kind.__mro__) if not base.__module__.startswith("pydantic.")]
+    names = dict.fromkeys(name for base in bases for name in vars(base))
     methods = {name: getattr(kind, name) for name in names if not name.startswith("_") and name != "compact"}
     return [
         name
@@ -93,7 +97,8 @@ class Tool:
         ]
         if name.endswith("_") and keyword.iskeyword(name[:-1]):
             name = name[:-1]
-        self.schema: Frame = tool_schema(name, method)  # type: ignore[no-untyped-call]
+        self.types = TypedTool(name, method, type(getattr(method, "__self__", None)), hidden=self.own)
+        self.schema: Frame = self.types.schema
         parameters = self.schema["parameters"]
         self.properties = parameters["properties"] = {
             p: schema for p, schema in parameters["properties"].items() if p not in self.own
@@ -112,7 +117,7 @@ class Tool:
         for name, value in arguments.items():
             if name not in self.properties:
                 return f"there is no argument {name}"
-            if not fits(value, self.properties[name]):
+            if name not in self.types.typed and not fits(value, self.properties[name]):
                 return f"the argument {name} does not fit its schema"
         return ""
 

@@ -16,6 +16,7 @@ from focus_rollouts.context import (
     IncompleteCompactionError,
 )
 
+from .adapters import BadArgument
 from .blame import JobError
 from .calls import Unsupported
 from .compaction import OPEN_NAMES, NoAttribute, NoRoom, Visit
@@ -142,6 +143,10 @@ def call_tool(visit: Visit, tool: Tool) -> Frame | Awaitable[Frame]:
         arguments = None
     if mistake := tool.mistake_in(arguments):
         raise ContextError(f"Nothing changed: {mistake}.")
+    try:
+        arguments = tool.types.convert(arguments)
+    except BadArgument as error:
+        raise ContextError(f"Nothing changed: {error}.") from None
 
     def finish(returned: Any) -> Frame:
         if isinstance(returned, CompactionResult) or is_chat(returned):

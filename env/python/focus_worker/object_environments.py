@@ -7,7 +7,7 @@ from typing import Any
 
 from .calls import Unsupported
 from .files import is_async
-from .tools import tool_schema
+from .typed_tools import TypedTool
 
 
 class OnlyFunctions:
@@ -60,5 +60,6 @@ def add_functions(environment: Any, functions: tuple[Any, ...]) -> None:
         if [*names, *environment.methods].count(name) > 1:
             raise Unsupported(f"two tools have the name {name}: rename one")
     environment.functions = dict(zip(names, functions))
-    environment.tools = [*map(tool_schema, names, functions), *environment.tools]
+    environment.typed.update(zip(names, map(TypedTool, names, functions)))
+    environment.tools = [*(environment.typed[name].schema for name in names), *environment.tools]
     environment.waits = environment.waits or any(map(is_async, functions))

@@ -10,6 +10,7 @@ from . import versions
 from .blame import unknown_types
 from .calls import Call, Limit, Randomness
 from .columns import open_picture
+from .common_seed import SeedWatch
 from .environments import load_environment
 from .files import files_of_job, is_async
 from .objects import GIVEN, Object
@@ -42,6 +43,7 @@ async def load(frame: Frame) -> Frame:
     return {
         **loaded,
         "unknown_types": unknown,
+        "untyped": frame.get("untyped", []),
         "files": given.digests if given else files_of_job(),
         "versions": versions.DIGESTS,
     }
@@ -152,8 +154,10 @@ async def probe(frame: Frame) -> Frame:
     session = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
     other = Session(session.environment, Randomness(frame["seed"]))
     answer: Frame = {}
+    seed_watch = SeedWatch(session.environment)
     try:
         await session.watched(lambda: session.open(frame))
+        drawn = seed_watch.doubtful_generator(session.randomness)
         if not frame.get("whole"):
             answer = await session.copy_to(other, frame)
     except (Exception, Limit):
@@ -165,7 +169,9 @@ async def probe(frame: Frame) -> Frame:
                 await one.close(frame)
     if frame.get("elsewhere"):  # also if the class has caught the error
         return {"elsewhere": True}
-    return {"replay": why} if (why := session.why_not_copied()) else answer
+    if why := session.why_not_copied():
+        answer = {"replay": why}
+    return {**answer, "draws_from": drawn} if drawn else answer
 
 
 async def open_session(frame: Frame) -> Frame:

@@ -7,6 +7,14 @@ import types
 import typing
 
 from .files import Signature
+from .rules import Rules
+
+
+def is_method(member: object) -> bool:
+    """Says whether a member of a class can be a tool. Under functools.lru_cache, a method is no function."""
+    if callable(member) and hasattr(member, "__get__") and not inspect.ismethod(member) and not Rules.before_declarations:
+        return inspect.isfunction(member) or inspect.isfunction(inspect.unwrap(member))
+    return inspect.isfunction(member)
 
 
 def tool_schema(name, method):
@@ -40,6 +48,8 @@ def type_schema(hint):
     origin, args = typing.get_origin(hint), typing.get_args(hint)
     if hint in SIMPLE_TYPES:
         return {"type": SIMPLE_TYPES[hint]}
+    if origin in (list, dict) and not args:  # a bare typing.List
+        return {"type": SIMPLE_TYPES[origin]}
     if origin is typing.Literal:
         kinds = list(dict.fromkeys(SIMPLE_TYPES.get(type(value), "null") for value in args))
         return {"type": kinds[0] if len(kinds) == 1 else kinds, "enum": list(args)}

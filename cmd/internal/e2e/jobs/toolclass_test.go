@@ -1,0 +1,123 @@
+package jobs
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/internal/notice"
+	"focus/internal/slowtest"
+)
+
+// postOffice gives 1 if the parcel is in a box.
+const postOffice = `import enum, functools, random
+class Wrapping(enum.Enum):
+    PAPER = "paper"
+    BOX = "box"
+class Post:
+    def reset(self, **row): self.chosen = None
+    def wrap(self, wrapping: Wrapping): self.chosen = wrapping
+    def run(self, code: str): exec(code)
+    @functools.lru_cache
+    def price(self): return 3
+    def get_reward(self): return float(self.chosen == Wrapping.BOX)
+`
+
+const wrapInBox = `{"name": "wrap", "arguments": {"wrapping": "box"}}`
+
+// toolJob plays one rollout, which makes these calls and then answers.
+func toolJob(t *testing.T, class string, calls ...string) string {
+	slowtest.Mark(t)
+	slowtest.NeedPython(t)
+	turns := ""
+	for _, call := range calls {
+		turns += fmt.Sprintf("[%q], ", "<tool_call>"+call+"</tool_call>")
+	}
+	return jobFile(t, fmt.Sprintf("{tasks: %s, env: {kind: python, path: %s}, python: {workers: 1, limit: 10m}, search: {kind: group, size: 1}, policy: {kind: scripted, path: %s}}",
+		textFile(t, "tasks.jsonl", `{"prompt": "Wrap it."}`), textFile(t, "post.py", class), textFile(t, "replies.yaml", "[{turns: ["+turns+"[Done.]]}]")))
+}
+
+// ranByTwoRules plays a job as a new run, and as a resumed one that began just before some rules.
+func ranByTwoRules(t *testing.T, rules int, args ...string) (now, before job.Summary) {
+	first, killed := newDir(t), t.TempDir()
+	now = ran(t, append(args, "--out", first)...)
+	about, err := rundir.Read(first)
+	require.NoError(t, err)
+	about.Rules = rules - 1
+	text, err := json.Marshal(about)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
+	return now, ran(t, append(args, "--out", killed, "--resume")...)
+}
+
+// textsOfCode joins the warnings of a run that have a code.
+func textsOfCode(sum job.Summary, code notice.Code) (texts string) {
+	for _, w := range sum.Notices {
+		if w.Code == code {
+			texts += w.Text
+		}
+	}
+	return texts
+}
+
+func TestToolsGetTypesAndMayBeCached(t *testing.T) {
+	t.Parallel()
+	now, before := ranByTwoRules(t, rundir.RulesOfDeclarations, toolJob(t, postOffice, wrapInBox, `{"name": "price", "arguments": {}}`))
+	assert.Equal(t, 1.0, now.Reward)
+	assert.Empty(t, now.Visible)
+	assert.Zero(t, before.Reward)
+	assert.Equal(t, map[string]int{"unknown_tool": 1}, before.Visible)
+}
+
+func TestAToolThatUsesJSONKeepsItsReward(t *testing.T) {
+	t.Parallel()
+	sum := ran(t, toolJob(t, strings.Replace(postOffice, "Wrapping.BOX", `"box"`, 1), wrapInBox), "--out", newDir(t))
+	assert.Equal(t, 1.0, sum.Reward)
+	assert.Contains(t, textsOfCode(sum, notice.ToolUntyped), "the parameter wrapping of the tool wrap")
+}
+
+func TestAToolOfAManagerGetsTypes(t *testing.T) {
+	t.Parallel()
+	manager := textFile(t, "manager.py", `import enum
+Mood = enum.Enum("Mood", {"GLAD": "glad"})
+class Manager:
+    def feel(self, c, mood: Mood):
+        """Notes a mood."""
+        return "noted " + mood.name
+`)
+	out := newDir(t)
+	file := toolJob(t, postOffice, `{"name": "feel", "arguments": {"mood": "glad"}}`, `{"name": "feel", "arguments": {"mood": 1}}`)
+	ran(t, file, "--set", "context="+manager, "--out", out)
+	assert.Regexp(t, "(?s)noted GLAD.*mood: must be one of", string(lastRows(t, out)[0].Messages))
+}
+
+func TestAnExitInAToolIsItsError(t *testing.T) {
+	t.Parallel()
+	sum := ran(t, toolJob(t, postOffice, `{"name": "run", "arguments": {"code": "import sys; sys.exit(0)"}}`, wrapInBox), "--out", newDir(t))
+	assert.Equal(t, 1.0, sum.Reward)
+	assert.Contains(t, textsOfCode(sum, notice.ToolError), "SystemExit")
+}
+
+func TestRandomNamesGetAWarning(t *testing.T) {
+	t.Parallel()
+	const game = "import random\nSHOP = {}\nclass Game:\n    def step(self, reply): return '', 1, True\n    def reset(%s; return 'Go.'\n"
+	for reset, warns := range map[string]bool{
+		"self, prompt): self.name = random.random()": true,
+		"self): SHOP[random.random()] = []":          true,
+		"self): self.secret = random.random()":       false,
+	} {
+		args := []string{toolJob(t, fmt.Sprintf(game, reset)), "--out", newDir(t)}
+		if !strings.Contains(reset, "prompt") {
+			args = append(args, "--set", "tasks={count: 1}")
+		}
+		assert.Equal(t, warns, textsOfCode(ran(t, args...), notice.RandomShared) != "", reset)
+	}
+}

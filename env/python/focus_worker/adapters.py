@@ -1,0 +1,102 @@
+"""Gets the schema of a type hint, and the values of that type, from pydantic."""
+
+from __future__ import annotations
+
+import json
+import sys
+import typing
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from .hints import classes_in, is_typed_dict
+
+Schema = dict[str, Any]
+
+
+class BadArgument(Exception):
+    """The model has written a value that does not fit its type. The message is for the model."""
+
+
+class Adapter:
+    """Stands for the type of one parameter. It needs pydantic 2."""
+
+    def __init__(self, name: str, hint: Any) -> None:
+        from pydantic import TypeAdapter
+
+        self.name = name
+        with readable_typed_dicts(hint):
+            self.adapter = TypeAdapter(hint)
+            schema = self.adapter.json_schema()
+        self.schema: Schema = flattened(schema, schema.get("$defs", {}))
+
+    def convert(self, value: object) -> object:
+        from pydantic import ValidationError
+
+        try:
+            return self.adapter.validate_json(json.dumps(value))  # a strict model takes a date as text only in JSON
+        except ValidationError as error:
+            # The whole message has a link with the version of pydantic, which must not reach a prompt.
+            problems = [f"{'.'.join(map(str, (self.name, *one['loc'])))}: {one['msg']}" for one in error.errors()]
+            raise BadArgument("; ".join(problems[:3])) from None
+
+
+@contextmanager
+def readable_typed_dicts(hint: Any) -> Iterator[None]:
+    """Before Python 3.12, pydantic refuses typing.TypedDict. Each one gets a twin from typing_extensions meanwhile."""
+    refused = [
+        kind
+        for kind in classes_in(hint)
+        if sys.version_info < (3, 12) and is_typed_dict(kind) and type(kind).__module__ == "typing"
+    ]
+    twins = {kind: twin_of(kind) for kind in refused if not hasattr(kind, "__get_pydantic_core_schema__")}
+    for kind in twins:
+        kind.__get_pydantic_core_schema__ = lambda source, handler: handler.generate_schema(twins[source])
+    try:
+        yield
+    finally:
+        for kind in twins:
+            del kind.__get_pydantic_core_schema__
+
+
+def twin_of(kind: Any) -> Any:
+    import typing_extensions
+
+    extensions: Any = typing_extensions
+    fields = typing.get_type_hints(kind, include_extras=True)
+    for name in kind.__optional_keys__:
+        if typing.get_origin(fields[name]) not in (extensions.Required, extensions.NotRequired):
+            fields[name] = extensions.NotRequired[fields[name]]
+    twin = extensions.TypedDict(kind.__name__, fields)
+    twin.__doc__ = kind.__doc__
+    return twin
+
+
+def flattened(schema: Any, definitions: Schema) -> Any:
+    """Returns a schema without references and titles. Many chat templates would show a reference as an empty type."""
+    if isinstance(schema, list):
+        return [flattened(one, definitions) for one in schema]
+    if not isinstance(schema, dict):
+        return schema
+    flat: Schema = {}
+    for key, value in schema.items():
+        if key == "$ref":
+            # Inside of itself a type is just an object. pydantic still checks it.
+            inner = dict(definitions)
+            flat.update(flattened(inner.pop(value.rpartition("/")[2], {"type": "object"}), inner))
+        elif key in ("properties", "patternProperties"):
+            flat[key] = {name: flattened(one, definitions) for name, one in value.items()}
+        elif key in ("anyOf", "oneOf"):
+            flat.update(union(flattened(value, definitions)))
+        elif key in ("const", "default", "enum", "examples"):
+            flat[key] = value
+        elif key not in ("$defs", "discriminator", "title"):
+            flat[key] = flattened(value, definitions)
+    return flat
+
+
+def union(options: list[Schema]) -> Schema:
+    """Writes an optional value with `nullable`, as tools.py does."""
+    others = [one for one in options if one != {"type": "null"}]
+    schema = others[0] if len(others) == 1 else {"anyOf": others}
+    return schema if others == options else {**schema, "nullable": True}

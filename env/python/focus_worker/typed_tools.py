@@ -1,0 +1,77 @@
+"""Gives a tool the enums, dataclasses, TypedDicts and pydantic models that its hints ask for."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Callable, Container
+from typing import Any
+
+from .adapters import Adapter, BadArgument, Schema
+from .calls import FRAME
+from .hints import classes_in, hints_of, is_enum
+from .rules import Rules
+from .tools import tool_schema
+
+
+class Choice:
+    """Stands for an enum of texts, which needs no pydantic."""
+
+    def __init__(self, name: str, kind: type[enum.Enum]) -> None:
+        self.name = name
+        self.kind = kind
+        self.schema: Schema = {"type": "string", "enum": [member.value for member in kind]}
+
+    def convert(self, value: object) -> object:
+        if value not in self.schema["enum"]:
+            raise BadArgument(f"{self.name}: must be one of {self.schema['enum']}")
+        return self.kind(value)
+
+
+class TypedTool:
+    """The schema of a tool, and the types of its parameters. The model does not fill those that are hidden."""
+
+    def __init__(self, name: str, function: Any, owner: type = object, hidden: Container[str] = ()) -> None:
+        self.schema: Schema = tool_schema(name, function)  # type: ignore[no-untyped-call]
+        self.converters: dict[str, Callable[[object], object]] = {}
+        hints = {} if Rules.before_declarations else hints_of(function)
+        self.typed = [parameter for parameter in hints if parameter not in hidden and classes_in(hints[parameter])]
+        for parameter in self.typed:
+            self.add(function, owner, parameter, hints[parameter])
+
+    def add(self, function: Any, owner: type, name: str, hint: Any) -> None:
+        from .json_uses import json_use  # most jobs have no such parameter
+
+        adapter = self.adapter_of(name, hint)
+        if not adapter:
+            return
+        use = json_use(function, owner, name, hint, rows_are_json=not FRAME.get().get("object"))
+        if use:
+            kind = classes_in(hint)[0].__name__
+            self.warn(name, f"because of `{use.code}`. Use it only as {kind}, or hint it with dict, str or Literal")
+        else:
+            self.converters[name] = adapter.convert
+        if not use or use.fits_schema:
+            properties = self.schema["parameters"]["properties"]
+            about = properties[name].get("description")
+            properties[name] = {**adapter.schema, "description": about} if about else adapter.schema
+
+    def adapter_of(self, name: str, hint: Any) -> Choice | Adapter | None:
+        if is_enum(hint) and {type(member.value) for member in hint} == {str}:
+            return Choice(name, hint)
+        try:
+            return Adapter(name, hint)
+        except ImportError:
+            self.warn(name, "and the model is not told its type. Install pydantic 2")
+        except Exception as error:  # noqa: BLE001 (such a tool has run with release 0.5.0)
+            why = str(error).partition("\n")[0]
+            self.warn(name, f"and the model is not told its type. Give it a hint that pydantic can read: {why}")
+        return None
+
+    def warn(self, name: str, why: str) -> None:
+        text = f"the parameter {name} of the tool {self.schema['name']} gets plain JSON, {why}"
+        FRAME.get().setdefault("untyped", []).append(text)
+
+    def convert(self, arguments: dict[str, Any]) -> dict[str, Any]:
+        """Returns the arguments with their types, or raises BadArgument. It runs the validators of the user."""
+        typed = {name: convert(arguments[name]) for name, convert in self.converters.items() if name in arguments}
+        return {**arguments, **typed}

@@ -1,0 +1,46 @@
+"""Tests of the worker with pydantic and NumPy. The stage `worlds` runs them."""
+
+import json
+
+import numpy.random
+import test_common_seed
+from focus_worker.adapters import BadArgument
+from test_typed_tools import ABOUT, BOOK, Case
+
+GUEST = """
+import datetime, pydantic
+class Guest(pydantic.BaseModel, strict=True):
+    born: datetime.date
+    bags: int = pydantic.Field(0, le=2)
+"""
+
+
+class WithPydantic(Case):
+    def test_dataclasses_in_a_list(self):
+        schema, convert = self.load("List[Book] = None")
+        self.assertEqual(schema, {"type": "array", "items": BOOK, "nullable": True} | ABOUT)
+        self.assertEqual(convert([{"title": "A", "size": "big"}]), [self.module.Book("A", self.module.Size.BIG)])
+        self.assertIsNone(convert(None))
+
+    def test_a_typed_dict_that_holds_itself(self):
+        schema, convert = self.load("Order")
+        fields = {"book": BOOK, "more": {"type": "array", "items": {"type": "object"}}}
+        self.assertEqual(schema, {"type": "object", "properties": fields} | ABOUT)
+        got = convert({"more": [{"book": {"title": "A", "size": "big"}}]})
+        self.assertEqual(got, {"more": [{"book": self.module.Book("A", self.module.Size.BIG)}]})
+
+    def test_a_model(self):
+        schema, convert = self.load("Guest", more=GUEST)
+        self.assertEqual(schema["properties"]["bags"], {"type": "integer", "default": 0, "maximum": 2})
+        given = {"born": "2001-02-03"}
+        self.assertEqual(convert(given), self.module.Guest.model_validate_json(json.dumps(given)))
+        self.assertRaisesRegex(BadArgument, "^x.born: Field required$", convert, {})
+
+    def test_a_hint_that_pydantic_refuses(self):
+        schema, convert = self.load("Odd", more="class Own: pass\n@dataclasses.dataclass\nclass Odd: own: Own")
+        self.assertEqual((schema, convert({"own": 1})), (ABOUT, {"own": 1}))
+        self.assertIn("a hint that pydantic can read", self.warnings[0])
+
+
+class WithNumPy(test_common_seed.Generators):
+    module = numpy.random

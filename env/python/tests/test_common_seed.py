@@ -1,0 +1,26 @@
+"""Which generator has given numbers of the common seed."""
+
+import random
+import unittest
+
+from focus_worker.calls import Randomness
+from focus_worker.common_seed import generator_used
+
+
+def used_by(reset):
+    randomness = Randomness(2**40 + 7)
+    randomness.put()
+    reset()
+    randomness.save()
+    return generator_used(randomness)
+
+
+class Generators(unittest.TestCase):
+    module = random
+
+    def test_draws(self):
+        module = self.module
+        self.assertEqual(used_by(lambda: None), "")
+        self.assertEqual(used_by(module.random), module.__name__)
+        self.assertEqual(used_by(lambda: module.shuffle(list(range(5000)))), module.__name__)
+        self.assertEqual(used_by(lambda: (module.seed(3), module.random())), "")
