@@ -12,6 +12,7 @@ import (
 //
 //go:noinline
 func (a *Agent) recordReply(to, s *rollout.State, p *policy.Prompt, parsed *Taken) {
+	a.numberCalls(s, parsed)
 	t := parsed.Turn
 	t.Before = s.Appended()
 	t.Reply = new(parsed.Message)

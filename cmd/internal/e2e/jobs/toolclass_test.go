@@ -121,3 +121,17 @@ func TestRandomNamesGetAWarning(t *testing.T) {
 		assert.Equal(t, warns, textsOfCode(ran(t, args...), notice.RandomShared) != "", reset)
 	}
 }
+
+func TestCallIDsAreUniqueAcrossFolds(t *testing.T) {
+	t.Parallel()
+	counting := textFile(t, "count.py", `def score(completions):
+    calls = [call["id"] for m in completions[0] for call in m.get("tool_calls") or []]
+    assert calls == [m["tool_call_id"] for m in completions[0] if m["role"] == "tool"]
+    return [len(set(calls))]
+`)
+	forgetting := textFile(t, "forget.py", "def compact(c): return c.seed")
+	now, before := ranByTwoRules(t, rundir.RulesOfDeclarations, toolJob(t, postOffice, wrapInBox, wrapInBox, wrapInBox),
+		"--set", "reward="+counting, "--set", "context="+forgetting, "--set", "agent={max_steps: 3, final_answer: false}")
+	assert.Equal(t, 3.0, now.Reward)
+	assert.Equal(t, 1.0, before.Reward)
+}

@@ -36,6 +36,8 @@ def check_episode(found: Findings, job: Job, rollout: Rollout, got: Json) -> Non
     starts = [i for i, message in enumerate(completion) if message["role"] == "assistant"]
     if not found.equal("episode replies", (len(starts), starts[:1]), (len(replies), [0])):
         return
+    ids = [call["id"] for message in completion for call in message.get("tool_calls", [])]
+    found.equal("repeated ids of calls", len(set(ids)), len(ids))
     # TRL leaves the reasoning in a lone reply, but all rollouts of an environment must have the same form.
     parsed = len(completion) > 1 or rollout.env in ("tools", "step")
     sequence = ""

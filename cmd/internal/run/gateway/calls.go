@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"focus/agent"
+	"focus/internal/callid"
 	"focus/internal/content"
 	"focus/parser"
 	"focus/rollout"
@@ -101,4 +102,22 @@ func (m *Model) beginning(t *turn, turn *rollout.Turn, n int) parser.Reply {
 	promptTail, _ := m.abilities.Decode(turn.Context.Truncate(start).From(max(0, start-parser.PromptTail)))
 	reply.Thinking = parser.Thinks(m.reader, promptTail)
 	return reply
+}
+
+// numberCalls gives the calls of a new reply ids that its agent has not used. Other agents do not count, because
+// the order of their turns depends on timing.
+func (m *Model) numberCalls(t *turn) {
+	if !m.uniqueCallIDs || t.isReplayed() || len(t.Message.ToolCalls) == 0 {
+		return
+	}
+	var ids callid.Counter
+	for message := range t.lastMessage.modelHistory.Backward() {
+		ids.Skip(message.ToolCalls)
+	}
+	for earlier := t.predecessor; earlier != nil; earlier = earlier.predecessor {
+		if earlier.hasReply() {
+			ids.Skip(earlier.Message.ToolCalls)
+		}
+	}
+	ids.Number(&t.Parsed)
 }

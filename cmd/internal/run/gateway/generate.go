@@ -174,6 +174,7 @@ func (s *Session) withdraw(ctx context.Context, t *turn) {
 // follow at once.
 func (s *Session) commit(t *turn, taken *agent.Taken) {
 	t.Taken = taken
+	s.model.numberCalls(t)
 	t.reply = replyOf(t.id, taken)
 	if t.req.API == wire.Responses {
 		t.reply.ReasoningTokens = s.model.reasoningTokens(taken)

@@ -64,6 +64,8 @@ type Model struct {
 	plainAgent *agent.Agent
 	// parser is that of toolAgent, and givenParser that of the job, or nil.
 	parser, givenParser parser.Parser
+	// uniqueCallIDs is that of [agent.Config].
+	uniqueCallIDs bool
 	// reader knows the model's markers around reasoning, and reads its calls if any parser does.
 	reader    parser.Parser
 	policy    policy.Policy
@@ -103,6 +105,7 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	m := &Model{
 		textAgent:              textAgent,
 		givenParser:            c.Parser,
+		uniqueCallIDs:          c.UniqueCallIDs,
 		pictureProof:           new(pictureProof),
 		policy:                 c.Policy,
 		mainName:               r.Main,

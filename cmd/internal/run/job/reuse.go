@@ -62,10 +62,8 @@ func (p *Plan) Reuse(dir, out string) error {
 	if r.header, err = replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err != nil {
 		return fmt.Errorf("reuse %s: the run has no replies to use: %w", dir, err)
 	}
-	// Its replies answer only the prompts as it has rendered them.
-	if old.Rules < rundir.RulesOfTaskPrompts {
-		p.Rules = min(p.Rules, rundir.RulesOfTaskPrompts-1)
-	}
+	// Its replies answer only the prompts as it has rendered them, and its logged results only its ids of calls.
+	p.Rules = min(p.Rules, max(old.Rules, rundir.RulesOfTaskPrompts-1))
 	p.reused = r
 	return nil
 }

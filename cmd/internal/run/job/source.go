@@ -76,7 +76,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		MaxResponseTokens: c.Agent.MaxResponseTokens, Stop: c.Agent.Stop,
 		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
 		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
-		BranchPoints: l.Strategy.BranchPoints,
+		BranchPoints: l.Strategy.BranchPoints, UniqueCallIDs: p.Rules >= rundir.RulesOfDeclarations,
 	}
 	// In a run that began before rundir.RulesOfGames, games get a final turn too. An instruction keeps that, so all
 	// rows of the run follow one rule.

@@ -47,7 +47,7 @@ func pair(messages []rollout.Message) pairing {
 }
 
 // checkOwnResults refuses a call that is followed by the result of another turn, as in messages[:3] + messages[-3:].
-// Ids do not show that, because the first call of each reply can be call_0.
+// Ids need not show that, because a model that writes them itself can repeat one.
 func checkOwnResults(items []item, live []rollout.Message) error {
 	for i := 1; i < len(items); i++ {
 		call, result := items[i-1], items[i]

@@ -1,0 +1,17 @@
+package agent
+
+import (
+	"focus/internal/callid"
+	"focus/rollout"
+)
+
+// numberCalls gives the calls of the next reply of s ids that s does not have yet.
+func (a *Agent) numberCalls(s *rollout.State, taken *Taken) {
+	if !a.cfg.UniqueCallIDs || len(taken.Message.ToolCalls) == 0 {
+		return
+	}
+	callid.After(s).Number(&taken.Parsed)
+	if taken.shown != nil {
+		taken.shown.ToolCalls = taken.Message.ToolCalls
+	}
+}
