@@ -131,6 +131,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	}
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: called, NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)
+	r.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
 	r.NoTokens = h.SetNoText && !s.IDs && !s.Rendered
 	if s.Input != "" {
 		r.Input = s.input

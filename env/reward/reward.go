@@ -37,6 +37,9 @@ type Reward struct {
 	// Compares says that a score may depend on the other samples of its call. A search in Python that reads rewards
 	// is then refused.
 	Compares bool
+	// ReadsEnv says that Score reads [Sample].Outcome, or the state that it comes from. If no reward of a job says
+	// so, the job warns that the reward of its environment does not count.
+	ReadsEnv bool
 	// NoText says that Score reads none of Text, PromptTokens and Tokens. If all rewards of a job say so, these
 	// are not built, which saves decoding each rollout.
 	NoText bool

@@ -18,9 +18,14 @@ import (
 // opener returns what an agent program uses in place of the tools.
 func (e *Env) opener() *sandbox.TaskOpener {
 	return &sandbox.TaskOpener{
-		Env: e, Open: e.openAttempt, Downloads: e.downloadCounts,
+		Env: e, Open: e.openAttempt, Downloads: e.downloadCounts, Scored: e.scored,
 		TempDir: func() (string, error) { return e.host().TempDir() },
 	}
+}
+
+func (e *Env) scored(task rollout.Task) bool {
+	t, err := e.parse(task)
+	return err == nil && t.Scored()
 }
 
 func (e *Env) downloadCounts() downloads.Counts {

@@ -44,6 +44,9 @@ var (
 	RewardsAdded = define("rewards-added",
 		"Both `step` and `get_reward` of a class give rewards, and they are added.",
 		"To count only those of `step`, set `env.convention` to `gymnasium`.")
+	EnvRewardUnused = define("env-reward-unused",
+		"The environment gives a reward, and the job's `reward` replaces it.",
+		"To add both, write `reward: [env, score.py]`. To record it without counting it, list `{kind: env, weight: 0}`.")
 	EnvClose = define("env-close",
 		"The method `close` of an environment failed, so a container or a file may be left.",
 		"Mend `close`.")

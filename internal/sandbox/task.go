@@ -24,6 +24,8 @@ type TaskOpener struct {
 	// Open starts a sandbox of a task and runs its setup. log is that of the expansion, and nil outside a run.
 	// gitDates are those of the parent's attempt, and nil at the root. mounts has more paths of the host that the sandbox can read.
 	Open func(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*TaskAttempt, error)
+	// Scored reports whether a task has tests.
+	Scored func(task rollout.Task) bool
 	// TempDir makes a folder that Open can mount. It is removed with the sandboxes.
 	TempDir func() (string, error)
 	// Downloads returns what the sandboxes have asked for so far.

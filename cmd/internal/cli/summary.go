@@ -136,6 +136,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, name := range slices.Sorted(maps.Keys(s.Rewards)) {
 		line("  "+name, "%s", rewardText(s.Rewards[name]))
 	}
+	if u := s.UnusedEnvReward; u.NotZero > 0 {
+		line("  env", "not counted: mean %.3f of %s", mean(u.Sum, u.Scored), counted(u.Scored, "rollout"))
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Agents)) {
 		c := s.Agents[name]
 		if c.Scored > 0 {

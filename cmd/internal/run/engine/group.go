@@ -153,6 +153,9 @@ func (e *engine) countReward(a *active, s rollout.State, apartFrom *search.Node)
 		a.count.BranchReward(s, e.Strategy.SolvedAbove())
 	} else {
 		a.count.Reward(s, e.Strategy.SolvedAbove())
+		if a.DropsEnvReward {
+			a.count.UnusedReward(s)
+		}
 	}
 	for _, p := range s.Parts {
 		if p.Failure == nil && p.Value != nil {

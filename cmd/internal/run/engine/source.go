@@ -20,6 +20,8 @@ type Source struct {
 	Player Player
 	// Rewards replace those of the environment, if there are any.
 	Rewards []Reward
+	// DropsEnvReward says that there are some, and that none of them reads the reward of the environment.
+	DropsEnvReward bool
 	// Single says that there is no environment, so that each rollout is one reply.
 	Single bool
 	// Manager is what the context manager leaves in the prompts.

@@ -81,6 +81,7 @@ func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow)
 		}
 		noSolution := false
 		if err == nil {
+			s.foreseeUnusedReward(t)
 			noSolution, err = s.checkSolution(ctx, t)
 			if err == nil && checks.Hacks {
 				var played bool

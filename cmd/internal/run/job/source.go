@@ -130,6 +130,7 @@ func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
 	if err := s.Plan.Mode.checkFirst(ctx, s); err != nil {
 		return s.Plan.asUnchecked(err)
 	}
+	s.foreseeUnusedReward(s.first)
 	return s.Plan.asUnchecked(l.fit(s))
 }
 
@@ -170,6 +171,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		from.Rewards = append(from.Rewards, r)
 		from.needs = from.needs.and(needsOfReward(r.Reward))
 	}
+	from.DropsEnvReward = from.dropsEnvReward()
 	return nil
 }
 

@@ -83,6 +83,7 @@ func (r *running) warn(p rundir.Progress) {
 	to := r.live.Plan.Warnings
 	r.live.Gather()
 	r.constant.Warn(to)
+	r.live.warnOfUnusedRewards(&p.Tally)
 	to.Warn(notice.ServerGone, GoneWarning(r.outageWait))
 	if r.Evaluates {
 		return

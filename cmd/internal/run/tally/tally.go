@@ -36,6 +36,8 @@ type Tally struct {
 	EnvBroke int `json:"rollouts_with_broken_env,omitempty"`
 	// Rewards has the rewards of the job by their names.
 	Rewards map[string]RewardCount `json:"rewards,omitempty"`
+	// UnusedEnvReward has the rewards of the environment that do not count.
+	UnusedEnvReward UnusedReward `json:"unused_env_reward,omitzero"`
 	// Metrics has the other numbers of the rewards and the environment. MoreMetrics says that there were over
 	// [MaxMetrics] names.
 	Metrics     map[string]MetricCount `json:"metrics,omitempty"`
@@ -142,6 +144,7 @@ func (t *Tally) Add(o *Tally) {
 	t.RewardBroke += o.RewardBroke
 	t.EnvBroke += o.EnvBroke
 	t.Successes.add(o.Successes)
+	t.UnusedEnvReward.add(o.UnusedEnvReward)
 	t.addMetrics(o)
 	t.Folds.add(o.Folds)
 	t.RowTokens.add(o.RowTokens)

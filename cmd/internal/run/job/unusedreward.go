@@ -1,0 +1,64 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/run/tally"
+	"focus/internal/notice"
+	"focus/internal/sandbox"
+	"focus/rollout"
+)
+
+// dropsEnvReward reports whether the job has rewards, and none of them reads that of the environment.
+func (s *Source) dropsEnvReward() bool {
+	// If a reward looks for the answer, the 42 that a program returns is that answer, and no reward.
+	returnsAnswer := s.Plan.hasProgram() && !s.needs.Terminal
+	reads := func(r Reward) bool { return r.ReadsEnv || returnsAnswer && r.FindsAnswer }
+	return len(s.Rewards) > 0 && !slices.ContainsFunc(s.Rewards, reads)
+}
+
+// envScores reports whether it is known before any rollout that the environment gives a task a reward. A game, a
+// server or a program may always return 0.
+func (s *Source) envScores(task rollout.Task) bool {
+	can := s.Env.Abilities()
+	if opener, ok := can.Terminal.(*sandbox.TaskOpener); ok {
+		return opener.Scored(task)
+	}
+	if can.Unscored || can.Moves && !can.OneMove || KindOf(&s.Plan.registry.Envs, s.Plan.Config.Env).Service {
+		return false
+	}
+	return s.inPython() || can.Task != nil
+}
+
+// foreseeUnusedReward warns before a task is played.
+func (s *Source) foreseeUnusedReward(task rollout.Task) {
+	if s.DropsEnvReward && s.envScores(task) {
+		s.warnOfUnusedReward()
+	}
+}
+
+// warnOfUnusedRewards warns of each source in which a rollout has lost a reward other than 0.
+func (l *Live) warnOfUnusedRewards(all *tally.Tally) {
+	for _, s := range l.Sources {
+		counts := all
+		if s.Plan.Source != "" {
+			counts = all.Sources[s.Plan.Source]
+		}
+		if counts != nil && counts.UnusedEnvReward.NotZero > 0 {
+			s.warnOfUnusedReward()
+		}
+	}
+}
+
+func (s *Source) warnOfUnusedReward() {
+	what := "the reward of the environment"
+	if s.Plan.hasProgram() && !s.needs.Terminal {
+		what = "the number that the program returns"
+	}
+	if s.Plan.Source != "" {
+		what += " in " + s.Plan.Source
+	}
+	s.Plan.Warnings.WarnAbout(notice.EnvRewardUnused, s.Plan.Source, fmt.Sprintf("%s does not count, because `reward` replaces it. "+
+		"To add both, write `reward: [env, …]`. If it should not count, set warnings.env-reward-unused to ignore", what))
+}
