@@ -46,13 +46,23 @@ def paid_steps(rollout: Rollout) -> int:
     return paid
 
 
+def may_ask_for_answer(job: Job, rollout: Rollout) -> bool:
+    """The class with tools reads no answer, so another part of the job must have a use for it."""
+    if rollout.env != "tools":
+        return rollout.env == "single"
+    f = job.features
+    has_reader = "reward" in job.sources["a"] or f["teacher"] != "no" or "value" in job.keys
+    compacts = f["context"] not in ("append_only", "context_tools")
+    return has_reader or "python" in (f["search"], f["credit"]) or f["start"] != "no" or compacts
+
+
 def check_steps(found: Findings, job: Job, rollout: Rollout, paid: int) -> None:
     """A reply costs a step. paid counts those of the managers."""
     replies = [reply for reply in rollout.replies if not reply.asked_to_finish]
     steps = rollout.given + len(rollout.turns) if rollout.segments_are_steps else len(replies)
     rewrites = max(rollout.last["span_context_version"])
     final_answers = len(rollout.replies) - len(replies)
-    found.need("final answers", final_answers <= (rollout.env in ("tools", "single")))
+    found.need("final answers", final_answers <= may_ask_for_answer(job, rollout))
     # A full context is compacted for the final answer too.
     found.need("max_steps", steps + paid <= rollout.limits["max_steps"] + (final_answers if job.limits_context else 0))
     if final_answers or rollout.last["stop_reason"] == "max_steps":

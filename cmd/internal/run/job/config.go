@@ -110,7 +110,8 @@ type Agent struct {
 	Stop []string `yaml:"stop"`
 	// FinalAnswer gives the model one more turn to answer after the last of its
 	// `agent.max_steps`. Default: the context manager decides, but `env: terminal`, or an environment whose `step` reads the
-	// replies, gets no such turn unless `agent.final_instruction` is set.
+	// replies, gets no such turn unless `agent.final_instruction` is set. Neither does a Python class with tools, if nothing
+	// in the job can read the answer.
 	FinalAnswer *bool `yaml:"final_answer"`
 	// FinalInstruction is the user message that asks for the final answer when no steps
 	// are left. Default: a short request to answer now.

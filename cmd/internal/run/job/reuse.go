@@ -129,6 +129,9 @@ func (r *reused) compare(l *Live) error {
 	if err == nil && all.Failed > 0 {
 		r.news = append(r.news, fmt.Sprintf("%d rollouts of the old run failed", all.Failed))
 	}
+	if all.Stops[rollout.StopMaxSteps] > 0 && l.addsFinalTurns(r.run) {
+		r.news = append(r.news, "the old run has no final answers")
+	}
 	return err
 }
 

@@ -1,0 +1,53 @@
+package job
+
+import (
+	"slices"
+
+	"focus/cmd/internal/run/method"
+	"focus/cmd/internal/run/rundir"
+	contexts "focus/context"
+	"focus/internal/config"
+)
+
+// dropUnreadFinalTurn asks for no final answer if nothing can read it. A right answer there would earn nothing, and
+// be trained with the advantage of a failure.
+func (l *Live) dropUnreadFinalTurn(s *Source) {
+	if l.playsWithoutFinalTurn(s) && !s.Plan.wantsFinalTurn() {
+		s.agent.FinalAnswer = new(false)
+	}
+}
+
+// playsWithoutFinalTurn reports whether the environment, the search and the manager have no use for a final turn.
+func (l *Live) playsWithoutFinalTurn(s *Source) bool {
+	// No tool of a Python class runs in that turn, and get_reward gets no text. Other environments may read it.
+	ignoresText := s.inPython() && !s.Env.Abilities().Moves
+	// Without a final turn, the last step is a reply where it was a fold. Its calls could change the reward.
+	return ignoresText && method.SearchOf(l.Strategy) == nil && !contexts.Compacts(s.agent.Context)
+}
+
+// wantsFinalTurn reports whether the keys of a source decide on the final turn, or name a part that may read it.
+func (p *Plan) wantsFinalTurn() bool {
+	c, r := p.Config, p.registry
+	switch {
+	case p.Rules < rundir.RulesOfOneLoop, c.Agent.FinalAnswer != nil, c.Agent.FinalInstruction != "":
+		return true
+	case c.Teacher.Given(), c.Value.Given(), c.Player.Given(), r.anyTerm(c.Credit, func(k Kind) bool { return k.InPython }):
+		return true
+	case c.Tasks.Start.On():
+		return true // a solved conversation may end with that turn
+	}
+	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !KindOf(&r.Rewards, s).IsOutcome })
+}
+
+// addsFinalTurns reports whether the job asks for final answers where an older run has dropped them.
+func (l *Live) addsFinalTurns(run rundir.File) bool {
+	old, err := Parse(l.Plan.registry, rundir.RunName, AsYAML(run.Config), nil)
+	if err != nil {
+		return false // then it differs in other keys too
+	}
+	old.Rules = run.Rules
+	return slices.ContainsFunc(l.Sources, func(s *Source) bool {
+		dropped := func(p *Plan) bool { return p.Source == s.Plan.Source && !p.wantsFinalTurn() }
+		return l.playsWithoutFinalTurn(s) && s.Plan.wantsFinalTurn() && slices.ContainsFunc(old.Sources(), dropped)
+	})
+}
