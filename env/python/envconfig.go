@@ -18,7 +18,7 @@ type EnvConfig struct {
 	// Args are passed to the class or function.
 	Args map[string]any `yaml:"args"`
 	// Convention says how a class of yours is run. With trl its methods are tools; with gymnasium
-	// its method `step` gets the reply. Default: gymnasium if `step` returns three or more values.
+	// its method `step` gets the reply. Default: gymnasium if `step` returns three or more values, which a type hint can declare.
 	// With trl `close` is a tool too; with gymnasium only the methods in the attribute `tools` are.
 	Convention string `yaml:"convention"`
 	// Threads is how many calls may run at the same time in threads, at most 4096. Set it for

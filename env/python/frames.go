@@ -41,6 +41,7 @@ type frame struct {
 	Samples  []sample `json:"samples,omitempty"`
 	Sessions []string `json:"sessions,omitempty"`
 	Step     int      `json:"step,omitempty"`
+	Form     string   `json:"form,omitempty"`
 
 	// Modules and Input are those of a [Method].
 	Modules map[string]string `json:"modules,omitempty"`

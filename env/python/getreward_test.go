@@ -23,6 +23,12 @@ class Both(Silent):
 class Calling(Silent):
     def step(self, text): return "over", self.get_reward(), True
 
+class Adding(Calling):
+    add_get_reward = True
+
+class Paying(Both):
+    add_get_reward = False
+
 class Asking(Silent):
     def get_reward(self, action): return 1.0
 `
@@ -38,8 +44,10 @@ func TestGetRewardBesideStep(t *testing.T) {
 		warning                 string
 	}{
 		{name: "it counts", class: "Silent", want: 1},
-		{name: "it is added", class: "Both", want: 1.5, warning: "they are added. To count only those of step, set env.convention to gymnasium"},
-		{name: "step calls it", class: "Calling", want: 1},
+		{name: "it is added", class: "Both", want: 1.5, warning: "they are added. If that is right, write `add_get_reward = True`"},
+		{name: "step calls it", class: "Calling", want: 1, warning: "only because step mentions it"},
+		{name: "the class declares the sum", class: "Adding", want: 2},
+		{name: "the class declares that step pays", class: "Paying", want: 0.5},
 		{name: "by the letter of Gymnasium", class: "Both", convention: "gymnasium", want: 0.5, warning: "not called, because env.convention"},
 		{name: "a run of a release", class: "Both", ofARelease: true, want: 0.5, warning: "not called, because this run"},
 		{name: "it needs an argument", class: "Asking", warning: "not called, because it is no method without parameters"},

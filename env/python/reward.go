@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,6 +98,12 @@ type scorer struct {
 	// Parts are those of an episode that it can read, and Input is the kind of text that it scores.
 	Parts []string
 	Input string
+	// Gets says that for people.
+	Gets string
+	// OpenForm says that it can get a text or messages, and that nothing declares which.
+	OpenForm bool `json:"open_form"`
+	// Guesses are warnings about what its code leaves undeclared.
+	Guesses []string
 }
 
 // Reward loads a reward in all workers. It starts them if they do not run yet.
@@ -122,19 +127,16 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 		}
 		s.host.sessions.expect()
 	}
-	called := fmt.Sprintf("%s: %s%s, called as in %s", c.Path, s.Name, s.Parameters, s.Convention)
-	if s.Convention == "plain" {
-		called = fmt.Sprintf("%s: %s%s", c.Path, s.Name, s.Parameters)
-	}
-	if strings.Contains(s.Parameters, "_focus_replies") {
-		called = "" // the function belongs to the plug-in for TRL, and its user has not written it
-	}
-	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: called, NoText: h.SetNoText && s.readsNoText()}
+	s.warnOfGuesses(notice.RewardForm, s.Guesses)
+	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: s.called(), NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)
 	r.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
 	r.NoTokens = h.SetNoText && !s.IDs && !s.Rendered
 	if s.Input != "" {
 		r.Input = s.input
+	}
+	if s.OpenForm && !s.Sessions { // the sessions are closed once they have their scores
+		r.OtherForm = s.otherForm
 	}
 	return r, nil
 }
@@ -256,7 +258,8 @@ type score struct {
 	Err    *workerError
 }
 
-func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.Duration) ([]score, error) {
+// frameOf returns the frame that scores samples.
+func (s *scorer) frameOf(samples []reward.Sample) (frame, error) {
 	f := frame{Op: "score", Fn: s.fn, Samples: make([]sample, len(samples))}
 	if s.Batch { // no other function gets trainer_state
 		f.Step = s.step()
@@ -270,12 +273,19 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 		s.addParts(&f.Samples[i], one)
 		s.prepareRow(&f.Samples[i], one.Task)
 		if err := s.addPictures(&f, &f.Samples[i], one); err != nil {
-			return nil, err
+			return frame{}, err
 		}
+	}
+	return f, nil
+}
+
+func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.Duration) ([]score, error) {
+	f, err := s.frameOf(samples)
+	if err != nil {
+		return nil, err
 	}
 	var read []*session
 	if s.Sessions {
-		var err error
 		if read, err = s.host.sessions.find(samples); err != nil {
 			return nil, err
 		}
@@ -302,8 +312,12 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 			return nil, err
 		}
 	}
-	var a struct{ Scores []score }
+	var a struct {
+		Scores  []score
+		Guesses []string
+	}
 	err = s.do(ctx, c, timelimit.Call{Tool: f.Op, Input: c.body}, &a)
+	s.warnOfGuesses(notice.RewardForm, a.Guesses)
 	return a.Scores, err
 }
 

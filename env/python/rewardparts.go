@@ -140,6 +140,10 @@ func (s *scorer) input(one reward.Sample) string {
 		if len(one.Completion) != 1 || one.MultiTurn || s.Convention == "trl" && hasTools(one) {
 			return asJSON(whole(one.Completion))
 		}
+	case "content":
+		if len(one.Completion) != 1 || one.MultiTurn {
+			return one.Answer()
+		}
 	case partReplies:
 		if all := s.repliesOf(one); len(all) > 0 {
 			return all[len(all)-1].Text

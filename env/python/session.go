@@ -131,6 +131,8 @@ type stepped struct {
 	LateScore   bool            `json:"late_score"`
 	MistakeTurn json.RawMessage `json:"mistake_turn"`
 	Metrics     rollout.Metrics
+	// Guesses are new warnings about what the class leaves undeclared.
+	Guesses []string
 	// Replay says why the session cannot go on as a copy, or with one. Then nothing else is set.
 	Replay string
 }
@@ -146,6 +148,7 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 		return s.broke(ctx, &Error{part: "env", kind: kindLimit, line: s.world.cfg.Path, text: "get_reward took over " + s.world.limit.String()}), nil
 	}
 	s.world.noteRewards(a)
+	s.world.warnOfGuesses(notice.EnvConvention, a.Guesses)
 	said := content.Join(a.Messages, "\n\n")
 	if a.Broke != nil { // the error of an HTTP library can have a URL with the key of the tool
 		said = content.MapText(said, secret.Of(ctx).Hide)

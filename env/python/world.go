@@ -73,10 +73,12 @@ type World struct {
 		Unused []string
 		// IgnoresReward says why nothing calls the method get_reward of the class, or is empty.
 		IgnoresReward string `json:"ignores_reward"`
-		// AddsReward says that the class has `step` and no tools, and that get_reward is called too.
+		// AddsReward says that the class has `step`, and that get_reward is called too, which it does not declare.
 		AddsReward bool `json:"adds_reward"`
 		// Closes says that the class has a method close that is no tool.
 		Closes bool
+		// Guesses are warnings about what the class leaves undeclared.
+		Guesses []string
 	}
 
 	// paidByStep and paidAtEnd say that step and get_reward have given a reward other than 0.
@@ -189,22 +191,27 @@ func (w *World) tool(schema rollout.ToolSchema) env.Tool[*session] {
 	})
 }
 
-// describe tells the user which methods the model can call, where that is not plain.
+// describe tells the user which methods the model can call.
 func (w *World) describe() {
 	var tools []string
-	for _, t := range w.loaded.Tools {
+	for _, t := range w.shownTools() {
 		tools = append(tools, t.Name)
 	}
 	name, game := w.loaded.Name, w.loaded.Replies == "text"
-	if slices.Contains(tools, "step") && !w.loaded.Scored && w.cfg.Convention == "" {
-		w.warn(notice.EnvConvention, "guess", "focus takes %s.step for a tool, because it cannot see that it returns a text, a reward and whether the game ends. If it does, set env.convention to gymnasium; if not, to trl", name)
-	}
-	if slices.Contains(tools, "close") {
+	w.warnOfGuesses(notice.EnvConvention, w.loaded.Guesses)
+	if slices.Contains(tools, "close") && w.loaded.Relays == nil {
 		w.say("%s.close is a tool. To release what a rollout holds, write a method __exit__", name)
 	} else if w.loaded.Closes && !game {
 		w.say("%s.close runs when a rollout has ended. With env.convention: trl it is a tool instead", name)
 	}
-	if game && len(tools) > 0 {
+	switch {
+	case game && len(tools) == 0:
+		w.say("the model has no tools, and its replies go to %s", name)
+	case len(tools) == 0:
+		w.say("%s has no tools", name)
+	case !game:
+		w.say("the model can call %s", strings.Join(tools, ", "))
+	default:
 		w.say("the model can call %s, and its other replies go to step. The attribute `tools` of %s overrides this list", strings.Join(tools, ", "), name)
 	}
 	if why := w.loaded.IgnoresReward; why != "" {
@@ -228,7 +235,7 @@ func (w *World) noteRewards(a stepped) {
 		w.paidAtEnd.Store(true)
 	}
 	if w.paidByStep.Load() && w.paidAtEnd.Load() {
-		w.warn(notice.RewardsAdded, "added", "both step and get_reward of %s give rewards, and they are added. To count only those of step, set env.convention to gymnasium", w.loaded.Name)
+		w.warn(notice.RewardsAdded, "added", "both step and get_reward of %s give rewards, and they are added. If that is right, write `add_get_reward = True` in the class. To count only those of step, write False", w.loaded.Name)
 	}
 }
 

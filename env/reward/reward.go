@@ -48,6 +48,10 @@ type Reward struct {
 	// Input returns the text of a sample that Score reads, such as [Sample.Answer]. The job shows it if all of the
 	// first groups get the same value. It must follow [Sample].Chosen. If it is nil, the job refuses the key `text`.
 	Input func(Sample) string
+	// OtherForm scores a few samples of one task again, with messages in place of a text or the other way round. It
+	// returns sentences that show both results, or "" unless they differ. The job calls it while all of the first
+	// groups get the same value, and adds the result to that warning. It can be nil.
+	OtherForm func(ctx context.Context, samples []Sample) string
 	// Called says for people which function is called, and how; empty if there is no choice.
 	Called string
 	// Code has the SHA-256 of the user's files that the reward runs, by their paths. A run is not

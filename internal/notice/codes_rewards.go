@@ -14,6 +14,9 @@ var (
 	RewardConstant = define("reward-constant",
 		"A reward gave the same value to all of the first rollouts.",
 		"Check that it gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
+	RewardForm = define("reward-form",
+		"What a reward gets depends on how its code is written, or does not fit its type hint or its code.",
+		"Write the type hint, the parameter or the key that the warning names.")
 	RewardParameter = define("reward-parameter",
 		"A parameter of a reward can mean two things, or its column is empty.",
 		"Rename the parameter or the column as the warning says, or set `tasks.columns.truth`.")
@@ -43,7 +46,7 @@ var (
 		"Set `env.convention`, or change the class as the warning says.")
 	RewardsAdded = define("rewards-added",
 		"Both `step` and `get_reward` of a class give rewards, and they are added.",
-		"To count only those of `step`, set `env.convention` to `gymnasium`.")
+		"Write `add_get_reward = True` in the class, or `False` to count only those of `step`.")
 	EnvRewardUnused = define("env-reward-unused",
 		"The environment gives a reward, and the job's `reward` replaces it.",
 		"To add both, write `reward: [env, score.py]`. To record it without counting it, list `{kind: env, weight: 0}`.")

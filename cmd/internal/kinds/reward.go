@@ -48,6 +48,9 @@ func registerReward[C any](r *job.Registry, kind job.Kind, build func(job.Deps, 
 		if d.Program != nil && c.Text == "" {
 			built = readingOutput(kind, built, d)
 		}
+		if built.Called != "" && c.Text != "" {
+			built.Called += ", but the key text chooses " + c.Text
+		}
 		built.Name = cmp.Or(c.As, built.Name)
 		built.NoText = built.NoText && (c.Text == "" || c.Text == engine.TextAnswer)
 		built.NoTokens = built.NoTokens && c.Text != engine.TextPromptAndReply

@@ -1,4 +1,4 @@
-"""Reads the instructions of a function in the same way under each Python from 3.11 on."""
+"""Reads the instructions of a function in the same way under each Python from 3.11 on. Older ones give no positions."""
 
 from __future__ import annotations
 
@@ -53,7 +53,8 @@ def steps_of(code: types.CodeType) -> list[Step]:
 
 def split(one: dis.Instruction) -> Iterator[Step]:
     """Yields one step, or two for an instruction such as STORE_FAST_LOAD_FAST, which Python has since 3.13."""
-    line, end_line, column, end_column = (-1 if number is None else number for number in one.positions or [None] * 4)
+    positions = getattr(one, "positions", None) or [None] * 4
+    line, end_line, column, end_column = (-1 if number is None else number for number in positions)
     start, end = (line, column), (end_line, end_column)
     if one.opname.count("_FAST") == 2:
         first, second = (word for word in one.opname.split("_") if word in ("LOAD", "STORE"))

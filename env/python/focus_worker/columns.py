@@ -51,15 +51,23 @@ def with_images(name: str, value: Any, *, texts: bool) -> Any:
     """
     if isinstance(value, list):
         return [with_images(name, item, texts=texts) for item in value]
-    is_struct = isinstance(value, dict) and value.keys() <= {"bytes", "path"}
-    text = value.get("bytes") if is_struct else value
-    if not (is_struct or texts) or not isinstance(text, str) or len(text) < SHORTEST or not text.startswith(STARTS):
+    if not has_images(value, texts=texts):
         return value
+    text = value["bytes"] if isinstance(value, dict) else value
     try:
         return column_image(file_of(text))
     except (OSError, ValueError, SyntaxError) as error:
         # Any other exception would be the user's, which `on_error: zero` scores.
         raise Unsupported(f"the picture in the column {name} cannot be read: {error}. Correct the row") from None
+
+
+def has_images(value: Any, *, texts: bool) -> bool:
+    """Says whether with_images changes a value."""
+    if isinstance(value, list):
+        return any(has_images(item, texts=texts) for item in value)
+    is_struct = isinstance(value, dict) and value.keys() <= {"bytes", "path"}
+    text = value.get("bytes") if is_struct else value
+    return (is_struct or texts) and isinstance(text, str) and len(text) >= SHORTEST and text.startswith(STARTS)
 
 
 def column_image(file: bytes) -> Any:

@@ -10,8 +10,9 @@ from typing import Any
 from .adapters import BadArgument
 from .calls import FRAME, Call, Limit, Unsupported
 from .columns import task_pictures, with_images
+from .declarations import Guesses, bound_keywords
 from .files import Signature, import_module, is_async, locate, read_tree, short
-from .games import answers_text, methods_beside_step, used_by
+from .games import GAME, adds_get_reward, declared_adding, methods_beside_step, role_of_step, with_suffix
 from .messages import add_observation, content_text, for_wire, is_chat, prompt_of
 from .metrics import metrics_of
 from .object_environments import complete, parts_of_object
@@ -35,13 +36,14 @@ class Environment:
     kind = object  # the class of its states, if it is known
     methods = ()  # the names of those that are tools
     ignores_reward = ""  # why nothing calls its get_reward
-    adds_reward = False  # it has `step` and no tools, and its get_reward is called too
+    adds_reward = False  # it has `step`, and its get_reward is called too, although it does not declare that
     unused = ()  # the names of public methods that nothing calls
     watch = None  # sees whether its states can be copied; None if nobody asks
 
     def __init__(self, make, options):
         """make returns the environment as its author wrote it; options are its `args` in the job."""
         self.make, self.options = make, options
+        self.guesses = Guesses()
 
     async def new(self, call, *args, **kwargs):
         """Returns a new state. The call remembers it, so that it is released if the session cannot be opened."""
@@ -162,6 +164,8 @@ def columns_for(state, frame, row, **more):
     signature, offered = Signature.of(state.reset), {**more, **row}
     if "pictures" in signature.names and "pictures" not in row and (frame.get("parts") or "pictures" not in signature.optional):
         offered["pictures"] = task_pictures(frame)
+    for name in bound_keywords(state.reset):
+        offered.pop(name, None)
     missing = signature.missing(offered)
     if missing and frame["op"] == "probe":  # with the first row of the job
         raise Unsupported(
@@ -245,18 +249,20 @@ class Gymnasium(WithTools):
         reset = Signature.of(made.reset)
         if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
             self.tasks = "rows"  # it asks for columns
-        tools, self.unused = methods_beside_step(self.kind)
+        only_named = as_written() or "gymnasium" in packages_of(self.kind)
+        tools, self.unused = methods_beside_step(self.kind, Guesses() if only_named else self.guesses)
         named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
-        if FRAME.get().get("earlier") or not named and (as_written() or "gymnasium" in packages_of(self.kind)):
+        if FRAME.get().get("earlier") or not named and only_named:
             tools, self.unused = [], tools + self.unused
         self.offer(tools)
         self.waits = self.waits or is_async(made.step)
-        # get_reward scores the episode, as in other classes with tools. If `step` uses it, it would count twice.
-        own_reward = hasattr(made, "get_reward") and "get_reward" not in used_by(self.kind, ["step"])
+        # If get_reward cannot count anyway, nothing is guessed.
+        cannot_count = hasattr(made, "get_reward") and not tools and why_not_scored(made)
+        own_reward = adds_get_reward(made, Guesses() if cannot_count else self.guesses)
         if own_reward and not tools:
             self.ignores_reward = why_not_scored(made)
         self.has_outcome = own_reward and not self.ignores_reward
-        self.adds_reward = self.has_outcome and not tools
+        self.adds_reward = self.has_outcome and declared_adding(made) is None
         actions = getattr(made, "action_space", None)
         if actions is not None and type(actions).__name__ != "Text":
             raise Unsupported(f"the actions of this environment are {actions}; focus sends text, so they must be a Text space")
@@ -267,7 +273,7 @@ class Gymnasium(WithTools):
         first = await call.run(state.reset, **columns_for(state, frame, row, seed=frame["seed"] % 2**32, options=None))
         # Gymnasium's pair is the observation and `info`. ("Look:", image) has no info, so all of it is the observation.
         if isinstance(first, tuple) and (not has_picture(first) or first[-1] is None or isinstance(first[-1], dict)):
-            first = first[0]
+            first = with_suffix(self.kind, first[0], first[-1], self.guesses)
         return state, add_observation(prompt_of(frame), first)
 
     async def step(self, call, state, text, tool):
@@ -281,6 +287,7 @@ class Gymnasium(WithTools):
             raise TypeError(f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends")
         observation, reward, *ended = result
         info = ended.pop() if len(ended) > 1 else {}
+        observation = with_suffix(self.kind, observation, info, self.guesses)
         if not is_chat(observation):
             observation = [{"role": "user", "content": observation if has_picture(observation) else str(observation)}]
         answer = {"messages": for_wire(observation), "done": any(ended)}
@@ -289,7 +296,7 @@ class Gymnasium(WithTools):
         scored = as_score(state.step, "reward", reward, info)
         if "metrics" in answer:  # those of get_reward, which ran later
             scored.update(metrics_of(scored.get("metrics"), answer["metrics"]))
-        return {**answer, **scored}
+        return {**answer, **scored, **self.guesses.news()}
 
     async def outcome(self, call, state):
         return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
@@ -411,7 +418,7 @@ def kind_of(made):
     if not any(callable(getattr(made, method, None)) for method in ("reset", "init", "load")):
         return None
     bases = packages_of(made)
-    other = "gymnasium" if answers_text(made) else "trl"
+    other = "gymnasium" if role_of_step(made)[0] == GAME else "trl"
     return next((name for name in KINDS if name in bases), other if hasattr(made, "reset") else None)
 
 
@@ -455,6 +462,8 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
     environment = await call.run(KINDS[package or "trl"], make, options)
     if given:
         complete(environment, functions, frame.get("convention"))
+    if isinstance(environment, WithTools) and not frame.get("convention") and "gymnasium" not in packages_of(environment.kind):
+        environment.guesses.add(role_of_step(environment.kind)[1])
     if environment.kind is object and isinstance(make, type):
         environment.kind = make
     for made in frame.get("samples", []):

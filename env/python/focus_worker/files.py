@@ -215,7 +215,7 @@ class Signature:
         self.keywords = keywords  # True if it has **kwargs
 
     @classmethod
-    def of_node(cls, node):
+    def of_node(cls, node: ast.FunctionDef) -> "Signature":
         a = node.args
         positional = [p.arg for p in a.posonlyargs + a.args]
         optional = positional[len(positional) - len(a.defaults) :]

@@ -1,4 +1,4 @@
-"""Guesses from its source whether a class is a game in text, and which of its methods are tools."""
+"""Decides whether a class is a game in text, which of its methods are tools, and whether its get_reward counts."""
 
 from __future__ import annotations
 
@@ -6,7 +6,81 @@ import ast
 import inspect
 import textwrap
 import types
+import typing
+from collections.abc import Awaitable
 from typing import Any
+
+from .bodies import definition_of
+from .calls import Unsupported
+from .declarations import Guesses, class_of, hint_of, innermost
+from .files import Signature
+from .rules import Rules
+
+GAME, TOOL = "game", "tool"
+GAME_HINT = "`-> tuple[str, float, bool]`"
+REPLY_NAMES = ("reply", "response", "completion")
+
+
+def role_of_step(kind: type) -> tuple[str, str]:
+    """Returns GAME if `step` gets the replies, or else TOOL. The second value is a warning, or ""."""
+    step = innermost(getattr(kind, "step", None))
+    if not callable(step):
+        return TOOL, ""
+    name = f"{kind.__name__}.step"
+    hinted = hinted_role(step)
+    # Release 0.5.0 went by the body alone. What it has played as a game stays one.
+    if answers_text(kind):
+        if hinted == TOOL:
+            return GAME, f"{name} gets the replies against its type hint, because it returns a tuple. Write {GAME_HINT}"
+        return GAME, ""
+    parameter = text_parameter(step)
+    if hinted == TOOL or not parameter:
+        return TOOL, ""
+    # A tool such as step(direction) has the signature of a game, and must stay a tool.
+    names_reply = parameter in REPLY_NAMES and "Args:" not in (step.__doc__ or "")
+    if (hinted == GAME or names_reply) and not returns_one_value(step) and not Rules.before_declarations:
+        return GAME, ""
+    return TOOL, (
+        f"focus takes {name} for a tool, because it cannot see that it returns a text, a reward and whether the game "
+        f"ends. If it does, write the type hint {GAME_HINT}. If not, write `-> str`, or set env.convention to trl"
+    )
+
+
+def hinted_role(step: Any) -> str:
+    """Returns what the type hint of its result says of `step`, or ""."""
+    hint = hint_of(step, "return")
+    kind = class_of(hint)
+    if kind is None or issubclass(kind, Awaitable):
+        return ""
+    if not issubclass(kind, tuple):
+        return TOOL
+    values = getattr(kind, "_fields", None) or typing.get_args(hint)
+    if not values or ... in values:
+        return ""
+    return GAME if len(values) > 2 else TOOL
+
+
+def text_parameter(step: Any) -> str:
+    """Returns the parameter that would get a reply, or "" if the method cannot be called with one text."""
+    signature = Signature.of(step)
+    names = [name for name in signature.names if name != "self"]
+    if not names:
+        return "*args" if signature.keywords else ""
+    takes_text = class_of(hint_of(step, names[0])) in (None, str)
+    return names[0] if takes_text and not signature.missing({"self", names[0]}) else ""
+
+
+def returns_one_value(step: Any) -> bool:
+    """Says whether the source of a method shows that it returns a text or a dict, as a tool does."""
+    nodes = list(getattr(definition_of(step), "body", [])) if getattr(step, "__name__", "") != "<lambda>" else []
+    for node in nodes:
+        if isinstance(node, ast.Return):
+            values = [node.value.body, node.value.orelse] if isinstance(node.value, ast.IfExp) else [node.value]
+            if any(isinstance(value, (ast.Constant, ast.JoinedStr, ast.Dict)) for value in values):
+                return True
+        elif not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
+            nodes += ast.iter_child_nodes(node)
+    return False
 
 
 def answers_text(kind: type, method: str = "step", depth: int = 3) -> bool:
@@ -45,7 +119,7 @@ def answers_text(kind: type, method: str = "step", depth: int = 3) -> bool:
 NO_TOOLS = ("reset", "step", "get_reward", "close", "render", "seed")
 
 
-def methods_beside_step(kind: type) -> tuple[list[str], list[str]]:
+def methods_beside_step(kind: type, guesses: Guesses) -> tuple[list[str], list[str]]:
     """Returns the tools of a class that also has `step`, and its other public methods that nothing calls.
 
     The attribute `tools` names the tools. Without it, they are the public methods with a docstring that the
@@ -56,12 +130,63 @@ def methods_beside_step(kind: type) -> tuple[list[str], list[str]]:
     if isinstance(named, (list, tuple)) and all(isinstance(name, str) and name in methods for name in named):
         return list(named), []
     used = used_by(kind, [name for name in methods if name in NO_TOOLS or name.startswith("__")])
-    free = [
+    public = [
         name
         for name, method in methods.items()
-        if name[0] != "_" and name not in used and "-packages" not in method.__code__.co_filename
+        if name[0] != "_" and name not in NO_TOOLS and "-packages" not in method.__code__.co_filename
     ]
-    return [name for name in free if methods[name].__doc__], [name for name in free if not methods[name].__doc__]
+    # GEM's interface has helpers for the trainer, such as `spawn` and `sample_random_action`.
+    public = [name for name in public if not any(name in vars(base) for base in gem_bases(kind))]
+    free = [name for name in public if name not in used]
+    tools = [name for name in free if methods[name].__doc__]
+    advice = f"List the tools in the class, as in tools = {tools}"
+    if helpers := [name for name in public if name in used and methods[name].__doc__]:
+        guesses.add(f"the model cannot call {', '.join(helpers)}, only because {kind.__name__} uses the name. {advice}")
+    interfaces = [base for base in kind.__mro__ if "step" in getattr(base, "__abstractmethods__", ())]
+    if inherited := [name for name in tools if any(name in vars(base) for base in interfaces)]:
+        guesses.add(f"the model can call {', '.join(inherited)}, which an abstract base class defines. {advice}")
+    return tools, [name for name in free if not methods[name].__doc__]
+
+
+def gem_bases(kind: type) -> list[type]:
+    """Returns the classes of the package GEM among a class and its bases."""
+    return [] if Rules.before_declarations else [base for base in kind.__mro__ if base.__module__.startswith("gem.")]
+
+
+def with_suffix(kind: type, observation: Any, info: Any, guesses: Guesses) -> Any:
+    """Returns an observation with info["suffix"], where GEM has the board. GEM's own wrappers have added it already."""
+    suffix = info.get("suffix") if isinstance(info, dict) else None
+    if not isinstance(suffix, str) or not isinstance(observation, str) or suffix in observation:
+        return observation
+    if not gem_bases(kind):
+        guesses.add(f'the model does not see info["suffix"] of {kind.__name__}. Add it to the text, or rename the key')
+        return observation
+    return observation + suffix if observation[-1:] in ("", "\n") else f"{observation}\n{suffix}"
+
+
+def declared_adding(game: Any) -> bool | None:
+    """Returns the attribute that says whether get_reward is added to the rewards of `step`, or None."""
+    declared = getattr(game, "add_get_reward", None)
+    if declared is not None and not isinstance(declared, bool):
+        raise Unsupported(f"{type(game).__name__}.add_get_reward is {declared!r}; it must be True or False")
+    return declared
+
+
+def adds_get_reward(game: Any, guesses: Guesses) -> bool:
+    """Says whether get_reward scores the episode of a game, beside the rewards of its steps."""
+    if not hasattr(game, "get_reward"):
+        return False
+    declared = declared_adding(game)
+    if declared is not None:
+        return declared
+    if "get_reward" not in used_by(type(game), ["step"]):
+        return True
+    # With `return text, self.get_reward(), done` it would count twice. But `step` may also just log it.
+    guesses.add(
+        f"{type(game).__name__}.get_reward is not added to the rewards of step, only because step mentions it. "
+        "If step returns that reward itself, write `add_get_reward = False` in the class. If not, write True"
+    )
+    return False
 
 
 def used_by(kind: type, methods: list[str]) -> list[str]:

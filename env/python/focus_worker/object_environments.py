@@ -7,6 +7,7 @@ from typing import Any
 
 from .calls import Unsupported
 from .files import is_async
+from .games import TOOL, hinted_role
 from .typed_tools import TypedTool
 
 
@@ -39,8 +40,8 @@ def complete(environment: Any, functions: tuple[Any, ...], convention: str | Non
 
 
 def check_step(kind: type) -> None:
-    """Refuses to guess that `step` is a tool if it has no source, as on standard input."""
-    if inspect.isfunction(step := getattr(kind, "step", None)):
+    """Refuses to guess that `step` is a tool if it has no type hint and no source, as on standard input."""
+    if inspect.isfunction(step := getattr(kind, "step", None)) and hinted_role(step) != TOOL:
         try:
             inspect.getsource(step)
         except OSError:

@@ -6,13 +6,11 @@ import collections
 import inspect
 import sys
 import types
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .blame import OBJECT_CODE
 from .calls import Unsupported
-
-if TYPE_CHECKING:
-    from .reach import Reach
+from .reach import Reach
 
 GIVEN: collections.ChainMap[str, object] = collections.ChainMap()  # by path; it is empty in a process of focus
 
@@ -21,8 +19,6 @@ class Object:
     """What the frame `load` names. Its module stands for a file that defines it."""
 
     def __init__(self, frame: dict[str, Any]) -> None:
-        from . import reach  # a worker for files never needs it
-
         path = frame["path"]
         if frame.get("name"):
             raise Unsupported(
@@ -34,7 +30,7 @@ class Object:
         vars(self.module)[self.name] = self.value
         trigger = trigger_beside(self.value) if frame.get("convention") == "context" else None
         vars(self.module).setdefault("trigger", trigger)
-        self.reach: Reach = reach.Reach(self.value, trigger)
+        self.reach = Reach(self.value, trigger)
         if "focus_sandbox" in self.reach.packages:
             raise Unsupported(
                 "it uses focus_sandbox, which gets the job's limits and isolation only in a worker: put this code into a file"

@@ -15,9 +15,10 @@ from .environments import load_environment
 from .files import files_of_job, is_async
 from .objects import GIVEN, Object
 from .outside import Watch
-from .parts import input_of
+from .parts import input_of, what_it_gets
 from .programs import cancel, load_program, play, used
 from .reward_files import load_reward
+from .rewards import Reward
 from .rules import Rules
 from .sessions import Frame, Session
 from .shared import Globals
@@ -82,6 +83,7 @@ async def load_code(frame: Frame) -> Frame:
             "ignores_reward": e.ignores_reward,
             "adds_reward": e.adds_reward,
             "closes": hasattr(e.kind, "close") and "close" not in e.methods,
+            **e.guesses.news(),
         }
     reward = await load_reward(call, frame)
     LOADED[frame["fn"]] = reward
@@ -99,6 +101,9 @@ async def load_code(frame: Frame) -> Frame:
         "rendered": reward.convention in ("slime", "areal", "openrlhf", "swift") or reward.reply_text == "rendered",
         "parts": reward.parts,
         "input": input_of(reward),
+        "gets": what_it_gets(reward),
+        "open_form": reward.has_forms() and reward.form.is_open(""),
+        **reward.guesses.news(),
         "unknown_state": reward.unknown_state,
         "trainer": reward.reads_trainer,
         "answer": reward.answer,
@@ -139,7 +144,11 @@ async def score(frame: Frame) -> Frame:
             sample["text"] = sample["chosen"]
     call = Call(frame["limit"], Randomness(samples[0]["seed"]))
     environments = [SESSIONS[s].state for s in frame.get("sessions") or []]
-    return {"scores": await LOADED[frame["fn"]].score(call, samples, environments, frame.get("step", 0))}
+    reward: Reward = LOADED[frame["fn"]]
+    if "form" in frame:
+        return await reward.try_form(call, samples, frame["form"], frame.get("step", 0))
+    scores = await reward.score(call, samples, environments, frame.get("step", 0))
+    return {"scores": scores, **reward.guesses.news()}
 
 
 async def tasks(frame: Frame) -> Frame:

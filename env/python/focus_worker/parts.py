@@ -15,6 +15,16 @@ PARAMETERS = {
     "single_text": {"completion", "completions"},
     "text": {"solution_str", "solution_strs", "predicts"},
 }
+INPUTS = {
+    "answer": "the last reply as a text, without its reasoning",
+    "text": "all that follows the prompt as a text",
+    "rendered": "all that follows the prompt as a text with special tokens",
+    "query": "the prompt and all that follows as a text with special tokens",
+    "replies": "the last reply as a text, with its reasoning",
+    "content": "the last reply as a text",
+    "messages": "a text for a single reply to a text prompt, and otherwise messages",
+    "": "no text of the rollout",
+}
 INTROSPECTION = {"locals", "vars", "eval", "exec", "f_locals", "_getframe", "currentframe", "stack"}
 
 
@@ -52,12 +62,20 @@ def parts_of(reward: Any) -> list[str]:
     return sorted(parts)
 
 
+def what_it_gets(reward: Any) -> str:
+    """Says for people what a reward gets of each rollout, unless the key `text` chooses another text."""
+    kind = input_of(reward)
+    return "messages" if kind == "messages" and reward.form.fixed else INPUTS[kind]
+
+
 def input_of(reward: Any) -> str:
     """Returns the kind of text that a reward scores, or "" if none reaches it."""
     if reward.reply:
         return str(reward.reply_text)
     if reward.convention == "slime":
         return str(reward.slime_text)
+    if reward.has_forms() and reward.form.fixed == "text" and "verl" not in reward.convention:
+        return "content"
     usual = "text" if "verl" in reward.convention or "messages" not in reward.parts else "messages"
     return {"areal": "rendered", "openrlhf": "query", "swift": "replies"}.get(
         reward.convention, usual if usual in reward.parts else ""

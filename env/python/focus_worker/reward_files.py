@@ -3,11 +3,15 @@
 import ast
 import importlib
 import inspect
+import re
 from typing import Any
 
 from . import swift
-from .calls import Unsupported
+from .bodies import MESSAGES
+from .calls import Call, Unsupported
+from .declarations import layers_of
 from .files import Signature, import_module, locate, read_tree, short
+from .forms import Form, mentions_messages
 from .parts import ASKED
 from .rewards import CONVENTIONS, Reward, asks_for_episode, convention_of
 from .shared import captured
@@ -17,8 +21,10 @@ from .trainers import easyr1_type
 class Definitions:
     """The functions and classes of a file, by name, read from its text."""
 
-    def __init__(self, file, tree):
-        self.file, self.nodes, nodes = short(file), {}, list(tree.body)
+    def __init__(self, file: str, tree: ast.Module) -> None:
+        self.file = short(file)
+        self.nodes: dict[str, Any] = {}
+        nodes = list(tree.body)
         while nodes:
             node = nodes.pop(0)
             if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
@@ -28,46 +34,57 @@ class Definitions:
             elif isinstance(node, (ast.If, ast.Try)):
                 nodes += [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.stmt)]
 
-    def called(self, name):
+    def called(self, name: str) -> Any:
         """Returns the function that runs when the thing is called: for a class, its __call__."""
         node = self.nodes.get(name)
         if isinstance(node, ast.ClassDef):
             return next((child for child in node.body if getattr(child, "name", "") == "__call__"), None)
         return node
 
-    def used(self, name):
+    def used(self, name: str) -> list[str]:
         """Returns the names of the functions that a function uses, directly or not, and its own name first."""
         names = [name]
-        for name in names:
-            inside = {node.id for node in ast.walk(self.nodes[name]) if isinstance(node, ast.Name)}
+        for one in names:
+            inside = {node.id for node in ast.walk(self.nodes[one]) if isinstance(node, ast.Name)}
             names += sorted(inside & self.nodes.keys() - set(names))
         return names
 
-    def source(self, name):
+    def source(self, name: str) -> str:
         """Returns the text of a function and of those that it uses."""
         return "\n".join(ast.unparse(self.nodes[n]) for n in self.used(name)) if name in self.nodes else ""
 
-    def choose(self):
+    def choose(self) -> str:
         """Returns the name of the reward: compute_score, or the only function that can be it."""
-        signatures = {name: Signature.of_node(self.called(name)) for name in self.nodes if name[0] != "_" and self.called(name)}
+        signatures = {
+            name: Signature.of_node(self.called(name)) for name in self.nodes if name[0] != "_" and self.called(name)
+        }
         signatures = {name: s for name, s in signatures.items() if s.names or s.keywords}
         if "compute_score" in signatures:
             return "compute_score"
         used = {name: self.used(name)[1:] for name in signatures}
-        conventions = {name: convention_of(s, self.source(name)) for name, s in signatures.items()}
+        conventions = {
+            name: convention_of(s, wants_messages=mentions_messages(self.source(name)))
+            for name, s in signatures.items()
+        }
         known = [name for name in signatures if conventions[name]]
         trainers = [name for name in known if conventions[name] != "plain"]
         # What another function uses is a helper. A function for a trainer is one only if another reward uses it:
         # functions such as main(args) use it too.
-        left = [n for n in signatures if not any(n in used[other] for other in (known if n in trainers else signatures))]
+        left = [
+            n for n in signatures if not any(n in used[other] for other in (known if n in trainers else signatures))
+        ]
         if set(left) & set(trainers):
             left = [name for name in left if name in known]
         if len(left) == 1:
             return left[0]
         if left:
             listed = "".join(f"\n  {name}{signatures[name]}, line {self.nodes[name].lineno}" for name in left)
-            raise Unsupported(f"{self.file} has several functions that can be the reward. Set `name` to one of them:{listed}")
-        raise Unsupported(f"{self.file} defines no function with parameters. If it imports or makes the reward, set `name`")
+            raise Unsupported(
+                f"{self.file} has several functions that can be the reward. Set `name` to one of them:{listed}"
+            )
+        raise Unsupported(
+            f"{self.file} defines no function with parameters. If it imports or makes the reward, set `name`"
+        )
 
 
 async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any, ...]:
@@ -77,9 +94,11 @@ async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any
     tree = ast.parse("") if built_in else read_tree(file)
     defined = Definitions(file, tree)
     name = name or defined.choose()
-    module = await (call.run(importlib.import_module, file) if built_in else import_module(call, file, tree))
+    module: Any = await (call.run(importlib.import_module, file) if built_in else import_module(call, file, tree))
     function, own_name = getattr(module, name, None), name
-    if function is None and name in getattr(module, "orms", ()):  # ms-swift's registry, with the names of --reward_funcs
+    if function is None and name in getattr(
+        module, "orms", ()
+    ):  # ms-swift's registry, with the names of --reward_funcs
         function = module.orms[name]
         own_name = getattr(function, "__name__", name)
     node, source = defined.called(own_name), defined.source(own_name)
@@ -88,7 +107,7 @@ async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any
     return file, name, module, function, node, source
 
 
-async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
+async def load_reward(call: Call, frame: dict[str, Any]) -> Reward:
     name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
     if wanted and wanted not in CONVENTIONS:
         raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")
@@ -104,19 +123,29 @@ async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
         signature = Signature.of_node(node)
     elif not signature.names and given and (inner := decorated(function)):
         signature = Signature.of(inner)
+    elif not signature.names and not wanted:  # as after `score = Logged(score)`
+        signature = next(
+            (one for one in map(Signature.of, layers_of(function)) if set(one.names) - {"self"}), signature
+        )
     if not wanted and swift.is_orm(function):
         wanted = "swift"
     if wanted == "swift" and isinstance(function, type):
         options = swift.constructor_arguments(function, options)
-    convention = wanted or convention_of(signature, source)
+    convention = wanted or convention_of(signature, wants_messages=mentions_messages(source))
     made = isinstance(function, type) or not convention and set(signature.names) <= set(options) | signature.optional
     if made:  # a class, or a function that returns the reward
         function, options = await call.run(function, **options), {}
         signature = Signature.of(function)
-        convention = wanted or convention_of(signature, source)
+    trainer = frame.get("trainer") or {}
+    under_trl = "parses_replies" in trainer and "completions" in signature.names
+    form = Form(function, signature.names, source, key=wanted or "", plug_in=under_trl)
+    convention = wanted or convention_of(signature, wants_messages=form.fixed == MESSAGES)
     if not convention and asks_for_episode(signature):
         convention = "plain"
-    if not convention and (hasattr(module, "REWARD_TYPE") or "'overall'" in source and "['response']" in source):
+    if not convention and hasattr(module, "REWARD_TYPE"):
+        convention = "easyr1"
+    looks_like_easyr1 = not convention and "'overall'" in source and "['response']" in source
+    if looks_like_easyr1:
         convention = "easyr1"
     if convention == "easyr1":
         check_easyr1(f"{short(file)}: {name}", module, signature, options)
@@ -126,9 +155,19 @@ async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
             "`response`, or set `convention`. With `plain`, the first parameter gets the reply and the second the correct answer; "
             f"the others are {', '.join(CONVENTIONS[1:])}. If another function is the reward, set `name`"
         )
-    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not any(isinstance(n, ast.Return) and n.value for n in ast.walk(node)):
+    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not any(
+        isinstance(n, ast.Return) and n.value for n in ast.walk(node)
+    ):
         raise Unsupported(f"{short(file)}:{node.lineno}: {name} returns no score: it has no `return` with a value")
-    return Reward(function, name, convention, signature, source, options, frame.get("trainer") or {}, module)
+    reward = Reward(function, name, convention, signature, source, options, trainer, module, form)
+    if looks_like_easyr1:
+        reward.warn(
+            "is called as in EasyR1 only because its code has the key 'overall'. Set reward.convention to easyr1"
+        )
+    if not given and not frame.get("name") and not re.search("score|reward", name, re.IGNORECASE):
+        for other in re.findall(r"^(?:async )?def (score|reward)\(", source, re.MULTILINE):
+            reward.warn(f"is taken for the reward only because it uses {other}. Set reward.name to one of the two")
+    return reward
 
 
 def decorated(function: object) -> object:
@@ -145,4 +184,6 @@ def check_easyr1(name: str, module: object, signature: Signature, options: dict[
         raise Unsupported(f"{name}: REWARD_TYPE is {kind!r}; it can be batch or sequential")
     missing = signature.missing({*signature.names[:1], *options, "pictures", *ASKED})
     if missing:
-        raise Unsupported(f"{name} needs {', '.join(missing)}. Set in reward.args what EasyR1 has in reward_function_kwargs")
+        raise Unsupported(
+            f"{name} needs {', '.join(missing)}. Set in reward.args what EasyR1 has in reward_function_kwargs"
+        )

@@ -9,10 +9,14 @@ import types
 from typing import Any
 
 from . import swift
+from .bodies import MESSAGES, TEXT
 from .calls import Call, Unsupported
-from .columns import with_images
+from .columns import has_images, with_images
+from .declarations import Guesses, bound_keywords
 from .files import Signature
-from .parts import ASKED, parts_of
+from .forms import OPPOSITE, WORDS, Form, hinted_form
+from .parts import ASKED, BY_NAME, ignores_keywords, parts_of
+from .reach import Reach
 from .results import (
     NoScore,
     as_json,
@@ -23,6 +27,7 @@ from .results import (
     split_result,
     text_of,
 )
+from .rules import Rules
 from .trainers import (
     easyr1_input,
     easyr1_type,
@@ -61,6 +66,7 @@ KNOWN.update(completions="trl", environments="trl")
 KNOWN["predicts ground_truths"] = "verl-batch"  # the first versions of EasyR1
 BATCH_NAMES = {"completion_ids", "answers", "infos", "states", "tasks"}  # unless another parameter gets one reply
 COLUMN_NAMES = {"completion", "output", "text", "result"}  # they get the reply only if no other parameter does
+FORMED_NAMES = {"completion", "completions", "prompt", "prompts", "state", "states"}  # they hold texts or messages
 FIRST_TWO = {
     "args sample": "slime",
     "args samples": "slime",
@@ -69,7 +75,7 @@ FIRST_TWO = {
 }
 
 
-def convention_of(signature: Signature, source: str) -> str | None:
+def convention_of(signature: Signature, *, wants_messages: bool) -> str | None:
     """Returns the convention that the parameters of a function belong to, or None."""
     names, first = set(signature.names), " ".join(signature.names[:2])
     if signature.names[:1] in (["reward_inputs"], ["reward_input"]):
@@ -82,7 +88,7 @@ def convention_of(signature: Signature, source: str) -> str | None:
         return "trl"
     if replies == signature.names[:1] and replies not in ([], ["completion"]):
         return "plain"
-    if "state" in names or ("completion" in names and (signature.keywords or reads_messages(source))):
+    if "state" in names or ("completion" in names and (signature.keywords or wants_messages)):
         return "verifiers"
     return "plain" if len(replies) == 1 or replies[1:] == ["output"] else None
 
@@ -91,11 +97,6 @@ def replies_of(signature: Signature) -> list[str]:
     """Returns the parameters that can be meant for the reply."""
     known = [name for name in signature.names if name in ANSWER_NAMES + TEXT_NAMES]
     return [name for name in known if name not in COLUMN_NAMES] or known
-
-
-def reads_messages(source: str) -> bool:
-    """Says whether a function reads messages, so that it must get no plain text. What a judge answers is none."""
-    return re.search(r"(?<!\['message'\])(\[|get\()'(content|role|tool_calls)'", source) is not None
 
 
 def uses(source: str, parameter: str) -> bool:
@@ -118,19 +119,20 @@ class Reward:
         options: Named,
         trainer: Named,
         module: object,
+        form: Form,
     ) -> None:
         self.function, self.name, self.convention, self.signature = function, name, convention, signature
-        self.options, self.reads_messages = options, reads_messages(source)
+        self.options = options
+        self.form = form
+        self.guesses = Guesses()
+        self.bound = bound_keywords(function)
         self.batch = convention in ("trl", "verl-batch", "openrlhf", "swift") or signature.names[:2] == [
             "args",
             "samples",
         ]
         self.batch |= convention == "easyr1" and easyr1_type(module, signature.names) == "batch"
         self.trainer = trainer
-        self.ids = convention in ("slime", "easyr1") or "_ids" in f"{signature}{source}"  # it reads token ids
-        # A function with **kwargs gets the output of a program only if it names it: it may pass them on to another one.
-        self.takes_output = "output" in signature.names or "'output'" in source
-        self.reads_agents = "agents" in signature.names or re.search(r"(\[|get\()'agents'", source) is not None
+        self.find_keys(source)
         needed = signature.missing(options)
         self.truths = [name for name in signature.names if name in TRUTH_NAMES and "verl" not in convention]
         self.reply: str | None = None
@@ -144,7 +146,6 @@ class Reward:
         if trainer.get("name") == "slime" and convention == "plain" and signature.names[:2] == ["response", "label"]:
             self.reply_text = self.slime_text  # the form of slime's rm_hub, where deepscaler looks for </think>
         self.reads_pictures = "pictures" in signature.names and "pictures" not in (self.reply, *self.truths, *options)
-        self.named = {*signature.names, *re.findall(r"'(\w+)'", source)}  # the columns that it may read by name
         self.reads_row = bool(
             signature.keywords or {"row", "state", "states"} & set(signature.names)
         ) or convention in ("slime", "rllm")
@@ -153,7 +154,7 @@ class Reward:
             self.only_columns = STAND_INS - set(needed) | signature.preset & set(self.truths)
         elif convention == "plain":
             self.only_columns = signature.preset & {*STAND_INS, *self.truths[1:]} - {self.reply}
-        self.truths = [name for name in self.truths if name not in self.only_columns]
+        self.truths = [name for name in self.truths if name not in self.only_columns | self.bound]
         # The parameter for the truth.
         self.answer = self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""
         self.needed_truths = [name for name in self.truths if name in needed]
@@ -181,12 +182,105 @@ class Reward:
             }
             offered = self.offered([nothing], [], [{}])
             self.columns = [name for name in needed if name not in offered]
+        if convention == "plain" or self.is_plain_but_for_form():
+            self.check_plain()
+
+    def find_keys(self, source: str) -> None:
+        """Finds what the function may read by a key of **kwargs, of `state` or of slime's metadata."""
+        names = self.signature.names
+        self.reads_keys = bool({"state", "states"} & set(names)) or (
+            self.signature.keywords and not ignores_keywords(self.function)
+        )
+        self.named = {*names, *re.findall(r"'(\w+)'", source)}  # the columns whose pictures it gets as images
+        self.keys: set[str] = set()  # the texts in all of its code, also in other modules
+        self.ids = self.convention in ("slime", "easyr1") or "_ids" in f"{self.signature}{source}"
+        if not Rules.before_declarations and (self.reads_keys or self.convention == "slime"):
+            self.keys = Reach(self.function, None).texts()
+            # These trainers always pass the token ids. Only code that provably ignores them saves that work.
+            self.ids |= self.convention in ("trl", "areal") or bool(self.keys & {"prompt_ids", "completion_ids"})
+        # A function with **kwargs gets the output of a program only if it names it: it may pass them on to another one.
+        self.takes_output = "output" in self.named | self.keys
+        self.reads_agents = "agents" in {*names, *self.keys} or re.search(r"(\[|get\()'agents'", source) is not None
+
+    def warn(self, text: str) -> None:
+        self.guesses.add(text and f"{self.name} {text}")
+
+    def has_forms(self) -> bool:
+        """Says whether the function can get its completion in either form."""
+        if self.convention == "plain":
+            return self.reply == "completion"
+        # The function of the plug-in for TRL makes TRL's own form for the user's functions.
+        return self.convention in BY_NAME and "_focus_replies" not in self.signature.names
+
+    def is_plain_but_for_form(self) -> bool:
+        return not self.form.key and convention_of(self.signature, wants_messages=False) == "plain"
+
+    def is_plain_but_for_keywords(self) -> bool:
+        names = self.signature.names
+        return self.convention == "verifiers" and not self.form.key and self.signature.keywords and "state" not in names
+
+    def check_plain(self) -> None:
+        """Warns at the start, because the form of such a function does not depend on the task."""
+        if self.has_forms():
+            self.warn(self.form.warning(TEXT if self.convention == "plain" else MESSAGES, TEXT))
+        elif self.reply and hinted_form(self.function, self.reply) == MESSAGES:
+            self.warn(f"gets a text in `{self.reply}`, against its type hint. `completion: list[dict]` gets messages")
+
+    def usual_form(self, sample: Sample) -> str:
+        """Returns the form of the convention. TRL passes a text for one reply to a prompt that is a text."""
+        is_text = self.convention == "plain" or sample.get("single") and not has_messages(sample["row"])
+        return TEXT if is_text else MESSAGES
+
+    def form_for(self, sample: Sample) -> str:
+        return TEXT if self.convention == "plain" else self.form.fixed or self.usual_form(sample)
+
+    def check_form(self, sample: Sample) -> None:
+        """Warns if the spelling of the function may have decided what it gets for this sample."""
+        if not self.has_forms() or FORMED_NAMES.isdisjoint([*self.signature.names, *self.keys]):
+            return
+        given, usual = self.form_for(sample), self.usual_form(sample)
+        if warning := self.form.warning(given, usual):
+            self.warn(warning)
+        elif not self.is_plain_but_for_keywords():
+            return
+        elif given == MESSAGES and self.form.is_open(given):
+            self.warn(
+                "gets messages only because it has **kwargs, as in verifiers. "
+                "Write the type hint `completion: list[dict]`, or `completion: str` for a text"
+            )
+        elif given == usual == TEXT and sample["text"].strip() != text_as("answer", sample).strip():
+            self.warn(
+                "gets the reply with its reasoning only because it has **kwargs, as in verifiers. "
+                "Set reward.text to reply, or to answer for the reply without its reasoning"
+            )
+
+    def check_keys(self, sample: Sample) -> None:
+        """Warns of the parts of a program's rollout that the function gets only because its code names them."""
+        if not self.reads_keys or self.convention == "slime":
+            return
+        for name, is_passed in (("output", self.takes_output), ("agents", self.reads_agents)):
+            if is_passed and name in sample and name not in (*self.signature.names, *sample["row"]):
+                self.warn(f"gets `{name}` only because its code has that word. Give it a parameter `{name}`")
+
+    async def try_form(self, call: Call, samples: list[Sample], which: str, step: int) -> Named:
+        """Scores samples again, in the "same" or the "other" form. It calls nothing if the form is settled."""
+        given = self.form_for(samples[0])
+        if not self.has_forms() or not self.form.is_open(given):
+            return {}
+        form = OPPOSITE[given] if which == "other" else given
+        if form != given:
+            samples = [{**sample, "form": form} for sample in samples]
+        calls = [samples] if self.batch else [[sample] for sample in samples]
+        scores = [score for some in calls for score in await self.score(call, some, [], step)]
+        return {"scores": scores, "form": WORDS[form], "declaration": self.form.declaration(form)}
 
     async def score(self, call: Call, samples: list[Sample], environments: list[Any], step: int) -> list[Named]:
         if not self.batch and len(samples) != 1:
             raise Unsupported(f"{self.name} takes one sample for each call, not {len(samples)}")
         for sample in samples:
             self.open_columns(sample)
+            self.check_form(sample)
+            self.check_keys(sample)
         notes: list[Named] = [{} for _ in samples]
         args, kwargs = self.arguments(samples, environments, notes, step)
         result = await call.run(self.function, *args, **kwargs)
@@ -200,6 +294,9 @@ class Reward:
         if not sample.get("row_pictures"):
             return
         row, texts = sample["row"], sample["row_pictures"] == "shown"
+        for name in self.keys.intersection(row).difference(self.signature.names) if self.reads_keys else ():
+            if has_images(row[name], texts=texts):
+                self.warn(f"gets images for the column {name} only if its own file names it. Give it that parameter")
         for name in self.named & row.keys():
             row[name] = with_images(name, row[name], texts=texts)
         if self.truths or self.needed_truths:
@@ -240,6 +337,8 @@ class Reward:
         offered = {**self.offered(samples, environments, notes), **self.options}
         if self.batch:
             offered["trainer_state"] = trainer_state(self.trainer, step, offered["trainer_state"])
+        for name in self.bound.difference(self.options):
+            offered.pop(name, None)
         return (), self.signature.accepted(offered)
 
     def asked(self, samples: list[dict[str, Any]]) -> dict[str, object]:
@@ -313,14 +412,26 @@ class Reward:
                 values[self.answer] = truth
             if self.reply:
                 values[self.reply] = text_as(self.reply_text, sample)
-        elif sample.get("single") and not self.reads_messages and not has_messages(row):  # TRL's rule for text prompts
-            values.update(prompt=prompt_text(sample), completion=text)
+        elif self.form_for(sample) == TEXT:
+            values.update(self.as_texts(sample, values["completion"]))
+        if "form" in sample:
+            values["completion"] = (
+                text_as("answer", sample) if sample["form"] == TEXT else messages_of(sample, parsed=False)
+            )
         if self.reply == "output" or "output" not in sample["row"]:
             values.update(self.output_of(sample))
         values.update(self.agents_of(sample))
         if self.convention not in ("plain", "areal") or "state" not in row:
             values["state"] = {**values, "trajectory": [], "metrics": {}}
         return values
+
+    def as_texts(self, sample: Sample, messages: list[Named]) -> Named:
+        """Returns the values that differ for a function that gets a text in place of these messages."""
+        if self.usual_form(sample) == TEXT:
+            return {"prompt": prompt_text(sample), "completion": sample["text"]}
+        if self.is_plain_but_for_keywords():  # **kwargs must not change what `completion: str` gets
+            return {"prompt": sample["row"].get("prompt", prompt_text(sample)), "completion": text_as("answer", sample)}
+        return {"completion": last_answer({"completion": messages})}
 
     def trl_parses(self, sample: dict[str, Any]) -> bool:
         """Says whether TRL takes the reasoning out of a single reply: it does with tools, and if the tokenizer brings a parser."""

@@ -1,9 +1,12 @@
 package engine
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"focus/env/reward"
 	"focus/internal/notice"
@@ -17,6 +20,9 @@ const (
 	firstGroups = 8
 	// shownEnd is how many characters of each end of a long text are shown.
 	shownEnd = 200
+	// triedRollouts is how many rollouts of a group are scored again in the other form, within trialTime.
+	triedRollouts = 4
+	trialTime     = 20 * time.Second
 )
 
 // RewardValues says what one reward has given to the rollouts of a group.
@@ -29,41 +35,69 @@ type RewardValues struct {
 	Works bool
 	Value float64
 	Text  string
+	// OtherForm is the result of [reward.Reward].OtherForm.
+	OtherForm string
 }
 
-// countValued counts a group, and returns the indexes of the rewards for which it is one of the first.
-func (s *source) countValued(t *search.Tree) (rewards []int) {
+// earlyReward is a reward for which a group is one of the first.
+type earlyReward struct {
+	index int
+	// constant says that all its groups so far have one value.
+	constant bool
+}
+
+// countValued counts a group, and returns the rewards for which it is one of the first.
+func (s *source) countValued(t *search.Tree) (rewards []earlyReward) {
 	for i, p := range s.Rewards {
-		if p.Input == nil || s.valuedGroups[i] >= firstGroups {
+		if p.Input == nil || s.valued[i].groups >= firstGroups {
 			continue
 		}
 		if v, _ := p.valuesIn(t, i); v.Rollouts > 0 {
-			s.valuedGroups[i]++
-			rewards = append(rewards, i)
+			s.valued[i].add(v)
+			rewards = append(rewards, earlyReward{index: i, constant: !s.valued[i].Works})
 		}
 	}
 	return rewards
 }
 
-// valuesOf returns what these rewards have given to a group. It can wait for a server that renders the chat template.
-func (s *source) valuesOf(t *search.Tree, rewards []int) (all []RewardValues) {
-	for _, i := range rewards {
-		p := s.Rewards[i]
-		v, first := p.valuesIn(t, i)
+// valuesOf returns what these rewards have given to a group. It can wait for a reward, and for a server that renders
+// the chat template.
+func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardValues) {
+	for _, r := range rewards {
+		p := s.Rewards[r.index]
+		v, first := p.valuesIn(t, r.index)
 		if !v.Works {
-			sample, err := s.scorer.sample(first)
+			sample, err := s.scorer.sample(first[0])
 			if err != nil {
 				continue // the group has its rewards, and a warning is no reason to lose it
 			}
 			v.Text = p.Input(s.scorer.samplesFor(p, []reward.Sample{sample})[0])
+		}
+		if r.constant && p.OtherForm != nil {
+			v.OtherForm = s.tryOtherForm(p, first)
 		}
 		all = append(all, v)
 	}
 	return all
 }
 
-// valuesIn reads one part of the rewards in a tree, and returns the first rollout that has a value.
-func (p Reward) valuesIn(t *search.Tree, part int) (v RewardValues, first rollout.State) {
+// tryOtherForm has a context of its own, because that of the engine ends before the last groups are written.
+func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
+	var samples []reward.Sample
+	for _, state := range states {
+		sample, err := s.scorer.sample(state)
+		if err != nil {
+			return ""
+		}
+		samples = append(samples, sample)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), trialTime)
+	defer cancel()
+	return p.OtherForm(ctx, s.scorer.samplesFor(p, samples))
+}
+
+// valuesIn reads one part of the rewards in a tree, and returns the first few rollouts that have a value.
+func (p Reward) valuesIn(t *search.Tree, part int) (v RewardValues, first []rollout.State) {
 	v = RewardValues{Reward: p.Name, Key: p.Text}
 	for n := range t.Leaves() {
 		if part >= len(n.State.Parts) {
@@ -74,7 +108,10 @@ func (p Reward) valuesIn(t *search.Tree, part int) (v RewardValues, first rollou
 			continue // a broken reward has a warning of its own
 		}
 		if v.Rollouts == 0 {
-			v.Value, first = *got.Value, n.State
+			v.Value = *got.Value
+		}
+		if len(first) < triedRollouts {
+			first = append(first, n.State)
 		}
 		v.Rollouts++
 		// If one agent wins what the other loses, all rollouts have the same value.
@@ -97,6 +134,18 @@ type watchedReward struct {
 	groups int
 }
 
+// add counts one more group.
+func (w *watchedReward) add(v RewardValues) {
+	w.groups++
+	if w.groups == 1 {
+		w.RewardValues = v
+		return
+	}
+	w.Rollouts += v.Rollouts
+	w.Works = w.Works || v.Works || v.Value != w.Value
+	w.OtherForm = cmp.Or(w.OtherForm, v.OtherForm)
+}
+
 // Add takes a group of the run.
 func (c *ConstantRewards) Add(g Group) {
 	c.mu.Lock()
@@ -106,9 +155,7 @@ func (c *ConstantRewards) Add(g Group) {
 		if at < 0 {
 			c.watched = append(c.watched, &watchedReward{RewardValues: v, source: g.Task.Source, task: g.Task.ID, groups: 1})
 		} else if w := c.watched[at]; w.groups < firstGroups {
-			w.groups++
-			w.Rollouts += v.Rollouts
-			w.Works = w.Works || v.Works || v.Value != w.Value
+			w.add(v)
 		}
 	}
 }
@@ -118,9 +165,10 @@ func (c *ConstantRewards) Warn(to *notice.Channel) {
 	c.warn(to, func(w *watchedReward) bool { return w.groups == firstGroups })
 }
 
-// WarnAtEnd is Warn for a run that has ended with fewer groups. A few tasks that all get 1 are just easy.
+// WarnAtEnd is Warn for a run that has ended with fewer groups. A few tasks that all get 1 are just easy,
+// unless the other form gives other values.
 func (c *ConstantRewards) WarnAtEnd(to *notice.Channel) {
-	c.warn(to, func(w *watchedReward) bool { return w.Rollouts > 1 && w.Value != 1 })
+	c.warn(to, func(w *watchedReward) bool { return w.Rollouts > 1 && (w.Value != 1 || w.OtherForm != "") })
 }
 
 func (c *ConstantRewards) warn(to *notice.Channel, due func(*watchedReward) bool) {
@@ -137,6 +185,9 @@ func (w *watchedReward) warning() string {
 	name, key := w.Reward, "reward.text"
 	if w.source != "" {
 		name += " of " + w.source
+	}
+	if w.OtherForm != "" {
+		return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts. %s", name, w.Value, w.Rollouts, w.OtherForm)
 	}
 	if w.Key != "" {
 		key += " (now " + w.Key + ")"

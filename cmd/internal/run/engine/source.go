@@ -86,8 +86,8 @@ type source struct {
 	breaker *Breaker[*active]
 	// lane lets fewer rollouts play at once when the host runs short, or when they cost each other attempts.
 	lane throttle.Lane
-	// valuedGroups counts the first groups of each reward; see [source.countValued].
-	valuedGroups []int
+	// valued has what each reward gave to its first groups; see [source.countValued].
+	valued []watchedReward
 	workingRewards
 }
 
@@ -105,7 +105,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 		scorer:  judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*active](c.GiveUp, before),
 
-		valuedGroups: make([]int, len(s.Rewards)),
+		valued: make([]watchedReward, len(s.Rewards)),
 	}
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
 	return out

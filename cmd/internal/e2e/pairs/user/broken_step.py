@@ -5,7 +5,10 @@ from step import Steps
 
 
 class BrokenStep(Steps):
+    add_get_reward = True
+
     def step(self, reply: str) -> tuple[object, float, bool, bool, dict[str, str]]:
+        assert callable(self.get_reward)  # a mention of it must change no reward
         if game.breaks_step(reply):
             raise KeyError(game.BUG)
         return super().step(reply)

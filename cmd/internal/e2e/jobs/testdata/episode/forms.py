@@ -18,11 +18,11 @@ def verl(data_source, solution_str, ground_truth, extra_info):
     return record("verl", solution_str, extra_info)
 
 
-def trl(prompts, completions, completion_ids, **columns):
+def trl(prompts, completions: list[list[dict]], completion_ids, **columns):
     return [record("trl", *one) for one in zip(prompts, completions, completion_ids, strict=True)]
 
 
-def verifiers(prompt, completion, state):
+def verifiers(prompt, completion: list[dict], state):
     return record("verifiers", prompt, completion, state["completion"])
 
 

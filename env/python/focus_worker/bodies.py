@@ -1,0 +1,255 @@
+"""Follows a completion through the source of a reward, to see whether it is used as a text or as messages.
+
+The result keeps the rewards of released jobs, and causes warnings. It can miss a use.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import textwrap
+import types
+from contextlib import suppress
+from typing import Any
+
+from .blame import is_library
+from .declarations import innermost, layers_of
+from .reach import Reach, attributes
+
+TEXT, MESSAGES = "text", "messages"
+# The depth of a value. An item of a list is one less.
+OTHER, MESSAGE, COMPLETION, BATCH = range(4)
+MOST_CALLS = 200
+TEXT_METHODS = set(dir(str)) - set(dir(list))
+TEXT_FUNCTIONS = {"loads", "safe_load", "literal_eval", "model_validate_json", "int", "float"}
+PATTERN_FUNCTIONS = {"search", "match", "fullmatch", "findall", "finditer", "sub"}
+SAME_ITEMS = {"list", "tuple", "reversed", "sorted", "iter", "filter", "deepcopy", "tqdm"}
+
+
+def definition_of(function: Any) -> Any:
+    """Returns the syntax tree of a function, or None if it has no source."""
+    with suppress(OSError, TypeError, SyntaxError):
+        source = inspect.getsource(function)
+        # A text of several lines in a method can begin at the margin, so the method cannot be dedented.
+        tree = ast.parse("if 1:\n" + textwrap.indent(source, " "))
+        kinds = ast.Lambda if function.__name__ == "<lambda>" else (ast.FunctionDef, ast.AsyncFunctionDef)
+        return next((node for node in ast.walk(tree) if isinstance(node, kinds)), None)
+    return None
+
+
+def forms_used(function: Any, parameter: str, depth: int) -> set[str]:
+    """Returns TEXT, MESSAGES, both or neither."""
+    trail = Trail(function)
+    with suppress(RecursionError):
+        trail.enter(function, [], {parameter: depth})
+    return trail.forms
+
+
+def ignores(function: Any, parameter: str) -> bool:
+    """Says whether the source of a function shows that it reads no completion. It may count them."""
+    node = definition_of(function) if inspect.isfunction(function) and innermost(function) is function else None
+    if node is None:
+        return False
+    tree = ast.parse(ast.unparse(node).replace("len(completions)", "len()"))
+    return not any(name_of(one) == parameter for one in ast.walk(tree))
+
+
+class Trail:
+    """What has been seen of one parameter, in all functions that get it."""
+
+    def __init__(self, root: Any) -> None:
+        self.home = str(getattr(innermost(root), "__module__", "")).partition(".")[0]
+        self.forms: set[str] = set()
+        self.calls = 0
+
+    def enter(self, called: Any, positional: list[int], named: dict[str, int]) -> int:
+        """Follows a call with arguments of these depths, and returns the depth of its result."""
+        layers = layers_of(called)
+        function = layers[-1]
+        if not inspect.isfunction(function):
+            return OTHER
+        if is_library(function.__code__.co_filename) and str(function.__module__).partition(".")[0] != self.home:
+            return OTHER
+        node = definition_of(function)
+        if node is None:
+            if Reach(function, None).texts() & {"content", "tool_calls"}:
+                self.forms.add(MESSAGES)
+            return OTHER
+        values = dict(function.__globals__)
+        for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
+            with suppress(ValueError):  # it has no value yet
+                values[name] = cell.cell_contents
+        owners = [one.__self__ for one in layers if inspect.ismethod(one)]
+        values.update(zip(function.__code__.co_varnames, owners))
+        return Body(self, values, {}).run(node, [OTHER] * len(owners) + positional, named)
+
+
+class Body(ast.NodeVisitor):
+    """Visits one function. Each visit returns the depth of the expression."""
+
+    def __init__(self, trail: Trail, values: dict[str, Any], depths: dict[str, int]) -> None:
+        self.trail = trail
+        self.values = values
+        self.depths = depths
+        self.returned = OTHER
+
+    def run(self, node: Any, positional: list[int], named: dict[str, int]) -> int:
+        self.trail.calls += 1
+        if self.trail.calls > MOST_CALLS:
+            return OTHER
+        names = [one.arg for one in node.args.posonlyargs + node.args.args]
+        self.depths.update({**dict.fromkeys(names, OTHER), **dict(zip(names, positional)), **named})
+        if isinstance(node, ast.Lambda):
+            return self.depth(node.body)
+        for statement in node.body:
+            self.visit(statement)
+        return self.returned
+
+    def depth(self, node: ast.AST | None) -> int:
+        return OTHER if node is None else max(OTHER, self.visit(node) or OTHER)
+
+    def bind(self, target: ast.AST, depth: int) -> None:
+        if isinstance(target, ast.Name):
+            self.depths[target.id] = depth
+        for item in getattr(target, "elts", ()):
+            self.bind(item, depth - 1)
+
+    def bind_items(self, target: ast.AST, source: ast.expr) -> None:
+        """Binds the variables of a loop."""
+        if isinstance(source, ast.Call) and isinstance(target, ast.Tuple):
+            sources = {"zip": source.args, "enumerate": [ast.Constant(0), *source.args]}.get(name_of(source.func))
+            if sources:
+                for item, one in zip(target.elts, sources):
+                    self.bind_items(item, one)
+                return
+        self.bind(target, self.depth(source) - 1)
+
+    def visit_Name(self, node: ast.Name) -> int:
+        return self.depths.get(node.id, OTHER)
+
+    def visit_Assign(self, node: Any) -> int:
+        depth = self.depth(node.value)
+        for target in getattr(node, "targets", None) or [node.target]:
+            self.bind(target, depth)
+        return depth
+
+    visit_AnnAssign = visit_NamedExpr = visit_Assign
+
+    def visit_Return(self, node: ast.Return) -> None:
+        self.returned = max(self.returned, self.depth(node.value))
+
+    def visit_FunctionDef(self, node: Any) -> None:
+        self.values[node.name] = node
+        self.follow(node, [], {})  # it can read the variables around it
+
+    visit_AsyncFunctionDef = visit_FunctionDef
+
+    def visit_If(self, node: ast.If) -> None:
+        self.visit(node.test)
+        before = self.depths
+        ends = []
+        for branch in (node.body, node.orelse):
+            self.depths = dict(before)
+            for statement in branch:
+                self.visit(statement)
+            ends.append(self.depths)
+        self.depths = {name: max(end.get(name, OTHER) for end in ends) for name in {*ends[0], *ends[1]}}
+
+    def visit_For(self, node: ast.For) -> None:
+        self.bind_items(node.target, node.iter)
+        for statement in node.body + node.orelse:
+            self.visit(statement)
+
+    def visit_ListComp(self, node: Any) -> int:
+        inner = Body(self.trail, self.values, dict(self.depths))
+        for loop in node.generators:
+            inner.bind_items(loop.target, loop.iter)
+            for condition in loop.ifs:
+                inner.visit(condition)
+        item = inner.depth(node.value if isinstance(node, ast.DictComp) else node.elt)
+        return item + 1 if item else OTHER
+
+    visit_GeneratorExp = visit_SetComp = visit_DictComp = visit_ListComp
+
+    def visit_IfExp(self, node: ast.IfExp) -> int:
+        self.visit(node.test)
+        return max(self.depth(node.body), self.depth(node.orelse))
+
+    def visit_BoolOp(self, node: ast.BoolOp) -> int:
+        return max(map(self.depth, node.values))
+
+    def visit_BinOp(self, node: ast.BinOp) -> int:
+        depth = max(self.depth(node.left), self.depth(node.right))
+        return depth if isinstance(node.op, ast.Add) else OTHER
+
+    def visit_Subscript(self, node: ast.Subscript) -> int:
+        depth = self.depth(node.value)
+        self.visit(node.slice)
+        if isinstance(node.slice, ast.Slice):
+            return depth
+        if depth == MESSAGE:
+            self.trail.forms.add(MESSAGES)
+        return depth - 1
+
+    def visit_Attribute(self, node: ast.Attribute) -> None:
+        depth = self.depth(node.value)
+        if depth == MESSAGE and node.attr in ("get", "items", "values"):
+            self.trail.forms.add(MESSAGES)
+        if depth == COMPLETION and node.attr in TEXT_METHODS:
+            self.trail.forms.add(TEXT)
+
+    def visit_Compare(self, node: ast.Compare) -> None:
+        sides = [node.left, *node.comparators]
+        depths = [self.depth(side) for side in sides]
+        if isinstance(node.ops[0], (ast.In, ast.NotIn)) and depths[:2] == [OTHER, COMPLETION]:
+            self.trail.forms.add(TEXT)
+        is_no_text = any(isinstance(side, ast.List) or ast.unparse(side) == "None" for side in sides)
+        if isinstance(node.ops[0], (ast.Eq, ast.NotEq)) and sorted(depths) == [OTHER, COMPLETION] and not is_no_text:
+            self.trail.forms.add(TEXT)
+
+    def visit_Call(self, node: ast.Call) -> int:
+        self.visit(node.func)
+        name = name_of(node.func)
+        positional = [self.depth(one) for one in node.args]
+        named = {one.arg or "": self.depth(one.value) for one in node.keywords}
+        if not any([*positional, *named.values()]):
+            return OTHER
+        if COMPLETION in positional:
+            self.note_call(name, node)
+        for i, argument in enumerate(node.args[:-1]):  # as in map(text_of, completions) or pool.submit(judge, one)
+            rest = [max(OTHER, depth - (name in ("map", "filter"))) for depth in positional[i + 1 :]]
+            self.follow(self.value_of(argument), rest, {})
+        if name in SAME_ITEMS or name == "next":
+            return max(positional, default=OTHER) - (name == "next")
+        return self.follow(self.value_of(node.func), positional, named)
+
+    def note_call(self, name: str, node: ast.Call) -> None:
+        """Notes what a function of a library expects of the completion that it gets."""
+        owner = self.value_of(node.func.value) if isinstance(node.func, ast.Attribute) else None
+        is_pattern = type(owner).__module__ == "re" or attributes(owner).get("__name__") == "re"
+        if name in TEXT_FUNCTIONS or name in PATTERN_FUNCTIONS and is_pattern:
+            self.trail.forms.add(TEXT)
+        if name == "apply_chat_template" or name == "isinstance" and "list" in ast.unparse(node.args[-1]):
+            self.trail.forms.add(MESSAGES)
+
+    def follow(self, called: Any, positional: list[int], named: dict[str, int]) -> int:
+        if isinstance(called, ast.AST):
+            return Body(self.trail, self.values, dict(self.depths)).run(called, positional, named)
+        return self.trail.enter(called, positional, named)
+
+    def value_of(self, node: ast.AST) -> Any:
+        """Returns what a name or an attribute stands for, or None. It runs no property."""
+        if isinstance(node, ast.Name):
+            return self.values.get(node.id)
+        if not isinstance(node, ast.Attribute):
+            return node if isinstance(node, ast.Lambda) else None
+        owner = self.value_of(node.value)
+        if owner is None:
+            return None
+        value = inspect.getattr_static(owner, node.attr, None)
+        is_method = isinstance(value, (types.FunctionType, staticmethod, classmethod))
+        return getattr(owner, node.attr) if is_method else value
+
+
+def name_of(node: ast.AST) -> str:
+    return str(getattr(node, "attr", None) or getattr(node, "id", ""))

@@ -1,0 +1,93 @@
+package python
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/env/internal/timelimit"
+	"focus/env/reward"
+	"focus/internal/notice"
+)
+
+// warnOfGuesses passes on the worker's warnings about what the code leaves undeclared.
+func (k *code) warnOfGuesses(kind notice.Code, guesses []string) {
+	for _, text := range guesses {
+		k.warn(kind, text, "%s", text)
+	}
+}
+
+// called is [reward.Reward].Called.
+func (s *scorer) called() string {
+	if strings.Contains(s.Parameters, "_focus_replies") {
+		return "" // the function belongs to the plug-in for TRL, and its user has not written it
+	}
+	text := fmt.Sprintf("%s: %s%s", s.path, s.Name, s.Parameters)
+	if s.Convention != "plain" {
+		text += ", called as in " + s.Convention
+	}
+	if s.ofProgram && s.Reply == outputName {
+		return text + "; it gets the output of the program"
+	}
+	return text + "; it gets " + s.Gets
+}
+
+// formTrial is what a function has given to some samples in one form.
+type formTrial struct {
+	Scores []score
+	// Form is "a text" or "messages", and Declaration is the type hint that asks for it.
+	Form, Declaration string
+}
+
+// values lists the scores. It returns "" unless all of them are numbers.
+func (t formTrial) values() string {
+	var all []string
+	for _, one := range t.Scores {
+		if one.Score == nil {
+			return ""
+		}
+		all = append(all, fmt.Sprintf("%g", *one.Score))
+	}
+	return strings.Join(all, ", ")
+}
+
+// otherForm is [reward.Reward].OtherForm.
+func (s *scorer) otherForm(ctx context.Context, samples []reward.Sample) string {
+	other := s.tryForm(ctx, samples, "other")
+	if other.values() == "" {
+		return ""
+	}
+	// A function that compares rollouts can give these few other values than it gave in their whole group.
+	same := s.tryForm(ctx, samples, "same")
+	if slices.Contains([]string{"", other.values()}, same.values()) {
+		return ""
+	}
+	return fmt.Sprintf("It gets %s, and so gives %s to some rollouts. With %s it gives them %s. For that form, write the type hint %s",
+		same.Form, same.values(), other.Form, other.values(), other.Declaration)
+}
+
+// tryForm scores samples for a warning. After an error it returns no scores: most functions raise one in the wrong form.
+func (s *scorer) tryForm(ctx context.Context, samples []reward.Sample, which string) formTrial {
+	f, err := s.frameOf(samples)
+	if err != nil {
+		return formTrial{}
+	}
+	f.Form = which
+	for i, one := range samples {
+		if !s.reads(partMessages) {
+			f.Samples[i].Completion = whole(one.Completion)
+			f.Samples[i].Around = nil
+			f.Samples[i].Text = one.Answer()
+		}
+	}
+	c, err := s.call(f, s.host.cfg.Limit, rowOf(samples[0].Task))
+	if err != nil {
+		return formTrial{}
+	}
+	var trial formTrial
+	if err := s.do(ctx, c, timelimit.Call{Tool: "form", Input: c.body}, &trial); err != nil {
+		return formTrial{}
+	}
+	return trial
+}

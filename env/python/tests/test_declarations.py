@@ -1,0 +1,159 @@
+"""What decides the form of a reward and the role of a method, and which warning says so."""
+
+from focus_worker.calls import Unsupported
+from played import Played, sample
+
+HELPERS = """
+import concurrent.futures, json, re
+def last(c): return c[-1]["content"]
+class Reader:
+    def last(self, c): return [m for m in c if m.get("role") == "assistant"][-1]["content"]
+reader = Reader()
+def either(c):
+    if isinstance(c, str):
+        c = [{"content": c.strip()}]
+    return "".join(m["content"] for m in c)
+"""
+GEM = '''
+class Env:
+    __module__ = "%s"
+    def spawn(self):
+        """Makes another one."""
+class Sudoku(Env):
+    def reset(self, seed=None): return "Rules.", {"suffix": "board 1"}
+    def step(self, action): return action, 1.0, False, False, {"suffix": "board 2"}
+'''
+
+
+def game(*methods):
+    lines = ["def reset(self): pass", "def get_reward(self): return 1", *methods]
+    return "import typing\nclass Game:\n" + "".join(f"    {line}\n" for line in lines)
+
+
+class Warned(Played):
+    def assert_warning(self, want):
+        self.assertIn(want, self.warnings)
+        self.assertEqual(bool(want), bool(self.warnings), self.warnings)
+
+
+class ReleasedTest(Warned):
+    """Release 0.5.0 gives each of these values too."""
+
+    def test_rewards(self):
+        imports = f"from {self.module(HELPERS)} import *\n"
+        for parameters, value, chat, warning in (
+            ("completions", "[c[0]['content'] == 'yes' for c in completions]", False, "completions: list[list[dict]]"),
+            ("completions", "[c[0]['content'] == 'yes' for c in completions]", True, ""),
+            ("completions", "[c == 'yes' for c in completions]", False, ""),
+            ("completions: list", "[c == 'yes' for c in completions]", False, ""),
+            ("completions: list[str]", "[c[0]['content'] == 'yes' for c in completions]", False, "although"),
+            ("completions: list[str]", "[last(c) == 'yes' for _, c in enumerate(completions)]", True, "although"),
+            ("completions: list[str]", "[t == 'yes' for t in map(reader.last, completions)]", True, "although"),
+            ("completions: list[str]", "[either(c) == 'yes' for c in completions]", True, "although"),
+            ("completions: list[str], prompts", "[m['role'] == 'user' for m in prompts[0]]", False, "although"),
+            ("completions: list[list[dict]]", "[bool(re.match('yes', c)) for c in completions]", False, "although"),
+            ("completions: list[list[dict]]", "[c == 'yes' for c in completions]", False, "although"),
+            ("completion", "completion[0]['content'] == 'yes'", True, "completion: list[dict]"),
+            ("completion: list", "completion.strip() == 'yes'", True, "although"),
+            ("completion: list, answer", "completion == answer", True, "although"),
+            ("completion: str, **more", "last(completion) == 'yes'", True, "although"),
+            ("completion, **more", "len(completion)", True, "**kwargs"),
+            ("response: list[dict]", "response == 'yes'", True, "against its type hint"),
+            ("one", "[{'overall': one[0]['response'] == 'yes'}]", True, "reward.convention"),
+        ):
+            with self.subTest(parameters, value=value):
+                source = f"{imports}def score({parameters}): return {value}"
+                self.assertEqual(self.scores(source, [sample("yes", chat=chat, answer="yes")]), [1])
+                self.assert_warning(warning)
+
+    def test_keywords_bring_the_reasoning(self):
+        source = "def score(completion: str, **more): return len(completion)"
+        self.assertEqual(self.scores(source, [sample("yes", reasoning="so")]), [5])
+        self.assert_warning("reward.text")
+        self.assertEqual(self.scores(source, [{**sample("yes", reasoning="so"), "chosen": "yes"}]), [3])
+        self.assert_warning("")
+
+    def test_a_key_or_a_trainer_comes_before_a_hint(self):
+        source = "def score(completions: list[str]): return [len(completions[0])]"
+        for keys, warning in (({"convention": "trl"}, "convention"), ({"trainer": {"parses_replies": 0}}, "trainer")):
+            self.assertEqual(self.scores(source, [sample("yes", chat=True)], **keys), [1])
+            self.assert_warning(warning)
+
+    def test_a_function_that_uses_the_reward(self):
+        source = "def score(response): return 1\ndef twice(response): return 2 * score(response)"
+        self.assertEqual(self.scores(source, [sample("yes")], name=None), [2])
+        self.assert_warning("reward.name")
+
+    def test_classes(self):
+        helper = "def hint(self): 'Helps.'"
+        for methods, tools, warning in (
+            (["def step(self, to): return to.upper()"], ["step"], "for a tool"),
+            (["def step(self, reply): return 'moved'"], ["step"], "for a tool"),
+            (["def step(self, reply) -> str: return reply"], ["step"], ""),
+            (["def step(self, metres: int): return metres"], ["step"], ""),
+            (["def step(self, to) -> str: return '', 0, True"], [], "against its type hint"),
+            (["def step(self, to): return '', self.get_reward(), True"], [], "add_get_reward"),
+            (["def step(self, to): return self.hint(), 0, True", helper], [], "tools = []"),
+            (["def step(self, to): return self.hint(), 0, True", helper, "tools = []"], [], ""),
+        ):
+            with self.subTest(methods):
+                self.assertEqual(self.play(game(*methods), "Game", {}, ["go"]), (1, tools))
+                self.assert_warning(warning)
+
+
+class ChangedTest(Warned):
+    """A new run gets the right value, and a run of release 0.5.0 keeps the one that it had."""
+
+    def test_rewards(self):
+        helpers = self.module("def ids(more): return len(more.get('completion_ids', []))")
+        role = "try: return [json.loads(c)['role'] for c in completions]\n except TypeError: return [0]"
+        for source, one, new, old in (
+            (f"def score(completions):\n {role}", sample('{"role": 1}'), 1, 0),
+            ("def score(completion: 'Optional[str]', **_): return len(completion)", sample("yes", chat=True), 3, 1),
+            ("def score(completion: 'List[Unknown]'): return len(completion)", sample("yes"), 1, 3),
+            ("score = functools.partial(lambda response, scale: scale, scale=2)", sample("", scale=5), 2, 5),
+            (f"def score(completions, **more): return [{helpers}.ids(more)]", sample(""), 1, 0),
+        ):
+            with self.subTest(source):
+                text = f"import functools, json, {helpers}\n{source}"
+                self.assertEqual(self.scores(text, [one]), [new])
+                self.assert_warning("")
+                self.assertEqual(self.scores(text, [one], before_declarations=True), [old])
+
+    def test_a_helper_reads_the_output_of_a_program(self):
+        helpers = self.module("def size(more): return len(more.get('output', ''))")
+        source = f"import {helpers}\ndef score(response, **more): return {helpers}.size(more)"
+        self.assertEqual(self.scores(source, [{**sample(""), "output": "four"}]), [4])
+        self.assert_warning("a parameter `output`")
+
+    def test_the_other_form_is_tried_only_where_it_can_help(self):
+        for value, want in (
+            ("len(completions)", None),
+            ("completions[0].count('s') + 1", 1),
+            ("'y' in completions[0]", None),
+        ):
+            self.load("reward", f"def score(completions): return [{value}]", "score")
+            answer = self.ask("score", samples=[sample("yes")], form="other")
+            self.assertEqual(answer.get("scores"), want and [{"score": want}], value)
+
+    def test_a_step_that_delegates(self):
+        for head in ("(self, reply)", "(self, to) -> typing.NamedTuple('Move', [(n, int) for n in 'abc'])"):
+            source = game(f"def step{head}: return tuple(['', 2, True])")
+            self.assertEqual(self.play(source, "Game", {}, ["go"]), (3, []))
+            self.assert_warning("")
+            self.assertEqual(self.play(source, "Game", {}, ["go"], before_declarations=True), (1, ["step"]))
+
+    def test_add_get_reward_is_true_or_false(self):
+        with self.assertRaisesRegex(Unsupported, "Game.add_get_reward is 'no'"):
+            self.load("environment", game("def step(self, reply): pass", "add_get_reward = 'no'"), "Game")
+
+    def test_gem(self):
+        moves = ["Good.", "See board 2"]
+        for module, is_old, tools, seen in (
+            ("gem.core", False, [], ["Rules.\nboard 1", "Good.\nboard 2", "See board 2"]),
+            ("gem.core", True, ["spawn"], ["Rules.", *moves]),
+            ("mine", False, ["spawn"], ["Rules.", *moves]),
+        ):
+            self.assertEqual(self.play(GEM % module, "Sudoku", {}, moves, before_declarations=is_old), (2, tools))
+            self.assertEqual([message["content"] for message in self.seen], seen)
+            self.assert_warning('info["suffix"]' if tools else "")
