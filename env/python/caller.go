@@ -1,6 +1,8 @@
 package python
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -10,13 +12,15 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidwall/gjson"
+
 	"focus/internal/notice"
 )
 
 const (
 	// objectPrefix begins the path of an object that the caller has, such as object:score.
 	objectPrefix = "object:"
-	// noLimit stands for the time limit of an object, which has none: its user may be in a debugger.
+	// noLimit stands for the time limit of an object if the job writes none: its user may be in a debugger.
 	noLimit = 7 * 24 * time.Hour
 )
 
@@ -32,11 +36,27 @@ func (h *Host) hostOf(path string) *Host {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.objects == nil {
-		h.objects = New(Config{Workers: 1, Limit: noLimit})
+		h.objects = New(Config{Workers: 1, Limit: h.objectLimit(h.asked.Limit)})
 		h.objects.job = h
 		h.apart = append(h.apart, h.objects)
 	}
 	return h.objects
+}
+
+// objectLimit returns the time limit of an object for which the job has written this one, or 0.
+func (h *Host) objectLimit(written time.Duration) time.Duration {
+	if h.job.BeforeDeclarations {
+		return noLimit
+	}
+	return cmp.Or(written, noLimit)
+}
+
+// origin returns the origin of a task for a frame. Only the caller needs it, to find its own values of the row.
+func (h *Host) origin(ofTask string) string {
+	if !h.inCaller() {
+		return ""
+	}
+	return ofTask
 }
 
 // inCaller reports whether h is the host of the objects.
@@ -58,10 +78,37 @@ func (k *code) checkObject() error {
 	if job.Caller == nil {
 		return fmt.Errorf("%s runs only in the Python process that has defined it. For workers on other machines and for the command line, put it into a file", k.path)
 	}
-	if job.asked.Limit != 0 || job.asked.Workers > 1 {
-		k.warn(notice.PythonObject, "keys", "python.limit and python.workers apply only to files. For a time limit or for several cores, put this code into a file")
+	if job.asked.Workers > 1 {
+		k.warn(notice.PythonObject, "keys", "python.workers applies only to files. For several cores, put this code into a file")
 	}
 	return nil
+}
+
+// blocksCaller reports whether the loaded code is an object none of whose calls can be ended.
+func (k *code) blocksCaller() bool { return k.host.inCaller() && !k.async && cap(k.threads) == 0 }
+
+// warnOfUnusedLimit warns if python.limit does nothing for the loaded code.
+func (k *code) warnOfUnusedLimit() {
+	if k.blocksCaller() && k.host.job.asked.Limit != 0 {
+		k.warn(notice.PythonObject, "limit", "python.limit cannot end a plain function in your process. For a time limit, make it async, or put it into a file")
+	}
+}
+
+// answeredInTime reports whether an object has answered within its limit by the caller's clock. Unlike that of
+// focus, this clock stands still during a step of the trainer.
+func (k *code) answeredInTime(out any, err error) bool {
+	step, isStep := out.(*stepped)
+	return k.host.inCaller() && err == nil && (!isStep || !step.LateScore)
+}
+
+// readCaller is [Host.answered] for the caller, which also names the calls that wait long.
+func (h *Host) readCaller(s *slot, p *process, line []byte) time.Duration {
+	if !bytes.HasPrefix(line, []byte(`{"waits":`)) {
+		return h.answered(s, p, line)
+	}
+	name := gjson.GetBytes(line, "waits").Str
+	h.job.warnings.WarnAbout(notice.ObjectWaits, name, "a call of "+name+" has waited for a minute. To end such calls sooner, set python.limit")
+	return 0
 }
 
 // checkReader refuses a reward that reads environments which are in another process.
@@ -97,7 +144,7 @@ func (h *Host) runCaller(s *slot) {
 		p := &process{}
 		p.attach(newConnection(conn), conn, conn)
 		if h.begin(s, p) {
-			p.lines(func(line []byte) time.Duration { return h.answered(s, p, line) })
+			p.lines(func(line []byte) time.Duration { return h.readCaller(s, p, line) })
 		}
 		p.Kill()
 		again = h.interrupted(s)

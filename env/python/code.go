@@ -139,6 +139,9 @@ func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out 
 		}
 	})
 	if errors.Is(gateErr, timelimit.ErrCrowded) {
+		if k.answeredInTime(out, err) {
+			return nil
+		}
 		k.warn(notice.PythonOverloaded, "crowded", "several calls reached their time limit together, so they are tried again with fewer at once. To avoid this, raise python.limit or lower run.concurrency")
 	}
 	// The error of the gate comes first. A call that may have been late only because of a queue must be tried

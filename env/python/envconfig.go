@@ -64,9 +64,6 @@ func (c EnvConfig) Validate() error {
 	if c.Path == "" {
 		errs = append(errs, errors.New("path: is missing: name your Python file, such as env.py"))
 	}
-	if isObject(c.Path) && c.Limits.CallTime != 0 {
-		errs = append(errs, fmt.Errorf("limits.call_time: %s runs in your Python process, where focus cannot end a call. For a time limit, put it into a file", c.Path))
-	}
 	if c.ResultBytes < 0 {
 		errs = append(errs, fmt.Errorf("result_bytes: %d is less than 0", c.ResultBytes))
 	}

@@ -47,6 +47,9 @@ type frame struct {
 	Modules map[string]string `json:"modules,omitempty"`
 	Input   json.RawMessage   `json:"input,omitempty"`
 
+	// Origin is that of the task whose row the frame has; see [Host.origin].
+	Origin string `json:"origin,omitempty"`
+
 	Later uint64 `json:"later,omitempty"`
 
 	Offset int `json:"offset"`
@@ -89,6 +92,7 @@ type sample struct {
 	Truncated   bool                         `json:"truncated,omitempty"`
 	Rendered    []string                     `json:"rendered,omitempty"`
 	TruthColumn string                       `json:"truth_column,omitempty"`
+	Origin      string                       `json:"origin,omitempty"`
 	PromptIDs   []rollout.TokenID            `json:"prompt_ids,omitempty"`
 	IDs         []rollout.TokenID            `json:"ids,omitempty"`
 	Row         json.RawMessage              `json:"row"`

@@ -33,7 +33,7 @@ func (e *event) events() (all []*event) {
 
 // opening returns the frame that opens a session.
 func opening(w *World, task rollout.Task) frame {
-	return frame{Op: "open", Fn: w.fn, Row: columns(task), Messages: whole(task.Messages), Seed: task.Seed}
+	return frame{Op: "open", Fn: w.fn, Row: columns(task), Origin: w.host.origin(task.Origin), Messages: whole(task.Messages), Seed: task.Seed}
 }
 
 // frameOf returns the frame that repeats an event.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"strings"
+	"time"
 
 	"focus/env/internal/timelimit"
 	"focus/rollout"
@@ -14,8 +15,9 @@ import (
 // Method is a user's context manager, search, estimator or value function in the workers. This package only carries
 // its frames, whose contents are private to the program.
 type Method struct {
-	code *code
-	fn   string
+	code  *code
+	fn    string
+	limit time.Duration
 	// hasOwnLimit says that its section has the key limit.
 	hasOwnLimit bool
 }
@@ -29,6 +31,8 @@ type MethodConfig struct {
 	Modules map[string]string
 	// Apart gives the method so many Workers of its own, with their own Limit. With none it uses those of the host.
 	Apart Config
+	// WrittenLimit is the Limit of Apart without a default. An object has no other.
+	WrittenLimit time.Duration
 }
 
 // Method loads a method in all workers, and returns what they say about it.
@@ -38,12 +42,20 @@ func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMes
 	}
 	m := &Method{code: h.code(c.Section, c.Path, 0, Outages{}), fn: h.name(c.Section)}
 	m.code.hasNoThreads = true
+	m.limit = m.code.host.cfg.Limit
+	if c.Apart.Workers > 0 { // an object stays in the caller, but has the limit of its section
+		m.limit = h.objectLimit(c.WrittenLimit)
+		m.hasOwnLimit = true
+	}
 	var loaded struct {
 		Async bool
 		About json.RawMessage
 	}
 	err := m.code.load(ctx, frame{Fn: m.fn, Kind: "method", Convention: c.Section, Name: c.Name, Args: c.Args, Modules: c.Modules}, &loaded)
 	m.code.async = loaded.Async
+	if err == nil {
+		m.code.warnOfUnusedLimit()
+	}
 	return m, loaded.About, err
 }
 
@@ -82,6 +94,8 @@ type MethodCall struct {
 	Task  *rollout.Task
 	Seed  int64
 	Input json.RawMessage
+	// Origin is that of the task whose row is in Input. Default: that of Task.
+	Origin string
 }
 
 // Call sends a frame, and decodes its answer into out.
@@ -107,7 +121,11 @@ func (m *Method) Post(mc MethodCall) {
 
 func (m *Method) call(mc MethodCall) (*call, error) {
 	h := m.code.host
-	c, err := m.code.call(frame{Op: mc.Op, Fn: m.fn, Session: mc.Session, Seed: mc.Seed, Input: mc.Input}, h.cfg.Limit, m.code.path)
+	if mc.Origin == "" && mc.Task != nil {
+		mc.Origin = mc.Task.Origin
+	}
+	f := frame{Op: mc.Op, Fn: m.fn, Session: mc.Session, Seed: mc.Seed, Input: mc.Input, Origin: h.origin(mc.Origin)}
+	c, err := m.code.call(f, m.limit, m.code.path)
 	if err == nil && mc.Task != nil {
 		c.home = h.homeOf(*mc.Task)
 	}

@@ -47,9 +47,14 @@ type returned struct {
 // Start calls the function with those of the arguments that it has, in the worker that plays fewest rollouts.
 // limit is the longest time for which the function may keep its worker busy.
 func (p *Program) Start(ctx context.Context, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
+	return p.StartAt(ctx, "", args, seed, limit)
+}
+
+// StartAt is [Program.Start] with the origin of the task, by which an object gets the caller's own values of the row.
+func (p *Program) StartAt(ctx context.Context, origin string, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
 	h := p.code.host
 	one := &Playing{code: p.code, name: h.name("play"), result: h.expect(), returned: &returned{}}
-	err := one.send(ctx, frame{Op: "play", Fn: p.fn, Args: args, Seed: seed, Later: one.result.id}, limit, &struct{}{})
+	err := one.send(ctx, frame{Op: "play", Fn: p.fn, Args: args, Origin: h.origin(origin), Seed: seed, Later: one.result.id}, limit, &struct{}{})
 	if err != nil {
 		one.cancel(ctx)
 		h.mu.Lock()

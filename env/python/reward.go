@@ -117,6 +117,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 		return reward.Reward{}, err
 	}
 	s.async = s.Async
+	s.warnOfUnusedLimit()
 	if !s.Async && c.Threads == 0 && !s.Sessions {
 		s.turn = make(chan struct{}, 2*ahead*s.host.cfg.Workers)
 	}
@@ -269,6 +270,7 @@ func (s *scorer) frameOf(samples []reward.Sample) (frame, error) {
 			Single: one.Single, MultiTurn: one.MultiTurn, Tools: hasTools(one),
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one), Agents: s.agentsOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
+			Origin: s.host.origin(one.Task.Origin),
 		}
 		s.addParts(&f.Samples[i], one)
 		s.prepareRow(&f.Samples[i], one.Task)

@@ -135,6 +135,10 @@ func (w *World) probe(ctx context.Context) (err error) {
 	}
 	w.host.expectClose(w.limit)
 	w.async = w.loaded.Async
+	if w.blocksCaller() && w.cfg.Limits.CallTime != 0 {
+		return fmt.Errorf("limits.call_time: %s runs in your Python process, where focus cannot end a plain function. For a time limit, make it async, or put it into a file", w.cfg.Path)
+	}
+	w.warnOfUnusedLimit()
 	w.describe()
 	limits := w.cfg.Limits
 	limits.CallTime = timelimit.Own

@@ -275,7 +275,7 @@ func (o jobOptions) evaluate(ctx context.Context, r *job.Registry, file string, 
 		rollouts: cmp.Or(asked.Rollouts, 4),
 		quiet:    true,
 	}
-	err = job.WithRows(asked.Rows, func(path string) error {
+	err = job.WithRows(asked.Rows, asked.Call, func(path string) error {
 		flags.trained = o.set
 		flags.set = asked.Set
 		flags.countGiven = asked.Count != 0

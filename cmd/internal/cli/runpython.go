@@ -36,6 +36,8 @@ type pythonRun struct {
 		Parent int
 		// Caller is the file descriptor for the calls of its objects, or 0.
 		Caller uintptr
+		// Converted has the warnings about the columns of tasks from Python.
+		Converted []string
 	}
 }
 
@@ -101,6 +103,7 @@ func (p pythonRun) playIn(ctx context.Context, dir string) error {
 	plan.Caller = p.caller
 	plan.FixedVariables = p.Out == "" // nobody has asked for this run, so a new one is better than mixed rewards
 	plan.Warnings.Listen(func(w notice.Warning) { p.events.say("warning", w.String()) })
+	plan.Warnings.WarnEach(notice.TaskValues, p.request.Converted...)
 	o := job.Options{Out: dir, Resume: !p.Replace, Replace: p.Replace, Reuse: p.Reuse, Stop: ctx.Done(), ChecksComplete: true}
 	if !p.quiet {
 		plan.Notice = p.events

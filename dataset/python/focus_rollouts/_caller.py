@@ -1,6 +1,7 @@
 """Runs the objects of all jobs of this process, in a thread that waits for a job.
 
 They run at no other time, so they never meet the trainer's own code. The main thread comes first, because only it can set signals.
+Once an `AsyncJob` has a coroutine to run, its connection moves into the caller's loop; see `_shared_loop`.
 """
 
 from __future__ import annotations
@@ -21,7 +22,9 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, TypeVar
 
 from ._guests import Connection
+from ._shared_loop import SharedLoop, in_object, outside_of_loop
 from ._signals import Handlers
+from ._tasks import Tables
 
 T = TypeVar("T")
 
@@ -33,8 +36,15 @@ _SIZE_DIGITS = 16
 class Link:
     """The socket over which one process of focus opens connections. That process inherits `fd`."""
 
-    def __init__(self, objects: Mapping[str, object]) -> None:
+    def __init__(self, objects: Mapping[str, object], tables: Tables) -> None:
         self.objects = objects
+        self.tables = tables
+        # Coroutines that have run in our loop stay there, because their clients now belong to it.
+        self.uses_our_loop = False
+        self.awaited_in: list[asyncio.AbstractEventLoop] = []  # one entry for each call of AsyncJob
+        self.shared: dict[Connection, SharedLoop] = {}
+        self.interruption: BaseException | None = None  # for such a call to raise
+        self._blocked: list[int] = []  # the threads within `blocking`
         self.socket, self._theirs = socket.socketpair()
         self.fd = self._theirs.fileno()
         self.connections: list[Connection] = []
@@ -64,11 +74,87 @@ class Link:
     def accept(self) -> None:
         size, fds, _, _ = socket.recv_fds(self.socket, _SIZE_DIGITS, 1)
         if fds:
-            self.connections.append(Connection(fds[0], int(size), self.objects))
+            self.connections.append(Connection(fds[0], int(size), self.objects, self._prepare))
         elif size:
             raise OSError("the job cannot reach your objects, because this process has too many open files")
         else:
             self.drop()
+
+    def _prepare(self, worker: Any) -> None:
+        if hasattr(worker, "settle"):  # `program=` can name an older build
+            worker.values_at = self.tables.values_at
+            worker.knows_loop = self.uses_our_loop
+
+    @contextlib.contextmanager
+    def blocking(self) -> Iterator[None]:
+        """Marks a wait that needs the objects, and that no loop of the caller serves."""
+        try:
+            self._blocked.append(threading.get_ident())
+            yield
+        finally:
+            self._blocked.remove(threading.get_ident())
+
+    def without_loop(self) -> list[Connection]:
+        """Returns the connections whose first coroutine waits to be given a loop."""
+        return [
+            connection
+            for connection in list(self.connections)
+            if getattr(connection.worker, "held", None) and not connection.dropped and connection not in self.shared
+        ]
+
+    def give_loops(self) -> None:
+        """Gives them the loop of whoever waits for this job."""
+        if self._blocked:  # the caller's loop may stand, so focus must make the calls there again
+            for connection in list(self.shared):
+                connection.drop()
+        for connection in self.without_loop():
+            loops = set(self.awaited_in)
+            if self.uses_our_loop or self._blocked or len(loops) > 1:
+                self.uses_our_loop = True
+                contextvars.copy_context().run(connection.worker.settle, self._server.loop)
+            elif loops:
+                self.shared[connection] = SharedLoop(
+                    connection, loops.pop(), lambda: bool(self.awaited_in), self.interrupt
+                )
+
+    def shared_with(self, loop: asyncio.AbstractEventLoop) -> list[SharedLoop]:
+        return [shared for shared in list(self.shared.values()) if shared.loop is loop]
+
+    @contextlib.contextmanager
+    def awaited(self, loop: asyncio.AbstractEventLoop) -> Iterator[None]:
+        """Marks a call of AsyncJob."""
+        try:
+            self.awaited_in.append(loop)
+            for connection, shared in list(self.shared.items()):
+                if shared.loop is loop:
+                    shared.look()
+                else:  # that loop may never run again
+                    connection.drop()
+            yield
+        finally:
+            self.awaited_in.remove(loop)
+            self.interruption = None
+            for shared in self.shared_with(loop):
+                shared.look()
+
+    def interrupt(self, error: BaseException) -> None:
+        """Is `_Server.interrupt` for the connections in the caller's loop."""
+        for connection in list(self.shared):
+            connection.drop()
+        if self.awaited_in:
+            self.interruption = self.interruption or error
+        elif loop := asyncio._get_running_loop():
+            loop.call_soon(_raise, error)
+
+    def oldest_call(self) -> str:
+        """Returns a sentence about the call that has waited longest, or an empty text."""
+        workers = [one.worker for one in list(self.connections) if hasattr(one.worker, "open_calls")]
+        seconds, name = max((call for worker in workers for call in worker.open_calls()), default=(0, ""))
+        return name and f"The oldest open call is {name}, which has waited for {max(seconds, 0):.0f} s"
+
+
+def _raise(error: BaseException) -> None:
+    raise error
 
 
 class _Loop(asyncio.SelectorEventLoop):
@@ -95,14 +181,17 @@ class _Server:
         self._idle_since = time.monotonic()
         self._interruption: BaseException | None = None
         self._handlers = Handlers()
+        self._watched: list[Link] = []
+        self._watch = contextlib.ExitStack()
 
     @functools.cached_property
     def loop(self) -> _Loop:
-        """The one loop of all jobs, because a client or a semaphore belongs to the loop in which it was first used."""
+        """The one loop of all blocking calls, because a client or a semaphore belongs to the loop in which it was first used."""
         return _Loop()
 
     def connections(self) -> list[Connection]:
-        return [connection for link in list(self.links) for connection in list(link.connections)]
+        """Returns those that are not in a loop of the caller."""
+        return [one for link in list(self.links) for one in list(link.connections) if one not in link.shared]
 
     def workers(self) -> list[Any]:
         return [connection.worker for connection in self.connections() if connection.worker]
@@ -114,6 +203,29 @@ class _Server:
             yield
         finally:
             self._waiting.remove(threading.current_thread())
+
+    @contextlib.contextmanager
+    def watching_signals(self, link: Link) -> Iterator[None]:
+        """Tells a link what a signal handler raises in the caller's loop. These blocks can end in any order."""
+        if threading.current_thread() is not threading.main_thread():
+            yield
+            return
+        try:
+            self._watched.append(link)
+            if len(self._watched) == 1:
+                handlers = Handlers()
+                handlers.note = self._interrupt_watched
+                self._watch.enter_context(handlers.installed())
+            yield
+        finally:
+            self._watched.remove(link)
+            if not self._watched:
+                self._watch.close()
+
+    def _interrupt_watched(self, error: BaseException) -> None:
+        for link in self._watched:
+            if link.shared:
+                link.interrupt(error)
 
     def _excuse(self, seconds: float) -> None:
         self.loop.stood += seconds
@@ -134,7 +246,7 @@ class _Server:
                 return None
             try:
                 self._begin(handlers)
-                with _outside_of_loop():
+                with outside_of_loop():
                     return self._interruptibly(work)
             finally:
                 self._leave()
@@ -173,21 +285,29 @@ class _Server:
         if self._interruption:
             raise self._interruption
 
-    def tidy(self) -> None:
+    def tidy(self, free: asyncio.AbstractEventLoop | None = None) -> None:
+        """Closes the connections that were dropped. free is a loop of this thread that the wait does not block."""
         for link in list(self.links):
             has_ended = link.dropped
             for connection in [one for one in link.connections if one.dropped or has_ended]:
+                if shared := link.shared.get(connection):
+                    if shared.closes_itself(free):
+                        continue
+                    shared.stop_reading()
+                    del link.shared[connection]
                 link.connections.remove(connection)
-                contextvars.copy_context().run(connection.close)
+                contextvars.copy_context().run(connection.close, self.loop)
                 self.check()
-            if has_ended:
+            if has_ended and not link.connections:
                 self.links.remove(link)
                 link.socket.close()
 
-    def turn(self, wake: list[int], seconds: float) -> list[int]:
+    def turn(self, wake: list[int], seconds: float, free: asyncio.AbstractEventLoop | None = None) -> list[int]:
         """Runs async code until something can be read, answers what has come, and returns what could be read."""
-        self.tidy()
-        links = {link.socket.fileno(): link for link in list(self.links)}
+        self.tidy(free)
+        links = {link.socket.fileno(): link for link in list(self.links) if not link.dropped}
+        for link in links.values():
+            link.give_loops()
         connections = {connection.socket.fileno(): connection for connection in self.connections()}
         fds = [*wake, *links, *connections]
         if self.chores:
@@ -250,7 +370,7 @@ os.register_at_fork(after_in_child=_forget_jobs)
 
 def is_in_object() -> bool:
     """Says whether a job has called the code that runs now."""
-    return _server.thread == threading.get_ident()
+    return _server.thread == threading.get_ident() or getattr(in_object, "depth", 0) > 0
 
 
 @contextlib.contextmanager
@@ -276,9 +396,21 @@ def wait(readable: Any, timeout: float | None = None) -> bool:
     return bool(_readable(wake, 0))
 
 
+def wait_without_loop(link: Link, readable: Any, _: float | None = None) -> bool:
+    """Is `wait`, but returns False as soon as a coroutine of the link would have to run."""
+    wake = [readable.fileno()]
+    _serve_until(lambda: bool(_readable(wake, 0) or link.without_loop()), wake, _TURN)
+    return bool(_readable(wake, 0))
+
+
+def wait_until(done: Callable[[], bool]) -> None:
+    """Runs objects until another thread has made a condition true."""
+    _serve_until(done, [], _GLANCE)
+
+
 def wait_for(futures: Collection[concurrent.futures.Future[Any]]) -> None:
     """Runs objects until other threads have done their work. Start those within `waiting`."""
-    _serve_until(lambda: all(future.done() for future in futures), [], _GLANCE)
+    wait_until(lambda: all(future.done() for future in futures))
 
 
 def waiting() -> contextlib.AbstractContextManager[None]:
@@ -286,17 +418,27 @@ def waiting() -> contextlib.AbstractContextManager[None]:
     return _server.waiting()
 
 
-async def wait_in_loop(start: Callable[[], concurrent.futures.Future[T]]) -> T:
+async def wait_in_loop(start: Callable[[], concurrent.futures.Future[T]], link: Link | None) -> T:
     """Starts work in another thread and returns its result. Meanwhile objects run in turns with the other tasks of the running loop."""
     if not _server.links:
         return await asyncio.wrap_future(start())
-    with _server.waiting():
+    loop = asyncio.get_running_loop()
+    with _server.waiting(), contextlib.ExitStack() as marks:
+        if link:
+            marks.enter_context(link.awaited(loop))
+            marks.enter_context(_server.watching_signals(link))
         future = asyncio.wrap_future(start())
         try:
             while not future.done():
-                worked = _server.serve(lambda: _server.turn([], 0))
-                await asyncio.wait([future], timeout=0 if worked else _GLANCE)
-            _server.serve(_server.tidy)  # the work may have closed a link
+                worked = _server.serve(lambda: _server.turn([], 0, loop))
+                # The loop itself reads a shared connection.
+                pause = _GLANCE if _server.connections() or _server.chores else _TURN
+                await asyncio.wait([future], timeout=0 if worked else pause)
+                if link and link.interruption:
+                    raise link.interruption
+            for shared in link.shared_with(loop) if link else ():
+                await shared.finish()
+            _server.serve(lambda: _server.tidy(loop))  # the work may have closed a link
             return future.result()
         finally:
             future.cancel()
@@ -319,19 +461,3 @@ def _readable(fds: list[int], seconds: float) -> list[int]:
     for fd in fds:
         poll.register(fd, select.POLLIN)
     return [fd for fd, _ in poll.poll(seconds * 1000)]
-
-
-@contextlib.contextmanager
-def _outside_of_loop() -> Iterator[None]:
-    """Hides the event loop of this thread, such as that of a notebook. Then ours can run, and an object can call asyncio.run."""
-    loop = asyncio._get_running_loop()
-    task = asyncio.current_task() if loop else None
-    if loop and task:
-        asyncio._leave_task(loop, task)
-    asyncio._set_running_loop(None)
-    try:
-        yield
-    finally:
-        asyncio._set_running_loop(loop)
-        if loop and task:
-            asyncio._enter_task(loop, task)

@@ -23,13 +23,17 @@ _numbers = itertools.count(1)
 class Connection:
     """One connection of focus, with a worker of its own. So no job sees the sessions or the errors of another."""
 
-    def __init__(self, fd: int, size: int, objects: Mapping[str, object]) -> None:
+    def __init__(self, fd: int, size: int, objects: Mapping[str, object], prepare: Callable[[Any], None]) -> None:
+        """prepare gets the worker before its first frame."""
         self.socket = socket.socket(fileno=fd)
         self.socket.setblocking(True)
         self.socket.set_inheritable(False)
         self.objects = objects
         self.worker: Any = None
-        self.dropped = False
+        self.dropped = self.closed = False
+        self.on_drop: Callable[[], None] = lambda: None
+        self.is_cancelled: Callable[[], bool] = lambda: False
+        self._prepare = prepare
         self._witness = Witness()
         self._size = size
         self._source = bytearray()
@@ -52,9 +56,10 @@ class Connection:
                 self.worker = self._package.guest().Guest(
                     self.socket.fileno(), self.objects, loop, interrupt, self._check
                 )
+                self._prepare(self.worker)
 
     def _check(self) -> None:
-        if not self.dropped and not self._witness.is_alive():
+        if not self.dropped and (self.is_cancelled() or not self._witness.is_alive()):
             self.drop()
 
     def drop(self) -> None:
@@ -64,19 +69,29 @@ class Connection:
             self.worker.silence()
         with contextlib.suppress(OSError):  # focus has ended it already
             self.socket.shutdown(socket.SHUT_RDWR)
+        self.on_drop()
 
-    def close(self) -> None:
-        """Closes the environments that are still open."""
+    def close(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Closes the environments that are still open, in a loop that does not run."""
+        if self.closed:
+            return
         try:
+            if hasattr(self.worker, "settle"):  # that of an older build has no other loop
+                self.worker.settle(loop)
             if self.worker:
                 self.worker.close_all()
         finally:
-            self.socket.close()
-            self._witness.close()
-            if self.worker:
-                self.worker.leave()
-            if self._package:
-                self._package.remove()
+            self.release()
+
+    def release(self) -> None:
+        """Frees the socket and the worker."""
+        self.socket.close()
+        self._witness.close()
+        if self.worker:
+            self.worker.leave()
+        if self._package:
+            self._package.remove()
+        self.closed = True
 
 
 class _Build:

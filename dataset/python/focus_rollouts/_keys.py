@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import dataclasses
 import itertools
 import json
 import os
+import pathlib
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from . import _tasks, _wire
@@ -44,6 +46,7 @@ class Keys:
         self.file = os.devnull
         self.settings: list[str] = []
         self.objects: dict[str, object] = {}
+        self.tables = _tasks.Tables()
         keys = dict(keywords or {})
         if isinstance(job, Keys):
             vars(self).update({name: copy.copy(value) for name, value in vars(job).items()})
@@ -66,10 +69,21 @@ class Keys:
             for key, value in _with_tools(settings).items()
         ]
 
+    def converted(self, tables: Iterable[_tasks.Table]) -> list[str]:
+        """Returns the warnings about the columns that the job's Python code gets in another form."""
+        written = " ".join(self.settings)
+        with contextlib.suppress(OSError):  # focus reports that
+            if os.path.isfile(self.file):  # a pipe can be read only once
+                written += " " + pathlib.Path(self.file).read_text(errors="replace")
+        has_files = bool(re.search(r"\.py\b", written))
+        return [text for one in tables for text in one.warnings(has_objects=bool(self.objects), has_files=has_files)]
+
     def _plain(self, key: str, value: Any) -> Any:
         place = re.sub(r"\.\d+|\[\d+\]", "", key)
         if (tasks := _TASKS.fullmatch(place)) and _tasks.are_rows(value):
-            path = _tasks.store(value)
+            table = _tasks.Table()
+            path = _tasks.store(value, table)
+            self.tables[os.path.basename(path)] = table
             return path if tasks["path"] else {"path": path}
         code = _CODE.fullmatch(place)
         if code and code[2] == "env" and isinstance(value, (list, tuple)):

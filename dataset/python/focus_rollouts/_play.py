@@ -99,13 +99,16 @@ def play(
 
 @contextlib.contextmanager
 def _running(command: list[str], given: _keys.Keys, stderr: IO[bytes]) -> Iterator[subprocess.Popen[bytes]]:
-    link = _caller.Link(given.objects) if given.objects else None
+    link = _caller.Link(given.objects, given.tables) if given.objects else None
+    if link:
+        link.uses_our_loop = True
     process = None
     try:
         with tempfile.TemporaryFile(
             "w+"
         ) as request:  # on the command line, all users of the machine would see its secrets
-            json.dump({"set": given.settings, "parent": os.getpid(), "caller": link.fd if link else 0}, request)
+            asked = {"set": given.settings, "parent": os.getpid(), "caller": link.fd if link else 0}
+            json.dump(asked | {"converted": given.converted(given.tables.values())}, request)
             request.seek(0)
             process = subprocess.Popen(
                 command,

@@ -1,4 +1,4 @@
-"""Turns tasks that are Python objects into a file for `tasks.path`.
+"""Reads tasks that are Python objects: into a file for `tasks.path`, or into the rows of one call.
 
 The file is named by its content, and is in a temporary folder that only this user can read. A process holds a shared
 lock on its files until it ends. Files without a lock are deleted, so those of a killed process do not pile up.
@@ -10,6 +10,7 @@ import atexit
 import contextlib
 import glob
 import hashlib
+import itertools
 import json
 import os
 import pathlib
@@ -22,29 +23,113 @@ from typing import IO, Any
 
 import pyarrow as pa
 
-from ._wire import JobError, plain
+from ._values import SCALARS, Column
+from ._wire import JobError
 
 _DATA_ENDING = r"\.(jsonl?|ndjson|csv|tsv|parquet|arrow)(\.gz|\.zst)?"
 
 _held: dict[pathlib.Path, IO[bytes]] = {}
 
 
+class BadRows(JobError, TypeError):
+    """Rows cannot be read. Callers of `Job.play` catch a TypeError, and those of `Job` a JobError."""
+
+
+class Table:
+    """Reads one set of rows, and keeps the values that differ from their JSON."""
+
+    def __init__(self) -> None:
+        self.own: dict[int, dict[str, Any]] = {}  # by the line, from 1
+        self._columns: dict[str, Column] = {}
+        self._index: list[str] = []
+
+    def read(self, rows: Any) -> Iterator[dict[str, Any]]:
+        """Yields each row for `json.dumps`."""
+        _check_form(rows)
+        if _is(rows, "pandas", "DataFrame"):
+            self._index = [str(name) for name in rows.index.names if name is not None and name not in rows.columns]
+        for index, record in enumerate(_of_table(rows)):
+            row = _as_dict(record, index)
+            for name, value in row.items():
+                if type(value) not in SCALARS:
+                    row[name] = self._convert(index, str(name), value)
+            yield row
+
+    def _convert(self, index: int, name: str, value: Any) -> Any:
+        if name not in self._columns:
+            self._columns[name] = Column(name)
+        column = self._columns[name]
+        column.differs = False
+        try:
+            sent, own = column.split(value)
+        except (TypeError, ValueError) as error:
+            raise BadRows(f"tasks[{index}]: column {name}: {error}") from None
+        except RecursionError:
+            raise BadRows(f"tasks[{index}]: column {name}: the value contains itself: remove that reference") from None
+        if column.differs:
+            self.own.setdefault(index + 1, {})[name] = own
+        return sent
+
+    def warnings(self, *, has_objects: bool, has_files: bool) -> list[str]:
+        """Names the columns that the job's Python code gets in another form."""
+        texts = [f"tasks: the index {name} is no column. To use it, pass frame.reset_index()" for name in self._index]
+        for name, column in self._columns.items():
+            if column.for_all and (has_objects or has_files):
+                texts.append(f"tasks: in the column {name}, {' and '.join(sorted(column.for_all))}")
+            if column.for_files and has_files:
+                kinds = ", ".join(sorted(column.for_files))
+                texts.append(f"tasks: code in a file gets the column {name} as JSON. Only objects get: {kinds}")
+        return texts
+
+
+class Tables(dict[str, Table]):
+    """The tables of one job, by the names that focus has for their files."""
+
+    _calls = itertools.count(1)
+
+    def values_at(self, origin: str) -> Mapping[str, Any]:
+        """Returns the values that differ from their JSON, for an origin such as `call-3/rows.jsonl:7`."""
+        file, _, line = origin.rpartition(":")
+        for name, table in list(self.items()):
+            if file.endswith(name):
+                return table.own.get(int(line), {})
+        return {}
+
+    @contextlib.contextmanager
+    def during_call(self, table: Table) -> Iterator[int]:
+        """Keeps a table for one request, and yields the `call` of that request."""
+        number = next(self._calls)
+        name = f"call-{number}/rows.jsonl"
+        self[name] = table
+        try:
+            yield number
+        finally:
+            del self[name]
+
+
 def are_rows(value: object) -> bool:
     """Says whether a value of `tasks` is meant as the tasks themselves, and not as their paths or keys. `store` may still refuse it."""
     if _is(value, "datasets", "DatasetDict", "IterableDatasetDict") or _is(value, "polars", "LazyFrame"):
         return True
-    if isinstance(value, (str, bytes, Mapping, os.PathLike)):
+    if isinstance(value, Mapping):  # such as dataset[:2]
+        return any(isinstance(value.get(name), list) for name in ("prompt", "messages", "question", "problem"))
+    if isinstance(value, (str, bytes, os.PathLike)):
         return False
     if isinstance(value, (list, tuple)):
         return not _are_paths(value)
     return isinstance(value, Iterable) or isinstance(value, Sized) and hasattr(value, "__getitem__")
 
 
-def store(rows: Any) -> str:
+def store(rows: Any, table: Table | None = None) -> str:
     """Returns the path of a file with the rows, which exists until this process ends. The same rows give the same path."""
     import fcntl
 
-    records = _records(rows)
+    _check_form(rows)
+    if not isinstance(rows, Sized):
+        raise BadRows(
+            f"tasks: this {type(rows).__name__} has no length, so it may never end: pass a list, such as list(itertools.islice(tasks, 1000))"
+        )
+    records = (table or Table()).read(rows)
     folder = _private_folder()
     with _locked(folder):
         _delete_unused(folder)
@@ -101,26 +186,26 @@ def _may_be_path(text: str) -> bool:
     )
 
 
-def _records(rows: Any) -> Iterable[Any]:
+def _check_form(rows: Any) -> None:
     if _is(rows, "datasets", "DatasetDict", "IterableDatasetDict"):
-        raise JobError(
+        raise BadRows(
             f"tasks: the dataset has the splits {', '.join(map(str, rows))}: pass one of them, such as dataset[{str(next(iter(rows), 'train'))!r}]"
         )
     if _is(rows, "polars", "LazyFrame"):
-        raise JobError("tasks: a LazyFrame has no rows yet: pass frame.collect()")
+        raise BadRows("tasks: a LazyFrame has no rows yet: pass frame.collect()")
     if isinstance(rows, (set, frozenset)):
-        raise JobError("tasks: a set has another order in each process: pass sorted(tasks)")
-    if not isinstance(rows, Sized):
-        raise JobError(
-            f"tasks: this {type(rows).__name__} has no length, so it may never end: pass a list, such as list(itertools.islice(tasks, 1000))"
+        raise BadRows("tasks: a set has another order in each process: pass sorted(tasks)")
+    if isinstance(rows, (Mapping, str, bytes)):
+        raise BadRows(
+            "tasks: each row must be a dictionary or a text: pass a list such as [{'prompt': '1+1?'}], a data frame, "
+            "or a Dataset (dataset.select(…), not dataset[a:b])"
         )
-    return _of_table(rows)
 
 
 def _of_table(rows: Any) -> Iterator[Any]:
     if _is(rows, "datasets", "Dataset"):
         yield from _undecoded(rows)
-    elif _is(rows, "pandas", "DataFrame"):
+    elif all(hasattr(rows, name) for name in ("iloc", "to_dict", "columns")):  # pandas, or a frame that imitates it
         yield from rows.to_dict("records")
     elif _is(rows, "polars", "DataFrame"):
         yield from rows.iter_rows(named=True)
@@ -156,8 +241,8 @@ def _write(records: Iterable[Any], path: pathlib.Path) -> str:
     """Writes JSONL, and returns its hash."""
     digest = hashlib.sha256()
     with path.open("wb") as file:
-        for index, record in enumerate(records):
-            line = _line(record, index)
+        for record in records:
+            line = json.dumps(record).encode() + b"\n"
             digest.update(line)
             file.write(line)
         if not file.tell():
@@ -165,17 +250,19 @@ def _write(records: Iterable[Any], path: pathlib.Path) -> str:
     return digest.hexdigest()[:24]
 
 
-def _line(record: Any, index: int) -> bytes:
-    if isinstance(record, str):
-        record = {"prompt": record}
-    if not isinstance(record, Mapping):
-        raise JobError(
+def _as_dict(record: Any, index: int) -> dict[str, Any]:
+    is_conversation = isinstance(record, list) and record and isinstance(record[0], Mapping) and "role" in record[0]
+    if isinstance(record, str) or is_conversation:
+        return {"prompt": record}
+    if not hasattr(record, "keys"):
+        raise BadRows(
             f"tasks[{index}]: has the type {type(record).__name__}: a task is a text, or a dict such as {{'prompt': '1+1?', 'answer': 2}}"
         )
-    try:
-        return json.dumps(dict(record), default=plain).encode() + b"\n"
-    except (TypeError, ValueError) as error:
-        raise JobError(f"tasks[{index}]: {error}") from None
+    row = dict(record)
+    for name in row:
+        if not isinstance(name, (str, int, float, type(None))):
+            raise BadRows(f"tasks[{index}]: the name of the column {name!r} is no text: rename it")
+    return row
 
 
 def _private_folder() -> pathlib.Path:

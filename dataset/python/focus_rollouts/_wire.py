@@ -14,7 +14,7 @@ import re
 import socket
 import sys
 import urllib.parse
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any
 
 import pyarrow as pa
@@ -52,19 +52,6 @@ class Hangup:
 
 
 hangup: contextvars.ContextVar[Hangup] = contextvars.ContextVar("hangup")
-
-
-def records(rows: Iterable[Any]) -> list[dict[str, Any]]:
-    """Returns a trainer's rows as dictionaries."""
-    # A loop over a DataFrame gives its column names.
-    if hasattr(rows, "iloc") and hasattr(rows, "to_dict") and hasattr(rows, "columns"):
-        rows = rows.to_dict("records")
-    listed = list(rows)
-    if not all(hasattr(row, "keys") for row in listed):
-        raise TypeError(
-            "each row must be a dictionary: pass a list such as [{'prompt': '1+1?'}], a pandas DataFrame, or a Dataset (dataset.select(…), not dataset[a:b])"
-        )
-    return [dict(row) for row in listed]
 
 
 def plain(value: object) -> Any:

@@ -27,22 +27,27 @@ class AsyncJob:
     `batch`, `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe`, `warnings` and `close` take the same arguments as in `Job`.
     So does `paused`, which needs `async with`.
 
-    job: The job.
+    job: The job. If you make it within your coroutine, its async objects run in your event loop.
     """
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        self.play, self.evaluate = _awaited(job.play), _awaited(job.evaluate)
+        self.play, self.evaluate = self._awaited(job.play), self._awaited(job.evaluate)
         self.update_weights, self.describe, self.close = (
-            _awaited(job.update_weights),
-            _awaited(job.describe),
-            _awaited(job.close),
+            self._awaited(job.update_weights),
+            self._awaited(job.describe),
+            self._awaited(job.close),
         )
-        self.open_rollout = _awaited(job.open_rollout)
-        self.warnings = _awaited(job.warnings)
-        self.state_dict, self.load_state_dict = _awaited(job.state_dict), _awaited(job.load_state_dict)
+        self.open_rollout = self._awaited(job.open_rollout)
+        self.warnings = self._awaited(job.warnings)
+        self.state_dict, self.load_state_dict = self._awaited(job.state_dict), self._awaited(job.load_state_dict)
 
     async def __aenter__(self) -> Self:
+        try:
+            await self._awaited(self.job._get_ready)()
+        except BaseException:
+            await self.close()
+            raise
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -51,30 +56,32 @@ class AsyncJob:
     async def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
         """Waits for groups as `Job.batch` does, with the same `groups` and `timeout`."""
         with self.job._receipt() as route:  # a call can be cancelled after its thread has got the answer
-            return self.job._batch(await _awaited(self.job._played)(route, {"groups": groups}, timeout))
+            return self.job._batch(await self._awaited(self.job._played)(route, {"groups": groups}, timeout))
 
     @contextlib.asynccontextmanager
     async def paused(self, version: int | str | None = None) -> AsyncIterator[None]:
         """Pauses as `Job.paused` does, with the same `version`. Use it with `async with`."""
-        await _awaited(self.job.pause)()
+        await self._awaited(self.job.pause)()
         before, failed = _pausing.set(self.job), True
         try:
             yield
             failed = False
         finally:
             _pausing.reset(before)
-            await asyncio.shield(_awaited(self.job.resume)(version, failed=failed))
+            await asyncio.shield(self._awaited(self.job.resume)(version, failed=failed))
 
+    def _awaited(self, call: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+        async def run(*args: P.args, **kwargs: P.kwargs) -> T:
+            context, line = contextvars.copy_context(), Hangup()
+            context.run(hangup.set, line)
+            # In the loop's small pool, calls that wait would block the one that frees them.
+            thread = ThreadPoolExecutor(1)
+            try:
+                return await _caller.wait_in_loop(
+                    lambda: thread.submit(lambda: context.run(call, *args, **kwargs)), self.job._link
+                )
+            finally:
+                line()
+                thread.shutdown(wait=False)
 
-def _awaited(call: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
-    async def run(*args: P.args, **kwargs: P.kwargs) -> T:
-        context, line = contextvars.copy_context(), Hangup()
-        context.run(hangup.set, line)
-        thread = ThreadPoolExecutor(1)  # in the loop's small pool, calls that wait would block the one that frees them
-        try:
-            return await _caller.wait_in_loop(lambda: thread.submit(lambda: context.run(call, *args, **kwargs)))
-        finally:
-            line()
-            thread.shutdown(wait=False)
-
-    return run
+        return run

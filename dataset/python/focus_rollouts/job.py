@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import contextvars
+import copy
 import functools
 import itertools
 import json
 import operator
 import os
+import threading
 import uuid
 import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -27,7 +30,7 @@ from .run import Run
 
 Path = str | os.PathLike[str]
 """The path of a file or folder."""
-Rows = Iterable[Mapping[str, Any]]
+Rows = Iterable[Mapping[str, Any] | str]
 """Dataset rows, such as a list of dicts."""
 Settings = Mapping[str, Any] | Sequence[str]
 """Keys of the job file: `{"search.size": 4}`, or `["search.size=4"]` as for `--set`."""
@@ -105,8 +108,14 @@ class Job:
             "queue": queue,
             "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer(),
         }
-        self._link = _caller.Link(self._keys.objects) if self._keys.objects else None
+        self._link = _caller.Link(self._keys.objects, self._keys.tables) if self._keys.objects else None
         self.pid: int | None = None
+        self._run: Run | None = None
+        self._warned: list[str] = []
+        self._first_state = None if state is None else copy.deepcopy(dict(state))
+        self._folder = os.getcwd()
+        self._is_ready = False
+        self._getting_ready = threading.Lock()
         try:
             process, pid, self.url, self.key = _program.start(
                 _program.find(program), [*line, *args, "--", self._keys.file], unseen, self._link
@@ -114,14 +123,51 @@ class Job:
             self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key, self._link)
             self.pid = pid
             _started[place] = self
-            self._run: Run | None = Run(os.path.abspath(self.describe()["dir"]))
-            if state is not None:
-                self.load_state_dict(state)
+            if not self._start_needs_loop():
+                self._get_ready()
         except BaseException:
             self.close()
             with contextlib.suppress(OSError):  # there is none, or it has a run
                 os.rmdir(made)
             raise
+
+    def _start_needs_loop(self) -> bool:
+        """Says whether the start has come to a coroutine, such as an async `reset`, while it blocks the caller's loop.
+
+        Only the first call shows whether that loop will run the coroutine, so the start goes on then.
+        """
+        if not self._link or not asyncio._get_running_loop() or _caller.is_in_object():
+            return False
+        try:
+            with contextlib.suppress(JobError):  # `_get_ready` raises it
+                wait = functools.partial(_caller.wait_without_loop, self._link)
+                _wire.request(self.url, self.key, "GET /v1/job", wait=wait)
+        except TimeoutError:
+            return True
+        return False
+
+    def _get_ready(self) -> None:
+        """Waits for the end of the start."""
+        if self._is_ready:
+            return
+        with self._blocking():
+            _caller.wait_until(lambda: not self._getting_ready.locked())  # another call may need this thread
+            with self._getting_ready:
+                if self._is_ready:
+                    return
+                described = json.loads(self._send("GET /v1/job", None, None).to_pybytes())
+                self._run = Run(os.path.normpath(os.path.join(self._folder, described["dir"])))
+                if self._first_state is not None:
+                    self._send("PUT /v1/state", self._first_state, None)
+                self._is_ready = True
+        self._warn_of_values(list(self._keys.tables.values()))
+
+    def _blocking(self) -> contextlib.AbstractContextManager[None]:
+        """Marks a wait for the objects, unless an AsyncJob makes this call."""
+        is_awaited = _wire.hangup.get(None) is not None
+        if not self._link or is_awaited or _caller.is_in_object():  # `_send` refuses the last
+            return contextlib.nullcontext()
+        return self._link.blocking()
 
     @classmethod
     def connect(cls, url: str, key: str) -> Self:
@@ -133,6 +179,8 @@ class Job:
         job.url, job.key, job.pid = url, key, None
         job._run = None  # its folder may be on another machine
         job._keys, job._link = Keys(), None
+        job._is_ready = True
+        job._warned = []
         job._objects_are_elsewhere = job.describe().get("objects", False)
         return job
 
@@ -175,11 +223,12 @@ class Job:
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
         """Generates a group for each of your dataset rows with the current weights, and returns the groups in the same order.
 
-        rows: Dicts with the same columns as a file of tasks. A picture can also be a PIL image or bytes.
+        rows: Dicts with the same columns as a file of tasks, or any other rows that `tasks=` takes. A picture can also be a PIL image or bytes.
         source: In a mixture, the name of the source whose environment and reward the rows get.
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
-        return self._batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
+        with self._rows(rows) as given:
+            return self._batch(self._played("POST /v1/play", {**given, "source": source}, timeout))
 
     def evaluate(
         self,
@@ -212,9 +261,11 @@ class Job:
             body["source"] = source
         if isinstance(tasks, (str, os.PathLike)):
             body["set"] = _assignments({"tasks": tasks}) + body["set"]
-        elif tasks is not None:
-            body["rows"] = _wire.records(tasks)
-        report = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
+            tasks = None
+        with contextlib.ExitStack() as held:
+            if tasks is not None:
+                body |= held.enter_context(self._rows(tasks))
+            report = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
         codes = {notice["text"]: notice["code"] for notice in report.get("notices") or ()}
         for text in report.get("warnings") or ():  # the evaluation is a run of its own, and has applied its rules
             code = codes.get(text, "")
@@ -287,6 +338,25 @@ class Job:
         return {}
 
     @contextlib.contextmanager
+    def _rows(self, rows: Rows) -> Iterator[dict[str, Any]]:
+        """Yields the fields of a request with these rows. Objects get their values until the block ends."""
+        table = _tasks.Table()
+        records = list(table.read(rows))
+        self._get_ready()
+        self._warn_of_values([table])
+        if table.own and self._link:
+            with self._keys.tables.during_call(table) as number:
+                yield {"rows": records, "call": number}
+        else:
+            yield {"rows": records}
+
+    def _warn_of_values(self, tables: list[_tasks.Table]) -> None:
+        for text in self._keys.converted(tables):
+            if text not in self._warned:
+                _warnings.warn("task-values", text, action=_warnings.record(self, "task-values", text))
+                self._warned.append(text)
+
+    @contextlib.contextmanager
     def _receipt(self) -> Iterator[str]:
         """Yields the route for a batch, and gives that batch back after an error: the job may have sent it already."""
         path = f"/v1/batch?id={uuid.uuid4()}"
@@ -317,9 +387,18 @@ class Job:
             raise JobError(
                 "this job has objects, which run only while the `Job` that has started it waits: ask that one, or put the code into files"
             )
-        return self._request(route, body, timeout)
+        with self._blocking():
+            return self._request(route, body, timeout)
 
     def _request(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
+        self._get_ready()
+        # These wait for a `play` or an `evaluate`, whose objects cannot run in a loop that this call blocks.
+        waits_for_calls = route in ("POST /v1/weights", "POST /v1/pause", "PUT /v1/state")
+        blocks_calls = self._link and asyncio._get_running_loop() in self._link.awaited_in
+        with self._blocking() if waits_for_calls and blocks_calls else contextlib.nullcontext():
+            return self._send(route, body, timeout)
+
+    def _send(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
         # After Ctrl-C, a script that saves its state must not wait for the reward that was interrupted.
         needs_objects = self._link and route not in ("GET /v1/state", "GET /v1/warnings")
         if needs_objects and _caller.is_in_object():
@@ -336,7 +415,13 @@ class Job:
                 _caller.wait if needs_objects or _caller.has_chores() else None,
             )
         except JobError as error:
+            if isinstance(body, dict) and "call" in body and 'unknown field "call"' in str(error):  # an older build
+                return self._send(route, {name: body[name] for name in body.keys() - {"call"}}, timeout)
             error.args = (_tasks.by_position(str(error)),)
+            raise
+        except TimeoutError as error:
+            if self._link and (oldest := self._link.oldest_call()):
+                error.args = (f"{error}. {oldest}",)
             raise
 
 

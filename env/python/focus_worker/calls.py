@@ -17,6 +17,7 @@ from .blame import FATAL, fatal
 if TYPE_CHECKING:  # they take long to import
     from asyncio import Future
 
+    from .session_task import SessionTask
     from .threads import Lane
 
 FRAME: contextvars.ContextVar[dict[str, Any]] = contextvars.ContextVar("frame")  # that is being answered
@@ -24,6 +25,7 @@ UNANSWERED: dict[int, dict[str, Any]] = {}  # the frames that have no answer yet
 STOPS: dict[
     int, Future[None]
 ] = {}  # by the id of a frame that focus times: a future that is done when its time is over
+LONG_WAIT = 60.0  # the seconds after which the guard hears of a call
 
 
 class Unsupported(Exception):
@@ -65,8 +67,44 @@ class Guard(Protocol):
     def enter(self) -> None:
         """Runs before each piece of the user's code."""
 
+    def exit(self) -> None:
+        """Runs after each piece."""
+
+    def waits_long(self, call: Call) -> None:
+        """Gets a call that has waited for LONG_WAIT."""
+
     def raised(self, error: object) -> None:
         """Gets what such a piece has raised."""
+
+
+class Scope:
+    """What the calls of one session share, as they would in one function: context variables and a task."""
+
+    def __init__(self) -> None:
+        self.inherited = contextvars.copy_context()
+        self.context = self.inherited.copy()
+        self.task: SessionTask | None = None
+
+    def variables(self) -> dict[contextvars.ContextVar[Any], Any]:
+        """Returns the context variables that the session has set."""
+        return {
+            variable: value
+            for variable, value in self.context.items()
+            if variable is not FRAME and (variable not in self.inherited or self.inherited[variable] is not value)
+        }
+
+    def submit(self, work: Awaitable[Any]) -> Future[Any]:
+        if not self.task or not self.task.is_usable():
+            from .session_task import SessionTask
+
+            self.end()
+            self.task = SessionTask()
+        return self.task.submit(work)
+
+    def end(self) -> None:
+        if self.task:
+            self.task.end()
+        self.task = None
 
 
 class Call:
@@ -75,11 +113,15 @@ class Call:
     running: Call | None = None  # the call whose code runs in the main thread now; the signal handler reads it
     ending = False  # the process ends, so only code that releases something may run
     awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end interrupts
+    waiting: ClassVar[dict[Call, float]] = {}  # with `spent` at the start of their waits, oldest first
     guard: ClassVar[Guard | None] = None  # only in the process of the caller
     busy = 0.0  # the seconds in which code of all calls ran there
 
-    def __init__(self, limit: float, randomness: Randomness) -> None:
+    def __init__(self, limit: float, randomness: Randomness, scope: Scope | None = None) -> None:
         self.limit = limit
+        self.scope = scope
+        self.function: object = None  # of the user, and what it has returned to be awaited
+        self.awaitable: object = None
         self.randomness = randomness
         self.frame = FRAME.get()
         self.used, self.began = 0.0, clock.now()
@@ -110,6 +152,8 @@ class Call:
         if took > clock.GRAIN:
             self.frame["blocked"] += took - (clock.cpu - self.cpu)
         self.randomness.save()
+        if Call.guard:
+            Call.guard.exit()
         if Call.guard and error is not None:
             Call.guard.raised(error)
         if self.interrupted:  # also if the user's code has caught it
@@ -118,12 +162,15 @@ class Call:
     async def run(self, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         """Returns what the function returns; if that is awaitable, what it leads to."""
         self.check_end()
+        self.function, self.awaitable = function, None
         try:
             if self.frame.get("threads") and self.frame["op"] != "load":
                 result = await self.in_thread(lambda: function(*args, **kwargs))
+            elif is_async_def(function):  # none of its code runs yet, so it needs no random numbers
+                result = function(*args, **kwargs)
             else:
                 with self:
-                    result = function(*args, **kwargs)
+                    result = self.in_scope(function, *args, **kwargs)
             if inspect.isawaitable(result):
                 result = await self.result_of(result)
             return result
@@ -134,6 +181,13 @@ class Call:
                 # With `except Exception: return 0`, a full host would become a reward.
                 raise self.frame["short"]
 
+    def in_scope(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Calls a function with the context variables of the session."""
+        if not self.scope:
+            return function(*args, **kwargs)
+        self.scope.context.run(FRAME.set, self.frame)
+        return self.scope.context.run(function, *args, **kwargs)
+
     async def result_of(self, awaitable: Awaitable[Any]) -> Any:
         async def begin() -> Any:
             # The event loop runs each task that is ready before it stops, so Ctrl-C would wait for 100 slow rewards.
@@ -142,7 +196,7 @@ class Call:
 
         steps = begin()
         try:
-            return await self.wait(value_or_error(steps))
+            return await self.wait(value_or_error(steps), self.scope)
         finally:
             if Call.ending:
                 close_unstarted(steps)
@@ -160,7 +214,7 @@ class Call:
             LOCAL.refuse = lambda why: fatal(f"{why}. Remove `threads`, and raise python.workers")
             own.put()
             try:
-                return function()
+                return self.in_scope(function)
             finally:
                 if own.lane is lane:
                     own.save()
@@ -172,28 +226,37 @@ class Call:
             return await self.wait(outcome())
         except Limit:
             own.lane = None
+            if self.scope:  # the thread may still be in that context, and only one can be
+                self.scope.context = self.scope.context.copy()
             lane.interrupt(Limit)
             raise
 
-    async def wait(self, outcome: Awaitable[tuple[Any, BaseException | None]]) -> Any:
-        """Waits for a coroutine that returns a value and an error. The time in which code of other calls runs does not count."""
+    def spent(self) -> float:
+        """Returns seconds since some fixed moment. The time in which code of other calls runs does not count."""
+        return clock.now() - Call.busy + self.used - self.waited()
+
+    async def wait(self, outcome: Awaitable[tuple[Any, BaseException | None]], scope: Scope | None = None) -> Any:
+        """Waits for a coroutine that returns a value and an error. With a scope, it runs in the task of that."""
         import asyncio
 
-        def spent() -> float:
-            return clock.now() - Call.busy + self.used - self.waited()
-
         await asyncio.sleep(0)  # Wire.start continues from here in the event loop
-        task, ends = asyncio.ensure_future(outcome), spent() + self.limit
+        task = scope.submit(outcome) if scope else asyncio.ensure_future(outcome)
         if not self.releases:
             Call.awaited.add(task)
             task.add_done_callback(Call.awaited.discard)
             if Call.ending:
                 task.cancel()
-        while not task.done() and spent() < ends:
-            await asyncio.wait({task}, timeout=ends - spent())
-        if not task.done() and self.frame["id"] in STOPS:  # focus sees whether it waits in a queue
-            either: set[Future[Any]] = {task, STOPS[self.frame["id"]]}
-            await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
+        began = Call.waiting[self] = self.spent()
+        try:
+            while not task.done() and (seconds := self.spent() - began) < self.limit:
+                if Call.guard and seconds >= LONG_WAIT:
+                    Call.guard.waits_long(self)
+                await asyncio.wait({task}, timeout=min(self.limit - seconds, LONG_WAIT / 10))
+            if not task.done() and self.frame["id"] in STOPS:  # focus sees whether it waits in a queue
+                either: set[Future[Any]] = {task, STOPS[self.frame["id"]]}
+                await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            Call.waiting.pop(self, None)
         if not task.done():
             task.cancel()
             raise Limit(f"the call took longer than {self.limit:g} s (python.limit)")
@@ -216,6 +279,8 @@ class Call:
             raise self.interrupted
 
     async def in_steps(self, awaitable: Awaitable[Any]) -> Any:
+        self.awaitable = self.awaitable or awaitable  # the later ones are tasks that it has started
+
         async def result() -> Any:
             return await awaitable
 
@@ -229,13 +294,21 @@ class Call:
         while True:
             with self:
                 try:
-                    awaited = resume(value)
+                    awaited = self.in_scope(resume, value)
                 except StopIteration as end:
                     return end.value
             try:
                 resume, value = coroutine.send, (yield awaited)
             except BaseException as error:  # noqa: BLE001 (it is passed on)
                 resume, value = coroutine.throw, error
+                if Call.guard:  # the user's code may catch it
+                    Call.guard.raised(error)
+
+
+def is_async_def(function: object) -> bool:
+    """Says whether a call only makes a coroutine. inspect.iscoroutinefunction is also true for some wrappers."""
+    plain = function.__func__ if isinstance(function, types.MethodType) else function
+    return type(plain) is types.FunctionType and bool(plain.__code__.co_flags & inspect.CO_COROUTINE)
 
 
 def close_unstarted(awaitable: Awaitable[Any]) -> None:

@@ -49,10 +49,10 @@ def with_images(name: str, value: Any, *, texts: bool) -> Any:
     Hugging Face's {bytes, path} is always a picture. A text in base64 is one only with `texts`: code for a task
     without pictures has always got such a text as it is.
     """
-    if isinstance(value, list):
-        return [with_images(name, item, texts=texts) for item in value]
     if not has_images(value, texts=texts):
         return value
+    if isinstance(value, (list, tuple)):
+        return [with_images(name, item, texts=texts) for item in value]
     text = value["bytes"] if isinstance(value, dict) else value
     try:
         return column_image(file_of(text))
@@ -63,7 +63,7 @@ def with_images(name: str, value: Any, *, texts: bool) -> Any:
 
 def has_images(value: Any, *, texts: bool) -> bool:
     """Says whether with_images changes a value."""
-    if isinstance(value, list):
+    if isinstance(value, (list, tuple)):
         return any(has_images(item, texts=texts) for item in value)
     is_struct = isinstance(value, dict) and value.keys() <= {"bytes", "path"}
     text = value.get("bytes") if is_struct else value

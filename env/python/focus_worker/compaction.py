@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 from collections.abc import Callable, Coroutine, Sequence
 from types import FrameType
@@ -84,7 +85,7 @@ class Visit:
     def read(self, name: str) -> Any:
         self.find_frame()
         if name == "row":
-            return copy_of(self.conversation.row)
+            return copy.deepcopy(self.conversation.row)  # that of an object has values of any type
         if name == "seed":
             self.seed = copy_of(self.conversation.seed)
             return list(self.seed)

@@ -124,8 +124,9 @@ class Dialogue:
         if isinstance(answer, dict):
             return answer
         await asyncio.sleep(0)  # Wire.start continues from here in the event loop
-        asyncio.get_running_loop().set_task_factory(make_task)
-        self.task = asyncio.ensure_future(self.main(answer))
+        loop = asyncio.get_running_loop()
+        loop.set_task_factory(TaskFactory(loop.get_task_factory()))
+        self.task = asyncio.Task(self.main(answer))
         self.task.add_done_callback(self.pause)
         await asyncio.sleep(0)  # most calls end in their first round, and then need no timer
         return await self.advance()
@@ -183,13 +184,20 @@ class Dialogue:
         self.report = self.tasks = None  # they refer to this object
 
 
-def make_task(loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
+class TaskFactory:
     """Gives the tasks that a method starts, as asyncio.gather does, its time limit and its random numbers."""
-    dialogue: Dialogue | None = CURRENT.get()
-    if not dialogue or dialogue.ended:
-        return asyncio.Task(coroutine, loop=loop, **options)
-    dialogue.has_tasks = True
-    wrapped = dialogue.call.in_steps(coroutine)
-    if dialogue.tasks:
-        return dialogue.tasks.start(coroutine, wrapped, {"loop": loop, **options})
-    return asyncio.Task(wrapped, loop=loop, **options)
+
+    def __init__(self, before: Any) -> None:
+        self.of_caller = getattr(before, "of_caller", before)  # it goes on making all other tasks
+
+    def __call__(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> Any:
+        dialogue: Dialogue | None = CURRENT.get()
+        if not dialogue or dialogue.ended:
+            if self.of_caller:
+                return self.of_caller(loop, coroutine, **options)
+            return asyncio.Task(coroutine, loop=loop, **options)
+        dialogue.has_tasks = True
+        wrapped = dialogue.call.in_steps(coroutine)
+        if dialogue.tasks:
+            return dialogue.tasks.start(coroutine, wrapped, {"loop": loop, **options})
+        return asyncio.Task(wrapped, loop=loop, **options)

@@ -69,12 +69,25 @@ class Environment:
             await call.run(state.close)
         elif hasattr(state, "__exit__"):
             await call.run(state.__exit__, None, None, None)
+        elif "aclose" not in self.methods and has_aclose(type(state)):
+            await call.run(state.aclose)
+        elif hasattr(state, "__aexit__") and not Rules.before_declarations:
+            await call.run(state.__aexit__, None, None, None)
+
+
+def has_aclose(kind: type) -> bool:
+    """Says whether a class has a method `aclose` that releases what it holds."""
+    method = getattr(kind, "aclose", None)
+    return callable(method) and not Rules.before_declarations and not Signature.of(method).missing({"self"})
 
 
 class WithTools(Environment):
     """An environment whose states can have methods that the model calls."""
 
     def offer(self, names):
+        if has_aclose(self.kind) and not as_written():
+            names = [name for name in names if name != "aclose"]
+            self.unused = [name for name in self.unused if name != "aclose"]
         self.methods = names
         self.functions = {}  # more tools by their names, which all states share
         self.typed = {name: TypedTool(name, getattr(self.kind, name), self.kind) for name in names}

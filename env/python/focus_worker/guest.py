@@ -6,22 +6,29 @@ focus_rollouts imports this package anew for each connection. It owns the thread
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import contextvars
+import ctypes
 import functools
 import random
 import sys
 import threading
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Coroutine, Iterator, Mapping
 from typing import Any
 
-from . import objects, threads
-from .blame import fatal, owner_of
-from .calls import Call, numpy_random
+from . import objects, other_loop, own_values, threads
+from .blame import FATAL, fatal, is_library, owner_of
+from .calls import FRAME, Call, numpy_random
 from .current import RESTORE
+from .files import short
 from .operations import OPERATIONS
 from .programs import PLAYING
+from .results import to_json
+from .rules import Rules
 from .wire import UNWINDING, Wire
 
+MT19937_BYTES = 4 * 625  # its words and its position
 NO_ALARM = "Wait for the job in the main thread, or put the code into a file"
 
 
@@ -29,6 +36,7 @@ class Guest(Wire):
     """Answers the frames of one connection.
 
     It calls interrupt with an exception that is meant for the caller. It calls check before each answer, which may silence it.
+    The package can be of another release than the worker, so new abilities are attributes and not parameters.
     """
 
     def __init__(
@@ -42,8 +50,37 @@ class Guest(Wire):
         super().__init__(sink)
         self.loop = loop
         self.check = check
-        Call.guard = Guard(interrupt)
+        self.guard = Guard(self, interrupt)
+        Call.guard = self.guard
+        self.values_at: Callable[[str], Mapping[str, Any]] = lambda _: {}  # see own_values.restore
+        self.knows_loop = True  # if the package clears it, async code is held until `settle`
+        self.held: list[Callable[[], None]] = []
         objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
+
+    def handle(self, frame: dict[str, Any]) -> None:
+        if not self.knows_loop and (self.held or frame.get("timed") or "later" in frame):
+            self.held.append(functools.partial(self.handle, frame))
+        elif not Call.ending:
+            if not Rules.before_declarations:
+                own_values.restore(frame, self.values_at)
+            super().handle(frame)
+
+    def go_on(self, answer: Coroutine[Any, Any, None], operation: str) -> None:
+        if self.knows_loop:
+            super().go_on(answer, operation)
+        else:
+            self.held.append(functools.partial(contextvars.copy_context().run, self.go_on, answer, operation))
+
+    def settle(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Runs async code in this loop from now on."""
+        self.loop = loop
+        self.knows_loop = True
+        while self.held:
+            self.held.pop(0)()
+
+    def open_calls(self) -> list[tuple[float, str]]:
+        """Returns the seconds and the name of each call that waits."""
+        return [(call.spent() - began, name_of(call)) for call, began in list(Call.waiting.items())]
 
     def write(self, answer: str) -> None:
         self.check()
@@ -72,30 +109,56 @@ class Guest(Wire):
     def leave(self) -> None:
         """Gives the caller its random numbers back."""
         vars(threads.LOCAL).clear()
+        if threading.current_thread() is not threading.main_thread():
+            return  # the main thread may be within a call
         for restore in RESTORE.values():
             restore()
         RESTORE.clear()
 
-    def close_all(self) -> None:
+    def closing(self) -> Iterator[tuple[list[asyncio.Task[None]], float | None]]:
         """Also ends programs and methods, because the event loop lives on."""
         self.silence()
         for name in list(PLAYING):
             self.start({"op": "cancel", "id": 0, "s": name})
         for name in self.of_methods("DIALOGUES"):
             self.start({"op": "drop", "id": 0, "s": name})
-        super().close_all()
-        self.finish(tuple(OPERATIONS), UNWINDING)
+        yield from super().closing()
+        yield self.tasks_of(*OPERATIONS), UNWINDING
+
+
+def name_of(call: Call) -> str:
+    """Returns the user's function that a call waits for, with the last of the user's lines that it has reached."""
+    frames = []
+    awaitable: Any = call.awaitable
+    while frame := getattr(awaitable, "cr_frame", None):
+        if not frame.f_code.co_filename.startswith("<focus>"):
+            frames.append(frame)
+        awaitable = awaitable.cr_await
+    own = [frame for frame in frames if not is_library(frame.f_code.co_filename)] or frames[:1]
+    if not own:
+        return str(getattr(call.function, "__name__", type(call.function).__name__))
+    return f"{own[0].f_code.co_name} ({short(own[-1].f_code.co_filename)}:{own[-1].f_lineno})"
 
 
 class Guard:
     """Sees each piece of the user's code begin, and what it raises."""
 
-    def __init__(self, interrupt: Callable[[BaseException], None]) -> None:
+    def __init__(self, guest: Guest, interrupt: Callable[[BaseException], None]) -> None:
+        self.guest = guest
+        # In the caller's loop, its own tasks run between the pieces. So the package puts this around each one.
+        self.around: Callable[[], contextlib.AbstractContextManager[None]] | None = None
+        self.entered = contextlib.ExitStack()
         self.interrupt = interrupt
         self.generators: dict[type, object] = {}
+        self.numpy_memory: bytes | None = None
+        self.numpy_state: Any = None
 
     def enter(self) -> None:
         """Puts the caller's random generators aside until `Guest.leave`. That takes longer than a quick call, so many calls share it."""
+        if self.around:
+            self.entered.enter_context(self.around())
+            if FRAME.get({}).get("op") == "begin":
+                self.guest.begin()
         if threading.current_thread() is not threading.main_thread():
             # The main thread goes on meanwhile, and must not draw from a generator that a call has seeded.
             threads.prepare()
@@ -105,15 +168,34 @@ class Guard:
         if "random" not in RESTORE:
             RESTORE["random"] = functools.partial(random.setstate, random.getstate())
         if "numpy" not in RESTORE and (numpy := numpy_random()):
+            RESTORE["numpy"] = functools.partial(numpy.set_state, self.state_of(numpy))
+
+    def state_of(self, numpy: Any) -> Any:
+        """Returns the state of NumPy's generator. That is slow, so it is read again only if its memory has changed."""
+        generator = numpy.get_bit_generator() if hasattr(numpy, "get_bit_generator") else None
+        is_usual = type(generator) is numpy.MT19937
+        memory = ctypes.string_at(generator.ctypes.state_address, MT19937_BYTES) if generator and is_usual else None
+        # The second of two normal numbers is kept elsewhere, so drawing it leaves this memory as it is.
+        if not memory or memory != self.numpy_memory or self.numpy_state["has_gauss"]:
             state = numpy.get_state(legacy=False)
             if state["bit_generator"] == "MT19937":
                 state["state"]["key"] = state["state"]["key"].tolist()  # set_state reads a list ten times as fast
-            RESTORE["numpy"] = functools.partial(numpy.set_state, state)
+            self.numpy_memory, self.numpy_state = memory, state
+        return self.numpy_state
+
+    def exit(self) -> None:
+        if self.around:
+            self.entered.close()
+
+    def waits_long(self, call: Call) -> None:
+        self.guest.write(to_json({"waits": name_of(call)}))
 
     def raised(self, error: object) -> None:
-        """Passes on what the person at the keyboard has caused. A tool's other exceptions are shown to the model."""
+        """Passes on what the keyboard or another event loop has caused. The model reads a tool's other exceptions."""
         if not isinstance(error, BaseException) or not error.__traceback__:
             return
+        if not FATAL and not Rules.before_declarations and (why := other_loop.complaint(error)):
+            fatal(why)
         *_, (last, _) = traceback.walk_tb(error.__traceback__)
         quits = (
             type(error).__name__ == "BdbQuit"

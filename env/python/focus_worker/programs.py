@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from . import clock
-from .blame import JobError
+from .blame import FATAL, JobError
 from .caches import switch_off_caches
 from .calls import Call, Randomness, Unsupported, value_or_error
 from .files import Signature, import_module, is_async, locate, read_tree
@@ -90,13 +90,15 @@ async def play(frame: Frame) -> Frame:
         return await function(**signature.accepted(frame["args"]))
 
     began = spent()
-    task = frame["loop"].create_task(value_or_error(call.in_steps(run())))
+    task = asyncio.Task(value_or_error(call.in_steps(run())), loop=frame["loop"])
     PLAYING[frame["s"]] = task, lambda: spent() - began
     try:
         await asyncio.sleep(0)  # Wire.start continues from here in the event loop
         value, error = await task
     finally:
         del PLAYING[frame["s"]]
+    if FATAL:
+        raise FATAL[0].with_traceback(None)
     if error is not None:
         raise error
     return result_of(function, value)

@@ -528,7 +528,7 @@ def messages_of(sample: Sample, *, parsed: bool) -> list[Named]:
 
 def has_messages(row: Named) -> bool:
     """Says whether the prompt of a row is a list of messages."""
-    return any(isinstance(v, list) and v and isinstance(v[0], dict) and "role" in v[0] for v in row.values())
+    return any(isinstance(v, (list, tuple)) and v and isinstance(v[0], dict) and "role" in v[0] for v in row.values())
 
 
 def as_openai(message: Named) -> Named:

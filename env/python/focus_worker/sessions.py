@@ -8,9 +8,10 @@ from contextlib import nullcontext, suppress
 from typing import Any
 
 from .blame import is_starved
-from .calls import Call, Limit, Randomness
+from .calls import Call, Limit, Randomness, Scope
 from .messages import for_wire
 from .results import text_of
+from .rules import Rules
 from .shared import separate_copy
 
 Frame = dict[str, Any]
@@ -22,12 +23,13 @@ class Session:
     def __init__(self, environment: Any, randomness: Randomness) -> None:
         self.environment, self.randomness = environment, randomness
         self.state: Any = None
+        self.scope = None if Rules.before_declarations else Scope()
         self.copied = False  # it is a copy, or has one
         self.opening = self.closed = False
         self.settings: Frame = {}  # for a `close` that focus has sent no frame for
 
     def call(self, frame: Frame) -> Call:
-        return Call(frame["limit"], self.randomness)
+        return Call(frame["limit"], self.randomness, self.scope)
 
     async def watched(self, work: Callable[[], Awaitable[Frame]]) -> Frame:
         """Returns what work answers, unless a copy may have changed the answer. Then focus must replay the session."""
@@ -74,15 +76,20 @@ class Session:
     async def copy_to(self, other: Session, frame: Frame) -> Frame:
         if why := self.why_not_copied():
             return {"replay": why}
+        variables = self.scope.variables() if self.scope else {}
         try:
-            other.state = await self.call(frame).run(
-                separate_copy if self.environment.watch else copy.deepcopy, self.state
+            # They are copied together, because a context variable can refer to the object.
+            other.state, *values = await self.call(frame).run(
+                separate_copy if self.environment.watch else copy.deepcopy, [self.state, *variables.values()]
             )
         except (Exception, Limit) as error:
             # A lack of memory says nothing about whether the object can be copied.
             if is_starved(error):
                 raise
             return {"replay": f"copy.deepcopy: {text_of(error)}"}
+        if other.scope:
+            for variable, value in zip(variables, values):
+                other.scope.context.run(variable.set, value)
         self.copied = other.copied = True
         return {}
 
@@ -92,5 +99,9 @@ class Session:
         if not self.opening:
             state, self.state = self.state, None
             watch = self.environment.watch
-            with watch.watching() if watch else nullcontext():
-                await self.environment.release(self.call(frame), state)
+            try:
+                with watch.watching() if watch else nullcontext():
+                    await self.environment.release(self.call(frame), state)
+            finally:
+                if self.scope:
+                    self.scope.end()

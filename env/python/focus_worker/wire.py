@@ -5,6 +5,7 @@ import json
 import os
 import signal
 import sys
+from collections.abc import Coroutine, Iterator
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
@@ -67,29 +68,44 @@ class Wire:
             answer.send(None)  # runs it to its end, or to where it waits for async code
         except StopIteration:
             return
-        task = self.loop.create_task(answer)
-        self.waiting[task] = frame["op"]
+        self.go_on(answer, frame["op"])
+
+    def go_on(self, answer: Coroutine[Any, Any, None], operation: str) -> None:
+        """Continues an answer in the event loop."""
+        import asyncio
+
+        task = asyncio.Task(answer, loop=self.loop)  # a task factory of the caller could start it outside of the loop
+        self.waiting[task] = operation
         task.add_done_callback(self.waiting.pop)
 
-    def close_all(self) -> None:
-        """Interrupts all calls, and closes every object whose `reset` has begun."""
+    def tasks_of(self, *operations: str) -> "list[asyncio.Task[None]]":
+        """Returns the tasks of some operations, without those that a guest has left behind in another loop."""
+        return [task for task, one in self.waiting.items() if one in operations and task.get_loop() is self.loop]
+
+    def closing(self) -> "Iterator[tuple[list[asyncio.Task[None]], float | None]]":
+        """Interrupts all calls, and closes every object whose `reset` has begun.
+
+        Between its steps it yields tasks to wait for, with the most seconds to wait.
+        """
         Call.ending = True
         for awaited in list(Call.awaited):
-            awaited.cancel()
-        self.finish(("step", "outcome", "fork"), UNWINDING)
+            if not awaited.get_loop().is_closed():
+                awaited.cancel()
+        yield self.tasks_of("step", "outcome", "fork"), UNWINDING
         for name, session in list(SESSIONS.items()):
             self.start({"op": "close", "id": 0, "s": name, **session.settings})
-        self.finish(("open", "probe", "close"), None)  # each call has its time limit
+        yield self.tasks_of("open", "probe", "close"), None  # each call has its time limit
 
-    def finish(self, operations: tuple[str, ...], seconds: "float | None") -> None:
-        """Runs the event loop until some operations have ended."""
-        if tasks := [task for task, operation in self.waiting.items() if operation in operations]:
-            import asyncio
+    def close_all(self) -> None:
+        """Runs the event loop until `closing` has ended."""
+        for tasks, seconds in self.closing():
+            if tasks:
+                import asyncio
 
-            waited = self.loop.create_task(asyncio.wait(tasks, timeout=seconds))
-            waited.add_done_callback(lambda _: self.loop.stop())
-            while not waited.done():  # SIGTERM can have left a stop behind
-                self.loop.run_forever()
+                waited = self.loop.create_task(asyncio.wait(tasks, timeout=seconds))
+                waited.add_done_callback(lambda _: self.loop.stop())
+                while not waited.done():  # SIGTERM can have left a stop behind
+                    self.loop.run_forever()
 
     async def answer(self, frame: dict[str, Any]) -> None:
         FRAME.set(frame)

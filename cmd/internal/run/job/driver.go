@@ -139,8 +139,17 @@ func (l *Live) finishUpdate(ctx context.Context) {
 	}
 }
 
-// WithRows calls a function with a file of these rows.
-func WithRows(rows []json.RawMessage, use func(path string) error) (err error) {
+// rowsFile names the file with the rows of a trainer's call. The Python package numbers a call if it must
+// recognise the origins of its rows, to give objects the values that JSON cannot carry.
+func rowsFile(call uint) string {
+	if call == 0 {
+		return "rows.jsonl"
+	}
+	return fmt.Sprintf("call-%d/rows.jsonl", call)
+}
+
+// WithRows calls a function with a file of the rows of a call.
+func WithRows(rows []json.RawMessage, call uint, use func(path string) error) (err error) {
 	var text bytes.Buffer
 	for _, row := range rows {
 		if err := json.Compact(&text, row); err != nil {
@@ -153,7 +162,10 @@ func WithRows(rows []json.RawMessage, use func(path string) error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	path := filepath.Join(dir, "rows.jsonl")
+	path := filepath.Join(dir, rowsFile(call))
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
 	if err := os.WriteFile(path, text.Bytes(), 0o600); err != nil {
 		return err
 	}
@@ -162,7 +174,7 @@ func WithRows(rows []json.RawMessage, use func(path string) error) (err error) {
 
 // TasksOf reads rows as those of a source's file, and refuses them if one is bad. Call it from one
 // goroutine at a time.
-func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessage) (tasks []rollout.Task, err error) {
+func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessage, call uint) (tasks []rollout.Task, err error) {
 	i := slices.IndexFunc(d.Sources, func(s *Source) bool { return s.Plan.Source == source })
 	if i < 0 {
 		return nil, fmt.Errorf("source: the job has none with the name %q; rows need the name of one if the job has a mixture", source)
@@ -173,8 +185,13 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 		s.Plan.Warnings.WarnEach(notice.KeyUnused, "tasks.max_rest does not apply to rows that the trainer brings: all of them are played")
 	}
 	var read taskList
-	err = WithRows(distinct, func(path string) error {
-		read, err = s.read(ctx, path)
+	origin := func(row int) string { return fmt.Sprintf("%s:%d", rowsFile(call), row+1) }
+	origins := make([]string, len(distinct))
+	for at, row := range slices.Backward(rows) {
+		origins[place[string(row)]] = origin(at)
+	}
+	err = WithRows(distinct, call, func(path string) error {
+		read, err = s.read(ctx, path, origins)
 		return err
 	})
 	if err != nil {
@@ -184,8 +201,9 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 	if c := s.Plan.Config.Tasks.Start; s.fed == 0 && c.On() && !c.Own && !anySolved {
 		s.Plan.Warnings.WarnEach(notice.StartAtRoot, "tasks.start: none of the first rows of the trainer has a solved conversation in "+c.Column+c.From+", so they start at the root")
 	}
-	for _, row := range rows {
+	for at, row := range rows {
 		t := read[place[string(row)]]
+		t.Origin = origin(at)
 		t.Index = s.fed // Python workers are chosen by it
 		tasks = append(tasks, t)
 		s.fed++
@@ -227,8 +245,8 @@ func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error
 	return err
 }
 
-// read returns all tasks of another file than the source's own.
-func (s *Source) read(ctx context.Context, path string) (tasks taskList, err error) {
+// read returns all tasks of another file than the source's own, with one of the origins each.
+func (s *Source) read(ctx context.Context, path string, origins []string) (tasks taskList, err error) {
 	other := &Source{Source: s.Source, Env: s.Env, Plan: new(*s.Plan)}
 	t := &other.Plan.Config.Tasks
 	t.Path = config.Paths{path}
@@ -243,7 +261,10 @@ func (s *Source) read(ctx context.Context, path string) (tasks taskList, err err
 		other.Plan.Warnings = nil // each copy has another name, so the same warnings would look new
 	}
 	err = other.Plan.eachRow(ctx, func(task rollout.Task, _ taskfile.Columns) error {
-		task.Origin = filepath.Base(task.Origin)
+		if len(tasks) == len(origins) {
+			return errors.New("rows: each must be one task")
+		}
+		task.Origin = origins[len(tasks)]
 		task, err := s.complete(task)
 		if err != nil {
 			return err

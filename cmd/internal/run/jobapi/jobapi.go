@@ -33,6 +33,8 @@ type Evaluation struct {
 	Count    int      `json:"count"`
 	Rollouts int      `json:"rollouts"`
 	Above    *float64 `json:"above"`
+	// Call is 0, or a number that the origins of the rows get.
+	Call uint `json:"call"`
 }
 
 // Server serves a session.
@@ -58,6 +60,7 @@ type (
 	playRequest struct {
 		Rows   []json.RawMessage `json:"rows"`
 		Source string            `json:"source"`
+		Call   uint              `json:"call"`
 	}
 	warningRequest struct {
 		Code string `json:"code"`
@@ -101,7 +104,7 @@ func (s Server) Handler() http.Handler {
 		_ = send(w, http.StatusOK, none{}) // it can always be encoded
 	})
 	m.HandleFunc("GET /v1/pictures/{sha256}", s.sendPicture)
-	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows) })
+	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows, r.Call) })
 	route(m, "POST /v1/evaluate", func(ctx context.Context, r Evaluation) (report any, err error) {
 		err = job.WithPolicy(ctx, func(p policy.Policy) error {
 			report, err = s.Evaluate(ctx, p, r)

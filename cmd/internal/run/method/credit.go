@@ -88,7 +88,7 @@ func (e *estimator) advantages(ctx context.Context, g Group, leaves []credit.Lea
 	if g.Agent == "" && hasAgentScores(g.Tree) {
 		// Only the values of the whole rollouts are used. The function is called for each agent.
 		results = slices.Repeat([]rolloutCredit{{All: new(0.0)}}, len(leaves))
-	} else if err := e.score(ctx, g.Log, input, &results); err != nil {
+	} else if err := e.score(ctx, g.Log, g.Tree.Task.Origin, input, &results); err != nil {
 		return nil, err
 	}
 	lists := make([][]*float64, len(leaves))
@@ -119,7 +119,7 @@ func hasAgentScores(t *search.Tree) bool {
 func RehearseCredit(ctx context.Context, m credit.Method, r Rehearsal) error {
 	for _, e := range estimatorsIn(m) {
 		for worst, name := range []string{"a made-up group", "a made-up group with equal rewards"} {
-			err := e.score(ctx, nil, r.group(float64(worst)), &[]rolloutCredit{})
+			err := e.score(ctx, nil, r.Task.Origin, r.group(float64(worst)), &[]rolloutCredit{})
 			if err := e.afterRehearsal(err, name, "A group in which that happens is not trained"); err != nil {
 				return err
 			}

@@ -40,7 +40,9 @@ type dialogue struct {
 	*function
 	// task chooses the worker. It may be nil if the function never has a need.
 	task *rollout.Task
-	seed int64
+	// origin is that of the task whose row is in the input, if task is nil.
+	origin string
+	seed   int64
 	// input is what the adapter gets. If it builds on earlier calls, wholeInput returns one that does not.
 	input      any
 	wholeInput func() any
@@ -131,7 +133,7 @@ func (d *dialogue) begin(ctx context.Context, input any) (step, error) {
 }
 
 func (d *dialogue) send(ctx context.Context, op string, input json.RawMessage) (s step, err error) {
-	err = d.code.Call(ctx, python.MethodCall{Op: op, Session: d.session, Task: d.task, Seed: d.seed, Input: input}, &s)
+	err = d.code.Call(ctx, python.MethodCall{Op: op, Session: d.session, Task: d.task, Origin: d.origin, Seed: d.seed, Input: input}, &s)
 	if err == nil && s.Needs == nil {
 		d.session = ""
 	}

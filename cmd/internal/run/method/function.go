@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	modules "focus/dataset/python"
 	"focus/env/python"
@@ -64,6 +65,8 @@ type Config struct {
 
 	// apart is that of [python.MethodConfig].
 	apart python.Config
+	// writtenLimit is the limit of apart without its default.
+	writtenLimit time.Duration
 }
 
 // Validate returns an error if there is no path.
@@ -85,7 +88,7 @@ type function struct {
 
 // load loads the method of a section, and decodes what its adapter says about it.
 func (j *Job) load(ctx context.Context, section string, c Config, about any) (*function, error) {
-	code, said, err := j.Python.Method(ctx, python.MethodConfig{Section: section, Path: c.Path, Name: c.Name, Args: c.Args, Modules: moduleTexts(), Apart: c.apart})
+	code, said, err := j.Python.Method(ctx, python.MethodConfig{Section: section, Path: c.Path, Name: c.Name, Args: c.Args, Modules: moduleTexts(), Apart: c.apart, WrittenLimit: c.writtenLimit})
 	if err != nil {
 		return nil, err
 	}

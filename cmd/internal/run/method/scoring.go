@@ -21,14 +21,16 @@ type scorer struct {
 	}
 }
 
-// score calls the function, or takes its numbers from the log, which may be nil.
-func (s *scorer) score(ctx context.Context, log *replies.Answers, input, numbers any) error {
+// score calls the function, or takes its numbers from the log, which may be nil. origin is that of the task whose
+// row is in the input.
+func (s *scorer) score(ctx context.Context, log *replies.Answers, origin string, input, numbers any) error {
 	given, err := json.Marshal(input)
 	if err != nil {
 		return fmt.Errorf("write the input of %s: %w", s.path, err)
 	}
 	name := fmt.Sprint(s.job.Seed, " ", digestOf(given))
 	d := &dialogue{function: s.function, seed: rollout.DeriveSeed(s.section, name), input: json.RawMessage(given), log: log, key: log.DecisionKey(s.version, name)}
+	d.origin = origin
 	defer d.close()
 	last, err := d.next(ctx)
 	if err != nil {

@@ -61,6 +61,7 @@ type valueInput struct {
 
 // NewValue loads a value model in processes of its own, because a GPU has no room for a copy in each worker.
 func (j *Job) NewValue(ctx context.Context, c ValueConfig) (_ *Value, err error) {
+	c.writtenLimit = c.Limit
 	c = defaults.Fill(c)
 	c.apart = python.Config{Workers: c.Workers, Limit: c.Limit}
 	v := &Value{}
@@ -84,7 +85,7 @@ func (j *Job) NewValue(ctx context.Context, c ValueConfig) (_ *Value, err error)
 }
 
 func (v *Value) call(ctx context.Context, in valueInput) (values []*float64, err error) {
-	err = v.score(ctx, nil, in, &values)
+	err = v.score(ctx, nil, "", in, &values)
 	return values, err
 }
 

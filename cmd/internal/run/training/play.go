@@ -28,8 +28,8 @@ func (c *call) finished() {
 }
 
 // Play plays the trainer's own rows with the present weights, and returns a group for each, in their
-// order. source is empty unless the job has a mixture.
-func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessage) (batch *Batch, err error) {
+// order. source is empty unless the job has a mixture. number is 0, or the trainer's number for this call.
+func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessage, number uint) (batch *Batch, err error) {
 	if len(rows) < 1 || len(rows) > MaxGroups {
 		return nil, fmt.Errorf("rows: there are %d, and must be from 1 to %d", len(rows), MaxGroups)
 	}
@@ -37,7 +37,7 @@ func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessag
 	// Updates wait for this call, so all its rows have one version and none of its groups is stale.
 	err = s.WithPolicy(ctx, func(policy.Policy) error {
 		s.reading.Lock()
-		tasks, err := s.run.TasksOf(ctx, source, rows)
+		tasks, err := s.run.TasksOf(ctx, source, rows, number)
 		s.reading.Unlock()
 		if err != nil {
 			return err

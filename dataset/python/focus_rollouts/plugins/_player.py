@@ -29,6 +29,12 @@ class _TrainersJob(Job):
     def _trainer(self) -> Mapping[str, Any]:
         return self.trainer
 
+    def _start_needs_loop(self) -> bool:
+        return False  # a plug-in makes only blocking calls
+
+    def _warn_of_values(self, tables: object) -> None:
+        """Says nothing, because the trainer has made these rows, and not the user."""
+
     def resume_with(self, version: int, adapter: str) -> None:
         self._json("POST /v1/resume", {"version": str(version), "adapter": adapter})
 

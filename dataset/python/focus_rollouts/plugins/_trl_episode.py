@@ -8,7 +8,7 @@ import json
 from collections.abc import Callable
 from typing import Any, ClassVar
 
-from .._caller import _outside_of_loop
+from .._shared_loop import outside_of_loop
 from ._trl_generation import Generation
 from ._trl_internals import CASTS_ARGUMENTS, Internals
 
@@ -61,7 +61,7 @@ class Episode:
         arguments = self._typed(name, arguments)
         try:
             tool = self._tool(name)
-            with _outside_of_loop():
+            with outside_of_loop():
                 result = tool(**arguments)
             if inspect.iscoroutinefunction(tool):
                 result = await result

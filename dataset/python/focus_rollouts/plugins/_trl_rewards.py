@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import torch
 
-from .._caller import _outside_of_loop
+from .._shared_loop import outside_of_loop
 from ._trl_episode import Episode
 from ._trl_generation import Generation, Record, tools_of
 from ._trl_internals import (
@@ -93,7 +93,7 @@ async def _call_each(trainer: Any, given: dict[str, Any]) -> list[list[float]]:
         elif is_async_callable(function):
             waiting[i] = function
         else:
-            with _outside_of_loop():
+            with outside_of_loop():
                 returned[i] = function(**given)
     if waiting:
         returned.update(zip(waiting, await asyncio.gather(*(function(**given) for function in waiting.values()))))
