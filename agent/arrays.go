@@ -11,7 +11,8 @@ import (
 
 // askForArrays adds the arrays of the job to the parameters of a request. The server need not send rows that
 // an earlier turn already has for the beginning of the prompt. askForArrays returns that turn, or nil.
-func (a *Agent) askForArrays(r *Request, sp *rollout.SamplingParams) (earlier *rollout.Turn) {
+func (x *exchange) askForArrays(sp *rollout.SamplingParams) (earlier *rollout.Turn) {
+	a := x.agent
 	if len(a.cfg.Arrays) == 0 {
 		return nil
 	}
@@ -22,11 +23,11 @@ func (a *Agent) askForArrays(r *Request, sp *rollout.SamplingParams) (earlier *r
 		sp.Arrays = slices.DeleteFunc(slices.Clone(sp.Arrays), func(name string) bool { return name == rollout.ArraySamplingMask })
 	}
 	// Folds and task turns have different first messages, so the newest turn of the same kind may share most.
-	for _, turns := range []iter.Seq[*rollout.Turn]{r.Before, tagged(r.Before, a.cfg.tag), a.cfg.before, tagged(a.cfg.before, a.cfg.tag)} {
+	for _, turns := range []iter.Seq[*rollout.Turn]{x.Before, tagged(x.Before, a.cfg.tag), a.cfg.before, tagged(a.cfg.before, a.cfg.tag)} {
 		if turns == nil {
 			continue
 		}
-		if t, rows := rollout.Held(turns, r.Prompt.Tokens); rows > sp.ArraysFrom {
+		if t, rows := rollout.Held(turns, x.Prompt.Tokens); rows > sp.ArraysFrom {
 			earlier = t
 			sp.ArraysFrom = rows
 		}
@@ -45,17 +46,6 @@ func tagged(turns iter.Seq[*rollout.Turn], tag rollout.Tag) iter.Seq[*rollout.Tu
 			}
 		}
 	}
-}
-
-// folding returns the agent for a fold of s. The prompt of a fold can begin with ids whose rows s has,
-// and continue a training sequence of s.
-func (a *Agent) folding(s *rollout.State) *Agent {
-	if len(a.cfg.Arrays) == 0 && a.cfg.MaxResponseTokens == 0 {
-		return a
-	}
-	own := *a
-	own.cfg.before = s.Backward()
-	return &own
 }
 
 // checkArrays returns an error unless the turn has each row that its request asked for.

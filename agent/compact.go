@@ -9,7 +9,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/policy"
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -21,42 +21,36 @@ func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, er
 	if err != nil {
 		return s, err
 	}
-	if len(a.compactors) == 0 {
+	if len(a.manager.compactors) == 0 {
 		return s, fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
 	}
-	if a.openSegment(&s) != nil {
+	st := a.newStep(&s, ordinaryReply)
+	if st.open {
 		return s, nil
 	}
-	p, _ := a.prepare(&s, a.ToolsOf(s.Task)) // a compaction may remove what the template refuses
-	for i := range a.compactors {
-		if err := a.compact(ctx, &s, &a.compactors[i], &p, contexts.ReasonManual); !errors.Is(err, contexts.ErrDeclined) {
+	_ = st.prepare() // a compaction may remove what the template refuses
+	for i := range a.manager.compactors {
+		if err := st.fold(ctx, &a.manager.compactors[i], contexts.ReasonManual); !errors.Is(err, contexts.ErrDeclined) {
 			return s, err
 		}
 	}
 	return s, nil
 }
 
-// compact lets m compact the conversation whose prompt is p. It returns contexts.ErrDeclined if m has neither
-// changed the conversation nor asked the policy.
-func (a *Agent) compact(ctx context.Context, s *rollout.State, m *compactor, p *policy.Prompt, why contexts.Reason) error {
-	c := contexts.Compaction{
-		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a.folding(s).seenBy(m), Rollout: *s, Reason: why,
-		Prompt: p.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: a.maxPrompt(), MaxSequence: a.maxSequence(s),
+// fold lets m compact the conversation. It returns contexts.ErrDeclined if m has neither changed it nor asked the policy.
+func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) error {
+	s := st.state
+	if why == contexts.ReasonThreshold && !st.fires(m) {
+		return contexts.ErrDeclined
 	}
-	if a.openSegment(s) != nil {
-		c.OpenIDs = append([]rollout.TokenID{}, shownIDs(s)...)
-	}
-	if !m.noMessages {
-		c.Messages = editable(c.Live().AppendTo(nil))
-	}
-	res, err := m.Compact(ctx, c)
+	res, err := m.Compact(ctx, *st.compaction(m, why))
 	all := rollout.Span{End: s.Messages.Len()}
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
-		a.appendFold(s, m, folds(s, bad.Turns, all, false))
-		return a.endFoldFailed(ctx, s, bad)
+		st.appendFold(m, folds(s, bad.Turns, all, false))
+		return st.endFoldFailed(ctx, bad)
 	}
 	if err != nil {
-		return a.endIfRefused(ctx, s, fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, err))
+		return st.endIfRefused(ctx, fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, err))
 	}
 	for key, value := range res.Data {
 		*s = s.WithContextData(key, value)
@@ -65,74 +59,59 @@ func (a *Agent) compact(ctx context.Context, s *rollout.State, m *compactor, p *
 	case res.Unchanged && len(res.Turns) == 0:
 		return contexts.ErrDeclined
 	case res.Unchanged:
-		a.appendFold(s, m, folds(s, res.Turns, rollout.Span{}, false))
+		st.appendFold(m, folds(s, res.Turns, rollout.Span{}, false))
 		return nil
 	}
 	res.Replaced = cmp.Or(res.Replaced, all)
-	return a.rewrite(s, m, p, &res)
+	return st.rewrite(m, &res)
 }
 
-// rewrite gives s the conversation that m has made of the one whose prompt is p.
-func (a *Agent) rewrite(s *rollout.State, m *compactor, p *policy.Prompt, res *contexts.Result) (err error) {
-	rewrite := a.rewriteOf(s, m, res)
-	rewrite.Before = p.Tokens.Len()
-	state := res.State
-	if r, ok := m.Compactor.(contexts.Reliever); ok {
-		state, err = r.Relieve(state)
-		if err != nil {
-			return fmt.Errorf("relieve task %s, branch %q: %w", s.Task.ID, s.Branch, err)
-		}
+// fires asks the trigger of m.
+func (st *step) fires(m *compactor) bool {
+	return m.ShouldCompact(private.AtPosition(st.state, m.position), st.prompt, st.agent)
+}
+
+// compaction returns the argument for m.
+func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compaction {
+	s := st.state
+	// The prompt of a fold can begin with ids whose arrays s has, and continue a training sequence of s.
+	a := new(*st.agent)
+	a.cfg.before = s.Backward()
+	c := &contexts.Compaction{
+		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: private.AtPosition(s, m.position), Reason: why,
+		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.needOf(st.window), MaxSequence: st.window.limit,
 	}
-	a.appendFold(s, m, folds(s, res.Turns, res.Replaced, true))
-	s.Env = state
-	s.CompactedAt = s.Len()
-	messages := withoutEditedIDs(res.Messages, s, s.ContextVersion)
-	if a.openSegment(s) != nil {
-		messages = append(messages, a.shownReply(s, res.OpenIDs))
+	if last := s.Last(); last != nil && st.response.limit > 0 {
+		limit := sequencePrompt(last.Context, s.Backward(), a.cfg.tag).Len() + st.response.limit
+		c.MaxSequence = min(limit, cmp.Or(st.window.limit, limit))
 	}
-	*s = s.Rewritten(messages)
-	a.recordRewrite(s, rewrite)
-	return nil
+	if st.open {
+		c.OpenIDs = append([]rollout.TokenID{}, shownIDs(s)...)
+	}
+	if !m.noMessages {
+		c.Messages = editable(c.Live().AppendTo(nil))
+	}
+	return c
 }
 
 // appendFold appends the turns of a compaction of m, and counts it, whether its notes were usable or not.
-func (a *Agent) appendFold(s *rollout.State, m *compactor, turns []*rollout.Turn) {
-	costsStep := !m.noStep || m.stepIfAsked && len(turns) > 0 && a.canSpareStep(s)
+func (st *step) appendFold(m *compactor, turns []*rollout.Turn) {
+	s := st.state
 	*s = s.WithTurn(turns...)
 	s.Compactions++
-	if !costsStep {
+	if !st.costsStep(m.price, len(turns)) {
 		s.FreeSteps++
 	}
 }
 
-// canSpareStep reports whether a reply follows if a compaction takes a step. An open reply needs its own step: it was
-// not asked for as the final answer.
-func (a *Agent) canSpareStep(s *rollout.State) bool {
-	left := a.cfg.MaxSteps - a.steps(s)
-	return left > 1 || left == 1 && *a.cfg.FinalAnswer && a.openSegment(s) == nil
-}
-
 // endFoldFailed ends a rollout whose policy has written no usable notes.
-func (a *Agent) endFoldFailed(ctx context.Context, s *rollout.State, bad *contexts.IncompleteError) error {
+func (st *step) endFoldFailed(ctx context.Context, bad *contexts.IncompleteError) error {
+	a, s := st.agent, st.state
 	s.Truncated = s.Truncated || bad.Truncated
 	if slices.ContainsFunc(bad.Turns, a.endsAtPictureToken) {
 		return a.end(ctx, s, rollout.StopPictureToken, nil)
 	}
 	return a.end(ctx, s, rollout.StopFoldFailed, &rollout.Failure{Class: rollout.FailureTask, Cause: "fold_failed", Detail: bad.Error()})
-}
-
-// endContextFull ends a rollout whose prompt leaves no room for a reply.
-func (a *Agent) endContextFull(ctx context.Context, s *rollout.State, err error) error {
-	if errors.Is(err, errResponseFull) {
-		return a.end(ctx, s, rollout.StopMaxTokens, nil) // a larger window would not help
-	}
-	if s.Len() == 0 && a.cfg.tag == rollout.TagTask {
-		if p, perr := a.Next(*s); perr == nil && a.can.Window > 0 && p.Tokens.Len() >= a.can.Window {
-			err = fmt.Errorf("the prompt has %d tokens, and the model's window is %d", p.Tokens.Len(), a.can.Window)
-		}
-		err = fmt.Errorf("%w: %s", err, shortenPrompt)
-	}
-	return a.end(ctx, s, rollout.StopContextFull, &rollout.Failure{Class: rollout.FailureTask, Cause: "context_full", Detail: err.Error()})
 }
 
 // folds returns copies of a fold's turns, with the fields that only the agent

@@ -125,9 +125,9 @@ type Agent struct {
 	// segments says where replies are cut that the environment gets whole, or is nil.
 	segments *contexts.Segmentation
 	// action is the kind of action that the context manager needs, or empty.
-	action     rollout.ActionKind
-	compactors []compactor
-	tools      []rollout.ToolSchema
+	action  rollout.ActionKind
+	manager *abilities
+	tools   []rollout.ToolSchema
 	// can and envCan are what the policy and the environment can do.
 	can    policy.Abilities
 	envCan env.Abilities
@@ -145,11 +145,8 @@ func New(cfg Config) (*Agent, error) {
 		cfg.Context = contexts.AppendOnly{}
 	}
 	a := &Agent{cfg: cfg, can: cfg.Policy.Abilities(), envCan: cfg.Env.Abilities(), parsers: &taskParsers{given: cfg.Parser}}
-	a.tools = append(a.tools, a.envCan.Tools...)
-	if s, ok := cfg.Context.(contexts.Schemer); ok {
-		a.tools = append(a.tools, s.Schemas()...)
-	}
-	a.compactors = compactorsOf(cfg.Context)
+	a.manager = abilitiesOf(cfg.Context)
+	a.tools = slices.Concat(a.envCan.Tools, a.manager.tools)
 	a.fill()
 	if err := a.chooseParser(); err != nil {
 		return nil, fmt.Errorf("agent: %w", err)
@@ -159,10 +156,7 @@ func New(cfg Config) (*Agent, error) {
 
 // fill sets the defaults. Those of the context manager come first.
 func (a *Agent) fill() {
-	d := contexts.Defaults{FinalAnswer: true, BranchPoints: rollout.SparseCheckpoints{}}
-	if m, ok := a.cfg.Context.(contexts.Defaulter); ok {
-		d = m.Defaults()
-	}
+	d := a.manager.defaults
 	c := &a.cfg
 	if c.MaxSteps == 0 {
 		c.MaxSteps = DefaultMaxSteps
@@ -187,6 +181,9 @@ func (a *Agent) fill() {
 	}
 	if c.MaxReplyTokens > 0 {
 		c.MaxTokens = min(c.MaxTokens, c.MaxReplyTokens)
+	}
+	if a.segments != nil {
+		c.MaxReplyTokens = c.MaxTokens
 	}
 	if c.BranchPoints == nil {
 		c.BranchPoints = d.BranchPoints
@@ -228,18 +225,12 @@ func (a *Agent) chooseParser() (err error) {
 	return err
 }
 
-// triggered is a context manager that can have a trigger for compaction;
-// [contexts.Base] is one.
-type triggered interface{ HasTrigger() bool }
-
 // check reports all parts that do not work together.
 func (a *Agent) check() error {
 	var errs []error
 	c := a.cfg
-	if m, ok := c.Context.(contexts.PolicyChecker); ok {
-		if err := m.CheckPolicy(c.Policy); err != nil {
-			errs = append(errs, err)
-		}
+	if a.manager.checkPolicy != nil {
+		errs = append(errs, a.manager.checkPolicy(c.Policy))
 	}
 	if a.action != "" && !slices.Contains(c.Parser.Abilities().Kinds, a.action) {
 		errs = append(errs, fmt.Errorf("the context manager needs %s actions, but the parser returns %s: remove the parser from the job, and one that fits is chosen", a.action, kinds(c.Parser)))
@@ -247,18 +238,10 @@ func (a *Agent) check() error {
 	if a.segments != nil && readsChunks(a.cfg.Parser) {
 		errs = append(errs, errors.New("these segments need a parser for whole replies, but the parser returns token_chunk: remove the parser from the job, and one that fits is chosen"))
 	}
-	if a.limitsWholeReplies() && readsChunks(a.cfg.Parser) && a.answers == nil {
+	if a.segments == nil && (c.MaxReplyTokens > 0 || c.MaxRepeatedTokens > 0) && readsChunks(a.cfg.Parser) && a.answers == nil {
 		errs = append(errs, errors.New("the parser returns token_chunk, and cannot end a reply at max_reply_tokens or max_repeated_tokens: remove the parser from the job, or use the context manager segments"))
 	}
-	for _, m := range contexts.Members(c.Context) {
-		if _, hides := m.Manager.(interface{ Members() []contexts.Member }); hides {
-			errs = append(errs, fmt.Errorf("the context manager %T embeds a list: combine it with the managers of that list instead", m.Manager))
-		}
-		_, compacts := m.Manager.(contexts.Compactor)
-		if t, ok := m.Manager.(triggered); ok && t.HasTrigger() && !compacts {
-			errs = append(errs, fmt.Errorf("the context manager %T has a trigger but no Compact method", m.Manager))
-		}
-	}
+	errs = append(errs, a.manager.faults...)
 	if a.hasTools() && !slices.Contains(c.Parser.Abilities().Kinds, rollout.ActionToolCalls) {
 		errs = append(errs, fmt.Errorf("the model has tools (%s), but the parser does not read tool calls: remove the parser from the job, and one that fits is chosen, or name another one", cmp.Or(toolNames(a.tools), "those of the tasks")))
 	}

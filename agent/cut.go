@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"focus/parser"
 	"focus/rollout"
 )
 
@@ -43,30 +42,4 @@ func (a *Agent) reachedMaxTokens(t *rollout.Turn) bool {
 // tokenCounter is the template of a policy whose server counts other tokens than the ids of a reply.
 type tokenCounter interface {
 	SpentLimit(reply []rollout.TokenID) bool
-}
-
-// finalizeSegments parses a reply that a limit has ended between two segments, so that no reward takes
-// unfinished reasoning for an answer. The result goes to s.Settled, because other branches share the turn.
-func (a *Agent) finalizeSegments(s *rollout.State) {
-	last := s.Live()
-	if a.answers == nil || last == nil || last.Transition == nil || last.Reply == nil || last.Covers != s.Messages.Len() {
-		return
-	}
-	// A final segment was parsed with its whole reply when it was sampled.
-	if chunk, ok := last.Transition.Action.(rollout.TokenChunk); !ok || chunk.Final {
-		return
-	}
-	s.Settled = new(*s.Settled)
-	final := a.parseUnfinished(&s.Task, last)
-	s.Settled.Action = final
-	parseLastMessage(s, final)
-}
-
-// parseUnfinished reads the reply up to a segment as if it ended there.
-func (a *Agent) parseUnfinished(task *rollout.Task, last *rollout.Turn) rollout.TokenChunk {
-	ids := last.Reply.Whole().Sampled
-	reply := parser.Reply{Tokens: ids, Finish: last.Finish, Matched: -1, Tools: a.ToolsOf(*task)}
-	reply.Text, reply.Ends = a.can.Decode(ids)
-	sent := a.tail(last.Context.Truncate(max(0, last.Context.Len()-len(ids))))
-	return a.finalChunk(nil, reply, sent)
 }

@@ -10,14 +10,6 @@ import (
 // This file keeps a search from branching where no reply can follow. Each such branch would sample nothing, and count
 // the same rollout once more.
 
-// maySample reports whether the budgets of steps and tokens allow another reply.
-func (a *Agent) maySample(s *rollout.State) bool {
-	if a.cfg.MaxRolloutTokens > 0 && a.Room(s.Generated()) < 1 {
-		return false
-	}
-	return *a.cfg.FinalAnswer || a.hasSteps(s)
-}
-
 // withoutDeadEnds drops the branch points after which a limit, the chat template or a failed fold has ended the rollout
 // without another turn.
 func withoutDeadEnds(path []Checkpoint, end *rollout.State) []Checkpoint {
@@ -37,15 +29,13 @@ func (a *Agent) mayPause(e *Expansion, s *rollout.State, decisions int) (bool, e
 	if e.Decisions <= 0 || decisions < e.Decisions {
 		return false, nil
 	}
-	p, err := a.Next(*s)
+	st := a.newStep(s, byBudget)
+	err := st.prepare()
 	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	if a.cfg.MaxResponseTokens > 0 && a.responseRoom(&Request{Prompt: p, Before: s.Backward()}) < 1 {
-		return false, nil
-	}
-	return a.hasRoomAfter(p.Tokens.Len()), nil
+	return st.room() > 0 && st.window.left() > 0, nil
 }

@@ -12,32 +12,33 @@ import (
 )
 
 // generate samples one reply and makes a turn from it.
-func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string, r *Request, sp rollout.SamplingParams) (*rollout.Turn, stopHit, error) {
+func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (*rollout.Turn, stopHit, error) {
+	a := x.agent
 	gctx := ctx
 	if a.cfg.GenerateTimeout > 0 {
 		var cancel context.CancelFunc
 		gctx, cancel = context.WithTimeout(ctx, a.cfg.GenerateTimeout)
 		defer cancel()
 	}
-	gctx = policy.WithOrigin(gctx, origin(task, branch, r.Place))
+	gctx = policy.WithOrigin(gctx, origin(x.task, x.branch, x.Place))
 	started := time.Now()
 	var from Replies = a.cfg.Policy
 	if a.cfg.Replies != nil {
 		from = a.cfg.Replies
 	}
-	earlier := a.askForArrays(r, &sp)
-	c, hit, err := a.sampleToStop(gctx, from, r, sp)
+	earlier := x.askForArrays(&sp)
+	c, hit, err := x.sampleToStop(gctx, from, sp)
 	if err != nil {
-		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
+		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", x.Place, x.task.ID, x.branch, a.asTimeout(ctx, err))
 	}
-	t := rollout.NewTurn(r.Prompt.Tokens, c)
+	t := rollout.NewTurn(x.Prompt.Tokens, c)
 	t.Tag = a.cfg.tag
 	t.InPlace = a.cfg.inPlace
 	t.Sampling = sp
 	t.Looped = hit.looped
 	t.Earlier = earlier
 	if err := checkArrays(t); err != nil {
-		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, err)
+		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", x.Place, x.task.ID, x.branch, err)
 	}
 	t.Timing = rollout.Timing{Started: started, Generate: time.Since(started)}
 	// The log of replies has the times of the first answer, so a resumed run reports those and not the time to read the log.
@@ -47,7 +48,7 @@ func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string,
 	if a.cfg.scorer != nil {
 		t.Anchor, err = a.anchor(gctx, t)
 		if err != nil {
-			return nil, hit, fmt.Errorf("score turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
+			return nil, hit, fmt.Errorf("score turn %s of task %s, branch %q: %w", x.Place, x.task.ID, x.branch, a.asTimeout(ctx, err))
 		}
 	}
 	return t, hit, nil

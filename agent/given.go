@@ -53,6 +53,10 @@ func (a *Agent) Follow(ctx context.Context, task rollout.Task, branch string) (s
 	if err != nil {
 		return start, end, err
 	}
+	// Given turns and their notes are a prompt, so the limits on sampled tokens do not count them.
+	a = new(*a)
+	a.cfg.MaxRolloutTokens = 0
+	a.cfg.MaxResponseTokens = 0
 	f := &follower{Agent: a, folder: a.forGivenFolds()}
 	f.current, err = a.Start(ctx, task, branch)
 	if err != nil {
@@ -114,10 +118,8 @@ func (f *follower) turnsOf(messages []rollout.Message) ([]writtenTurn, error) {
 		}
 	}
 	prompt, turns := splitConversation(messages, examples)
-	maxReplies := f.cfg.MaxSteps
-	if *f.cfg.FinalAnswer {
-		maxReplies++
-	}
+	unspent := f.cfg.budgetAfter(0)
+	maxReplies := unspent.replies()
 	switch {
 	case turns == nil:
 		return nil, &UnreproducedError{-1, "the conversation has no reply after the prompt"}
@@ -153,38 +155,28 @@ func splitConversation(messages []rollout.Message, examples int) (prompt []rollo
 	return prompt, turns
 }
 
-// question is what a reply of the conversation answers.
-type question struct {
-	// state has the request for a final answer, if ending is set.
-	state  rollout.State
-	prompt policy.Prompt
-	ending contexts.Ending
-}
-
-// questionOf returns what the policy would be asked in the current state, before turn i.
-func (f *follower) questionOf(turns []writtenTurn, i int) (q question, err error) {
+// stepAt returns the step in which the policy would write turn i.
+func (f *follower) stepAt(turns []writtenTurn, i int) (*step, error) {
+	st := f.newStep(&f.current, byBudget)
 	last := i == len(turns)-1
-	hasSteps := f.hasSteps(&f.current)
-	if !hasSteps && (!last || !*f.cfg.FinalAnswer) {
-		return q, &UnreproducedError{i, fmt.Sprintf("the conversation has %d replies, and folds have taken %d of the %d steps: raise agent.max_steps, or set no_step in context", len(turns), f.steps(&f.current)-i, f.cfg.MaxSteps)}
+	if st.steps.left() < 1 && (!last || !st.finalAnswer) {
+		return nil, &UnreproducedError{i, fmt.Sprintf("the conversation has %d replies, and folds have taken %d of the %d steps: raise agent.max_steps, or set no_step in context", len(turns), st.steps.used-i, st.steps.limit)}
 	}
-	q.state = f.current
 	// The conversation may come from a job with fewer steps. Its own text then shows that an answer was demanded.
-	if !hasSteps || last && i > 0 && f.asksForAnswer(turns[i-1].observations) {
-		q.ending = true
-		q.state = f.withFinalInstruction(q.state)
+	if last && i > 0 && f.asksForAnswer(turns[i-1].observations) {
+		st.demand = finalAnswer
 	}
-	q.prompt, err = f.prepare(&q.state, f.ToolsOf(q.state.Task))
+	err := st.prepare()
 	if err != nil && !errors.Is(err, policy.ErrNoPictures) {
-		return q, &UnreproducedError{i, err.Error()}
+		return nil, &UnreproducedError{i, err.Error()}
 	}
-	return q, err
+	return st, err
 }
 
 // play moves the start up to turn i if it may, and then plays that turn unless nothing more is needed.
 func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 	solved := f.current.Task.Solved
-	q, err := f.questionOf(turns, i)
+	st, err := f.stepAt(turns, i)
 	if err != nil {
 		return err
 	}
@@ -194,9 +186,9 @@ func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 	if err := f.moveStart(ctx, i == len(turns)-1 || i >= solved.Turns); err != nil {
 		return err
 	}
-	hasRoom := f.can.Window == 0 || q.prompt.Tokens.Len() <= f.maxPrompt()
+	hasRoom := !st.isTight(st.window)
 	// Nobody reads the notes of a fold after the start, but only that fold shows whether any can be written.
-	deadEnd, err := f.compactBefore(ctx, turns, i, &q)
+	deadEnd, err := f.compactBefore(ctx, turns, i, st)
 	if err != nil {
 		return err
 	}
@@ -206,7 +198,7 @@ func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 	if f.startFixed && solved.Proven && hasRoom && contexts.Compacts(f.cfg.Context) {
 		return nil
 	}
-	taken, err := f.writeTurn(&q.state, q.prompt, turns[i].reply)
+	taken, err := st.writeTurn(turns[i].reply)
 	if err != nil {
 		return &UnreproducedError{i, err.Error()}
 	}
@@ -223,8 +215,7 @@ func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 		return nil
 	}
 
-	f.current = q.state
-	if err := f.apply(ctx, &f.current, q.prompt, taken, q.ending); err != nil {
+	if err := st.apply(ctx, taken); err != nil {
 		return err
 	}
 	// Rollouts may have to replay the given turns.

@@ -29,9 +29,6 @@ func (foldError) InFold() bool { return true }
 // forGivenFolds returns the agent that compacts between given turns.
 func (a *Agent) forGivenFolds() *Agent {
 	out := *a
-	// Given turns and their notes are a prompt, so the limits on sampled tokens do not count them.
-	out.cfg.MaxRolloutTokens = 0
-	out.cfg.MaxResponseTokens = 0
 	// A failed fold ends its rollout. The environment must not learn of that, because the session plays on.
 	out.envCan.Score = func(context.Context, env.Session) (*float64, error) { return new(0.0), nil }
 	out.envCan.MistakeTurn = nil
@@ -40,17 +37,15 @@ func (a *Agent) forGivenFolds() *Agent {
 	return &out
 }
 
-// compactBefore makes the compactions that are due before turn i. q is its question, and is kept up to date.
+// compactBefore makes the compactions that are due before turn i. st is its step, and is kept up to date.
 // deadEnd says that one has failed without a fault in its notes, so that rollouts from here would fail too.
-func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int, q *question) (deadEnd bool, err error) {
+func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int, st *step) (deadEnd bool, err error) {
 	for !f.foldsEnded {
-		s, err := f.tryCompaction(ctx, q)
+		s, err := f.tryCompaction(ctx, st)
 		switch {
 		case errors.Is(err, contexts.ErrDeclined):
 			// A manager that has changed no message can have changed its data.
 			f.current = s
-			s.Messages = q.state.Messages
-			q.state = s
 			return false, nil
 		case err != nil:
 			return false, foldError{err}
@@ -61,13 +56,14 @@ func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int
 			deadEnd = s.Len() == f.current.Len() || lacksRoomToAsk(&s)
 		default:
 			f.current = s
-			*q, err = f.questionOf(turns, i)
+			again, err := f.stepAt(turns, i)
 			if err != nil {
 				return false, err
 			}
+			*st = *again
 		}
 	}
-	return deadEnd, f.relieveDue(q)
+	return deadEnd, f.relieveDue(st)
 }
 
 // lacksRoomToAsk reports whether a limit has ended a fold after a whole reply, as before a second question.
@@ -77,14 +73,21 @@ func lacksRoomToAsk(s *rollout.State) bool {
 
 // tryCompaction returns the state after the next compaction, which has ended if that fails. It returns
 // contexts.ErrDeclined if none is due.
-func (f *follower) tryCompaction(ctx context.Context, q *question) (s rollout.State, err error) {
+func (f *follower) tryCompaction(ctx context.Context, st *step) (s rollout.State, err error) {
+	// The conversation has the reply, so nobody is asked for it. But the policy would refuse a prompt that fills its window.
+	reply := func(context.Context) error {
+		if st.window.left() < 1 {
+			return policy.ErrContextFull
+		}
+		return contexts.ErrDeclined
+	}
 	for attempt := range notesAttempts {
 		s = f.current
 		s.Branch = fmt.Sprintf("%s-%d", s.Branch, attempt) // for other seeds
-		err = f.folder.compactIfDue(ctx, &s, &q.prompt, q.ending)
-		if errors.Is(err, contexts.ErrDeclined) && !f.hasRoomAfter(q.prompt.Tokens.Len()) {
-			err = f.folder.overflow(ctx, &s, &q.prompt, policy.ErrContextFull)
-		}
+		try := *st
+		try.agent = f.folder
+		try.state = &s
+		err = try.run(ctx, reply)
 		if s.Stop != rollout.StopFoldFailed && s.Stop != rollout.StopPictureToken {
 			break
 		}
@@ -95,17 +98,16 @@ func (f *follower) tryCompaction(ctx context.Context, q *question) (s rollout.St
 
 // relieveDue resets the triggers that fire, without a compaction. With a spent counter, the environment would refuse
 // the rest of the conversation.
-func (f *follower) relieveDue(q *question) error {
-	for _, m := range f.compactors {
-		r, resets := m.Compactor.(contexts.Reliever)
-		if !resets || !m.ShouldCompact(q.state, q.prompt, f.seenBy(&m)) {
+func (f *follower) relieveDue(st *step) error {
+	for _, m := range f.manager.compactors {
+		if m.relieve == nil || !st.fires(&m) {
 			continue
 		}
-		state, err := r.Relieve(q.state.Env)
+		state, err := m.relieve(f.current.Env)
 		if err != nil {
-			return fmt.Errorf("reset the trigger of task %s: %w", q.state.Task.ID, err)
+			return fmt.Errorf("reset the trigger of task %s: %w", f.current.Task.ID, err)
 		}
-		q.state.Env = state
+		f.current.Env = state
 	}
 	return nil
 }

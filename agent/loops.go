@@ -9,28 +9,17 @@ import (
 
 // cutAtLoop ends a reply at the id that completes its first loop, and reports whether it has one. It also cuts a
 // reply that has left its loop later, because another server would have been stopped before that.
-func (a *Agent) cutAtLoop(c *rollout.Completion, r *Request) bool {
-	size := a.cfg.MaxRepeatedTokens
+func (x *exchange) cutAtLoop(c *rollout.Completion) bool {
+	size := x.agent.cfg.MaxRepeatedTokens
 	if size == 0 {
 		return false
 	}
-	earlier := r.lastSampled(size - 1)
+	earlier := x.open.ids.From(max(0, x.open.ids.Len()-min(size-1, x.open.sampled)))
 	end := repetition.End(slices.Concat(earlier, c.Tokens), size)
 	if end == 0 {
 		return false
 	}
-	keepFirst(c, r.Prompt.Tokens.Len(), end-len(earlier))
+	keepFirst(c, x.Prompt.Tokens.Len(), end-len(earlier))
 	c.Finish = rollout.FinishLength
 	return true
-}
-
-// lastSampled returns up to n of the last ids that earlier segments of the reply have sampled.
-func (r *Request) lastSampled(n int) []rollout.TokenID {
-	ids, sampled := r.Prompt.Tokens, r.inChunks
-	if r.open != nil {
-		// After a rewrite inside the reply, the prompt no longer has these ids.
-		ids = r.open.Unbroken().Context
-		sampled = sampledUpTo(r.open)
-	}
-	return ids.From(ids.Len() - min(n, sampled, ids.Len()))
 }

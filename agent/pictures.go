@@ -49,16 +49,17 @@ func refusePictures(s *rollout.State) error {
 
 // cutAtPictureToken ends a reply before its first token of pictures. Some trainers also read rows that are not
 // valid, and would look for a picture there. So only Matched keeps the id.
-func (a *Agent) cutAtPictureToken(c *rollout.Completion, promptLen int) {
-	if len(a.can.PictureIDs) == 0 {
+func (x *exchange) cutAtPictureToken(c *rollout.Completion) {
+	ids := x.agent.can.PictureIDs
+	if len(ids) == 0 {
 		return
 	}
-	at := slices.IndexFunc(c.Tokens, func(id rollout.TokenID) bool { return slices.Contains(a.can.PictureIDs, id) })
+	at := slices.IndexFunc(c.Tokens, func(id rollout.TokenID) bool { return slices.Contains(ids, id) })
 	if at < 0 {
 		return
 	}
 	id := c.Tokens[at]
-	keepFirst(c, promptLen, at)
+	keepFirst(c, x.Prompt.Tokens.Len(), at)
 	c.Matched = id
 }
 
@@ -68,11 +69,11 @@ func (a *Agent) endsAtPictureToken(t *rollout.Turn) bool {
 
 // endWithReply appends a reply that has ended at a token of pictures, and ends the rollout. The environment
 // does not get the reply, because the model has not finished it.
-func (a *Agent) endWithReply(ctx context.Context, s *rollout.State, p *policy.Prompt, taken *Taken) error {
-	var next rollout.State
-	a.recordReply(&next, s, p, taken)
+func (st *step) endWithReply(ctx context.Context, taken *Taken) error {
+	var recorded rollout.State
+	st.record(&recorded, taken)
 	t := taken.Turn
 	t.Transition = &rollout.Transition{Action: taken.Action}
-	*s = next.WithTurn(t)
-	return a.end(ctx, s, rollout.StopPictureToken, nil)
+	*st.state = recorded.WithTurn(t)
+	return st.agent.end(ctx, st.state, rollout.StopPictureToken, nil)
 }

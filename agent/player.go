@@ -76,7 +76,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	}
 	for decisions := 0; !ended(&s); {
 		next := s
-		if err := a.advance(ctx, &next); err != nil {
+		if err := a.step(ctx, &next, byBudget); err != nil {
 			return path, err
 		}
 		added, branchable, err := a.moveOn(&e, &s, &next)
@@ -122,7 +122,7 @@ func (a *Agent) moveOn(e *Expansion, s, next *rollout.State) (added []*rollout.T
 	if s.Done() || !moved || !a.cfg.BranchPoints.Branchable(*s) {
 		return added, false, nil
 	}
-	return added, a.maySample(s) && outside.Forkable(s.Workspace), nil
+	return added, a.newStep(s, byBudget).exhausted() == "" && outside.Forkable(s.Workspace), nil
 }
 
 // playing returns the agent with the log, the replies and the sampling of an expansion.
@@ -175,19 +175,21 @@ func (a *Agent) checkpointOf(s rollout.State, branchable bool) Checkpoint {
 // Bounds returns the most generate requests and sampled ids that an expansion
 // from s can take, without those of folds.
 func (a *Agent) Bounds(s rollout.State, decisions int) (turns, tokens int) {
-	turns = max(0, a.cfg.MaxSteps-a.steps(&s))
-	if *a.cfg.FinalAnswer {
-		turns++
+	b := a.cfg.budgetOf(&s)
+	turns = b.replies()
+	tokens = min(turns*b.maxTokens, max(0, b.tokens.left()))
+	perTurn := b.maxTokens
+	if cut := a.segments; cut != nil {
+		perTurn = min(perTurn, cut.Tokens)
+		turns += tokens / cut.Tokens
+		if len(cut.Stop) > 0 {
+			turns = tokens // each id can end a segment
+		}
 	}
-	tokens = turns * a.cfg.MaxTokens
-	if budget := a.cfg.MaxRolloutTokens; budget > 0 {
-		tokens = min(tokens, max(0, budget-s.Generated()))
-	}
-	turns = a.requestsFor(turns, tokens)
 	// An edge can end after its last decision only if every turn is a branch point.
 	if _, every := a.cfg.BranchPoints.(rollout.EveryDecision); every && decisions > 0 && decisions < turns {
 		turns = decisions
-		tokens = min(tokens, turns*a.requestTokens())
+		tokens = min(tokens, turns*perTurn)
 	}
 	return turns, tokens
 }

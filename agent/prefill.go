@@ -4,15 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
 )
-
-// prefills reports whether the next reply has a given beginning. Only the first reply to the task has one.
-func (a *Agent) prefills(s *rollout.State) bool {
-	return s.Task.Prefill != "" && a.cfg.tag == rollout.TagTask && s.Tagged(rollout.TagTask) == 0
-}
 
 // withPrefill appends the beginning of the reply to its prompt, as if the model had written it.
 func (a *Agent) withPrefill(s *rollout.State, p policy.Prompt) (policy.Prompt, error) {
@@ -35,7 +29,7 @@ func (a *Agent) withoutRepeatedTag(prefill string, p policy.Prompt) string {
 		return prefill
 	}
 	open, _, _ := a.can.Template.Reasoning()
-	sent, _ := a.can.Decode(p.Tokens.From(max(0, p.Tokens.Len()-parser.PromptTail)))
+	sent := a.tail(p.Tokens)
 	rest, opens := strings.CutPrefix(prefill, open)
 	if open == "" || !opens || !strings.HasSuffix(strings.TrimSpace(sent), open) {
 		return prefill

@@ -3,31 +3,52 @@ package agent
 import (
 	"cmp"
 
-	"focus/policy"
 	"focus/rollout"
 )
 
-// recordReply sets to to s with the reply. The turn gets the reply too, because the context manager may change
+// hold appends a segment whose reply goes on. Only the log shows it: the context manager and the environment get
+// the reply when it is whole.
+func (st *step) hold(taken *Taken) {
+	s, t := st.asked(), taken.Turn
+	t.Before = s.Appended()
+	t.Reply = new(taken.Message)
+	if st.open {
+		t.Reply.Earlier = st.reply.last.Reply
+		s.Messages = s.Messages.Truncate(s.Messages.Len() - 1)
+	}
+	shown := *t.Reply
+	if st.reply.shown != nil {
+		shown = st.agent.unparsed(t.Sampled())
+		shown.Earlier = st.reply.shown
+	}
+	s.Messages = s.Messages.Append(shown)
+	s.FreeSteps++
+	countDropped(s, taken.Dropped)
+	t.Transition = &rollout.Transition{Action: taken.Action, ByManager: true}
+	t.ContextVersion = s.ContextVersion
+	t.Covers = s.Messages.Len()
+	*st.state = s.WithTurn(t)
+}
+
+// record sets to to the state with the reply. The turn gets the reply too, because the context manager may change
 // or drop the one in the conversation.
-//
-//go:noinline
-func (a *Agent) recordReply(to, s *rollout.State, p *policy.Prompt, parsed *Taken) {
+func (st *step) record(to *rollout.State, parsed *Taken) {
+	a, t := st.agent, parsed.Turn
+	s, p := st.asked(), st.prompt
 	a.numberCalls(s, parsed)
-	t := parsed.Turn
 	t.Before = s.Appended()
 	t.Reply = new(parsed.Message)
-	if open := a.openSegment(s); open != nil {
+	if st.open {
 		// The whole reply takes the place of its segments.
-		s = new(*s)
-		s.Messages = s.Messages.Truncate(s.Messages.Len() - 1)
-		p = new(firstPrompt(open))
+		s = withoutLastMessage(s)
+		p = st.reply.firstPrompt()
 	}
 	if earlier := s.Last(); p.Exact && earlier != nil {
 		t.Reply.Earlier = earlier.Reply
 	}
-	*to = a.cfg.Context.RecordReply(*s, *p, *cmp.Or(parsed.shown, &parsed.Message), a)
+	*to = a.cfg.Context.RecordReply(*s, p, *cmp.Or(parsed.shown, &parsed.Message), a)
 	chunk, isSegment := parsed.Action.(rollout.TokenChunk)
-	if isSegment && !chunk.Final && a.answers != nil && *a.cfg.FinalAnswer && a.steps(s)+1 == a.cfg.MaxSteps {
+	if isSegment && !chunk.Final && a.answers != nil && st.finalAnswer && st.steps.left() == 1 {
 		// The request for a final answer comes next, and cuts this reply off.
 		chunk = a.parseUnfinished(&s.Task, t)
 	}

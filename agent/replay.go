@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	contexts "focus/context"
 	"focus/env"
 	"focus/internal/content"
 	"focus/internal/replay"
@@ -66,8 +65,7 @@ func (a *Agent) reachedEnv(t *rollout.Turn) bool {
 }
 
 func (a *Agent) isContextTool(name string) bool {
-	// The tools of the context manager come after those of the environment.
-	return slices.ContainsFunc(a.tools[len(a.envCan.Tools):], func(tool rollout.ToolSchema) bool { return tool.Name == name })
+	return slices.ContainsFunc(a.manager.tools, func(tool rollout.ToolSchema) bool { return tool.Name == name })
 }
 
 // changedByToolKey is set in the context data once a context tool has changed the environment's state. Such a
@@ -173,12 +171,11 @@ func replyOf(s *rollout.State, t *rollout.Turn) rollout.Message {
 // the later rewrites.
 func (a *Agent) relieveUpTo(turn int, session *env.Session, rewrites []rollout.Rewrite) ([]rollout.Rewrite, error) {
 	for ; len(rewrites) > 0 && rewrites[0].At <= turn; rewrites = rewrites[1:] {
-		for _, m := range a.compactors {
-			r, resets := m.Compactor.(contexts.Reliever)
-			if !resets || m.position != rewrites[0].Manager {
+		for _, m := range a.manager.compactors {
+			if m.relieve == nil || m.position != rewrites[0].Manager {
 				continue
 			}
-			state, err := r.Relieve(session.State)
+			state, err := m.relieve(session.State)
 			if err != nil {
 				return nil, fmt.Errorf("reset the trigger: %w", err)
 			}

@@ -2,26 +2,50 @@ package agent
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/policy"
 	"focus/rollout"
 )
 
 // unnamedEffect is that of a manager or a tool that names none.
 const unnamedEffect = "rewritten"
 
-// tokenLimiter is a context manager whose trigger can count tokens; [contexts.Base] is one.
-type tokenLimiter interface{ TokenLimit(contexts.Agent) int }
+// rewrite gives the rollout the conversation that m has made.
+func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
+	s := st.state
+	rewrite := st.rewriteOf(m, res)
+	state := res.State
+	if m.relieve != nil {
+		state, err = m.relieve(state)
+		if err != nil {
+			return fmt.Errorf("relieve task %s, branch %q: %w", s.Task.ID, s.Branch, err)
+		}
+	}
+	st.appendFold(m, folds(s, res.Turns, res.Replaced, true))
+	s.Env = state
+	s.CompactedAt = s.Len()
+	messages := withoutEditedIDs(res.Messages, s, s.ContextVersion)
+	if st.open {
+		if res.OpenIDs == nil {
+			res.OpenIDs = shownIDs(s)
+		}
+		messages = append(messages, st.agent.unparsed(res.OpenIDs))
+	}
+	*s = s.Rewritten(messages)
+	st.recordRewrite(rewrite)
+	return nil
+}
 
-// rewriteOf describes the result of a compaction of s, as far as that is known before it is applied.
-func (a *Agent) rewriteOf(s *rollout.State, m *compactor, res *contexts.Result) rollout.Rewrite {
-	r := rollout.Rewrite{Effect: res.Effect, Manager: m.position}
-	if limiter, ok := m.Compactor.(tokenLimiter); ok {
-		r.TokenLimit = limiter.TokenLimit(a)
+// rewriteOf describes the result of a compaction, as far as that is known before it is applied.
+func (st *step) rewriteOf(m *compactor, res *contexts.Result) rollout.Rewrite {
+	a, s := st.agent, st.state
+	r := rollout.Rewrite{Effect: res.Effect, Manager: m.position, Before: st.prompt.Tokens.Len()}
+	if m.tokenLimit != nil {
+		r.TokenLimit = m.tokenLimit(a)
 	}
 	if n := len(res.Turns); n > 0 {
 		r.Notes = true
@@ -41,15 +65,12 @@ func sameState(a, b any) bool {
 	return reflect.ValueOf(a) == reflect.ValueOf(b) || reflect.DeepEqual(a, b)
 }
 
-// recordRewrite completes r, by which s has just been rewritten, and appends it.
-func (a *Agent) recordRewrite(s *rollout.State, r rollout.Rewrite) {
-	var p policy.Prompt // the next turn reports an error
-	if open := a.openSegment(s); open != nil {
-		p, _ = a.promptInReply(s, open)
-	} else {
-		p, _ = a.prepare(s, a.ToolsOf(s.Task))
-	}
-	r.After = p.Tokens.Len()
+// recordRewrite completes r, by which the state has just been rewritten, and appends it.
+func (st *step) recordRewrite(r rollout.Rewrite) {
+	s := st.state
+	after := st.agent.newStep(s, ordinaryReply)
+	_ = after.prepare() // the next turn reports an error
+	r.After = after.prompt.Tokens.Len()
 	r.At = len(s.Given) + s.Len()
 	r.Effect = cmp.Or(r.Effect, unnamedEffect)
 	s.Rewrites = s.Rewrites.Append(r)

@@ -35,7 +35,7 @@ type stopSearch struct {
 	// segmentStops end a segment, also in the reasoning.
 	segmentStops []string
 	tags         parser.Reasoning
-	// before has the ids of the reply that are in the prompt: a prefill, or earlier segments.
+	// before has the ids of the reply so far, also those that a manager has removed from the prompt.
 	before []rollout.TokenID
 	// prefill counts those at their beginning that the model has not sampled.
 	prefill int
@@ -44,35 +44,22 @@ type stopSearch struct {
 }
 
 // newStopSearch returns the search for a request with stop strings.
-func (a *Agent) newStopSearch(r *Request) *stopSearch {
-	p := &r.Prompt
-	if r.shown != nil {
-		p = new(promptAfter(r.open.Unbroken())) // only the whole reply tells whether its reasoning has ended
-	}
-	start := p.Tokens.Len() - p.Prefill
-	if r.begun != nil {
-		start -= len(r.begun.Whole().Sampled)
-	}
-	reader := a.cfg.Parser
-	if a.answers != nil {
-		reader = a.answers // the parser of chunks knows no reasoning
-	}
+func (x *exchange) newStopSearch() *stopSearch {
+	a, o := x.agent, x.open
+	reader := a.wholeParser()
 	if !a.can.ExactTokens {
 		reader = parser.Text() // the ids of a chat API have its reasoning between the usual tags
 	}
 	search := &stopSearch{
 		decode:   a.can.Decode,
-		stops:    r.Stop,
+		stops:    x.Stop,
 		tags:     parser.ReasoningOf(reader),
-		before:   p.Tokens.From(start),
-		prefill:  p.Prefill,
-		thinking: parser.Thinks(reader, a.tail(p.Tokens.Truncate(start))),
+		before:   o.soFar(),
+		prefill:  o.prefill,
+		thinking: parser.Thinks(reader, a.tail(o.ids.Truncate(o.start))),
 	}
-	if r.segments != nil {
-		search.segmentStops = r.segments.Stop
-	}
-	if r.open != nil {
-		search.prefill = len(search.before) - sampledUpTo(r.open)
+	if x.segments != nil {
+		search.segmentStops = x.segments.Stop
 	}
 	return search
 }
@@ -139,6 +126,20 @@ func (s *stopSearch) answerStart(text string) (int, bool) {
 	return at + len(s.tags.Close), true
 }
 
+// segmentEnd returns where in the text of a reply the first of stops ends that lies behind the offset seen, or -1.
+// Two matches never overlap, so "\n\n\n" is one blank line also if it comes in three ids.
+func segmentEnd(text string, seen int, stops []string) int {
+	at := 0
+	for at <= seen {
+		stop, end := replytext.FirstStop(text[at:], 0, stops)
+		if stop == "" {
+			return -1
+		}
+		at += end
+	}
+	return at
+}
+
 // endOf returns where the text of the first n ids ends.
 func endOf(ends []int, n int) int {
 	if n == 0 {
@@ -149,28 +150,28 @@ func endOf(ends []int, n int) int {
 
 // sampleToStop samples a reply, and ends it at the id that completes its first stop string or loop. A policy can stop
 // later than that, or not at all. It can also stop at a string that does not count; the reply then goes on.
-func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp rollout.SamplingParams) (rollout.Completion, stopHit, error) {
-	c, err := from.Generate(ctx, r.Prompt, sp)
+func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp rollout.SamplingParams) (rollout.Completion, stopHit, error) {
+	c, err := from.Generate(ctx, x.Prompt, sp)
 	if err != nil {
 		return c, stopHit{}, err
 	}
 	if len(sp.StopStrings) == 0 {
-		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
-		looped := a.cutAtLoop(&c, r)
+		x.cutAtPictureToken(&c)
+		looped := x.cutAtLoop(&c)
 		return c, stopHit{looped: looped}, nil
 	}
-	search := a.newStopSearch(r)
+	search := x.newStopSearch()
 	for {
 		// A stop string before such a token still counts, because a server that stops there never samples the token.
-		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
-		looped := a.cutAtLoop(&c, r)
+		x.cutAtPictureToken(&c)
+		looped := x.cutAtLoop(&c)
 		hit, reasons := search.find(&c)
 		// If one id completes both the loop and the text that ends a segment, the reply is over.
 		if looped && hit.stop == "" && hit.dropped == 0 {
 			return c, stopHit{looped: true}, nil
 		}
 		if hit.stop != "" || hit.endsSegment {
-			keepFirst(&c, r.Prompt.Tokens.Len(), hit.kept)
+			keepFirst(&c, x.Prompt.Tokens.Len(), hit.kept)
 			if hit.endsSegment {
 				c.Finish = rollout.FinishLength
 			}
@@ -188,7 +189,7 @@ func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp r
 			// With the stop string "\n", each line of the reasoning would otherwise cost a request.
 			next.StopStrings = append([]string{search.tags.Close}, search.segmentStops...)
 		}
-		prompt := policy.Prompt{Tokens: r.Prompt.Tokens.Append(c.Tokens...), Covers: r.Prompt.Covers, Exact: true}
+		prompt := policy.Prompt{Tokens: x.Prompt.Tokens.Append(c.Tokens...), Covers: x.Prompt.Covers, Exact: true}
 		part, err := from.Generate(ctx, prompt, next)
 		if errors.Is(err, policy.ErrContextFull) {
 			return c, stopHit{}, nil // the reply has reached the end of the window

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -31,17 +32,6 @@ type Request struct {
 	KeepStop bool
 	// KeepBlanks asks for [Taken.AsSampled].
 	KeepBlanks bool
-
-	// begun has the earlier segments of the reply, and ending says that it is the final answer.
-	begun  *rollout.Message
-	ending contexts.Ending
-	// inChunks counts the ids of the earlier chunks of the reply, where each is a step and a limit needs them.
-	inChunks int
-	// segments is set if the agent's loop cuts the reply. open is then the segment before this one, or nil.
-	segments *contexts.Segmentation
-	open     *rollout.Turn
-	// shown is what the prompt has in the place of begun after a rewrite inside the reply, and else nil.
-	shown *rollout.Message
 }
 
 // Taken is a turn with its reply as the parser has read it.
@@ -74,125 +64,79 @@ func (a *Agent) Take(ctx context.Context, e *Expansion, r *Request) (*Taken, err
 	if err != nil {
 		return nil, err
 	}
-	return a.playing(e).take(ctx, &e.Task, e.Branch, r)
-}
-
-func (a *Agent) take(ctx context.Context, task *rollout.Task, branch string, r *Request) (*Taken, error) {
-	sp := a.cfg.Sampling
-	sp.MaxTokens = a.Room(r.Spent)
-	sp.StopIDs = a.can.StopIDs
-	sp.StopStrings = r.Stop
-	sp.MaxRepeated = a.cfg.MaxRepeatedTokens
+	a = a.playing(e)
+	b := a.cfg.budgetAfter(r.Spent)
+	b.addPrompt(a, r.Prompt.Tokens, r.Before)
 	if r.MaxTokens > 0 {
-		sp.MaxTokens = min(sp.MaxTokens, r.MaxTokens)
+		b.maxTokens = min(b.maxTokens, r.MaxTokens)
 	}
-	if limit := a.cfg.MaxReplyTokens; limit > 0 {
-		sp.MaxTokens = min(sp.MaxTokens, limit-r.inChunks)
-	}
-	if sp.MaxTokens < 1 {
+	switch {
+	case b.tokens.left() < 1:
 		return nil, ErrNoTokens
+	case b.response.left() < 1:
+		// This counts as a full window, because the same helps: after a compaction, a new sequence begins.
+		return nil, fmt.Errorf("the training sequence has reached agent.max_response_tokens: %w", policy.ErrContextFull)
 	}
-	if a.cfg.MaxResponseTokens > 0 {
-		room := a.responseRoom(r)
-		if room < 1 {
-			return nil, errResponseFull
-		}
-		sp.MaxTokens = min(sp.MaxTokens, room)
-	}
-	if err := checkPictureCount(r.Prompt.Tokens); err != nil {
-		return nil, err
-	}
-	// The seed depends only on which request this is, and not on the order of requests. So a resumed
-	// run asks the same, and finds the reply in its log. The tag keeps the seeds of folds and task turns apart.
-	sp.Seed = rollout.DeriveSeed(strconv.FormatInt(a.cfg.Seed, 10), string(task.Key()), branch, r.Place, string(a.cfg.tag))
-	if r.segments != nil {
-		return a.takeSegment(ctx, task, branch, r, sp)
-	}
-	t, hit, err := a.generate(ctx, task, branch, r, sp)
-	if err != nil {
-		return nil, err
-	}
-	return a.parse(r, t, hit), nil
+	x := &exchange{Request: *r, agent: a, task: &e.Task, branch: e.Branch, budget: &b, open: new(newReply(&r.Prompt))}
+	return x.take(ctx)
 }
 
 // Room returns how many ids the next reply may have, if the rollout has sampled spent ids so far.
 func (a *Agent) Room(spent int) int {
-	if budget := a.cfg.MaxRolloutTokens; budget > 0 {
-		return min(a.cfg.MaxTokens, budget-a.cfg.spent-spent)
-	}
-	return a.cfg.MaxTokens
+	b := a.cfg.budgetAfter(spent)
+	return min(b.maxTokens, b.tokens.left())
 }
 
-// parse parses a reply. A segment is parsed together with the segments before it.
-func (a *Agent) parse(r *Request, t *rollout.Turn, hit stopHit) *Taken {
-	p := &r.Prompt
-	ids := t.Sampled()
-	text, ends := a.can.Decode(ids)
-	reply := parser.Reply{Tokens: ids, Text: text, Ends: ends, Finish: t.Finish, Matched: t.Matched, Tools: r.Tools}
-
-	// The environment gets a reply that is cut at its limit, as it does without segments.
-	atLimit := t.Looped || a.cfg.MaxReplyTokens > 0 && r.inChunks+len(ids) >= a.cfg.MaxReplyTokens
-
-	// start is where the reply begins. That is inside the prompt if the prompt ends with earlier segments or a prefill.
-	start := p.Tokens.Len()
-	if r.begun != nil && (atLimit || a.parsesWithEarlierSegments(t)) {
-		begun := r.begun.Whole().Sampled
-		a.decodeAfter(begun, &reply)
-		start -= len(begun)
-	}
-	var prefill []rollout.TokenID
-	if p.Prefill > 0 {
-		// A prefill can open a tool call that the sampled ids only close, so the parser must read both.
-		prefill = p.Tokens.From(start - p.Prefill)
-		reply.Before, _ = a.can.Decode(prefill)
-		start -= len(prefill)
-	}
-	// If the prompt ends with "<think>", the reply begins as reasoning although it has no opening tag.
-	sent := a.tail(p.Tokens.Truncate(start))
-	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
-
-	out := &Taken{Turn: t, Stop: hit.stop, Dropped: hit.dropped, PictureToken: a.endsAtPictureToken(t)}
-	r.cutText(&reply, hit)
-	out.Parsed = a.cfg.Parser.Parse(reply)
-	if r.KeepBlanks {
-		withBlanks := reply
-		withBlanks.KeepBlanks = true
-		out.AsSampled = a.cfg.Parser.Parse(withBlanks).Message.Content
-	}
-	if prefill != nil {
-		// Later prompts need the whole reply. The turn keeps only the sampled ids, so the prefill is not trained.
-		out.Message.Sampled = slices.Concat(prefill, t.Sampled())
-		if out.Action.Kind() == rollout.ActionTokenChunk {
-			out.Message.Content = reply.Before + out.Message.Content
-		}
-	}
-	// A reward reads the answer, not the last segment. So the last segment carries the whole reply,
-	// split into reasoning and answer.
-	chunk, isSegment := out.Action.(rollout.TokenChunk)
-	endsReply := chunk.Final || atLimit || bool(r.ending)
-	if isSegment && endsReply && a.answers != nil {
-		out.Action = a.finalChunk(chunk.Tokens, reply, sent)
-	}
-	t.Status = out.Status
-	t.Attempts = out.Attempts
-	return out
+// exchange is one request to the policy, from its parameters to its parsed reply.
+type exchange struct {
+	Request
+	agent  *Agent
+	task   *rollout.Task
+	branch string
+	budget *budget
+	open   *openReply
+	// segments is nil unless the request is for a segment that costs no step.
+	segments *contexts.Segmentation
+	// final says that the reply is the final answer.
+	final bool
 }
 
-// decodeAfter sets the texts of a segment and of the ids before it. They are decoded together, because a segment can
-// end inside a character, and each half of it alone would become U+FFFD.
-func (a *Agent) decodeAfter(before []rollout.TokenID, reply *parser.Reply) {
-	text, ends := a.can.Decode(slices.Concat(before, reply.Tokens))
-	at := endOf(ends, len(before))
-	reply.Before = text[:at]
-	reply.Text = text[at:]
-	reply.Ends = ends[len(before):]
-	for i := range reply.Ends {
-		reply.Ends[i] -= at
-	}
+// newExchange returns the request of a step.
+func (st *step) newExchange() *exchange {
+	a, s := st.agent, st.state
+	// The stop string is the model's own text, and environments look for it, as for "</search>".
+	r := Request{Place: strconv.Itoa(s.Len()), Prompt: st.prompt, Tools: a.ToolsOf(s.Task), Before: s.Backward(), Stop: a.cfg.Stop, KeepStop: true}
+	return &exchange{Request: r, agent: a, task: &s.Task, branch: s.Branch, budget: &st.budget, open: &st.reply, segments: a.segments, final: st.wantsAnswer()}
 }
 
-// parsesWithEarlierSegments reports whether the parser needs the earlier segments of the reply that t continues.
-// A parser of chunks needs them only at the end of the reply.
-func (a *Agent) parsesWithEarlierSegments(t *rollout.Turn) bool {
-	return t.Finish == rollout.FinishStop || !slices.Contains(a.cfg.Parser.Abilities().Kinds, rollout.ActionTokenChunk)
+func (x *exchange) take(ctx context.Context) (*Taken, error) {
+	if err := checkPictureCount(x.Prompt.Tokens); err != nil {
+		return nil, err
+	}
+	t, hit, err := x.generate(ctx, x.parameters())
+	if err != nil {
+		return nil, err
+	}
+	return x.read(t, hit), nil
+}
+
+func (x *exchange) parameters() rollout.SamplingParams {
+	c := &x.agent.cfg
+	sp := c.Sampling
+	sp.MaxTokens = x.budget.room()
+	sp.StopIDs = x.agent.can.StopIDs
+	sp.StopStrings = x.Stop
+	sp.MaxRepeated = c.MaxRepeatedTokens
+	// The seed depends only on which request this is, and not on the order of requests. So a resumed
+	// run asks the same, and finds the reply in its log. The tag keeps the seeds of folds and task turns apart.
+	sp.Seed = rollout.DeriveSeed(strconv.FormatInt(c.Seed, 10), string(x.task.Key()), x.branch, x.Place, string(c.tag))
+	if x.segments == nil {
+		return sp
+	}
+	sp.StopStrings = slices.Concat(x.Stop, x.segments.Stop)
+	// A segment that can reach the end of the window keeps the larger limit. So the turn shows which of them has cut the reply.
+	if x.segments.Tokens < x.budget.window.left() {
+		sp.MaxTokens = min(sp.MaxTokens, x.segments.Tokens)
+	}
+	return sp
 }

@@ -11,9 +11,10 @@ import (
 	"focus/rollout"
 )
 
-// writeTurn makes a turn without sampling. It has the ids that the policy would have sampled to answer p with
+// writeTurn makes a turn without sampling. It has the ids that the policy would have sampled to answer the prompt with
 // this reply, as the chat template writes it.
-func (a *Agent) writeTurn(s *rollout.State, p policy.Prompt, reply rollout.Message) (*Taken, error) {
+func (st *step) writeTurn(reply rollout.Message) (*Taken, error) {
+	a, s := st.agent, st.asked()
 	if a.can.Template == nil || a.can.Encode == nil || !a.can.ExactTokens {
 		return nil, policy.ErrInexact
 	}
@@ -22,11 +23,8 @@ func (a *Agent) writeTurn(s *rollout.State, p policy.Prompt, reply rollout.Messa
 		return nil, errors.New("the reply has the text of a control token")
 	}
 	tools := a.ToolsOf(s.Task)
-	sent := a.tail(p.Tokens)
-	reader := a.cfg.Parser
-	if a.answers != nil {
-		reader = a.answers // a parser of chunks knows no reasoning
-	}
+	sent := a.tail(st.prompt.Tokens)
+	reader := a.wholeParser()
 	closing := reader.Abilities().Reasoning.Close
 	if closing != "" && strings.HasSuffix(strings.TrimSpace(sent), closing) {
 		reply.Reasoning = "" // the prompt has switched it off
@@ -59,7 +57,7 @@ func (a *Agent) writeTurn(s *rollout.State, p policy.Prompt, reply rollout.Messa
 	if len(c.Tokens) == 0 {
 		return nil, errors.New("the reply is empty")
 	}
-	taken := a.parse(&Request{Prompt: p, Tools: tools}, rollout.NewTurn(p.Tokens, c), stopHit{})
+	taken := st.newExchange().read(rollout.NewTurn(st.prompt.Tokens, c), stopHit{})
 	if n := len(reply.ToolCalls); n > 0 && len(taken.Message.ToolCalls) != n {
 		return nil, fmt.Errorf("the reply has %d tool calls, and the parser reads %d in what the chat template writes: %.200q", n, len(taken.Message.ToolCalls), w.Text)
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"focus/env"
 	"focus/internal/content"
 	"focus/rollout"
 )
@@ -34,22 +33,13 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 		return earlier, err
 	}
 	inPlace := from != nil && (from.InPlace || from.Tag == rollout.TagTask && c.sequenceHolds(prompt.Tokens.Len()+q.MaxTokens))
-	noTools, err := foldTools(false)
+	own := inquiry{
+		c: c, env: foldEnv{ToolEnv: foldTools(), shown: tools}, maxTokens: q.MaxTokens,
+		prompts: appending{first: prompt, after: len(earlier)}, inPlace: inPlace && !q.Untrained,
+	}
+	end, err := own.ask(ctx, messages, earlier...)
 	if err != nil {
 		return earlier, err
-	}
-	runner, err := c.Agent.Derive(foldEnv{ToolEnv: noTools, shown: tools}, Derivation{
-		Context: appending{first: prompt, after: len(earlier)}, InPlace: inPlace && !q.Untrained,
-		MaxSteps: len(earlier) + 1, MaxTokens: q.MaxTokens, Spent: c.Rollout.Generated(),
-	})
-	if err != nil {
-		return earlier, fmt.Errorf("fold task %s: %w", c.Rollout.Task.ID, err)
-	}
-	start := rollout.NewState(c.Rollout.Task, messages, env.Episode[foldState]{State: foldState{Final: true}}, nil)
-	start.Branch = foldBranch(c.Rollout)
-	end, err := runner.Run(ctx, start.WithTurn(earlier...))
-	if err != nil {
-		return earlier, fmt.Errorf("fold: %w", err)
 	}
 	if end.Len() == len(earlier) {
 		why := fmt.Sprintf("a limit leaves no room for a reply to a question of %d tokens", prompt.Tokens.Len())

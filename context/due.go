@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -44,11 +45,11 @@ func yieldLeaves(t Trigger, yield func(Trigger) bool) bool {
 }
 
 // firesOnTokens reports whether a prompt is above a limit, and a compaction can be expected to free room.
-func firesOnTokens(rs *rollout.State, tokens, limit int, a Agent) bool {
+func firesOnTokens(rs *rollout.State, tokens, limit int) bool {
 	if limit == 0 || tokens <= limit {
 		return false
 	}
-	last, found := lastOwnRewrite(rs, a)
+	last, found := lastOwnRewrite(rs)
 	if !found || !last.FreedNothing() {
 		return true
 	}
@@ -58,12 +59,12 @@ func firesOnTokens(rs *rollout.State, tokens, limit int, a Agent) bool {
 }
 
 // firesOtherwise reports whether a trigger fires for another reason than a [PromptTokens].
-func firesOtherwise(trigger Trigger, rs *rollout.State, prompt rollout.Tokens, a Agent) bool {
+func firesOtherwise(trigger Trigger, rs *rollout.State, prompt rollout.Tokens) bool {
 	for t := range leaves(trigger) {
 		switch t := t.(type) {
 		case PromptTokens:
 		case Turns:
-			last, _ := lastOwnRewrite(rs, a)
+			last, _ := lastOwnRewrite(rs)
 			if repliesAfter(rs, last.At) >= max(1, t.Every) {
 				return true
 			}
@@ -103,28 +104,20 @@ func repliesAfter(rs *rollout.State, turns int) int {
 	return replies
 }
 
-// positionOf returns the position in its list of the manager that has got a.
-func positionOf(a Agent) int {
-	if listed, ok := a.(interface{ ManagerPosition() int }); ok {
-		return listed.ManagerPosition()
-	}
-	return 0
-}
-
-// countOwnRewrites counts the compactions of the manager that has got a.
-func countOwnRewrites(rs *rollout.State, a Agent) int {
+// countOwnRewrites counts the compactions of the manager that has got rs.
+func countOwnRewrites(rs *rollout.State) int {
 	n := 0
 	for r := range rs.Rewrites.Backward() {
-		if r.Manager == positionOf(a) {
+		if r.Manager == private.Position(rs) {
 			n++
 		}
 	}
 	return n
 }
 
-func lastOwnRewrite(rs *rollout.State, a Agent) (rollout.Rewrite, bool) {
+func lastOwnRewrite(rs *rollout.State) (rollout.Rewrite, bool) {
 	for r := range rs.Rewrites.Backward() {
-		if r.Manager == positionOf(a) {
+		if r.Manager == private.Position(rs) {
 			return r, true
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -18,15 +17,9 @@ const malformedPenalty = 0.1
 
 // fold is one compaction by [Summarize].
 type fold struct {
+	inquiry
 	m     *Summarize
-	c     Compaction
-	ws    rollout.Workspace
-	env   foldEnv
 	turns []*rollout.Turn
-	// maxTokens limits each reply.
-	maxTokens int
-	// inPlace makes the prompts of a fold in place. It is nil if the conversation is retold.
-	inPlace Manager
 	// shortened says that the retold conversation has gaps.
 	shortened bool
 	// limited says that a limit has ended the fold.
@@ -37,12 +30,12 @@ type fold struct {
 
 // run plays the fold and returns its notes.
 func (f *fold) run(ctx context.Context) (string, error) {
-	end, err := f.askInPlace(ctx)
-	if errors.Is(err, errNotInPlace) {
-		end, err = f.retell(ctx)
-	}
+	end, err := f.askForNotes(ctx)
 	if err != nil {
 		return "", err
+	}
+	if ep, ok := end.Env.(env.Episode[foldState]); ok && f.m.cfg.FoldWorkspace == nil {
+		f.stored = ep.State.Stored
 	}
 	notes := f.checkNotes(end)
 	if notes.Reason != "" {
@@ -54,37 +47,30 @@ func (f *fold) run(ctx context.Context) (string, error) {
 	return f.structured(ctx, end, notes.Text)
 }
 
-// askInPlace plays the fold at the end of the conversation, or returns [errNotInPlace].
-func (f *fold) askInPlace(ctx context.Context) (rollout.State, error) {
-	if !f.m.cfg.InPlace {
-		return rollout.State{}, errNotInPlace
-	}
-	f.env = foldEnv{ToolEnv: f.m.noTools, shown: f.c.Tools}
-	// The prompt cannot get new tools, so those of the workspace must be in it already.
-	if savedTexts(&f.c.Rollout) != nil {
-		f.env = foldEnv{ToolEnv: f.m.withStore, shown: f.c.Tools, nudge: true}
-	}
-	request := f.instruction(cmp.Or(f.m.written.Instruction, inPlaceInstruction))
-	return playInPlace(&f.c, request, f.expectedTokens(), func(messages []rollout.Message, prompts Manager) (rollout.State, error) {
-		f.inPlace = prompts
-		return f.begin(ctx, messages)
-	})
-}
-
-// retell plays the fold in a conversation of its own, which has that of the task as a text.
-func (f *fold) retell(ctx context.Context) (rollout.State, error) {
+// askForNotes plays the fold in place if it may and can. Otherwise its request has the conversation as a text.
+func (f *fold) askForNotes(ctx context.Context) (rollout.State, error) {
 	cfg := f.m.cfg
-	f.inPlace = nil
-	f.env = foldEnv{ToolEnv: f.m.noTools}
-	if store, ok := f.ws.(env.Store); ok && store != nil {
+	fresh := f.inquiry
+	if cfg.InPlace {
+		// The prompt cannot get new tools, so those of the workspace must be in it already.
+		if savedTexts(&f.c.Rollout) != nil {
+			f.env = foldEnv{ToolEnv: f.m.withStore, nudge: true}
+		}
+		end, err := f.askInPlace(ctx, f.instruction(cmp.Or(f.m.written.Instruction, inPlaceInstruction)), f.expectedTokens())
+		if !errors.Is(err, errNotInPlace) {
+			return end, err
+		}
+	}
+	f.inquiry = fresh
+	if _, ok := f.workspace.(env.Store); ok {
 		f.env = foldEnv{ToolEnv: f.m.withStore, nudge: cfg.FoldWorkspace == nil}
 	}
 	record, pictures := labelPictures(f.c.Messages)
-	request := foldRequest{
+	request := &foldRequest{
 		agent: f.c.Agent, record: summary.Transcript(record), pictures: pictures, tools: f.env.Abilities().Tools, replies: f.expectedTokens(),
 		system: f.instruction(cfg.Instruction), user: func(record string) string { return strings.Replace(cfg.TranscriptTemplate, "{transcript}", record, 1) },
 	}
-	end, err := request.play(func(seed []rollout.Message) (rollout.State, error) { return f.begin(ctx, seed) })
+	end, err := f.retell(ctx, request)
 	f.shortened = request.shortened
 	return end, err
 }
@@ -99,59 +85,11 @@ func (f *fold) expectedTokens() int {
 	return f.maxTokens
 }
 
-// begin plays the fold from its first request.
-func (f *fold) begin(ctx context.Context, request []rollout.Message) (rollout.State, error) {
-	start := rollout.NewState(f.c.Rollout.Task, request, env.Episode[foldState]{}, f.ws)
-	start.Branch = foldBranch(f.c.Rollout)
-	return f.play(ctx, start, f.m.cfg.MaxInteractions)
-}
-
-// play runs the fold's agent for at most steps more steps and keeps the turns.
-func (f *fold) play(ctx context.Context, from rollout.State, steps int) (rollout.State, error) {
-	cfg := f.m.cfg
-	runner, err := f.c.Agent.Derive(f.env, Derivation{
-		Sampling: cfg.Sampling, MaxSteps: from.Len() + steps, MaxTokens: f.maxTokens, Context: f.inPlace, InPlace: f.inPlace != nil,
-		FinalInstruction: finalNotesInstruction, Spent: f.c.Rollout.Generated(),
-	})
-	if err != nil {
-		return rollout.State{}, fmt.Errorf("fold task %s: %w", f.c.Rollout.Task.ID, err)
-	}
-	end, err := runner.Run(ctx, from)
-	if err != nil {
-		return rollout.State{}, fmt.Errorf("fold: %w", err)
-	}
-	f.turns, f.limited = slices.Collect(end.Turns()), endedByLimit(end)
-	if ep, ok := end.Env.(env.Episode[foldState]); ok && f.m.cfg.FoldWorkspace == nil {
-		for _, name := range ep.State.Stored {
-			if !slices.Contains(f.stored, name) {
-				f.stored = append(f.stored, name)
-			}
-		}
-	}
-	return end, nil
-}
-
-// foldBranch returns a branch name that no other fold has. Seeds are derived from it, so
-// two folds never sample with the same random numbers.
-func foldBranch(s rollout.State) string {
-	return fmt.Sprintf("%s/fold-%d-%d", s.Branch, s.Len(), s.Compactions)
-}
-
-// reopened returns the state of a finished fold with one more message to the model. The
-// next prompt continues the same token ids.
-func (f *fold) reopened(end rollout.State, ask string) rollout.State {
-	last := *f.turns[len(f.turns)-1]
-	transition := *last.Transition
-	transition.Done, transition.Stop = false, ""
-	last.Transition = &transition
-	s := rollout.NewState(end.Task, end.Seed, env.Episode[foldState]{State: foldState{Final: true}}, f.ws)
-	s.Branch, s.Messages = end.Branch, end.Messages.Append(rollout.User(ask))
-	return s.WithTurn(f.turns[:len(f.turns)-1]...).WithTurn(&last)
-}
-
-// checkNotes checks the fold's last reply and returns its text. It accepts notes that
+// checkNotes keeps the turns of the fold, and returns the text of its last reply. It accepts notes that
 // were cut at the token limit, unless RequireCompleteReply is set.
 func (f *fold) checkNotes(end rollout.State) summary.Verdict {
+	f.turns = slices.Collect(end.Turns())
+	f.limited = endedByLimit(end)
 	if f.m.cfg.RequireCompleteReply {
 		return summary.CheckReply(end, rollout.FinishStop)
 	}
@@ -165,7 +103,10 @@ func (f *fold) structured(ctx context.Context, end rollout.State, text string) (
 		return notes.String(), nil
 	}
 	f.penalise(err)
-	if end, err = f.play(ctx, f.reopened(end, repairInstruction(err)), 1); err != nil {
+	f.turns[len(f.turns)-1].Transition = nil // it would end the fold before the repair
+	f.steps = 0
+	end, err = f.ask(ctx, append(end.Messages.AppendTo(nil), rollout.User(repairInstruction(err))), f.turns...)
+	if err != nil {
 		return "", err
 	}
 	repaired := f.checkNotes(end)

@@ -74,31 +74,34 @@ func (w foldEnv) Finish(_ context.Context, at env.Session, a rollout.Action) (en
 	return at, &rollout.Transition{Action: a, Done: true, Stop: rollout.StopAnswered}, nil
 }
 
-// foldTools returns the environment of a fold. It has tools only if store is true.
-func foldTools(store bool) (*env.ToolEnv[foldState], error) {
-	cfg := env.ToolConfig[foldState]{
-		Name: "fold",
-		Open: func(context.Context, rollout.Task) (foldState, []rollout.Message, error) {
-			return foldState{}, nil, nil
-		},
+// storeTools returns the environment of a fold with a workspace.
+func storeTools() *env.ToolEnv[foldState] {
+	return foldTools(
+		env.WriteTool(rollout.ToolSchema{
+			Name: "store", Description: "Put a text into the workspace under a name, in place of what is there.",
+			Parameters: json.RawMessage(`{"type":"object","properties":{"name":{"type":"string"},"text":{"type":"string"}},"required":["name","text"],"additionalProperties":false}`),
+		}, storeText),
+		env.ReadTool(rollout.ToolSchema{
+			Name: "recall", Description: "Read the text stored under a name.",
+			Parameters: json.RawMessage(`{"type":"object","properties":{"name":{"type":"string"}},"required":["name"],"additionalProperties":false}`),
+		}, recallText),
+		env.ReadTool(rollout.ToolSchema{
+			Name: "stored", Description: "List the names in the workspace.",
+			Parameters: json.RawMessage(`{"type":"object","properties":{},"additionalProperties":false}`),
+		}, listStored),
+	)
+}
+
+// foldTools returns the environment of a fold.
+func foldTools(tools ...env.Tool[foldState]) *env.ToolEnv[foldState] {
+	open := func(context.Context, rollout.Task) (foldState, []rollout.Message, error) {
+		return foldState{}, nil, nil
 	}
-	if store {
-		cfg.Tools = []env.Tool[foldState]{
-			env.WriteTool(rollout.ToolSchema{
-				Name: "store", Description: "Put a text into the workspace under a name, in place of what is there.",
-				Parameters: json.RawMessage(`{"type":"object","properties":{"name":{"type":"string"},"text":{"type":"string"}},"required":["name","text"],"additionalProperties":false}`),
-			}, storeText),
-			env.ReadTool(rollout.ToolSchema{
-				Name: "recall", Description: "Read the text stored under a name.",
-				Parameters: json.RawMessage(`{"type":"object","properties":{"name":{"type":"string"}},"required":["name"],"additionalProperties":false}`),
-			}, recallText),
-			env.ReadTool(rollout.ToolSchema{
-				Name: "stored", Description: "List the names in the workspace.",
-				Parameters: json.RawMessage(`{"type":"object","properties":{},"additionalProperties":false}`),
-			}, listStored),
-		}
+	e, err := env.NewToolEnv(env.ToolConfig[foldState]{Name: "fold", Open: open, Tools: tools})
+	if err != nil {
+		panic(err) // impossible: the tools are constants
 	}
-	return env.NewToolEnv(cfg)
+	return e
 }
 
 type storeArguments struct {
@@ -119,7 +122,9 @@ func storeText(_ context.Context, c env.Call[foldState], a storeArguments) (env.
 		return env.Effect[foldState]{}, err
 	}
 	next := c.State
-	next.Stored = append(next.Stored[:len(next.Stored):len(next.Stored)], a.Name)
+	if !slices.Contains(next.Stored, a.Name) {
+		next.Stored = append(slices.Clip(next.Stored), a.Name)
+	}
 	return env.Effect[foldState]{State: next, Result: "stored"}, nil
 }
 

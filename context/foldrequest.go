@@ -1,6 +1,7 @@
 package contexts
 
 import (
+	"context"
 	"focus/context/internal/summary"
 	"focus/internal/content"
 	"focus/rollout"
@@ -22,7 +23,7 @@ type foldRequest struct {
 	tools  []rollout.ToolSchema
 	// replies is the most tokens that the fold is expected to sample.
 	replies int
-	// shortened says that play has left out a part of the record or of the pictures.
+	// shortened says that retell has left out a part of the record or of the pictures.
 	shortened bool
 }
 
@@ -42,17 +43,17 @@ func (r foldRequest) mostlyPictures(record string) bool {
 	return tokens > summary.EstimateTokens(rollout.User(record))
 }
 
-// play calls run with the messages of the request. The record is shortened until the window has enough
+// retell asks in a conversation of its own. The record is shortened until the window has enough
 // free tokens for the replies, and again whenever the server refuses the request as too long. Pictures are
 // left out whole, the oldest first, and their labels stay.
-func (r *foldRequest) play(run func([]rollout.Message) (rollout.State, error)) (rollout.State, error) {
+func (q *inquiry) retell(ctx context.Context, r *foldRequest) (rollout.State, error) {
 	text := summary.Join(r.record)
 	size := len(text)
 	for {
 		keep := r.shareThatFits(text)
 		shortest := size <= shortestRecord && len(r.pictures) == 0
 		if keep >= 1 || shortest {
-			end, err := run(r.messages(r.pictures, text))
+			end, err := q.ask(ctx, r.messages(r.pictures, text))
 			if err != nil || shortest || !refusedAsTooLong(end) {
 				return end, err
 			}
@@ -90,17 +91,4 @@ func (r foldRequest) shareThatFits(record string) float64 {
 	used := full.Tokens.Len() - empty.Tokens.Len()
 	// With 4,000 free tokens and replies of up to 2,000, the record keeps 3,000 and not only 2,000.
 	return float64(free-min(r.replies, free/4)) / float64(max(1, used))
-}
-
-// refusedAsTooLong reports whether a fold has ended because its first request did not fit.
-func refusedAsTooLong(end rollout.State) bool {
-	return end.Len() == 0 && end.Failure != nil && end.Failure.Cause == string(rollout.StopContextFull)
-}
-
-// endedByLimit reports whether the window or a limit of tokens has ended a fold or cut its last reply.
-func endedByLimit(end rollout.State) bool {
-	if last := end.Last(); last != nil {
-		return last.Finish == rollout.FinishLength || end.Reason().Truncated()
-	}
-	return end.Failure != nil && rollout.StopReason(end.Failure.Cause).Truncated()
 }

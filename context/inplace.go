@@ -1,6 +1,7 @@
 package contexts
 
 import (
+	"context"
 	"errors"
 	"slices"
 
@@ -11,9 +12,10 @@ import (
 // errNotInPlace says that a fold must retell the conversation. Nothing was sampled.
 var errNotInPlace = errors.New("the notes cannot be asked for in place")
 
-// playInPlace appends a request to the conversation, and calls run with its messages and the manager of the fold.
-// It returns [errNotInPlace] unless the fold has room for this many tokens.
-func playInPlace(c *Compaction, request string, tokens int, run func([]rollout.Message, Manager) (rollout.State, error)) (rollout.State, error) {
+// askInPlace appends a request to the conversation of the task. It returns [errNotInPlace] unless the fold has room
+// for this many tokens.
+func (q *inquiry) askInPlace(ctx context.Context, request string, tokens int) (rollout.State, error) {
+	c := q.c
 	last, live := c.liveConversation()
 	messages := append(slices.Clip(live), rollout.User(request))
 	first, err := appendTo(last, messages, c.Tools, c.Agent)
@@ -26,7 +28,10 @@ func playInPlace(c *Compaction, request string, tokens int, run func([]rollout.M
 	if c.MaxSequence > 0 && first.Tokens.Len()+tokens > c.MaxSequence {
 		return rollout.State{}, errNotInPlace
 	}
-	end, err := run(messages, appending{first: first})
+	q.env.shown = c.Tools
+	q.prompts = appending{first: first}
+	q.inPlace = true
+	end, err := q.ask(ctx, messages)
 	if err == nil && refusedAsTooLong(end) {
 		return rollout.State{}, errNotInPlace // the window is unknown, or smaller than the policy says
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -64,18 +63,10 @@ func WithoutStep(m Manager) *List {
 // Members returns the managers in order.
 func (l *List) Members() []Member { return slices.Clone(l.members) }
 
-// inList is the agent that a manager gets if others follow it.
+// inList is the agent in Prepare, RecordReply and Apply of a list. [Base] finds the next manager in it.
 type inList struct {
 	Agent
 	rest []Member
-}
-
-// Log passes on that of the agent, or returns nil.
-func (l inList) Log() *replies.Answers {
-	if a, ok := l.Agent.(interface{ Log() *replies.Answers }); ok {
-		return a.Log()
-	}
-	return nil
 }
 
 // nextInList returns the manager after the one that has got a, or nil, and the agent for it.

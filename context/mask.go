@@ -114,7 +114,7 @@ func (m *MaskObservations) isWorthClearing(c *Compaction, old []int) bool {
 	if len(old) == 0 {
 		return false
 	}
-	if c.Reason == ReasonManual || firesOtherwise(m.Trigger, &c.Rollout, c.Prompt, c.Agent) {
+	if c.Reason == ReasonManual || firesOtherwise(m.Trigger, &c.Rollout, c.Prompt) {
 		return true
 	}
 	freed := 0

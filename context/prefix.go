@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"focus/context/internal/summary"
-	"focus/env"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -90,7 +89,6 @@ func (c PrefixSummaryConfig) Validate() error {
 type PrefixSummary struct {
 	Base
 	cfg PrefixSummaryConfig
-	env foldEnv
 }
 
 // NewPrefixSummary checks the options and fills in the defaults.
@@ -98,8 +96,7 @@ func NewPrefixSummary(c PrefixSummaryConfig) (*PrefixSummary, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("context prefix_summary: %w", err)
 	}
-	tools, err := foldTools(false)
-	return &PrefixSummary{cfg: c, env: foldEnv{ToolEnv: tools}}, err
+	return &PrefixSummary{cfg: c}, nil
 }
 
 // Config is the options with their defaults filled in. Without Window, they are those of a long context.
@@ -146,7 +143,7 @@ func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent
 	if tokens == 0 {
 		tokens = summary.EstimateContext(rs)
 	}
-	if !firesOnTokens(&rs, tokens, m.tokenLimits(a).trigger, a) {
+	if !firesOnTokens(&rs, tokens, m.tokenLimits(a).trigger) {
 		return false
 	}
 	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))
@@ -168,11 +165,4 @@ func (m *PrefixSummary) withSummary(c Compaction, firstKept int, text string, tu
 		State:    c.State, Turns: turns, Effect: effectSummarised,
 		Replaced: rollout.Span{Start: c.SeedLen(), End: firstKept},
 	}
-}
-
-// start returns the rollout that writes the summary.
-func (m *PrefixSummary) start(c Compaction, messages []rollout.Message, state foldState) rollout.State {
-	s := rollout.NewState(c.Rollout.Task, messages, env.Episode[foldState]{State: state}, nil)
-	s.Branch = foldBranch(c.Rollout)
-	return s
 }

@@ -140,31 +140,18 @@ func (m *PrefixSummary) selectCut(c *Compaction, view summary.View) (int, bool) 
 	return from - c.SeedLen(), slices.ContainsFunc(c.Messages[c.SeedLen():from], isNew)
 }
 
-// derivation describes the agent that writes the summary.
-func (m *PrefixSummary) derivation(c *Compaction, at PrefixCheckpoint) Derivation {
-	return Derivation{Sampling: m.cfg.Sampling, MaxSteps: 1, MaxTokens: at.MaxTokens, Spent: c.Rollout.Generated(), FinalInstruction: finalNotesInstruction}
-}
-
-// askInPlace asks for the summary at the end of the conversation, or returns [errNotInPlace].
-func (m *PrefixSummary) askInPlace(ctx context.Context, c Compaction, at PrefixCheckpoint) (rollout.State, error) {
-	if !m.cfg.InPlace {
-		return rollout.State{}, errNotInPlace
-	}
-	return playInPlace(&c, summary.InPlacePrompt(m.cfg.Instructions), at.MaxTokens, func(messages []rollout.Message, prompts Manager) (rollout.State, error) {
-		d := m.derivation(&c, at)
-		d.Context = prompts
-		d.InPlace = true
-		runner, err := c.Agent.Derive(foldEnv{ToolEnv: m.env.ToolEnv, shown: c.Tools}, d)
-		if err != nil {
-			return rollout.State{}, err
-		}
+// askForSummary asks in place if it may and can, and else in a conversation of its own.
+func (m *PrefixSummary) askForSummary(ctx context.Context, c *Compaction, at PrefixCheckpoint) (rollout.State, error) {
+	q := inquiry{c: c, env: foldEnv{ToolEnv: foldTools()}, sampling: m.cfg.Sampling, maxTokens: at.MaxTokens}
+	if m.cfg.InPlace {
 		// The prompt still offers the tools of the task. So a model that calls one is asked once more.
-		return runner.Run(ctx, m.start(c, messages, foldState{}))
-	})
-}
-
-// retell asks for the summary in a conversation of its own.
-func (m *PrefixSummary) retell(ctx context.Context, c Compaction, at PrefixCheckpoint) (rollout.State, error) {
+		twice := q
+		twice.steps = 1
+		end, err := twice.askInPlace(ctx, summary.InPlacePrompt(m.cfg.Instructions), at.MaxTokens)
+		if !errors.Is(err, errNotInPlace) {
+			return end, err
+		}
+	}
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
 	// The record includes the seed, although the seed also stays in the conversation. The
 	// model needs to know the task to decide what matters.
@@ -173,25 +160,15 @@ func (m *PrefixSummary) retell(ctx context.Context, c Compaction, at PrefixCheck
 	if m.cfg.KeepResultEnd {
 		write = summary.RecordWithEnds
 	}
-	request := foldRequest{
+	return q.retell(ctx, &foldRequest{
 		agent: c.Agent, record: write(record), pictures: pictures, replies: at.MaxTokens,
 		system: summary.System, user: func(record string) string { return summary.Prompt(record, m.cfg.Instructions) },
-	}
-	runner, err := c.Agent.Derive(m.env, m.derivation(&c, at))
-	if err != nil {
-		return rollout.State{}, err
-	}
-	return request.play(func(messages []rollout.Message) (rollout.State, error) {
-		return runner.Run(ctx, m.start(c, messages, foldState{Final: true}))
 	})
 }
 
 // summarize asks the model for the summary.
 func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
-	end, err := m.askInPlace(ctx, c, at)
-	if errors.Is(err, errNotInPlace) {
-		end, err = m.retell(ctx, c, at)
-	}
+	end, err := m.askForSummary(ctx, &c, at)
 	if err != nil {
 		return Result{}, fmt.Errorf("summarise task %s: %w", c.Rollout.Task.ID, err)
 	}

@@ -19,7 +19,7 @@ func (m *Summarize) Rehearse(ctx context.Context, rs rollout.State, a Agent) (er
 	if m.cfg.FoldWorkspace != nil && ws != nil {
 		defer func() { err = errors.Join(err, ws.Close()) }()
 	}
-	folds := foldEnv{ToolEnv: m.noTools}
+	folds := foldEnv{ToolEnv: foldTools()}
 	if _, ok := ws.(env.Store); ok {
 		folds.ToolEnv = m.withStore
 	}

@@ -144,7 +144,6 @@ type Summarize struct {
 	cfg SummarizeConfig
 	// written has the options without defaults, because some of those follow the context length.
 	written   SummarizeConfig
-	noTools   *env.ToolEnv[foldState]
 	withStore *env.ToolEnv[foldState]
 }
 
@@ -157,12 +156,7 @@ func NewSummarize(c SummarizeConfig) (*Summarize, error) {
 	if trigger == nil {
 		trigger = PromptTokens{Max: c.MaxPromptTokens}
 	}
-	noTools, err := foldTools(false)
-	if err != nil {
-		return nil, err
-	}
-	withStore, err := foldTools(true)
-	return &Summarize{Base: Base{Trigger: trigger}, cfg: c.withDefaults(), written: c, noTools: noTools, withStore: withStore}, err
+	return &Summarize{Base: Base{Trigger: trigger}, cfg: c.withDefaults(), written: c, withStore: storeTools()}, nil
 }
 
 // Config is the options with the defaults of a long context filled in.
@@ -174,7 +168,7 @@ func (m *Summarize) CompactsOnOverflow() bool { return m.HasTrigger() }
 // Compact runs the fold and puts its notes in place of the messages between the seed and the kept
 // turns. It returns an [IncompleteError] when the model wrote no usable notes.
 func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err error) {
-	if c.onlySeed() || m.cfg.MaxFolds > 0 && countOwnRewrites(&c.Rollout, c.Agent) >= m.cfg.MaxFolds {
+	if c.onlySeed() || m.cfg.MaxFolds > 0 && countOwnRewrites(&c.Rollout) >= m.cfg.MaxFolds {
 		return Result{}, ErrDeclined
 	}
 	firstKept, ok := m.selectKept(&c)
@@ -188,7 +182,10 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	if m.cfg.FoldWorkspace != nil && ws != nil {
 		defer func() { err = errors.Join(err, ws.Close()) }()
 	}
-	f := &fold{m: m, c: c, ws: ws, maxTokens: m.MaxNotesTokens(c.Agent)}
+	f := &fold{m: m, inquiry: inquiry{
+		c: &c, env: foldEnv{ToolEnv: foldTools()}, workspace: ws,
+		sampling: m.cfg.Sampling, maxTokens: m.MaxNotesTokens(c.Agent), steps: m.cfg.MaxInteractions,
+	}}
 	notes, err := f.run(ctx)
 	if err != nil {
 		return Result{}, err

@@ -108,6 +108,9 @@ func (m *ContextTools) Operation(ctx context.Context, rs rollout.State, name str
 	if !ok {
 		return Operated{Rollout: rs}, &Error{fmt.Sprintf("there is no context operation %q", name)}
 	}
+	if listed, ok := a.(inList); ok {
+		a = listed.Agent
+	}
 	done, err := op.Run(ctx, OperationCall{Rollout: rs, Name: name, Arguments: arguments, Agent: a})
 	if err != nil {
 		done.Rollout = rs

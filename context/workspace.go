@@ -31,13 +31,9 @@ func NewWorkspace(c env.MemoryConfig) (*Workspace, error) {
 	if err != nil {
 		return nil, err
 	}
-	tools, err := foldTools(true)
-	if err != nil {
-		return nil, err
-	}
-	m := &Workspace{stores: stores, tools: tools}
+	m := &Workspace{stores: stores, tools: storeTools()}
 	var operations []Operation
-	for _, schema := range tools.Abilities().Tools {
+	for _, schema := range m.tools.Abilities().Tools {
 		operations = append(operations, Operation{Schema: schema, Run: m.run})
 	}
 	m.ContextTools, err = NewContextTools(operations...)

@@ -9,6 +9,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env/python"
+	"focus/internal/private"
 	"focus/internal/replies"
 	"focus/rollout"
 )
@@ -89,15 +90,11 @@ func (m *manager) newVisit(c *contexts.Compaction) *visit {
 	if a, ok := c.Agent.(interface{ Log() *replies.Answers }); ok {
 		v.log = a.Log()
 	}
-	position := 0
-	if a, ok := c.Agent.(interface{ ManagerPosition() int }); ok {
-		position = a.ManagerPosition()
-	}
 	v.input = managerInput{
 		Task: rs.Task.Key(), Branch: rs.Branch, Tokens: c.Prompt.Len(), Turn: finishedReplies(rs),
 		Folds: v.memory.folds, State: v.memory.state, OwnTrigger: m.defined.OwnTrigger,
 	}
-	v.seed = rollout.DeriveSeed("context", string(v.input.Task), rs.Branch, fmt.Sprint(m.job.Seed, position, rs.Len(), v.memory.calls))
+	v.seed = rollout.DeriveSeed("context", string(v.input.Task), rs.Branch, fmt.Sprint(m.job.Seed, private.Position(rs), rs.Len(), v.memory.calls))
 	if m.defined.InReply {
 		text, _ := c.Agent.Abilities().Decode(c.OpenIDs)
 		v.input.Open = &openReply{append([]rollout.TokenID{}, c.OpenIDs...), text}

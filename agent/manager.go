@@ -1,0 +1,93 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+
+	contexts "focus/context"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// abilities has what a context manager can do besides the methods of [contexts.Manager]. A function is nil if it cannot.
+type abilities struct {
+	defaults    contexts.Defaults
+	tools       []rollout.ToolSchema
+	checkPolicy func(policy.Policy) error
+	initialize  func(context.Context, rollout.State, contexts.Agent) (rollout.State, error)
+	compactors  []compactor
+	// faults are the reasons why no agent can use it.
+	faults []error
+}
+
+// compactor is a context manager that compacts, alone or at a position of a list.
+type compactor struct {
+	contexts.Compactor
+	foldRules
+	position             int
+	noMessages           bool
+	relieve              func(state any) (any, error)
+	tokenLimit, maxNotes func(contexts.Agent) int
+}
+
+// abilitiesOf asks a manager for its optional interfaces, so that the loop need not.
+func abilitiesOf(manager contexts.Manager) *abilities {
+	can := &abilities{defaults: contexts.AppendOnly{}.Defaults()}
+	if m, ok := manager.(contexts.Defaulter); ok {
+		can.defaults = m.Defaults()
+	}
+	if m, ok := manager.(contexts.Schemer); ok {
+		can.tools = m.Schemas()
+	}
+	if m, ok := manager.(contexts.PolicyChecker); ok {
+		can.checkPolicy = m.CheckPolicy
+	}
+	if m, ok := manager.(contexts.Initializer); ok {
+		can.initialize = m.Initialize
+	}
+	for position, member := range contexts.Members(manager) {
+		if _, hides := member.Manager.(interface{ Members() []contexts.Member }); hides {
+			can.faults = append(can.faults, fmt.Errorf("the context manager %T embeds a list: combine it with the managers of that list instead", member.Manager))
+		}
+		switch m := member.Manager.(type) {
+		case contexts.Compactor:
+			can.compactors = append(can.compactors, newCompactor(m, member, position))
+		case interface{ HasTrigger() bool }:
+			if m.HasTrigger() {
+				can.faults = append(can.faults, fmt.Errorf("the context manager %T has a trigger but no Compact method", m))
+			}
+		}
+	}
+	return can
+}
+
+func newCompactor(manager contexts.Compactor, member contexts.Member, position int) compactor {
+	c := compactor{Compactor: manager, position: position}
+	c.whenFull = contexts.Compacts(member.Manager)
+	if m, ok := manager.(contexts.OverflowCompactor); ok {
+		c.whenFull = m.CompactsOnOverflow()
+		c.whenTight = c.whenFull
+	}
+	var schedule contexts.Schedule
+	if m, ok := manager.(contexts.Scheduler); ok {
+		schedule = m.Schedule()
+	}
+	c.inReply = schedule.InReply
+	c.noMessages = schedule.NoMessages
+	switch {
+	case member.NoStep:
+		c.price = noStep
+	case schedule.StepOnlyIfAsked:
+		c.price = stepIfAsked
+	}
+	if m, ok := manager.(contexts.Reliever); ok {
+		c.relieve = m.Relieve
+	}
+	if m, ok := manager.(interface{ TokenLimit(contexts.Agent) int }); ok {
+		c.tokenLimit = m.TokenLimit
+	}
+	if m, ok := manager.(interface{ MaxNotesTokens(contexts.Agent) int }); ok {
+		c.maxNotes = m.MaxNotesTokens
+	}
+	return c
+}

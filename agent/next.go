@@ -1,0 +1,199 @@
+package agent
+
+import (
+	contexts "focus/context"
+	"focus/rollout"
+)
+
+// This file decides what comes next in a rollout. It does no I/O, and reads only a situation. step.go does the rest.
+
+// demand is the reply that the caller of a step wants.
+type demand int
+
+const (
+	// byBudget is an ordinary reply while steps are left, and then the final answer.
+	byBudget demand = iota
+	ordinaryReply
+	finalAnswer
+)
+
+// situation is all that [next] knows.
+type situation struct {
+	budget
+	demand demand
+	// begun says that the rollout has a turn, so that there is more to fold than the task.
+	begun bool
+	// open says that the agent holds segments of a reply. exact says that the prompt ends inside a reply, which is
+	// also so after a chunk that the environment has got.
+	open, exact bool
+	// folded says that a manager has rewritten the context since the last turn of the task.
+	folded bool
+	// refused says that the policy has found the prompt too long.
+	refused bool
+	// candidates are the managers that may still act before this request, in order.
+	candidates []candidate
+}
+
+// price says when a fold uses a step.
+type price int
+
+const (
+	oneStep price = iota
+	noStep
+	// stepIfAsked is a step only if the fold has asked the policy, and the rollout can spare one.
+	stepIfAsked
+)
+
+// foldRules say when a manager folds.
+type foldRules struct {
+	price price
+	// inReply lets it act between two segments.
+	inReply bool
+	// whenTight and whenFull let it act without its trigger: if the prompt leaves little room, and if it leaves none.
+	whenTight, whenFull bool
+}
+
+// candidate is a manager before one request.
+type candidate struct {
+	foldRules
+	// notes is the limit of its notes. It is 0 if it writes none, or if nobody knows their length.
+	notes int
+	// lastLeft is the length of the prompt after its last rewrite, or 0.
+	lastLeft int
+	// passed says that its trigger has not fired, or that it has declined. passedFull is the same for a full context.
+	passed, passedFull bool
+}
+
+// action is what a step does.
+type action int
+
+const (
+	sample action = iota
+	continueReply
+	askForAnswer
+	fold
+	end
+)
+
+// decision is the result of [next].
+type decision struct {
+	action action
+	// candidate is offered the fold. For [contexts.ReasonThreshold], its trigger must fire first.
+	candidate int
+	reason    contexts.Reason
+	// stop is the reason of the end.
+	stop rollout.StopReason
+}
+
+// next returns what the agent does now. The package comment has it as a table.
+func next(at *situation) decision {
+	if why := at.exhausted(); why != "" {
+		return decision{action: end, stop: why}
+	}
+	for i := range at.candidates {
+		if why := at.dueReason(&at.candidates[i]); why != "" {
+			return decision{action: fold, candidate: i, reason: why}
+		}
+	}
+	switch {
+	case at.refused || at.response.left() < 1:
+		return at.whenFull()
+	case at.open:
+		return decision{action: continueReply}
+	case at.wantsAnswer():
+		return decision{action: askForAnswer}
+	}
+	return decision{action: sample}
+}
+
+// pass notes that the fold which next has offered has not taken place.
+func (at *situation) pass(d decision) {
+	c := &at.candidates[d.candidate]
+	c.passedFull = at.dueReason(c) == ""
+	c.passed = true
+}
+
+// exhausted returns the limit that allows no further reply, or "". It needs no prompt.
+func (at *situation) exhausted() rollout.StopReason {
+	switch {
+	case at.demand == byBudget && at.replies() < 1:
+		return rollout.StopMaxSteps
+	case at.tokens.left() < 1:
+		return rollout.StopMaxTokens
+	}
+	return ""
+}
+
+// wantsAnswer reports whether the next reply is the final answer.
+func (at *situation) wantsAnswer() bool {
+	return at.demand == finalAnswer || at.demand == byBudget && at.finalAnswer && at.steps.left() < 1
+}
+
+// dueReason returns why c is offered a fold before the prompt is sent, or "".
+func (at *situation) dueReason(c *candidate) contexts.Reason {
+	switch {
+	case c.passed || !at.leavesReply(c):
+		return ""
+	case at.open && c.inReply:
+		return contexts.ReasonThreshold
+	case at.open || at.notesMustWait(c):
+		return ""
+	case c.whenTight && at.isTightFor(c):
+		// An environment would take a cut reply for the answer, so waiting until no token is free is too late.
+		return contexts.ReasonOverflow
+	case at.wantsAnswer() && c.price == oneStep:
+		return "" // no step is left for it
+	}
+	return contexts.ReasonThreshold
+}
+
+// whenFull decides about a prompt that leaves no room at all.
+func (at *situation) whenFull() decision {
+	for i := range at.candidates {
+		c := &at.candidates[i]
+		acts := c.whenTight || c.whenFull && at.begun
+		if acts && !c.passedFull && !at.open && at.leavesReply(c) {
+			return decision{action: fold, candidate: i, reason: contexts.ReasonOverflow}
+		}
+	}
+	switch {
+	case at.response.left() < 1:
+		return decision{action: end, stop: rollout.StopMaxTokens} // a larger window would not help
+	case at.folded && !at.open:
+		return decision{action: end, stop: rollout.StopFoldStuck}
+	}
+	return decision{action: end, stop: rollout.StopContextFull}
+}
+
+// leavesReply reports whether a reply can follow a fold of c. Notes that no prompt ever has would be trained with a
+// reward on which they had no effect.
+func (at *situation) leavesReply(c *candidate) bool {
+	return c.price != oneStep || at.canSpareStep()
+}
+
+// canSpareStep reports whether a reply follows if a fold takes a step. An open reply needs its own step: it was not
+// asked for as the final answer.
+func (at *situation) canSpareStep() bool {
+	return at.steps.left() > 1 || at.finalAnswer && !at.open
+}
+
+// costsStep reports whether a fold with so many turns uses a step.
+func (at *situation) costsStep(p price, turns int) bool {
+	return p == oneStep || p == stepIfAsked && turns > 0 && at.steps.left() > 0 && at.canSpareStep()
+}
+
+// notesMustWait reports whether the notes of c could take all tokens that the rollout has left. Their limit can be
+// far above their length, and above the whole budget. So the first half of the budget always allows a fold.
+func (at *situation) notesMustWait(c *candidate) bool {
+	return at.tokens.left() <= min(c.notes, at.tokens.limit/2)
+}
+
+// isTightFor reports whether a limit might cut the next reply, and c might prevent that.
+func (at *situation) isTightFor(c *candidate) bool {
+	if at.exact || !at.begun {
+		return false
+	}
+	// If the task alone nearly fills the window, no fold changes that. Half of the room that the last one left is used first.
+	hasGrown := at.window.used > (c.lastLeft+at.window.limit)/2
+	return at.isTight(at.response) || at.isTight(at.window) && hasGrown
+}

@@ -1,0 +1,153 @@
+package agent
+
+import (
+	"cmp"
+	"slices"
+
+	"focus/parser"
+	"focus/rollout"
+)
+
+// read makes an action of t, which answers the request.
+func (x *exchange) read(t *rollout.Turn, hit stopHit) *Taken {
+	o := x.open
+	t.Begun = o.held()
+	if o.shown != nil {
+		t.UnbrokenPrompt = new(o.ids)
+	}
+	if x.segments != nil && !x.endsReply(t, hit) {
+		t.Status = rollout.ParseNone
+		message := x.agent.unparsed(joinIDs(o.ids.From(o.ids.Len()-o.unrecorded), t.Sampled()))
+		chunk := rollout.TokenChunk{Tokens: t.Sampled(), Reply: message.Content}
+		return &Taken{Turn: t, Dropped: hit.dropped, Parsed: parser.Parsed{Message: message, Action: chunk}}
+	}
+	taken := x.parse(o, t, hit)
+	if o.shown != nil {
+		shown := openReply{ids: x.Prompt.Tokens, start: x.Prompt.Tokens.Len() - lengthOf(o.shown)}
+		taken.shown = &x.parse(&shown, t, hit).Message
+		// The results that follow answer the calls of the whole reply, also one whose beginning is no longer shown.
+		taken.shown.ToolCalls = taken.Message.ToolCalls
+	}
+	t.Status = taken.Status
+	// A span counts within the ids of its turn, so it has only the part of a call that this segment has.
+	for _, attempt := range taken.Attempts {
+		attempt.Span = rollout.Span{Start: max(0, attempt.Span.Start-t.Begun), End: max(0, attempt.Span.End-t.Begun)}
+		t.Attempts = append(t.Attempts, attempt)
+	}
+	return taken
+}
+
+// parse gives the parser the reply that begins with o and goes on with t, as if one request had sampled it.
+func (x *exchange) parse(o *openReply, t *rollout.Turn, hit stopHit) *Taken {
+	a := x.agent
+	ids := joinIDs(o.ids.From(o.ids.Len()-o.held()), t.Sampled())
+	reply := parser.Reply{Tokens: ids, Finish: t.Finish, Matched: t.Matched, Tools: x.Tools}
+	reply.Text, reply.Ends = a.can.Decode(ids)
+	over := x.endsReply(t, hit)
+	switch {
+	case o.prefill > 0:
+		// A prefill can open a tool call that the sampled ids only close, so the parser must read both.
+		reply.Before, _ = a.can.Decode(o.soFar()[:o.prefill])
+	case o.delivered && (over || !readsChunks(a.cfg.Parser)):
+		// A parser of chunks needs the earlier ones only at the end of the reply.
+		x.decodeAfter(o.soFar(), &reply)
+	}
+	// If the prompt ends with "<think>", the reply begins as reasoning although it has no opening tag.
+	sent := a.tail(o.ids.Truncate(o.start))
+	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
+	x.cutText(&reply, hit)
+
+	out := &Taken{Turn: t, Parsed: a.cfg.Parser.Parse(reply), Stop: hit.stop, Dropped: hit.dropped, PictureToken: a.endsAtPictureToken(t)}
+	if x.KeepBlanks {
+		withBlanks := reply
+		withBlanks.KeepBlanks = true
+		out.AsSampled = a.cfg.Parser.Parse(withBlanks).Message.Content
+	}
+	chunk, isChunk := out.Action.(rollout.TokenChunk)
+	if o.prefill > 0 {
+		out.Message.Sampled = slices.Concat(o.soFar(), t.Sampled()) // later prompts need the whole reply
+		if isChunk {
+			out.Message.Content = reply.Before + out.Message.Content
+		}
+	}
+	// A reward reads the answer, not the last chunk. So that one carries the whole reply.
+	if isChunk && (chunk.Final || over) && a.answers != nil {
+		out.Action = a.finalChunk(chunk.Tokens, reply, sent)
+	}
+	return out
+}
+
+// joinIDs copies only if it must.
+func joinIDs(first, second []rollout.TokenID) []rollout.TokenID {
+	if len(first) == 0 {
+		return second
+	}
+	return slices.Concat(first, second)
+}
+
+// decodeAfter sets the texts of a chunk and of the ids before it. They are decoded together, because a chunk can
+// end inside a character, and each half of it alone would become U+FFFD.
+func (x *exchange) decodeAfter(before []rollout.TokenID, reply *parser.Reply) {
+	text, ends := x.agent.can.Decode(slices.Concat(before, reply.Tokens))
+	at := endOf(ends, len(before))
+	reply.Before = text[:at]
+	reply.Text = text[at:]
+	reply.Ends = ends[len(before):]
+	for i := range reply.Ends {
+		reply.Ends[i] -= at
+	}
+}
+
+// unparsed returns the message for a part of a reply.
+func (a *Agent) unparsed(ids []rollout.TokenID) rollout.Message {
+	text, _ := a.can.Decode(ids)
+	return rollout.Message{Role: rollout.RoleAssistant, Content: text, Sampled: ids}
+}
+
+// tail returns the end of a prompt as text. It shows whether the template has opened a think block.
+func (a *Agent) tail(prompt rollout.Tokens) string {
+	text, _ := a.can.Decode(prompt.From(max(0, prompt.Len()-parser.PromptTail)))
+	return text
+}
+
+// wholeParser returns the parser of whole replies. That of chunks knows no reasoning.
+func (a *Agent) wholeParser() parser.Parser {
+	if a.answers != nil {
+		return a.answers
+	}
+	return a.cfg.Parser
+}
+
+// finalChunk returns the last segment of a reply, with the answer and the reasoning of all segments.
+func (a *Agent) finalChunk(ids []rollout.TokenID, reply parser.Reply, sent string) rollout.TokenChunk {
+	reply.Thinking = parser.Thinks(a.wholeParser(), sent)
+	whole := a.wholeParser().Parse(reply).Message
+	return rollout.TokenChunk{Tokens: ids, Reply: whole.Content, Reasoning: whole.Reasoning, Final: true}
+}
+
+// parseUnfinished reads the reply up to a segment as if it ended there.
+func (a *Agent) parseUnfinished(task *rollout.Task, last *rollout.Turn) rollout.TokenChunk {
+	o := replyUpTo(last)
+	reply := parser.Reply{Tokens: o.soFar(), Finish: last.Finish, Matched: -1, Tools: a.ToolsOf(*task)}
+	reply.Text, reply.Ends = a.can.Decode(reply.Tokens)
+	return a.finalChunk(nil, reply, a.tail(o.ids.Truncate(o.start)))
+}
+
+// settleOpenReply parses a reply whose rollout ends between two segments, so that no reward takes unfinished
+// reasoning for an answer. The result goes to s.Settled, because other branches share the turn.
+func (a *Agent) settleOpenReply(s *rollout.State) {
+	delivered := s.Live()
+	if a.answers == nil || delivered == nil || delivered.Covers != s.Messages.Len() {
+		delivered = nil
+	}
+	last := cmp.Or(a.heldSegment(s), delivered)
+	if last == nil || last.Reply == nil || !last.LeavesReplyOpen() {
+		return
+	}
+	final := a.parseUnfinished(&s.Task, last)
+	s.Settled = new(*s.Settled)
+	s.Settled.Action = final
+	if last == delivered {
+		parseLastMessage(s, final)
+	}
+}

@@ -1,0 +1,167 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	contexts "focus/context"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// step carries out what [next] decides, until a rollout has one more turn, has been folded or has ended. It changes the
+// state in place: a State is large, and each copy would stay on the stack of a rollout while it waits.
+type step struct {
+	situation
+	agent *Agent
+	state *rollout.State
+	// prompt is the one that is sent unless a manager folds. It ends with what there is of the reply.
+	prompt policy.Prompt
+	reply  openReply
+	// compactors has the manager of each candidate.
+	compactors []compactor
+}
+
+// newStep returns the step after s, still without its prompt.
+func (a *Agent) newStep(s *rollout.State, d demand) *step {
+	st := &step{agent: a, state: s}
+	st.budget = a.cfg.budgetOf(s)
+	st.demand = d
+	st.begun = len(s.Given)+s.Len() > 0
+	st.open = a.heldSegment(s) != nil
+	return st
+}
+
+// step makes one step of s.
+func (a *Agent) step(ctx context.Context, s *rollout.State, d demand) error {
+	st := a.newStep(s, d)
+	if why := st.exhausted(); why != "" {
+		return a.end(ctx, s, why, nil) // nobody needs the prompt
+	}
+	if st.oversized() {
+		return st.endContextFull(ctx, fmt.Errorf("the prompt has far more tokens than the model's window of %d", a.can.Window))
+	}
+	if err := st.prepare(); err != nil {
+		return st.endIfRefused(ctx, err)
+	}
+	return st.run(ctx, st.sample)
+}
+
+// run is the loop of a step. reply gets the policy's reply, or returns [policy.ErrContextFull].
+func (st *step) run(ctx context.Context, reply func(context.Context) error) error {
+	st.findCandidates()
+	var refusal error
+	for {
+		switch d := next(&st.situation); d.action {
+		case sample, continueReply, askForAnswer:
+			err := reply(ctx)
+			if !errors.Is(err, policy.ErrContextFull) {
+				return err
+			}
+			refusal = err
+			st.refused = true
+		case fold:
+			err := st.fold(ctx, &st.compactors[d.candidate], d.reason)
+			if !errors.Is(err, contexts.ErrDeclined) {
+				return err
+			}
+			st.pass(d)
+		case end:
+			if d.stop == rollout.StopContextFull {
+				return st.endContextFull(ctx, refusal)
+			}
+			return st.agent.end(ctx, st.state, d.stop, nil)
+		}
+	}
+}
+
+// findCandidates adds the managers to the situation. Between two requests each rewrites at most once, and in order.
+func (st *step) findCandidates() {
+	first := nextPosition(st.state)
+	st.folded = first > 0 && st.state.Len() > 0
+	st.compactors = st.agent.manager.compactors
+	for len(st.compactors) > 0 && st.compactors[0].position < first {
+		st.compactors = st.compactors[1:]
+	}
+	for _, m := range st.compactors {
+		c := candidate{foldRules: m.foldRules}
+		if m.maxNotes != nil && st.tokens.limit > 0 {
+			c.notes = m.maxNotes(st.agent)
+		}
+		for r := range st.state.Rewrites.Backward() {
+			if r.Manager == m.position {
+				c.lastLeft = r.After
+				break
+			}
+		}
+		st.candidates = append(st.candidates, c)
+	}
+}
+
+// nextPosition returns the position after the manager that has compacted since the last turn of the task, or 0 if none has.
+func nextPosition(s *rollout.State) int {
+	n := s.Rewrites.Len()
+	if n == 0 {
+		return 0
+	}
+	last := s.Rewrites.At(n - 1)
+	turns := len(s.Given) + s.Len()
+	for t := range s.Backward() {
+		if t.Tag != rollout.TagFold {
+			break
+		}
+		turns-- // a later manager can have asked the policy, and then changed nothing
+	}
+	if last.Manager == rollout.ByModel || last.At < turns {
+		return 0
+	}
+	return last.Manager + 1
+}
+
+// sample asks the policy for a reply or a segment of it, and appends the turn.
+func (st *step) sample(ctx context.Context) error {
+	x := st.newExchange()
+	taken, err := x.take(ctx)
+	if errors.Is(err, policy.ErrContextFull) && st.open && st.reply.isUndisturbed(st.state) {
+		taken, err = x.endAtWindow(), nil
+	}
+	switch {
+	case err != nil:
+		return err
+	case taken.PictureToken:
+		return st.endWithReply(ctx, taken)
+	case st.agent.holdsSegments() && taken.Action.Kind() == rollout.ActionTokenChunk:
+		st.hold(taken)
+		return nil
+	}
+	if err := st.apply(ctx, taken); err != nil {
+		return err
+	}
+	if st.wantsAnswer() && !ended(st.state) {
+		return st.agent.end(ctx, st.state, rollout.StopMaxSteps, nil)
+	}
+	return nil
+}
+
+// endIfRefused ends the rollout if err says that the chat template cannot render the conversation. The policy's own
+// text may be the reason, so this is not an infrastructure failure. It returns any other error unchanged.
+func (st *step) endIfRefused(ctx context.Context, err error) error {
+	bad, ok := errors.AsType[*policy.TemplateError](err)
+	// A template without pictures is a fault of the job, which no reply could avoid.
+	if !ok || errors.Is(err, policy.ErrNoPictures) {
+		return err
+	}
+	return st.agent.end(ctx, st.state, rollout.StopRefused, &rollout.Failure{Class: rollout.FailureTask, Cause: bad.Cause(), Detail: err.Error()})
+}
+
+// endContextFull ends a rollout whose prompt leaves no room in the window.
+func (st *step) endContextFull(ctx context.Context, err error) error {
+	if st.state.Len() == 0 && st.agent.cfg.tag == rollout.TagTask {
+		if st.window.left() < 1 {
+			err = fmt.Errorf("the prompt has %d tokens, and the model's window is %d", st.window.used, st.window.limit)
+		}
+		err = fmt.Errorf("%w: shorten the prompt, or leave such rows out with tasks.max_prompt_tokens or tasks.skip_bad_rows", err)
+	}
+	return st.agent.end(ctx, st.state, rollout.StopContextFull, &rollout.Failure{Class: rollout.FailureTask, Cause: "context_full", Detail: err.Error()})
+}

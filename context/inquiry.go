@@ -1,0 +1,58 @@
+package contexts
+
+import (
+	"context"
+	"fmt"
+
+	"focus/env"
+	"focus/rollout"
+)
+
+// inquiry is the one way in which a manager asks the policy. The agent's own loop plays it as a short rollout, within
+// the budget of the one that is compacted.
+type inquiry struct {
+	c         *Compaction
+	env       foldEnv
+	workspace rollout.Workspace
+	sampling  *rollout.SamplingParams
+	// maxTokens limits each reply.
+	maxTokens int
+	// steps is how many replies may come before the notes are demanded. With 0, the first reply ends it, whatever it has.
+	steps int
+	// prompts is nil if the conversation is rendered as usual. inPlace says that it continues the training sequence of the task.
+	prompts Manager
+	inPlace bool
+}
+
+// ask plays a conversation to its end. earlier has the turns that the compaction has sampled before.
+func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier ...*rollout.Turn) (rollout.State, error) {
+	rs := &q.c.Rollout
+	runner, err := q.c.Agent.Derive(q.env, Derivation{
+		Context: q.prompts, InPlace: q.inPlace, Sampling: q.sampling, FinalInstruction: finalNotesInstruction,
+		MaxSteps: len(earlier) + max(1, q.steps), MaxTokens: q.maxTokens, Spent: rs.Generated(),
+	})
+	if err != nil {
+		return rollout.State{}, fmt.Errorf("fold task %s: %w", rs.Task.ID, err)
+	}
+	start := rollout.NewState(rs.Task, messages, env.Episode[foldState]{State: foldState{Final: q.steps == 0}}, q.workspace)
+	// No other fold has this name, so two folds never sample with the same random numbers.
+	start.Branch = fmt.Sprintf("%s/fold-%d-%d", rs.Branch, rs.Len(), rs.Compactions)
+	end, err := runner.Run(ctx, start.WithTurn(earlier...))
+	if err != nil {
+		return rollout.State{}, fmt.Errorf("fold: %w", err)
+	}
+	return end, nil
+}
+
+// refusedAsTooLong reports whether a fold has ended because its first request did not fit.
+func refusedAsTooLong(end rollout.State) bool {
+	return end.Len() == 0 && end.Failure != nil && end.Failure.Cause == string(rollout.StopContextFull)
+}
+
+// endedByLimit reports whether the window or a limit of tokens has ended a fold or cut its last reply.
+func endedByLimit(end rollout.State) bool {
+	if last := end.Last(); last != nil {
+		return last.Finish == rollout.FinishLength || end.Reason().Truncated()
+	}
+	return end.Failure != nil && rollout.StopReason(end.Failure.Cause).Truncated()
+}
