@@ -13,6 +13,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/private"
 	"focus/internal/replies"
 	"focus/parser"
 	"focus/policy"
@@ -82,6 +83,7 @@ type Config struct {
 	// UniqueCallIDs numbers tool calls through the rollout. Without it, each reply begins with call_0.
 	UniqueCallIDs bool
 
+	job
 	tag rollout.Tag
 	// scorer returns the logprobs at temperature 1 without truncation, for
 	// replies that were sampled with other parameters than the run's.
@@ -93,6 +95,11 @@ type Config struct {
 	// inPlace says that the prompts of the fold continue those turns.
 	inPlace bool
 }
+
+type job = private.Job
+
+// earlierRules reports whether the agent plays for a resumed run of release 0.5.0 or before.
+func (c *Config) earlierRules() bool { return private.JobOf(c).EarlierRules }
 
 // Replies answers generate requests like [policy.Policy]. The log of replies of a run is one.
 // If it has a method Score like that of [policy.Abilities], the agent uses it too.
@@ -122,7 +129,7 @@ type Agent struct {
 	// replies come whole.
 	answers parser.Parser
 	parsers *taskParsers
-	// segments says where replies are cut that the environment gets whole, or is nil.
+	// segments says where replies are cut into segments that cost no step, or is nil.
 	segments *contexts.Segmentation
 	// action is the kind of action that the context manager needs, or empty.
 	action  rollout.ActionKind
@@ -156,19 +163,11 @@ func New(cfg Config) (*Agent, error) {
 
 // fill sets the defaults. Those of the context manager come first.
 func (a *Agent) fill() {
-	d := a.manager.defaults
 	c := &a.cfg
 	if c.MaxSteps == 0 {
 		c.MaxSteps = DefaultMaxSteps
 	}
-	a.segments = a.segmentation()
-	if a.segments != nil {
-		a.fillSegmentLimits()
-		if d.Action == rollout.ActionTokenChunk {
-			// The other defaults are for chunks that are steps.
-			d = contexts.Defaults{FinalAnswer: true, BranchPoints: d.BranchPoints}
-		}
-	}
+	d := a.chooseSegments()
 	a.action = d.Action
 	if a.action == rollout.ActionTokenChunk {
 		c.MaxTokens = cmp.Or(c.MaxTokens, d.MaxTokens)
@@ -235,7 +234,7 @@ func (a *Agent) check() error {
 	if a.action != "" && !slices.Contains(c.Parser.Abilities().Kinds, a.action) {
 		errs = append(errs, fmt.Errorf("the context manager needs %s actions, but the parser returns %s: remove the parser from the job, and one that fits is chosen", a.action, kinds(c.Parser)))
 	}
-	if a.segments != nil && readsChunks(a.cfg.Parser) {
+	if a.holdsSegments() && readsChunks(a.cfg.Parser) {
 		errs = append(errs, errors.New("these segments need a parser for whole replies, but the parser returns token_chunk: remove the parser from the job, and one that fits is chosen"))
 	}
 	if a.segments == nil && (c.MaxReplyTokens > 0 || c.MaxRepeatedTokens > 0) && readsChunks(a.cfg.Parser) && a.answers == nil {

@@ -15,7 +15,7 @@ func (x *exchange) read(t *rollout.Turn, hit stopHit) *Taken {
 	if o.shown != nil {
 		t.UnbrokenPrompt = new(o.ids)
 	}
-	if x.segments != nil && !x.endsReply(t, hit) {
+	if x.segments != nil && x.agent.holdsSegments() && !x.endsReply(t, hit) {
 		t.Status = rollout.ParseNone
 		message := x.agent.unparsed(joinIDs(o.ids.From(o.ids.Len()-o.unrecorded), t.Sampled()))
 		chunk := rollout.TokenChunk{Tokens: t.Sampled(), Reply: message.Content}

@@ -48,7 +48,7 @@ func (st *step) record(to *rollout.State, parsed *Taken) {
 	}
 	*to = a.cfg.Context.RecordReply(*s, p, *cmp.Or(parsed.shown, &parsed.Message), a)
 	chunk, isSegment := parsed.Action.(rollout.TokenChunk)
-	if isSegment && !chunk.Final && a.answers != nil && st.finalAnswer && st.steps.left() == 1 {
+	if isSegment && !chunk.Final && a.answers != nil && a.segments == nil && st.finalAnswer && st.steps.left() == 1 {
 		// The request for a final answer comes next, and cuts this reply off.
 		chunk = a.parseUnfinished(&s.Task, t)
 	}

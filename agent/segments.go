@@ -4,24 +4,37 @@ import (
 	"slices"
 
 	contexts "focus/context"
+	"focus/internal/private"
 	"focus/parser"
 	"focus/rollout"
 )
 
 // This file says where a reply is cut into segments, and what they cost.
 
-// segmentation returns where the agent cuts replies at no cost. It returns nil if it does not, or if each chunk is a
-// step of its own.
-func (a *Agent) segmentation() *contexts.Segmentation {
-	cut, ok := contexts.SegmentationOf(a.cfg.Context)
-	readsCalls := parser.Unnamed(a.cfg.Parser) && a.hasTools()
-	if !ok || SegmentsAreSteps(a.cfg.Context, a.cfg.Parser) && !readsCalls {
-		return nil
+// chooseSegments sets where replies are cut at no cost, and returns the defaults of the manager that hold then.
+func (a *Agent) chooseSegments() contexts.Defaults {
+	c, d := &a.cfg, a.manager.defaults
+	cut, ok := contexts.SegmentationOf(c.Context)
+	readsCalls := parser.Unnamed(c.Parser) && a.hasTools()
+	inChunks := SegmentsAreSteps(c.Context, c.Parser) && !readsCalls
+	// The steps of a game are its moves. If segments used them, the same replies would get another reward.
+	isGame := parser.Unnamed(c.Parser) && a.envCan.Moves && !a.envCan.OneMove && !c.earlierRules()
+	if !ok || inChunks && !isGame {
+		return d
 	}
-	return &cut
+	a.segments = &cut
+	a.fillSegmentLimits()
+	if d.Action != rollout.ActionTokenChunk {
+		return d
+	}
+	d = contexts.Defaults{FinalAnswer: true, BranchPoints: d.BranchPoints} // the others are for chunks that are steps
+	if inChunks && !private.JobOf(c).BuiltInEnv {
+		d.Action = rollout.ActionTokenChunk // a user's game in Go may read each chunk
+	}
+	return d
 }
 
-// SegmentsAreSteps reports whether each segment of a reply is a step in a rollout without tools.
+// SegmentsAreSteps reports whether each segment of a reply is a step in a rollout without tools or moves.
 // [Config].MaxTokens then limits only the segment. p can be nil.
 func SegmentsAreSteps(m contexts.Manager, p parser.Parser) bool {
 	cut, ok := contexts.SegmentationOf(m)
@@ -62,14 +75,16 @@ const maxDefaultReply = 1 << 24
 
 // MaxReplyTokens returns the most ids of a whole reply. It is 0 where each chunk is a step, so that MaxSteps limits the reply too.
 func (a *Agent) MaxReplyTokens() int {
-	if a.action == rollout.ActionTokenChunk {
+	if a.segments == nil && a.action == rollout.ActionTokenChunk {
 		return 0
 	}
 	return a.cfg.MaxTokens
 }
 
 // holdsSegments reports whether the environment gets a reply only after its last segment.
-func (a *Agent) holdsSegments() bool { return a.segments != nil }
+func (a *Agent) holdsSegments() bool {
+	return a.segments != nil && a.action != rollout.ActionTokenChunk
+}
 
 // heldSegment returns the last turn of the task if the agent holds its reply, and else nil.
 func (a *Agent) heldSegment(s *rollout.State) *rollout.Turn {

@@ -12,6 +12,7 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/content"
+	"focus/internal/private"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -251,4 +252,82 @@ func TestATextAtTheEndOfTheWindowEndsTheReply(t *testing.T) {
 	}
 	first := slices.Collect(play(1000).Turns())[0]
 	require.Equal(t, []string{"a."}, sampledTexts(play(first.Context.Len())))
+}
+
+// game gives a point for each of its four moves. It records them, and counts the chunks before their ends.
+type game struct {
+	counting
+	oneMove bool
+	moves   *[]any
+	chunks  *int
+}
+
+func (g game) Abilities() env.Abilities { return env.Abilities{Moves: true, OneMove: g.oneMove} }
+
+func (g game) Step(_ context.Context, at env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
+	text, _ := a.(rollout.Text)
+	chunk, isChunk := a.(rollout.TokenChunk)
+	if isChunk && !chunk.Final {
+		*g.chunks++
+		return at, &rollout.Transition{}, nil
+	}
+	*g.moves = append(*g.moves, text.Content+chunk.Reply)
+	return at, &rollout.Transition{Reward: new(1.0), Done: len(*g.moves) == 4, Observations: []rollout.Message{rollout.User("Go on.")}}, nil
+}
+
+func playGame(t require.TestingT, c Config, g game, facts private.Facts) (o outcome, chunks int) {
+	g.moves, g.chunks = &o.Told, &chunks
+	c.Env = g
+	*private.JobOf(&c) = facts
+	a, err := New(c)
+	require.NoError(t, err)
+	path, err := a.Play(context.Background(), Expansion{})
+	require.NoError(t, err)
+	s := path[0].State
+	o.Episode, o.Scores = s.Episode().Completion(), s.Scores()
+	o.Reason, o.Truncated = s.Reason(), s.Truncated
+	o.Steps, o.Replies = s.Steps(), s.Replies()
+	return o, chunks
+}
+
+func TestSegmentsChangeNoRewardOfAGame(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		texts := []string{"ok", " größer als alle anderen\n", "<think>a ü€</think>\n\nthe answer is here"}
+		replies := rapid.SliceOfN(rapid.SampledFrom(texts), 1, 4).Draw(t, "replies")
+		c := Config{
+			MaxSteps: rapid.IntRange(1, 5).Draw(t, "steps"), MaxTokens: rapid.IntRange(1, 60).Draw(t, "limit"),
+			MaxRolloutTokens: rapid.IntRange(0, 150).Draw(t, "rollout"), FinalInstruction: rapid.SampledFrom([]string{"", "Now."}).Draw(t, "final"),
+		}
+		window := rapid.IntRange(50, 400).Draw(t, "window")
+		facts := private.Facts{BuiltInEnv: rapid.Bool().Draw(t, "built in")}
+		play := func(m contexts.Manager) outcome {
+			c.Policy, c.Context = scripted.NewWindow(continuing(replies...), window), m
+			o, _ := playGame(t, c, game{}, facts)
+			return o
+		}
+		require.Equal(t, play(nil), play(segmentsOf(rapid.IntRange(1, 12).Draw(t, "tokens"))))
+	})
+}
+
+func TestWhoGetsChunksAndPaysForThem(t *testing.T) {
+	// Each move has two segments, and there are four steps.
+	for name, c := range map[string]struct {
+		game          game
+		facts         private.Facts
+		parser        parser.Parser
+		moves, chunks int
+	}{
+		"a game of focus":    {facts: private.Facts{BuiltInEnv: true}, moves: 4},
+		"a user's game":      {moves: 4, chunks: 4},
+		"a job of one reply": {game: game{oneMove: true}, moves: 2, chunks: 2},
+		"a parser of chunks": {parser: parser.TokenChunk(), moves: 2, chunks: 2},
+		"an earlier run":     {facts: private.Facts{BuiltInEnv: true, EarlierRules: true}, moves: 2, chunks: 2},
+	} {
+		cfg := Config{Policy: scripted.New(continuing("e2-e4")), Context: segmentsOf(3), Parser: c.parser, MaxSteps: 4}
+		o, chunks := playGame(t, cfg, c.game, c.facts)
+		require.Equal(t, []int{c.moves, c.chunks}, []int{len(o.Told), chunks}, name)
+	}
+	neverContinued := Config{Policy: scripted.New(continuing("e2-e4")), Context: contexts.Segments{Tokens: 3}, MaxTokens: 9}
+	o, _ := playGame(t, neverContinued, game{}, private.Facts{})
+	require.Equal(t, rollout.StopMaxSteps, o.Reason)
 }

@@ -11,8 +11,8 @@ import (
 // Segments samples each reply in chunks of at most Tokens token ids, so search can branch in the middle of it.
 //
 // The environment and the other managers get each reply once, when it is whole, and it costs one step. The exception
-// is Segments alone, with no text to end at, no tools and no named parser: there each chunk is a step, and an
-// action for the environment.
+// is Segments alone, with no text to end at, no tools and no named parser: there each chunk is an action for the
+// environment. It is also a step, except in a game of several moves; see [focus/env.Abilities].Moves.
 type Segments struct {
 	AppendOnly
 	// Tokens is the maximum number of tokens of one chunk. Required, at least 1.

@@ -19,3 +19,19 @@ func Position(s *rollout.State) int {
 	position, _ := s.ContextData(positionKey).(int)
 	return position
 }
+
+// Job is what a job tells its agents. agent.Config embeds it, and [JobOf] is the only way to it.
+type Job struct{ facts Facts }
+
+// Facts are the values of a [Job].
+type Facts struct {
+	// EarlierRules says that the run began before rundir.RulesOfOneLoop, and must keep its rows.
+	EarlierRules bool
+	// BuiltInEnv says that the environment is one of focus, so it does nothing with a part of a reply.
+	BuiltInEnv bool
+}
+
+func (j *Job) jobFacts() *Facts { return &j.facts }
+
+// JobOf returns the facts in a value that embeds a [Job].
+func JobOf(config interface{ jobFacts() *Facts }) *Facts { return config.jobFacts() }

@@ -167,7 +167,7 @@ def agent_keys(f: Features, env: str, context: Managers) -> Json:
     """Each limit is set so that some rollouts reach it."""
     keys: Json = {"max_steps": 12, "max_tokens": REPLY_TOKENS}
     if managers.segments_are_steps(context, env):
-        keys = {"max_steps": 24} if env == "single" else {"max_steps": 24, "max_reply_tokens": REPLY_TOKENS}
+        keys = {"max_steps": 24} if f["loops"] == "yes" else {"max_steps": 24, "max_reply_tokens": REPLY_TOKENS}
     if f["stop"] == "yes" and env not in ("program", "agents"):
         keys["stop"] = ["</m>"]
     if f["loops"] == "yes":

@@ -79,7 +79,7 @@ def other() -> Managers:
 
 def segments_are_steps(managers: Managers, env: str) -> bool:
     """Says whether the limits of the agent count segments, and not whole replies."""
-    return list(managers) == ["segments"] and list(managers["segments"]) == ["tokens"] and env != "tools"
+    return list(managers) == ["segments"] and list(managers["segments"]) == ["tokens"] and env == "single"
 
 
 def offer_tools(managers: Managers) -> bool:

@@ -45,9 +45,6 @@ def move_of(rollout: Rollout, reply: Reply) -> str | None:
         return f"<m>{value[1]}</m>" if value and reply.ended and not reply.asked_to_finish else None
     if "<tool_call>" in reply.text:  # it calls a context tool
         return None
-    at_limit = reply.looped or sum(turn.length for turn in reply.turns) == rollout.limits.get("max_reply_tokens")
-    if rollout.segments_are_steps and not reply.ended and not at_limit:
-        return None
     # A model with tools is asked again if its reply ends within the reasoning.
     if managers.offer_tools(rollout.managers) and reply.text.count("think>") == 1:
         return None

@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/teacher"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/private"
 	"focus/internal/throttle"
 	"focus/policy"
 	"focus/rollout"
@@ -78,6 +79,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
 		BranchPoints: l.Strategy.BranchPoints, UniqueCallIDs: p.Rules >= rundir.RulesOfDeclarations,
 	}
+	*private.JobOf(&s.agent) = private.Facts{EarlierRules: p.Rules < rundir.RulesOfOneLoop, BuiltInEnv: KindOf(&r.Envs, c.Env).Needs != nil}
 	// In a run that began before rundir.RulesOfGames, games get a final turn too. An instruction keeps that, so all
 	// rows of the run follow one rule.
 	if d.Earlier {
