@@ -11,6 +11,7 @@ import (
 
 	contexts "focus/context"
 	"focus/internal/content"
+	"focus/internal/private"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -179,4 +180,42 @@ func TestAnEditedReplyIsRenderedAnew(t *testing.T) {
 			require.Equal(t, "add", s.Episode().Replies[0].ToolCalls[0].Name)
 		})
 	}
+}
+
+func TestWhatAManagerAppendsIsAnUntrainedPartOfTheReply(t *testing.T) {
+	const thought = "<think>Let me add one to the sum, or maybe two of them"
+	call := add(7) + " and so on and so forth"
+	ids := scripted.Encode
+	for name, c := range map[string]struct {
+		shown, appended string
+		earlier         bool
+		sum             float64
+	}{
+		"after the whole reply":  {shown: thought + " Stop.</think>", appended: " Stop.</think>", sum: 7},
+		"after its end":          {shown: thought[15:] + " Stop.</think>", appended: " Stop.</think>", sum: 7},
+		"after its beginning":    {shown: thought[:15] + " Stop.</think>", appended: "</think>", sum: 7},
+		"in place of its end":    {shown: thought[:15] + "(more)"},
+		"in place of its middle": {shown: thought[:9] + "(more)" + thought[15:]},
+		"in an earlier run":      {shown: thought + " Stop.</think>", earlier: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sampled := len(ids(thought+call)) + 1
+			cfg := Config{Policy: scripted.New(undistracted(thought + call)), Env: counting{tools: true}, MaxSteps: 1, MaxTokens: sampled, FinalAnswer: new(false)}
+			private.JobOf(&cfg).EarlierRules = c.earlier
+			s := playDeciding(t, cfg, rollout.Task{}, segmentsOf(len(ids(thought))), deciding{decide: func(_ context.Context, in *contexts.Compaction) (contexts.Result, error) {
+				return contexts.Result{Messages: in.Messages, OpenIDs: ids(c.shown), Unchanged: in.Rollout.Len() > 1}, nil
+			}})
+			require.Equal(t, 3, s.Len())
+			require.Equal(t, ids(thought+c.appended+call+"<|im_end|>"), s.Episode().Replies[0].Sampled)
+			require.Equal(t, ids(c.shown+call+"<|im_end|>"), s.Messages.At(1).Sampled)
+			require.Equal(t, sampled, s.Generated())
+			require.Equal(t, c.sum, reward(t, s))
+		})
+	}
+}
+
+func TestAPartOfALoopIsNotAppended(t *testing.T) {
+	reply := strings.Repeat("one two three ", 9)
+	require.Equal(t, -1, endOfReply(reply[:60], reply))
+	require.Equal(t, len(reply)-5, endOfReply(reply[5:]+"Stop.", reply))
 }

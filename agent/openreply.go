@@ -5,9 +5,9 @@ import (
 	"focus/rollout"
 )
 
-// openReply is what there is of a reply before a request: a prefill, earlier segments, or nothing. The parser and the
-// searches for stop strings and loops read it together with the new ids. Only sampled ids are in turns, so only they
-// are trained.
+// openReply is what there is of a reply before a request. Its sampled parts are earlier segments. Its given parts are a
+// prefill and what managers have appended. The parser and the searches for stop strings and loops read all of them,
+// together with the new ids. Only the sampled parts are trained.
 type openReply struct {
 	// ids has the first prompt of the reply, and then the whole reply so far, which begins at start.
 	ids   rollout.Tokens
@@ -50,6 +50,9 @@ func heldReply(s *rollout.State, last *rollout.Turn) openReply {
 	o.sampled = sampledInReply(s)
 	if last.UnbrokenPrompt != nil || last.ContextVersion != s.ContextVersion {
 		o.shown = lastMessage(s)
+		given := appendedAfter(s, last)
+		o.ids = o.ids.Append(given...)
+		o.unrecorded = len(given)
 	}
 	return o
 }

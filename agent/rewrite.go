@@ -33,6 +33,7 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 		if res.OpenIDs == nil {
 			res.OpenIDs = shownIDs(s)
 		}
+		st.keepAppended(res.OpenIDs)
 		messages = append(messages, st.agent.unparsed(res.OpenIDs))
 	}
 	*s = s.Rewritten(messages)

@@ -186,7 +186,7 @@ type Result struct {
 	// Messages is the new conversation. A reply whose text or calls were edited loses its sampled ids.
 	Messages []rollout.Message
 	// OpenIDs take the place of [Compaction].OpenIDs in the prompt, unless they are nil. The environment and the
-	// rewards still get the whole reply.
+	// rewards still get the whole reply, and with it what the manager has appended to its end.
 	OpenIDs []rollout.TokenID
 	// Unchanged says that the context stays as it is. Only Turns and Data count then.
 	Unchanged bool

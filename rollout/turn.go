@@ -21,6 +21,7 @@ type Turn struct {
 	// PrefixLen is the length of the prompt within Context.
 	PrefixLen int
 	// Begun counts the ids that earlier segments of the same reply have sampled, if the environment has not got those.
+	// It also counts the ids that a context manager has appended to them.
 	Begun int `json:",omitempty"`
 	// UnbrokenPrompt is nil unless the context was rewritten inside the reply of this segment. Then it has the prompt
 	// of the first segment, followed by all earlier ids of the reply. See [Turn.Unbroken].
