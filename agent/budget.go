@@ -27,6 +27,8 @@ type budget struct {
 	// maxTokens and finalAnswer are those of the [Config].
 	maxTokens   int
 	finalAnswer bool
+	// unreserved lets notes use all tokens, as they could in a run of an earlier release.
+	unreserved bool
 }
 
 // budgetAfter returns the budget of a rollout that has sampled so many ids.
@@ -38,6 +40,7 @@ func (c *Config) budgetAfter(spent int) budget {
 		response:    allowance{limit: c.MaxResponseTokens},
 		maxTokens:   c.MaxTokens,
 		finalAnswer: *c.FinalAnswer,
+		unreserved:  c.earlierRules(),
 	}
 }
 
@@ -105,3 +108,12 @@ func (b *budget) needOf(a allowance) int { return min(b.maxTokens, a.limit/8) }
 
 // isTight reports whether a limit leaves less than a reply needs.
 func (b *budget) isTight(a allowance) bool { return a.left() < b.needOf(a) }
+
+// reserve returns how many of the rollout's tokens a fold must leave for the reply after it. If few are left, the
+// notes and the reply share them.
+func (b *budget) reserve() int {
+	if b.tokens.limit <= 0 || b.unreserved {
+		return 0
+	}
+	return max(1, min(b.needOf(b.tokens), b.tokens.left()/2))
+}

@@ -77,6 +77,7 @@ func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compacti
 	// The prompt of a fold can begin with ids whose arrays s has, and continue a training sequence of s.
 	a := new(*st.agent)
 	a.cfg.before = s.Backward()
+	a.cfg.spent += st.reserve()
 	c := &contexts.Compaction{
 		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: private.AtPosition(s, m.position), Reason: why,
 		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.needOf(st.window), MaxSequence: st.window.limit,
@@ -142,8 +143,8 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 		Policy: a.cfg.Policy, Replies: a.cfg.Replies, Env: e, Context: d.Context, Sampling: a.cfg.Sampling, Arrays: a.cfg.Arrays,
 		MaxSteps: d.MaxSteps, MaxTokens: d.MaxTokens, GenerateTimeout: d.GenerateTimeout,
 		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens, MaxResponseTokens: a.cfg.MaxResponseTokens,
-		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
-		inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens, UniqueCallIDs: a.cfg.UniqueCallIDs,
+		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: a.cfg.spent + d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
+		job: a.cfg.job, inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens, UniqueCallIDs: a.cfg.UniqueCallIDs,
 	}
 	// Use the same parser if it can read whole replies.
 	tools := len(e.Abilities().Tools) > 0

@@ -88,7 +88,7 @@ type Config struct {
 	// scorer returns the logprobs at temperature 1 without truncation, for
 	// replies that were sampled with other parameters than the run's.
 	scorer func(context.Context, rollout.Tokens, []rollout.TokenID) ([]float32, error)
-	// spent is how much of MaxRolloutTokens the rollout had used before the fold.
+	// spent is how much of MaxRolloutTokens a fold cannot use: what the rollout has sampled, and its reserve.
 	spent int
 	// before walks the turns of the rollout that is folded, from the newest. It is nil if nothing needs them.
 	before iter.Seq[*rollout.Turn]

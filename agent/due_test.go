@@ -2,12 +2,14 @@ package agent
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
+	"focus/internal/private"
 	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -64,7 +66,8 @@ func TestAFoldLeavesATokenForAReply(t *testing.T) {
 		tokens, folds int
 	}{
 		{"the second notes would take the rest", managers[0], 2 * (reply + 100), 1},
-		{"they leave one token", managers[0], 2*(reply+100) + 1, 2},
+		{"they would leave one token", managers[0], 2*(reply+100) + 1, 1},
+		{"they leave an eighth", managers[0], 2*(reply+100)*8/7 + 1, 2},
 		{"the first half allows notes with any limit", managers[1], 2*(reply+100) + 1, 1},
 		{"no token is left", managers[2], reply, 0},
 		{"one is left", managers[2], reply + 1, 1},
@@ -152,4 +155,34 @@ func TestAStateThatIsPassedOnHasNotChanged(t *testing.T) {
 	var before any = state{1, func() {}}
 	require.True(t, sameState(before, contexts.Result{State: before}.State))
 	require.False(t, sameState(before, state{n: 2}))
+}
+
+func TestNotesLeaveRoomForAReply(t *testing.T) {
+	endless := func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+		if strings.Contains(c.Text(), "Write the notes") || strings.Contains(c.Text(), "Notes?") {
+			return scripted.Encode(strings.Repeat("n", 999)), nil
+		}
+		return append(scripted.Encode(add(1)), scripted.IMEnd), nil
+	}
+	strict, err := contexts.NewSummarize(contexts.SummarizeConfig{Trigger: contexts.Turns{}, RequireCompleteReply: true})
+	require.NoError(t, err)
+	for name, c := range map[string]struct {
+		manager contexts.Manager
+		earlier bool
+		// upToNotes counts the tokens of the first reply and the notes after it.
+		upToNotes int
+		sum       float64
+	}{
+		"summarize":      {manager: summarizing(t, contexts.Turns{}, 5000), upToNotes: 700, sum: 2},
+		"a question":     {manager: questioning(func(*contexts.Compaction) contexts.Question { return notesQuestion }), upToNotes: 700, sum: 2},
+		"unusable notes": {manager: strict, upToNotes: 700, sum: 1},
+		"an earlier run": {manager: summarizing(t, contexts.Turns{}, 5000), earlier: true, upToNotes: 800, sum: 1},
+	} {
+		cfg := Config{Policy: scripted.New(endless), Context: c.manager, MaxRolloutTokens: 800, MaxSteps: 3, FinalAnswer: new(false)}
+		private.JobOf(&cfg).EarlierRules = c.earlier
+		s := playTask(t, newAgent(t, cfg))
+		turns := slices.Collect(s.Turns())
+		require.Equal(t, c.upToNotes, len(turns[0].Sampled())+len(turns[1].Sampled()), name)
+		require.Equal(t, c.sum, reward(t, s), name)
+	}
 }

@@ -168,7 +168,8 @@ func (at *situation) whenFull() decision {
 // leavesReply reports whether a reply can follow a fold of c. Notes that no prompt ever has would be trained with a
 // reward on which they had no effect.
 func (at *situation) leavesReply(c *candidate) bool {
-	return c.price != oneStep || at.canSpareStep()
+	hasTokens := c.notes == 0 || at.tokens.left() > at.reserve()
+	return hasTokens && (c.price != oneStep || at.canSpareStep())
 }
 
 // canSpareStep reports whether a reply follows if a fold takes a step. An open reply needs its own step: it was not
@@ -182,10 +183,11 @@ func (at *situation) costsStep(p price, turns int) bool {
 	return p == oneStep || p == stepIfAsked && turns > 0 && at.steps.left() > 0 && at.canSpareStep()
 }
 
-// notesMustWait reports whether the notes of c could take all tokens that the rollout has left. Their limit can be
+// notesMustWait reports whether the notes of c could be cut for the sake of the reply after them. Their limit can be
 // far above their length, and above the whole budget. So the first half of the budget always allows a fold.
 func (at *situation) notesMustWait(c *candidate) bool {
-	return at.tokens.left() <= min(c.notes, at.tokens.limit/2)
+	left := at.tokens.left()
+	return left <= at.tokens.limit/2 && left-max(1, at.reserve()) < c.notes
 }
 
 // isTightFor reports whether a limit might cut the next reply, and c might prevent that.

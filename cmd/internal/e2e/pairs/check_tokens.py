@@ -12,7 +12,6 @@ import tokens
 from check_credit import gets_none, masked, method_of
 from findings import Findings
 from jobs import Job
-from managers import NOTES_TOKENS
 from rollouts import Rollout, Run, Turn, answer_of, grouped, pictures_of, reasoning_of
 from server import TEACHER_WEIGHTS, Json, Sampled
 from user import game
@@ -83,12 +82,12 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
 
 def may_end_with_notes(job: Job, rollout: Rollout) -> bool:
     """Nobody knows before a fold whether its notes will fit the window, or what a manager in Python will ask."""
+    if job.features["limit"] == "rollout":
+        # Notes never take the last tokens, so only unusable ones end a rollout.
+        used = sum(turn.length for turn in rollout.turns)
+        return bool(used < rollout.limits["max_rollout_tokens"] and rollout.last["stop_reason"] == "fold_failed")
     if "python" in rollout.managers:
         return job.limits_tokens
-    if job.features["limit"] == "rollout":
-        # A fold begins if more than one reply of it fits, and always in the first half of the tokens.
-        used = sum(turn.length for turn in rollout.folds[-1])
-        return bool(used > NOTES_TOKENS or 2 * used > rollout.limits["max_rollout_tokens"])
     return job.features["limit"] == "window"
 
 
