@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math"
 
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -78,8 +79,8 @@ func sequencePrompt(ids rollout.Tokens, earlier iter.Seq[*rollout.Turn], tag rol
 		return ids
 	}
 	for t := range earlier {
-		if t.Tag == rollout.TagFold && t.Unused() != "" {
-			continue // notes that are not trained have a row of their own, and end no other
+		if t.Tag == rollout.TagFold && (t.Unused() != "" || private.IsSideQuestion(t)) {
+			continue // such notes have a row of their own, and end no other
 		}
 		if t.Tag != tag || !ids.HasPrefix(t.Context) {
 			break

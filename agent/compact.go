@@ -59,7 +59,9 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	case res.Unchanged && len(res.Turns) == 0:
 		return contexts.ErrDeclined
 	case res.Unchanged:
-		st.appendFold(m, folds(s, res.Turns, rollout.Span{}, false))
+		turns := folds(s, res.Turns, rollout.Span{}, false)
+		st.appendFold(m, turns)
+		st.setAside(turns, st.prompt.Tokens)
 		return nil
 	}
 	res.Replaced = cmp.Or(res.Replaced, all)

@@ -186,3 +186,39 @@ func TestNotesLeaveRoomForAReply(t *testing.T) {
 		require.Equal(t, c.sum, reward(t, s), name)
 	}
 }
+
+func TestASideQuestionEndsNoRow(t *testing.T) {
+	shorten := func(c *contexts.Compaction) []rollout.Message {
+		c.Messages[len(c.Messages)-1].Content = "short"
+		return c.Messages
+	}
+	for name, c := range map[string]struct {
+		rewrite  func(*contexts.Compaction) []rollout.Message
+		earlier  bool
+		response int
+		// rows has t for a turn of the task, and f for a question.
+		rows string
+	}{
+		"nothing changes":           {rows: "ttt f f"},
+		"the new result is shorter": {rewrite: shorten, rows: "ttt f f"},
+		"the row keeps its limit":   {response: 100, rows: "tt f f"},
+		"the history is dropped":    {rewrite: func(c *contexts.Compaction) []rollout.Message { return c.Seed }, rows: "t f t f t"},
+		"an earlier run":            {earlier: true, rows: "t f t f t"},
+	} {
+		cfg := Config{Policy: scripted.New(undistracted(add(1), add(2), "done")), Env: counting{tools: true}, MaxResponseTokens: c.response}
+		private.JobOf(&cfg).EarlierRules = c.earlier
+		s := playDeciding(t, cfg, rollout.Task{}, contexts.Base{}, deciding{decide: func(ctx context.Context, in *contexts.Compaction) (res contexts.Result, err error) {
+			res.Turns, err = in.Ask(ctx, nil, notesQuestion)
+			res.Unchanged = c.rewrite == nil
+			if c.rewrite != nil {
+				res.Messages = c.rewrite(in)
+			}
+			return res, err
+		}})
+		var rows []string
+		for _, region := range rollout.Regions(s.Turns()) {
+			rows = append(rows, strings.Repeat(string(region.Tag[:1]), len(region.Turns)))
+		}
+		require.Equal(t, c.rows, strings.Join(rows, " "), name)
+	}
+}

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"focus/rollout"
@@ -51,4 +53,23 @@ func splitAtQuotes(text string, quoted rollout.List[rollout.Message]) (pieces []
 		text = strings.Clone(text)
 	}
 	return append(pieces, text)
+}
+
+// setAside gives the newest turns, those of a fold, a conversation of their own if the prompt after them continues
+// the row of the task. Otherwise they would end that row, and the next one would repeat all of it.
+func (st *step) setAside(turns []*rollout.Turn, prompt rollout.Tokens) {
+	if len(turns) == 0 || st.agent.cfg.earlierRules() {
+		return
+	}
+	for last := range st.state.Backward() {
+		if last.Conversation != nil || !last.InPlace && slices.Contains(turns, last) {
+			continue
+		}
+		if last.Tag == rollout.TagTask && prompt.HasPrefix(last.Context) {
+			for _, t := range turns {
+				t.Conversation = cmp.Or(t.Conversation, &rollout.Conversation{Number: st.state.Compactions, Aside: true})
+			}
+		}
+		return
+	}
 }

@@ -25,7 +25,8 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 			return fmt.Errorf("relieve task %s, branch %q: %w", s.Task.ID, s.Branch, err)
 		}
 	}
-	st.appendFold(m, folds(s, res.Turns, res.Replaced, true))
+	turns := folds(s, res.Turns, res.Replaced, true)
+	st.appendFold(m, turns)
 	s.Env = state
 	s.CompactedAt = s.Len()
 	messages := withoutEditedIDs(res.Messages, s, s.ContextVersion)
@@ -37,7 +38,8 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 		messages = append(messages, st.agent.unparsed(res.OpenIDs))
 	}
 	*s = s.Rewritten(messages)
-	st.recordRewrite(rewrite)
+	prompt := st.recordRewrite(rewrite)
+	st.setAside(turns, prompt)
 	return nil
 }
 
@@ -66,8 +68,8 @@ func sameState(a, b any) bool {
 	return reflect.ValueOf(a) == reflect.ValueOf(b) || reflect.DeepEqual(a, b)
 }
 
-// recordRewrite completes r, by which the state has just been rewritten, and appends it.
-func (st *step) recordRewrite(r rollout.Rewrite) {
+// recordRewrite completes r, by which the state has just been rewritten, and appends it. It returns the new prompt.
+func (st *step) recordRewrite(r rollout.Rewrite) rollout.Tokens {
 	s := st.state
 	after := st.agent.newStep(s, ordinaryReply)
 	_ = after.prepare() // the next turn reports an error
@@ -75,4 +77,5 @@ func (st *step) recordRewrite(r rollout.Rewrite) {
 	r.At = len(s.Given) + s.Len()
 	r.Effect = cmp.Or(r.Effect, unnamedEffect)
 	s.Rewrites = s.Rewrites.Append(r)
+	return after.prompt.Tokens
 }

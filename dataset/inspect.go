@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -97,7 +98,7 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 			return err
 		}
 		in.row(&b, whole)
-		if s.isUntrainedFold() {
+		if s.isUntrainedFold() || !slices.ContainsFunc(rows[:i+1], func(s *Sample) bool { return s.Kind != KindFold }) {
 			fmt.Fprintf(&b, "  asked %s\n", whenAsked(s.Info.Turns[0], rows))
 		}
 		writeRewrites(&b, rewrites[i])
@@ -106,7 +107,7 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 	return err
 }
 
-// whenAsked names the turn of the task before an untrained fold, whose row is not at its place.
+// whenAsked names the turn of the task before a fold whose row is not at its place.
 func whenAsked(fold TurnInfo, rows []*Sample) string {
 	when := "before the first turn"
 	for _, s := range rows {

@@ -3,6 +3,7 @@ package dataset
 import (
 	"slices"
 
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -66,7 +67,7 @@ func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Messa
 	positions := make([]int, len(turns))
 	for i, t := range turns {
 		switch {
-		case t.Conversation != nil:
+		case t.Conversation != nil && !private.IsSideQuestion(t):
 			positions[i] = t.Conversation.Messages.Len() - 1
 		case t.Fold != nil:
 			positions[i] = len(t.Fold.Messages) - 1

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -61,12 +62,12 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 	return out, noteEpisode(out, &r.end.State)
 }
 
-// untrainedFirst moves the regions of untrained model names to the front. Some trainers read the reward from the last
-// row of a rollout, so that row must be a valid one.
+// untrainedFirst moves the regions of untrained model names and of side questions to the front. Some trainers read the
+// reward from the last row of a rollout, so that row must be a valid one of the task.
 func untrainedFirst(regions []rollout.Region) []rollout.Region {
 	var untrained, others []rollout.Region
 	for _, region := range regions {
-		if rollout.UnusedReason(region.Turns[0].Unused()) == rollout.UnusedUntrained {
+		if rollout.UnusedReason(region.Turns[0].Unused()) == rollout.UnusedUntrained || private.IsSideQuestion(region.Turns[0]) {
 			untrained = append(untrained, region)
 		} else {
 			others = append(others, region)
@@ -78,7 +79,7 @@ func untrainedFirst(regions []rollout.Region) []rollout.Region {
 // describe writes the messages and tools of a row with these turns.
 func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 	last := turns[len(turns)-1]
-	if c := last.Conversation; c != nil {
+	if c := last.Conversation; c != nil && !private.IsSideQuestion(last) {
 		s.Info.Unfinished = c.Unfinished
 		list := c.Messages.AppendTo(nil)
 		s.noteReplies(turns, list)

@@ -35,3 +35,9 @@ func (j *Job) jobFacts() *Facts { return &j.facts }
 
 // JobOf returns the facts in a value that embeds a [Job].
 func JobOf(config interface{ jobFacts() *Facts }) *Facts { return config.jobFacts() }
+
+// IsSideQuestion reports whether t is a trained question of a context manager that lies between two turns of one row.
+// Its messages are in [rollout.Turn].Fold, as those of each trained fold are.
+func IsSideQuestion(t *rollout.Turn) bool {
+	return t.Tag == rollout.TagFold && t.Conversation != nil && t.Conversation.Aside && t.Conversation.Messages.Len() == 0
+}

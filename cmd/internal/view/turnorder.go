@@ -19,22 +19,27 @@ func compareTurns(a, b dataset.TurnInfo) int {
 	return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Turn, b.Turn))
 }
 
-// inPageOrder returns the rows of a rollout with each untrained fold at its place.
+// hasMovedFolds reports whether the rows may lack the order of time. Side questions stand first too, if they are trained.
+func hasMovedFolds(rows []*dataset.Sample) bool {
+	return slices.ContainsFunc(rows, func(s *dataset.Sample) bool { return isUntrainedFold(s) || s.Row == 0 && isFold(s) })
+}
+
+// inPageOrder returns the rows of a rollout with each fold at its place.
 func inPageOrder(rows []*dataset.Sample) []*dataset.Sample {
-	if !slices.ContainsFunc(rows, isUntrainedFold) {
+	if !hasMovedFolds(rows) {
 		return rows
 	}
 	return slices.SortedFunc(slices.Values(rows), func(a, b *dataset.Sample) int { return compareTurns(a.Info.Turns[0], b.Info.Turns[0]) })
 }
 
-// turnNumbers returns the number of each turn of a rollout on its page. An untrained fold can lie between two turns
+// turnNumbers returns the number of each turn of a rollout on its page. A question can lie between two turns
 // of one row.
 func turnNumbers(rows []*dataset.Sample) map[turnPlace]int {
 	var turns []dataset.TurnInfo
 	for _, s := range rows {
 		turns = append(turns, s.Info.Turns...)
 	}
-	if slices.ContainsFunc(rows, isUntrainedFold) {
+	if hasMovedFolds(rows) {
 		slices.SortFunc(turns, compareTurns)
 	}
 	numbers := map[turnPlace]int{}

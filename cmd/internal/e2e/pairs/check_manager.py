@@ -95,8 +95,19 @@ class Branch:
         if self.open:
             self.found.equal("open reply", turn.shown, self.open + turn.sampled)
         self.found.equal("changes of the manager", turn.context_version, self.changes)
+        self.check_row_goes_on(turn)
         self.open = turn.shown
         self.live = turn
+
+    def check_row_goes_on(self, turn: Turn) -> None:
+        """Questions in rows of their own end no row of the task."""
+        before = self.live
+        if not before or (before.row is not turn.row and before.info is not before.row["info"]["turns"][-1]):
+            return  # a change or a question in place has ended it
+        if turn.row["token_ids"][: before.span.stop] == before.row["token_ids"][: before.span.stop]:
+            self.found.need("a side question ends the row", turn.row is before.row)
+            between = self.rollout.turns[self.rollout.turns.index(before) + 1 : self.rollout.turns.index(turn)]
+            self.found.met["trained side questions"] += any(not question.untrained for question in between)
 
     def finish(self, reply: Reply) -> None:
         self.messages.append(Message("assistant", (self.open or reply.text).removesuffix(tokens.END)))
