@@ -151,3 +151,13 @@ func TestResultsOfCallsMayHaveAnyOrder(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3.0, reward(t, end))
 }
+
+func TestAStartWithoutGivenTurnsCanBePlayed(t *testing.T) {
+	a := newAgent(t, Config{Policy: scripted.New(scripted.Say("done"))})
+	task := solvedBy(playTask(t, a), 1)
+	start, _, err := a.Follow(t.Context(), task, "given")
+	require.NoError(t, err)
+	path, err := a.Play(t.Context(), Expansion{Task: task, Start: &start})
+	require.NoError(t, err)
+	require.Equal(t, rollout.StopAnswered, path[0].State.Reason())
+}

@@ -122,7 +122,8 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 		}
 	}()
 	differs := a.differs
-	if s.Given != nil {
+	// Only a start is replayed without a hash, and it can lie before the first given turn.
+	if s.Given != nil || a.envCan.ObservationHash == nil {
 		differs = a.differsFromGiven
 	}
 	if err := differs(&rollout.Transition{Observations: s.Seed}, &rollout.Transition{Observations: start.Messages}); err != nil {
