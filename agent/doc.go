@@ -1,13 +1,46 @@
 // Package agent plays rollouts: it sends prompts to a policy and the policy's
 // actions to an environment.
 //
-// Each step gets the prompt from the context manager, generates a reply, parses
-// it, applies the action and appends one turn. If the trigger of the context
-// manager fires, the step compacts the context instead. All rollouts share one
-// agent. The state of a rollout is a rollout.State value, and any state can be
-// stepped again.
+// All rollouts share one agent. The state of a rollout is a rollout.State value, and any state can be stepped again.
 //
-// Invariants:
+// # The loop
+//
+// Before each request, the agent computes a budget from the state (budget.go). A pure function says what comes next
+// (next.go), and a step carries that out (step.go). The first line that holds decides:
+//
+//	   state                                          what comes next
+//	1  no step is left, and FinalAnswer is off        end as max_steps
+//	2  MaxRolloutTokens is used up                    end as max_tokens
+//	3  the context is tight or full                   fold, if a manager may
+//	4  the trigger of a manager fires                 fold, if it may
+//	5  the training sequence is full                  end as max_tokens
+//	6  the window is full, right after a rewrite      end as fold_stuck
+//	7  the window is full                             end as context_full
+//	8  a reply is open                                continue it
+//	9  no step is left                                ask for the final answer, which ends the rollout
+//	10 otherwise                                      sample a reply
+//
+// The budget:
+//
+//   - A whole reply costs one step, and so does a fold, unless its manager is free. Segments and the final answer cost none.
+//   - A reply may have the least of MaxTokens and of what the rollout, the training sequence (MaxResponseTokens) and
+//     the window have left. The environment also gets a reply that one of them has cut.
+//   - Of each limit, a reply needs the lesser of MaxTokens and an eighth. The context is tight if the window or the
+//     training sequence has less than that left, and full if one of them has nothing left.
+//   - Notes are cut so that a reply has its need of MaxRolloutTokens, or half of the rest if that is less.
+//
+// When a manager may fold:
+//
+//   - Between two requests each manager rewrites at most once, in the order of the list. One that declines costs nothing.
+//   - A reply must follow. So a fold takes the last step only if FinalAnswer is on.
+//   - When no step is left, only the trigger of a free manager counts. Any manager still folds a tight context.
+//   - In the second half of MaxRolloutTokens, a summary whose notes could be cut waits until the context is full.
+//   - A tight window is folded again only when half of the room that this manager left last time is used.
+//   - Inside a reply, only a manager that asks for it folds, and only on its trigger. It never takes the last step.
+//
+// testdata/next has examples. [contexts.Segments] names the one case in which segments cost steps.
+//
+// # Invariants
 //
 //  1. A step appends at most one task turn. The log has every sampled id, except those after the id
 //     that completes a stop string, and a token of pictures, at which the rollout ends.
@@ -20,18 +53,15 @@
 //  5. A rollout that ends before its first turn counts as failed.
 //  6. Every request has its own seed, which is derived from run seed, task,
 //     branch and turn. A retry of the same turn draws the same ids.
-//  7. If a prompt leaves too little room for a reply, each context manager can compact
-//     the conversation once, whatever its trigger says. If it declines, nothing
-//     changes and no step is spent.
+//  7. The parser reads a whole reply: its prefill, its segments and what a manager has appended. Only sampled ids are
+//     trained.
 //  8. A checkpoint does not change when other rollouts continue from it, or when
 //     a branch fails. A session that is rebuilt by replay gives the recorded
 //     observations, or the branch fails.
 //  9. [New] refuses parts that cannot work together.
 //  10. Given turns have the ids that the loop would have built from the same replies.
 //     They spend steps and context, and are not in the log. Nor are the folds between them.
-//  11. No compaction begins if no reply can follow it.
-//  12. Segments change only the requests and the turns, unless each is a step; see
-//     [contexts.Segments]. No compaction comes between two segments of a reply.
+//  11. A question of a manager is a short rollout of the same loop, within the budget of the one that it folds.
 //
 // One rollout:
 //
