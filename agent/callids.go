@@ -2,12 +2,13 @@ package agent
 
 import (
 	"focus/internal/callid"
+	"focus/internal/private"
 	"focus/rollout"
 )
 
 // numberCalls gives the calls of the next reply of s ids that s does not have yet.
 func (a *Agent) numberCalls(s *rollout.State, taken *Taken) {
-	if !a.cfg.UniqueCallIDs || len(taken.Message.ToolCalls) == 0 {
+	if !private.JobOf(&a.cfg).UniqueCallIDs || len(taken.Message.ToolCalls) == 0 {
 		return
 	}
 	callid.After(s).Number(&taken.Parsed)

@@ -146,7 +146,7 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 		MaxSteps: d.MaxSteps, MaxTokens: d.MaxTokens, GenerateTimeout: d.GenerateTimeout,
 		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens, MaxResponseTokens: a.cfg.MaxResponseTokens,
 		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: a.cfg.spent + d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
-		job: a.cfg.job, inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens, UniqueCallIDs: a.cfg.UniqueCallIDs,
+		job: a.cfg.job, inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens,
 	}
 	// Use the same parser if it can read whole replies.
 	tools := len(e.Abilities().Tools) > 0

@@ -80,8 +80,6 @@ type Config struct {
 	Seed int64
 	// IgnoreInGiven matches the text in which observations may differ from those of a solved conversation.
 	IgnoreInGiven *regexp.Regexp
-	// UniqueCallIDs numbers tool calls through the rollout. Without it, each reply begins with call_0.
-	UniqueCallIDs bool
 
 	job
 	tag rollout.Tag

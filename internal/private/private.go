@@ -25,6 +25,8 @@ type Job struct{ facts Facts }
 
 // Facts are the values of a [Job].
 type Facts struct {
+	// UniqueCallIDs numbers tool calls through the rollout. Without it, each reply begins with call_0.
+	UniqueCallIDs bool
 	// EarlierRules says that the run began before rundir.RulesOfOneLoop, and must keep its rows.
 	EarlierRules bool
 	// BuiltInEnv says that the environment is one of focus, so it does nothing with a part of a reply.

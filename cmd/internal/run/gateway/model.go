@@ -10,6 +10,7 @@ import (
 	"focus/agent"
 	"focus/env"
 	"focus/internal/defaults"
+	"focus/internal/private"
 	"focus/internal/replay"
 	"focus/parser"
 	"focus/policy"
@@ -105,7 +106,7 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	m := &Model{
 		textAgent:              textAgent,
 		givenParser:            c.Parser,
-		uniqueCallIDs:          c.UniqueCallIDs,
+		uniqueCallIDs:          private.JobOf(&c).UniqueCallIDs,
 		pictureProof:           new(pictureProof),
 		policy:                 c.Policy,
 		mainName:               r.Main,

@@ -77,9 +77,13 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		MaxResponseTokens: c.Agent.MaxResponseTokens, Stop: c.Agent.Stop,
 		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
 		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
-		BranchPoints: l.Strategy.BranchPoints, UniqueCallIDs: p.Rules >= rundir.RulesOfDeclarations,
+		BranchPoints: l.Strategy.BranchPoints,
 	}
-	*private.JobOf(&s.agent) = private.Facts{EarlierRules: p.Rules < rundir.RulesOfOneLoop, BuiltInEnv: KindOf(&r.Envs, c.Env).Needs != nil}
+	*private.JobOf(&s.agent) = private.Facts{
+		UniqueCallIDs: p.Rules >= rundir.RulesOfDeclarations,
+		EarlierRules:  p.Rules < rundir.RulesOfOneLoop,
+		BuiltInEnv:    KindOf(&r.Envs, c.Env).Needs != nil,
+	}
 	// In a run that began before rundir.RulesOfGames, games get a final turn too. An instruction keeps that, so all
 	// rows of the run follow one rule.
 	if d.Earlier {
