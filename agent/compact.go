@@ -73,13 +73,21 @@ func (st *step) fires(m *compactor) bool {
 	return m.ShouldCompact(private.AtPosition(st.state, m.position), st.prompt, st.agent)
 }
 
+// foldingAgent returns the agent from which a manager derives that of its questions.
+func (st *step) foldingAgent() *Agent {
+	if len(st.agent.cfg.Arrays) == 0 && st.response.limit == 0 && st.reserve() == 0 {
+		return st.agent
+	}
+	a := new(*st.agent)
+	// The prompt of a fold can begin with ids whose arrays the rollout has, and continue its training sequence.
+	a.cfg.before = st.state.Backward()
+	a.cfg.spent += st.reserve()
+	return a
+}
+
 // compaction returns the argument for m.
 func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compaction {
-	s := st.state
-	// The prompt of a fold can begin with ids whose arrays s has, and continue a training sequence of s.
-	a := new(*st.agent)
-	a.cfg.before = s.Backward()
-	a.cfg.spent += st.reserve()
+	a, s := st.foldingAgent(), st.state
 	c := &contexts.Compaction{
 		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: private.AtPosition(s, m.position), Reason: why,
 		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.needOf(st.window), MaxSequence: st.window.limit,

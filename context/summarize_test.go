@@ -97,8 +97,8 @@ func TestFoldsSpendTheRolloutsTokens(t *testing.T) {
 	})
 	require.NoError(t, err)
 	s := play(t, a)
-	require.Equal(t, 100, s.Generated())
-	require.Equal(t, rollout.StopMaxTokens, s.Reason())
+	require.Equal(t, 100-100/8+len(s.Last().Sampled()), s.Generated(), "the notes leave an eighth for the reply")
+	require.Equal(t, rollout.StopAnswered, s.Reason())
 }
 
 func TestAFoldThatFailsOnTheServerDoesNotEndTheRollout(t *testing.T) {

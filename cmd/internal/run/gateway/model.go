@@ -65,7 +65,7 @@ type Model struct {
 	plainAgent *agent.Agent
 	// parser is that of toolAgent, and givenParser that of the job, or nil.
 	parser, givenParser parser.Parser
-	// uniqueCallIDs is that of [agent.Config].
+	// uniqueCallIDs is that of [private.Facts].
 	uniqueCallIDs bool
 	// reader knows the model's markers around reasoning, and reads its calls if any parser does.
 	reader    parser.Parser
