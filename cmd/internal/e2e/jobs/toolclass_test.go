@@ -33,7 +33,7 @@ class Post:
 
 const wrapInBox = `{"name": "wrap", "arguments": {"wrapping": "box"}}`
 
-// toolJob plays one rollout, which makes these calls and then answers.
+// toolJob plays one rollout, which makes these calls and then answers. Without a class it has no environment.
 func toolJob(t *testing.T, class string, calls ...string) string {
 	slowtest.Mark(t)
 	slowtest.NeedPython(t)
@@ -41,8 +41,12 @@ func toolJob(t *testing.T, class string, calls ...string) string {
 	for _, call := range calls {
 		turns += fmt.Sprintf("[%q], ", "<tool_call>"+call+"</tool_call>")
 	}
-	return jobFile(t, fmt.Sprintf("{tasks: %s, env: {kind: python, path: %s}, python: {workers: 1, limit: 10m}, search: {kind: group, size: 1}, policy: {kind: scripted, path: %s}}",
-		textFile(t, "tasks.jsonl", `{"prompt": "Wrap it."}`), textFile(t, "post.py", class), textFile(t, "replies.yaml", "[{turns: ["+turns+"[Done.]]}]")))
+	env := ""
+	if class != "" {
+		env = "env: " + textFile(t, "post.py", class) + ", "
+	}
+	return jobFile(t, fmt.Sprintf("{tasks: %s, %spython: {workers: 1, limit: 10m}, search: {kind: group, size: 1}, policy: {kind: scripted, path: %s}}",
+		textFile(t, "tasks.jsonl", `{"prompt": "Wrap it."}`), env, textFile(t, "replies.yaml", "[{turns: ["+turns+"[Done.]]}]")))
 }
 
 // ranByTwoRules plays a job as a new run, and as a resumed one that began just before some rules.
@@ -122,16 +126,39 @@ func TestRandomNamesGetAWarning(t *testing.T) {
 	}
 }
 
-func TestCallIDsAreUniqueAcrossFolds(t *testing.T) {
-	t.Parallel()
-	counting := textFile(t, "count.py", `def score(completions):
+// countIDs is a reward that counts the different ids of calls.
+const countIDs = `def score(completions):
     calls = [call["id"] for m in completions[0] for call in m.get("tool_calls") or []]
     assert calls == [m["tool_call_id"] for m in completions[0] if m["role"] == "tool"]
     return [len(set(calls))]
-`)
+`
+
+func TestCallIDsAreUniqueAcrossFolds(t *testing.T) {
+	t.Parallel()
+	counting := textFile(t, "count.py", countIDs)
 	forgetting := textFile(t, "forget.py", "def compact(c): return c.seed")
 	now, before := ranByTwoRules(t, rundir.RulesOfDeclarations, toolJob(t, postOffice, wrapInBox, wrapInBox, wrapInBox),
 		"--set", "reward="+counting, "--set", "context="+forgetting, "--set", "agent={max_steps: 3, final_answer: false}")
 	assert.Equal(t, 3.0, now.Reward)
 	assert.Equal(t, 1.0, before.Reward)
+}
+
+func TestCallIDsOfAProgramAreUnique(t *testing.T) {
+	t.Parallel()
+	program := textFile(t, "program.py", `import json, urllib.request
+async def play(messages, base_url, api_key):
+    tools = [{"type": "function", "function": {"name": "wrap", "parameters": {"type": "object"}}}]
+    headers = {"Authorization": "Bearer " + api_key, "Content-Type": "application/json"}
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    for _ in range(3):
+        body = json.dumps({"model": "m", "messages": messages, "tools": tools}).encode()
+        answer = json.load(opener.open(urllib.request.Request(base_url + "/chat/completions", body, headers)))
+        reply = answer["choices"][0]["message"]
+        messages += [reply, *({"role": "tool", "tool_call_id": c["id"], "content": "ok"} for c in reply.get("tool_calls") or [])]
+`)
+	now, before := ranByTwoRules(t, rundir.RulesOfDeclarations, toolJob(t, "", wrapInBox, wrapInBox),
+		"--set", "player={kind: program, path: "+program+"}", "--set", "reward="+textFile(t, "count.py", countIDs))
+	assert.Equal(t, 2.0, now.Reward)
+	assert.Equal(t, 1.0, before.Reward)
+	assert.Equal(t, before.PromptTokens, now.PromptTokens)
 }
