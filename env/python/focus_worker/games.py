@@ -15,6 +15,7 @@ from .calls import Unsupported
 from .declarations import Guesses, class_of, hint_of, innermost
 from .files import Signature
 from .rules import Rules
+from .tools import is_method
 
 GAME, TOOL = "game", "tool"
 GAME_HINT = "`-> tuple[str, float, bool]`"
@@ -125,7 +126,8 @@ def methods_beside_step(kind: type, guesses: Guesses) -> tuple[list[str], list[s
     The attribute `tools` names the tools. Without it, they are the public methods with a docstring that the
     class does not use itself.
     """
-    methods = dict(inspect.getmembers(kind, inspect.isfunction))
+    members = inspect.getmembers(kind, is_method)
+    methods = {name: one if inspect.isfunction(one) else inspect.unwrap(one) for name, one in members}
     named = getattr(kind, "tools", None)
     if isinstance(named, (list, tuple)) and all(isinstance(name, str) and name in methods for name in named):
         return list(named), []

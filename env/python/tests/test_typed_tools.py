@@ -1,5 +1,6 @@
 """Typed parameters of tools. needs_packages.py has the tests with pydantic."""
 
+import functools
 import importlib.util
 import pathlib
 import sys
@@ -9,6 +10,8 @@ from unittest import mock
 
 from focus_worker.adapters import BadArgument
 from focus_worker.calls import FRAME
+from focus_worker.declarations import Guesses
+from focus_worker.games import methods_beside_step
 from focus_worker.hints import hints_of
 from focus_worker.json_uses import json_use
 from focus_worker.rules import Rules
@@ -83,6 +86,10 @@ class Plain(Case):
             self.assertEqual(schema, SIZE | ABOUT)
             self.assertIs(convert("big"), self.module.Size.BIG)
             self.assertRaisesRegex(BadArgument, "x: must be one of", convert, "BIG")
+
+    def test_a_game_can_have_a_cached_tool(self):
+        game = type("Game", (), {"buy": functools.cache(self.shop("str").buy)})
+        self.assertEqual(methods_beside_step(game, Guesses()), (["buy"], []))
 
     def test_bare_containers(self):
         self.assertEqual(self.load("List")[0], {"type": "array"} | ABOUT)
