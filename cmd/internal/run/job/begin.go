@@ -111,6 +111,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 	f.Rules = p.Rules
 	if p.reused != nil {
 		f.Reused = p.reused.run.RunID
+		f.ReusedOnlyReplies = true
 		f.ReusedDir, err = filepath.Abs(p.reused.dir)
 		if err != nil {
 			return err

@@ -70,6 +70,8 @@ type Plan struct {
 	file     string
 	// reused is the run whose replies are used again. It can be nil.
 	reused *reused
+	// keepsReusedDecisions is for a resumed run that an older release has begun with the decisions of another run.
+	keepsReusedDecisions bool
 	// resumed is the folder of the run that is continued, or empty.
 	resumed string
 	// written is JSON as the user has it now, also if a resumed run began with other free keys.

@@ -83,7 +83,7 @@ func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 // reusesDecisions reports whether methods and value models are answered from the other run too. A replay must show
 // that very run, and a resumed run keeps the rules that it began with.
 func (p *Plan) reusesDecisions() bool {
-	return p.reused != nil && (p.reused.replay || p.resumed != "" && p.Rules < rundir.RulesOfDeclarations)
+	return p.reused != nil && (p.reused.replay || p.keepsReusedDecisions)
 }
 
 // afterReplies matches the keys that do not change what the model is asked. The tokenizer is compared by its hash.

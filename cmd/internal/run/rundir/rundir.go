@@ -69,6 +69,8 @@ type File struct {
 	Reused rollout.RunID `json:"reused_run_id,omitempty"`
 	// ReusedDir is the absolute path of its folder.
 	ReusedDir string `json:"reused_dir,omitempty"`
+	// ReusedOnlyReplies says that methods are called again. Rules cannot say that, because they are those of the reused run.
+	ReusedOnlyReplies bool `json:"reused_only_replies,omitempty"`
 	// SolvedHash names the conversations of tasks.start.from.
 	SolvedHash string `json:"solved_hash,omitempty"`
 	// Code has the SHA-256 of the user's Python files, as [python.Host.Files] names them.
