@@ -257,7 +257,7 @@ func TestStartsAreInTheStateOfATraining(t *testing.T) {
 	require.NoError(t, err)
 	for range 2 {
 		require.EqualValues(t, 5, given(s.Batch(ctx, 1)))
-		require.EqualValues(t, 1, given(s.Play(ctx, "", []json.RawMessage{row})), "the rows of a trainer share the starts")
+		require.EqualValues(t, 1, given(s.Play(ctx, "", []json.RawMessage{row}, 0)), "the rows of a trainer share the starts")
 		require.EqualValues(t, 0, given(s.Batch(ctx, 1)))
 		var loaded training.State
 		require.NoError(t, json.Unmarshal(saved, &loaded))
