@@ -332,6 +332,10 @@ def numpy_random() -> types.ModuleType | None:
 
 def next_word(numpy: types.ModuleType) -> int:
     """Takes exactly one word from the generator of numpy."""
+    # With `threads`, randint is a function that chooses the generator of its thread.
+    generator: Any = getattr(getattr(numpy.randint, "__self__", None), "_bit_generator", None)
+    if type(generator).__name__ == "MT19937":
+        return int(generator.random_raw())  # the same word, but faster
     return int(numpy.randint(2**32, dtype="uint32"))
 
 

@@ -94,10 +94,18 @@ class WithTools(Environment):
             names = [name for name in names if name != "aclose"]
             self.unused = [name for name in self.unused if name != "aclose"]
         self.methods = names
+        self.signatures: dict[str, tuple[object, inspect.Signature]] = {}  # of the tools, with their functions
         self.functions: dict[str, Any] = {}  # more tools by their names, which all states share
         self.typed = {name: TypedTool(name, getattr(self.kind, name), self.kind) for name in names}
         self.tools = [tool.schema for tool in self.typed.values()]
         self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
+
+    def signature_of(self, name: str, method: Any) -> inspect.Signature:
+        """Is inspect.signature, which takes longer than a quick tool. An object can have replaced its method."""
+        function = getattr(method, "__func__", method)
+        if name not in self.signatures or self.signatures[name][0] is not function:
+            self.signatures[name] = function, inspect.signature(method)
+        return self.signatures[name][1]
 
     async def use(self, call: Call, state: Any, tool: Any) -> Frame:
         name, arguments = tool["name"], tool["arguments"]
@@ -105,7 +113,7 @@ class WithTools(Environment):
         try:
             if method is None:
                 raise TypeError(f"Tool {name} not found.")
-            inspect.signature(method).bind(**arguments)
+            self.signature_of(name, method).bind(**arguments)
         except TypeError as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
         try:
