@@ -151,6 +151,11 @@ class Branch:
 
     def compact(self, *, given: bool = False) -> None:
         """Follows one call. The notes before a given reply are in no row."""
+        if text := plans.appended(self.open):
+            self.open += text
+            self.change(self.messages)
+            self.found.met["texts appended to a reply"] += 1
+            return
         plan = self.next_plan()
         asked = [] if given else self.ask(plan)
         notes = tokens.answer(asked[-1].text) if asked else ""

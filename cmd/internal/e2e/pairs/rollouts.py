@@ -16,6 +16,7 @@ import tokens
 from jobs import Job
 from managers import Managers
 from server import Json
+from user import plans
 
 SOLVED_ABOVE = 0.5
 FINAL_REQUEST = "No steps are left. Reply with your final answer now, in words and without calling a tool."
@@ -243,7 +244,8 @@ def replies_of(turns: list[Turn], context: Managers) -> list[Reply]:
         if turn.fold:
             fold.append(turn)
         elif replies and continues(turn, replies[-1].turns[-1], rewritable="python" in context):
-            turn.text = replies[-1].text + turn.sampled
+            given = plans.appended(replies[-1].turns[-1].shown) if "python" in context else ""
+            turn.text = replies[-1].text + given + turn.sampled
             replies[-1].text = turn.text
             replies[-1].turns.append(turn)
         else:

@@ -85,6 +85,7 @@ EVENTS = [
     "rivals from Python",
     "segments that end at a text",
     "tags after a rewrite",
+    "texts appended to a reply",
     "trained side questions",
     "turns masked by Python",
     "untrained questions",

@@ -40,6 +40,8 @@ class Manager:
         self.asks_at_start = asks_at_start
 
     async def compact(self, c: Compaction) -> list[Message] | None:
+        if text := plans.appended(c.open_text):
+            return [*c.messages, {"role": "assistant", "ids": [*c.open_ids, text]}]
         last = c.last_turns(1)
         letters = plans.first_letters(last[0]["content"]) if last else ""
         trail = plans.extended(c.state.get("trail", self.seed), c.row["id"], c.turn, letters, c.open_text)

@@ -58,3 +58,8 @@ def refuses(pinned: str) -> bool:
 
 def cuts(pinned: str) -> bool:
     return pinned > "p"
+
+
+def appended(open_text: str) -> str:
+    """Returns a letter without which nobody can read the move. A call that appends it does nothing else."""
+    return "m" if re.fullmatch(r"[a-h][a-z]{5} <m>[01]</", open_text) else ""
