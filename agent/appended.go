@@ -61,7 +61,8 @@ func (st *step) appendedIn(shown []rollout.TokenID) []rollout.TokenID {
 // keptEndBytes is how much of its end a shortened reply must still have, so that the end is known.
 const keptEndBytes = 32
 
-// endOfReply returns where the reply ends in a text that a manager has made of it, or -1 if that lacks its end.
+// endOfReply returns where the reply ends in a text that a manager has made of it. It returns -1 unless the text
+// has only a beginning and an end of the reply up to there: notes can quote the end too.
 func endOfReply(text, reply string) int {
 	if strings.HasPrefix(text, reply) {
 		return len(reply)
@@ -74,5 +75,13 @@ func endOfReply(text, reply string) int {
 	if at < 0 || strings.Contains(reply[:len(reply)-1], text[at:]) {
 		return -1
 	}
-	return at + keptEndBytes
+	kept := text[:at+keptEndBytes]
+	head := 0
+	for head < len(kept) && kept[head] == reply[head] {
+		head++
+	}
+	if !strings.HasSuffix(reply, kept[head:]) {
+		return -1
+	}
+	return len(kept)
 }

@@ -92,7 +92,7 @@ func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compacti
 		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: private.AtPosition(s, m.position), Reason: why,
 		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.needOf(st.window), MaxSequence: st.window.limit,
 	}
-	if last := s.Last(); last != nil && st.response.limit > 0 {
+	if last := lastInRow(s); last != nil && st.response.limit > 0 {
 		limit := sequencePrompt(last.Context, s.Backward(), a.cfg.tag).Len() + st.response.limit
 		c.MaxSequence = min(limit, cmp.Or(st.window.limit, limit))
 	}

@@ -22,21 +22,23 @@
 //
 // The budget:
 //
-//   - A whole reply costs one step, and so does a fold, unless its manager is free. Segments and the final answer cost none.
+//   - A whole reply costs one step, and so does a fold. Segments and the final answer cost none.
+//   - A manager is free if its folds need no step; see [contexts.WithoutStep] and [contexts.Schedule].
 //   - A reply may have the least of MaxTokens and of what the rollout, the training sequence (MaxResponseTokens) and
 //     the window have left. The environment also gets a reply that one of them has cut.
 //   - Of each limit, a reply needs the lesser of MaxTokens and an eighth. The context is tight if the window or the
 //     training sequence has less than that left, and full if one of them has nothing left.
-//   - Notes are cut so that a reply has its need of MaxRolloutTokens, or half of the rest if that is less.
+//   - Notes are cut so that a reply has its need of MaxRolloutTokens, or half of the remaining tokens if that is less.
 //
 // When a manager may fold:
 //
-//   - Between two requests each manager rewrites at most once, in the order of the list. One that declines costs nothing.
+//   - Between two requests each manager acts at most once, in the order of the list. One that declines costs nothing.
+//   - The built-in managers fold a tight context. One that is no [contexts.OverflowCompactor] waits until it is full.
 //   - A reply must follow. So a fold takes the last step only if FinalAnswer is on.
-//   - When no step is left, only the trigger of a free manager counts. Any manager still folds a tight context.
+//   - When no step is left, only the trigger of a free manager counts. A tight context is still folded.
 //   - In the second half of MaxRolloutTokens, a summary whose notes could be cut waits until the context is full.
 //   - A tight window is folded again only when half of the room that this manager left last time is used.
-//   - Inside a reply, only a manager that asks for it folds, and only on its trigger. It never takes the last step.
+//   - Inside a reply, only the trigger of a manager with [contexts.Schedule].InReply counts. The reply keeps its step.
 //
 // testdata/next has examples. [contexts.Segments] names the one case in which segments cost steps.
 //

@@ -222,3 +222,25 @@ func TestASideQuestionEndsNoRow(t *testing.T) {
 		require.Equal(t, c.rows, strings.Join(rows, " "), name)
 	}
 }
+
+// inquisitive asks whenever it may, changes nothing, and records the room of the training sequence.
+type inquisitive struct {
+	contexts.Base
+	room *[]int
+}
+
+func (m inquisitive) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
+	*m.room = append(*m.room, c.MaxSequence)
+	turns, err := c.Ask(ctx, nil, notesQuestion)
+	return contexts.Result{Turns: turns, Unchanged: true}, err
+}
+
+func TestAFreeManagerAsksOnceBeforeEachReply(t *testing.T) {
+	var room []int
+	m := contexts.WithoutStep(inquisitive{contexts.Base{Trigger: contexts.Turns{}}, &room})
+	both, err := contexts.Combine(m, m)
+	require.NoError(t, err)
+	s := playTask(t, newAgent(t, Config{Policy: scripted.New(undistracted(add(1), add(2), "done")), Context: both, MaxResponseTokens: 500, MaxRolloutTokens: 500}))
+	require.Equal(t, rollout.StopAnswered, s.Reason())
+	require.Equal(t, slices.Repeat([]int{slices.Collect(s.Turns())[0].PrefixLen + 500}, 4), room)
+}

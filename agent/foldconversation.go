@@ -1,10 +1,10 @@
 package agent
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -65,11 +65,34 @@ func (st *step) setAside(turns []*rollout.Turn, prompt rollout.Tokens) {
 		if last.Conversation != nil || !last.InPlace && slices.Contains(turns, last) {
 			continue
 		}
-		if last.Tag == rollout.TagTask && prompt.HasPrefix(last.Context) {
-			for _, t := range turns {
-				t.Conversation = cmp.Or(t.Conversation, &rollout.Conversation{Number: st.state.Compactions, Aside: true})
+		if last.Tag != rollout.TagTask || !prompt.HasPrefix(last.Context) {
+			return
+		}
+		for _, t := range turns {
+			if t.Conversation == nil && t.Fold != nil {
+				t.Conversation = asideOf(t.Fold, st.state.Compactions)
 			}
 		}
 		return
 	}
+}
+
+// asideOf returns the conversation of a side question.
+func asideOf(c *rollout.FoldConversation, number int) *rollout.Conversation {
+	aside := &rollout.Conversation{Number: number, Aside: true, Tools: c.Tools}
+	for i, m := range c.Messages {
+		m.Content = strings.Join(c.Contents[i], "")
+		aside.Messages = aside.Messages.Append(m)
+	}
+	return aside
+}
+
+// lastInRow returns the last turn that is no side question, or nil.
+func lastInRow(s *rollout.State) *rollout.Turn {
+	for t := range s.Backward() {
+		if !private.IsSideQuestion(t) {
+			return t
+		}
+	}
+	return nil
 }

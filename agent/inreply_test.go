@@ -191,12 +191,14 @@ func TestWhatAManagerAppendsIsAnUntrainedPartOfTheReply(t *testing.T) {
 		earlier         bool
 		sum             float64
 	}{
-		"after the whole reply":  {shown: thought + " Stop.</think>", appended: " Stop.</think>", sum: 7},
-		"after its end":          {shown: thought[15:] + " Stop.</think>", appended: " Stop.</think>", sum: 7},
-		"after its beginning":    {shown: thought[:15] + " Stop.</think>", appended: "</think>", sum: 7},
-		"in place of its end":    {shown: thought[:15] + "(more)"},
-		"in place of its middle": {shown: thought[:9] + "(more)" + thought[15:]},
-		"in an earlier run":      {shown: thought + " Stop.</think>", earlier: true},
+		"after the whole reply":    {shown: thought + " Stop.</think>", appended: " Stop.</think>", sum: 7},
+		"after its end":            {shown: thought[15:] + " Stop.</think>", appended: " Stop.</think>", sum: 7},
+		"after its beginning":      {shown: thought[:15] + " Stop.</think>", appended: "</think>", sum: 7},
+		"after both of its ends":   {shown: thought[:9] + thought[15:] + " Stop.</think>", appended: " Stop.</think>", sum: 7},
+		"notes that quote its end": {shown: "Notes: " + thought[15:] + ", so 4"},
+		"in place of its end":      {shown: thought[:15] + "(more)"},
+		"in place of its middle":   {shown: thought[:9] + "(more)" + thought[15:]},
+		"in an earlier run":        {shown: thought + " Stop.</think>", earlier: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sampled := len(ids(thought+call)) + 1

@@ -81,6 +81,8 @@ type decision struct {
 	// candidate is offered the fold. For [contexts.ReasonThreshold], its trigger must fire first.
 	candidate int
 	reason    contexts.Reason
+	// full says that the rollout ends unless a manager makes room.
+	full bool
 	// stop is the reason of the end.
 	stop rollout.StopReason
 }
@@ -109,7 +111,7 @@ func next(at *situation) decision {
 // pass notes that the fold which next has offered has not taken place.
 func (at *situation) pass(d decision) {
 	c := &at.candidates[d.candidate]
-	c.passedFull = at.dueReason(c) == ""
+	c.passedFull = d.full
 	c.passed = true
 }
 
@@ -153,7 +155,7 @@ func (at *situation) whenFull() decision {
 		c := &at.candidates[i]
 		acts := c.whenTight || c.whenFull && at.begun
 		if acts && !c.passedFull && !at.open && at.leavesReply(c) {
-			return decision{action: fold, candidate: i, reason: contexts.ReasonOverflow}
+			return decision{action: fold, candidate: i, reason: contexts.ReasonOverflow, full: true}
 		}
 	}
 	switch {

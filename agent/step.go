@@ -62,7 +62,11 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 			refusal = err
 			st.refused = true
 		case fold:
-			err := st.fold(ctx, &st.compactors[d.candidate], d.reason)
+			m, version := &st.compactors[d.candidate], st.state.ContextVersion
+			err := st.fold(ctx, m, d.reason)
+			if err == nil && st.state.ContextVersion == version {
+				st.noteQuestion(m, d)
+			}
 			if !errors.Is(err, contexts.ErrDeclined) {
 				return err
 			}
@@ -76,7 +80,7 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 	}
 }
 
-// findCandidates adds the managers to the situation. Between two requests each rewrites at most once, and in order.
+// findCandidates adds the managers to the situation. Between two requests each acts at most once, and in order.
 func (st *step) findCandidates() {
 	first := nextPosition(st.state)
 	st.folded = first > 0 && st.state.Len() > 0
@@ -89,6 +93,9 @@ func (st *step) findCandidates() {
 		if m.maxNotes != nil && st.tokens.limit > 0 {
 			c.notes = m.maxNotes(st.agent)
 		}
+		if q, ok := st.state.ContextData(m.questionKey).(lastQuestion); ok && q.after == taskTurns(st.state) {
+			c.passed, c.passedFull = true, q.full
+		}
 		for r := range st.state.Rewrites.Backward() {
 			if r.Manager == m.position {
 				c.lastLeft = r.After
@@ -98,6 +105,21 @@ func (st *step) findCandidates() {
 		st.candidates = append(st.candidates, c)
 	}
 }
+
+// lastQuestion says after how many turns of the task a manager has asked the policy, and then changed nothing.
+type lastQuestion struct {
+	after int
+	full  bool
+}
+
+// noteQuestion keeps m from getting the same offer again. Its trigger would still fire, so it could ask for ever.
+func (st *step) noteQuestion(m *compactor, d decision) {
+	if !st.agent.cfg.earlierRules() {
+		*st.state = st.state.WithContextData(m.questionKey, lastQuestion{taskTurns(st.state), d.full})
+	}
+}
+
+func taskTurns(s *rollout.State) int { return len(s.Given) + s.TurnsTaken() }
 
 // nextPosition returns the position after the manager that has compacted since the last turn of the task, or 0 if none has.
 func nextPosition(s *rollout.State) int {

@@ -3,7 +3,6 @@ package dataset
 import (
 	"slices"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -67,7 +66,7 @@ func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Messa
 	positions := make([]int, len(turns))
 	for i, t := range turns {
 		switch {
-		case t.Conversation != nil && !private.IsSideQuestion(t):
+		case t.Conversation != nil:
 			positions[i] = t.Conversation.Messages.Len() - 1
 		case t.Fold != nil:
 			positions[i] = len(t.Fold.Messages) - 1
@@ -75,7 +74,8 @@ func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Messa
 			positions[i] = t.Covers - 1
 		}
 	}
-	if allReplies(positions, conversation) && !slices.Equal(positions, lastReplies(s.Info.Turns[:len(turns)], conversation)) {
+	rewritten := slices.ContainsFunc(turns[1:], func(t *rollout.Turn) bool { return t.UnbrokenPrompt != nil })
+	if allReplies(positions, conversation) && (rewritten || !slices.Equal(positions, lastReplies(s.Info.Turns[:len(turns)], conversation))) {
 		s.volatile().Replies = positions
 	}
 }

@@ -154,7 +154,14 @@ func (s *Sample) ReplyGoesOn(k int) bool {
 	if v := s.Info.Volatile; v != nil && v.ReplyGoesOn && k == len(turns)-1 {
 		return true
 	}
-	return k+1 < len(turns) && turns[k].N > 0 && turns[k+1].At == turns[k].At+turns[k].N
+	if k+1 >= len(turns) {
+		return false
+	}
+	// Ids that a context manager has appended stand between two segments. The row then stores the messages of its turns.
+	if v := s.Info.Volatile; v != nil && k+1 < len(v.Replies) && turns[k].Action == rollout.ActionTokenChunk {
+		return v.Replies[k] == v.Replies[k+1]
+	}
+	return turns[k].N > 0 && turns[k+1].At == turns[k].At+turns[k].N
 }
 
 // SpanEnd returns the end of span i.

@@ -10,8 +10,7 @@ type Conversation struct {
 	// Name is what the program calls the agent. Unlike [Turn].Agent, it is the same in each rollout, and the
 	// main agent has one too.
 	Name string `json:",omitempty"`
-	// Messages ends with the reply of the turn. Tools are those of its prompt. A trained question of a
-	// context manager has both in [Turn].Fold instead.
+	// Messages ends with the reply of the turn. Tools are those of its prompt.
 	Messages List[Message]
 	Tools    []ToolSchema
 	// Unused says why nothing depends on the reply. Such a turn is kept, but not trained. It is an [UnusedReason].

@@ -39,7 +39,6 @@ func (j *Job) jobFacts() *Facts { return &j.facts }
 func JobOf(config interface{ jobFacts() *Facts }) *Facts { return config.jobFacts() }
 
 // IsSideQuestion reports whether t is a trained question of a context manager that lies between two turns of one row.
-// Its messages are in [rollout.Turn].Fold, as those of each trained fold are.
 func IsSideQuestion(t *rollout.Turn) bool {
-	return t.Tag == rollout.TagFold && t.Conversation != nil && t.Conversation.Aside && t.Conversation.Messages.Len() == 0
+	return t.Fold != nil && t.Conversation != nil && t.Conversation.Aside
 }

@@ -56,14 +56,16 @@ func exampleOf(dir string, can policy.Abilities) (*Example, error) {
 		return nil, err
 	}
 	var e *Example
+	var shown rollout.RolloutID
 	for s, err := range run.Samples() {
 		if err != nil {
 			return nil, err
 		}
 		start := int(s.PromptLen)
-		if s.Row != 0 || s.Kind == dataset.KindProbe || start == s.Len() {
+		if s.RolloutID == shown || s.Kind != dataset.KindTask || start == s.Len() {
 			continue
 		}
+		shown = s.RolloutID
 		reply := s.TokenIDs[start:]
 		if end := slices.Index(s.SampledMask[start:], 0); end >= 0 {
 			reply = reply[:end]

@@ -76,9 +76,13 @@ func (t *transcript) addReply(r spoken, tok Tokenizer) error {
 	if tok == nil {
 		return errors.New("--steps: the run stores the segments of a reply as token ids: name its model with --tokenizer")
 	}
-	for _, s := range r.segments {
+	for i, s := range r.segments {
 		t.addNotesBefore(turnID{s.Node, s.Turn})
 		ids := s.ids()
+		if i > 0 && s.row == r.segments[i-1].row && s.contextVersion() != r.segments[i-1].contextVersion() {
+			before := r.segments[i-1]
+			ids = s.row.TokenIDs[before.At+before.N : s.At+s.N] // with what a context manager has appended
+		}
 		if n := len(ids) - 1; n >= 0 && s.Finish == rollout.FinishStop && tok.Special(ids[n]) {
 			ids = ids[:n]
 		}

@@ -40,6 +40,10 @@ class Completion:
         self.calls = record.calls
         self.failures = record.failures
 
+    def first_row(self) -> Row:
+        """Returns the row with the prompt of the task. The questions of a context manager can stand before it."""
+        return next((row for row in self.rows if row["kind"] == "task"), self.rows[0])
+
     def advantage(self) -> float:
         """Returns the mean over the trained tokens."""
         rows = list(filter(trainable, self.rows))
@@ -56,7 +60,7 @@ def completions_of(group: Sequence[Row]) -> list[Completion]:
 def metrics_of(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
     """Returns the metrics of one generation. Its `num_tokens` lacks those of earlier ones."""
     everyone = [one for group in groups for one in group]
-    metrics: dict[str, float] = {"num_tokens": sum(one.rows[0]["prompt_len"] + one.length for one in everyone)}
+    metrics: dict[str, float] = {"num_tokens": sum(one.first_row()["prompt_len"] + one.length for one in everyone)}
     if not everyone:
         return metrics
     for name, lengths in (
@@ -69,7 +73,7 @@ def metrics_of(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
             f"completions/max_{name}": max(lengths),
         }
     metrics["completions/clipped_ratio"] = mean(one.clipped for one in everyone)
-    if any(one.rows[0]["tools"] not in (None, "[]") for one in everyone):
+    if any(one.first_row()["tools"] not in (None, "[]") for one in everyone):
         calls = sum(one.calls for one in everyone)
         metrics["tools/call_frequency"] = calls / len(everyone)
         metrics["tools/failure_frequency"] = sum(one.failures for one in everyone) / max(calls, 1)
