@@ -30,6 +30,7 @@ T = TypeVar("T")
 
 _TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
 _GLANCE = 0.005  # the same, where the end of the wait wakes no poll
+_MOST_REPEATS = 3
 _SIZE_DIGITS = 16
 
 
@@ -44,6 +45,7 @@ class Link:
         self.awaited_in: list[asyncio.AbstractEventLoop] = []  # one entry for each call of AsyncJob
         self.shared: dict[Connection, SharedLoop] = {}
         self.interruption: BaseException | None = None  # for such a call to raise
+        self._repeats = 0  # since the last call of AsyncJob has begun
         self._blocked: list[int] = []  # the threads within `blocking`
         self.socket, self._theirs = socket.socketpair()
         self.fd = self._theirs.fileno()
@@ -114,8 +116,13 @@ class Link:
                 contextvars.copy_context().run(connection.worker.settle, self._server.loop)
             elif loops:
                 self.shared[connection] = SharedLoop(
-                    connection, loops.pop(), lambda: bool(self.awaited_in), self.interrupt
+                    connection, loops.pop(), lambda: bool(self.awaited_in), self._may_repeat, self.interrupt
                 )
+
+    def _may_repeat(self) -> bool:
+        """Counts a blocked loop during a wait. A task that an object has started could block it in each new try."""
+        self._repeats += 1
+        return self._repeats <= _MOST_REPEATS
 
     def shared_with(self, loop: asyncio.AbstractEventLoop) -> list[SharedLoop]:
         return [shared for shared in list(self.shared.values()) if shared.loop is loop]
@@ -125,6 +132,7 @@ class Link:
         """Marks a call of AsyncJob."""
         try:
             self.awaited_in.append(loop)
+            self._repeats = 0
             for connection, shared in list(self.shared.items()):
                 if shared.loop is loop:
                     shared.look()

@@ -30,6 +30,7 @@ class SharedLoop:
         connection: Connection,
         loop: asyncio.AbstractEventLoop,
         is_awaited: Callable[[], bool],
+        may_repeat: Callable[[], bool],
         interrupt: Callable[[BaseException], None],
     ) -> None:
         self.connection = connection
@@ -39,7 +40,9 @@ class SharedLoop:
         self._worker = connection.worker
         self._fd = connection.socket.fileno()
         self._is_awaited = is_awaited
+        self._may_repeat = may_repeat
         self._interrupt = interrupt
+        self._in_objects = 0.0  # the seconds for which objects have run since the last look
         self._reads = False
         self._looked = time.monotonic()
         self._dropped = asyncio.Event()
@@ -77,7 +80,9 @@ class SharedLoop:
         blocked = max(0.0, now - self._looked - _BEAT)
         self._looked = now
         self._worker.excuse(blocked)
-        if blocked > _STALL and not self._reads and set(self._worker.waiting.values()) - {"close"}:
+        stalled = blocked - self._in_objects > _STALL and set(self._worker.waiting.values()) - {"close"}
+        self._in_objects = 0.0
+        if stalled and not self.connection.dropped and (not self._reads or self._may_repeat()):
             # A step of the trainer may have used up the timeout of a tool, and the model would be blamed.
             self.connection.drop()
         if self.connection.dropped or not self._is_awaited():
@@ -107,12 +112,14 @@ class SharedLoop:
     @contextlib.contextmanager
     def _in_object(self) -> Iterator[None]:
         depth = getattr(in_object, "depth", 0)
+        began = time.monotonic()
         try:
             in_object.depth = depth + 1
             yield
         finally:
             in_object.depth = depth
             if not depth:
+                self._in_objects += time.monotonic() - began
                 self._worker.leave()
 
     def _serve(self, work: Callable[[], None]) -> None:

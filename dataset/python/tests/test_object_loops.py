@@ -153,13 +153,18 @@ class CallersLoopTest(ObjectTest):
                     await job.batch(2, timeout=0.1)
             return job
 
-        async def with_a_step():
+        async def with_a_step(*, prefetches):
             job = await begin()
+            batch = job.batch(2)
+            if prefetches:
+                batch = asyncio.create_task(batch)
+                await asyncio.sleep(0)
             limits[0].reschedule(asyncio.get_running_loop().time() + _shared_loop._STALL)
             time.sleep(1.5 * _shared_loop._STALL)  # noqa: ASYNC251 (the step of a trainer)
-            return await job.batch(2)
+            return await batch
 
-        self.assertEqual(rewards(asyncio.run(with_a_step())), [1] * 4)
+        for prefetches in (False, True):
+            self.assertEqual(rewards(asyncio.run(with_a_step(prefetches=prefetches))), [1] * 4)
         self.assertEqual(rewards(asyncio.run(asyncio.run(begin()).batch(2))), [1] * 4)
 
     def test_a_signal_that_an_object_catches_still_ends_the_wait(self):
