@@ -15,6 +15,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/notice"
+	"focus/internal/private"
 )
 
 const (
@@ -45,7 +46,7 @@ func (h *Host) hostOf(path string) *Host {
 
 // objectLimit returns the time limit of an object for which the job has written this one, or 0.
 func (h *Host) objectLimit(written time.Duration) time.Duration {
-	if h.job.BeforeDeclarations {
+	if private.JobOf(h.job).BeforeDeclarations {
 		return noLimit
 	}
 	return cmp.Or(written, noLimit)

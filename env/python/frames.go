@@ -22,8 +22,9 @@ type frame struct {
 	Timed   bool `json:"timed,omitempty"`
 
 	ListedTypes []string `json:"listed_types,omitempty"`
-	// BeforeDeclarations is that of the [Host].
+	// BeforeDeclarations and EarlierRewards are those of the [Host].
 	BeforeDeclarations bool `json:"before_declarations,omitempty"`
+	EarlierRewards     bool `json:"earlier_rewards,omitempty"`
 
 	Kind       string            `json:"kind,omitempty"`
 	Path       string            `json:"path,omitempty"`

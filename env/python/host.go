@@ -19,6 +19,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/child"
 	"focus/internal/notice"
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -26,6 +27,8 @@ import (
 const defaultLimit = 10 * time.Second
 
 var errClosed = errors.New("the Python workers have ended, because the job has ended")
+
+type fromJob = private.Job
 
 // Host runs Python code in worker processes. It starts them when something is loaded. It is
 // safe for concurrent use.
@@ -44,9 +47,6 @@ type Host struct {
 	Trainer json.RawMessage
 	// SetNoText lets a reward say that it reads no text. Leave it off if your code wraps the reward and reads the text itself.
 	SetNoText bool
-	// BeforeDeclarations continues a run of release 0.5.0 or earlier, which reads the code of users by the rules
-	// that it began with. Set it before the first use of the host.
-	BeforeDeclarations bool
 	// Environ has more variables for the workers, as NAME=value. Set it before the first use of the host.
 	Environ []string
 	// Outages is the job's section `outages`. Set it before the first use of the host.
@@ -56,6 +56,8 @@ type Host struct {
 	// Caller leads to the Python process that has started focus, which runs each path such as object:score; see wire.md.
 	// With nil, such paths are refused. Set it before the first use of the host.
 	Caller *net.UnixConn
+
+	fromJob
 
 	warnings notice.Channel
 	// telling protects the warnings that [Host.Warnings] will return.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"focus/internal/private"
 )
 
 // importLimit is the time limit for loading a file. Packages such as torch need many
@@ -22,7 +24,8 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 		return err
 	}
 	f.Op, f.Owner = "load", h.owner
-	f.BeforeDeclarations = h.job.BeforeDeclarations
+	f.BeforeDeclarations = private.JobOf(h.job).BeforeDeclarations
+	f.EarlierRewards = private.JobOf(h.job).EarlierRewards
 	c, err := f.call(importLimit, f.Path)
 	if err != nil {
 		return err

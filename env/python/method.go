@@ -63,7 +63,7 @@ func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMes
 func (h *Host) methodApart(ctx context.Context, c MethodConfig) (*Method, json.RawMessage, error) {
 	c.Apart.Interpreter = h.cfg.Interpreter
 	own := New(c.Apart)
-	own.BeforeDeclarations = h.job.BeforeDeclarations
+	own.fromJob = h.job.fromJob
 	own.Notice = h.Notice
 	own.Environ = h.Environ
 	own.Outages = h.Outages

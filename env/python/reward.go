@@ -15,6 +15,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/notice"
+	"focus/internal/private"
 	"focus/internal/scoring"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -131,13 +132,15 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	s.warnOfGuesses(notice.RewardForm, s.Guesses)
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: s.called(), NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)
-	r.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
+	facts := private.RewardOf(&r)
+	facts.OfScript = s.isOfScript()
+	facts.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
 	r.NoTokens = h.SetNoText && !s.IDs && !s.Rendered
 	if s.Input != "" {
 		r.Input = s.input
 	}
 	if s.OpenForm && !s.Sessions { // the sessions are closed once they have their scores
-		r.OtherForm = s.otherForm
+		facts.OtherForm = s.otherForm
 	}
 	return r, nil
 }

@@ -18,9 +18,12 @@ func (k *code) warnOfGuesses(kind notice.Code, guesses []string) {
 	}
 }
 
+// isOfScript reports whether the function is the one by which the plug-in for TRL calls those of a script.
+func (s *scorer) isOfScript() bool { return strings.Contains(s.Parameters, "_focus_replies") }
+
 // called is [reward.Reward].Called.
 func (s *scorer) called() string {
-	if strings.Contains(s.Parameters, "_focus_replies") {
+	if s.isOfScript() {
 		return "" // the function belongs to the plug-in for TRL, and its user has not written it
 	}
 	text := fmt.Sprintf("%s: %s%s", s.path, s.Name, s.Parameters)
@@ -36,7 +39,7 @@ func (s *scorer) called() string {
 // formTrial is what a function has given to some samples in one form.
 type formTrial struct {
 	Scores []score
-	// Form is "a text" or "messages", and Declaration is the type hint that asks for it.
+	// Form is "a text" or "messages", and Declaration says how to ask for it.
 	Form, Declaration string
 }
 
@@ -52,7 +55,7 @@ func (t formTrial) values() string {
 	return strings.Join(all, ", ")
 }
 
-// otherForm is [reward.Reward].OtherForm.
+// otherForm is private.RewardFacts.OtherForm.
 func (s *scorer) otherForm(ctx context.Context, samples []reward.Sample) string {
 	other := s.tryForm(ctx, samples, "other")
 	if other.values() == "" {
@@ -63,7 +66,7 @@ func (s *scorer) otherForm(ctx context.Context, samples []reward.Sample) string 
 	if slices.Contains([]string{"", other.values()}, same.values()) {
 		return ""
 	}
-	return fmt.Sprintf("It gets %s, and so gives %s to some rollouts. With %s it gives them %s. For that form, write the type hint %s",
+	return fmt.Sprintf("It gets %s, and so gives %s to some rollouts. With %s it gives them %s. For that form, %s",
 		same.Form, same.values(), other.Form, other.values(), other.Declaration)
 }
 

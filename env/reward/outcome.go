@@ -1,11 +1,15 @@
 package reward
 
-import "context"
+import (
+	"context"
+
+	"focus/internal/private"
+)
 
 // Env returns the reward that the environment gave at the end of the rollout. It combines
 // that with other rewards.
 func Env() Reward {
-	return Reward{Name: "env", ReadsEnv: true, Score: func(_ context.Context, samples []Sample) []Score {
+	r := Reward{Name: "env", Score: func(_ context.Context, samples []Sample) []Score {
 		out := make([]Score, len(samples))
 		for i, s := range samples {
 			out[i].Value = s.Outcome
@@ -13,4 +17,6 @@ func Env() Reward {
 		}
 		return out
 	}}
+	private.RewardOf(&r).ReadsEnv = true
+	return r
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -37,9 +38,6 @@ type Reward struct {
 	// Compares says that a score may depend on the other samples of its call. A search in Python that reads rewards
 	// is then refused.
 	Compares bool
-	// ReadsEnv says that Score reads [Sample].Outcome, or the state that it comes from. If no reward of a job says
-	// so, the job warns that the reward of its environment does not count.
-	ReadsEnv bool
 	// NoText says that Score reads none of Text, PromptTokens and Tokens. If all rewards of a job say so, these
 	// are not built, which saves decoding each rollout.
 	NoText bool
@@ -48,10 +46,6 @@ type Reward struct {
 	// Input returns the text of a sample that Score reads, such as [Sample.Answer]. The job shows it if all of the
 	// first groups get the same value. It must follow [Sample].Chosen. If it is nil, the job refuses the key `text`.
 	Input func(Sample) string
-	// OtherForm scores a few samples of one task again, with messages in place of a text or the other way round. It
-	// returns sentences that show both results, or "" unless they differ. The job calls it while all of the first
-	// groups get the same value, and adds the result to that warning. It can be nil.
-	OtherForm func(ctx context.Context, samples []Sample) string
 	// Called says for people which function is called, and how; empty if there is no choice.
 	Called string
 	// Code has the SHA-256 of the user's files that the reward runs, by their paths. A run is not
@@ -59,7 +53,11 @@ type Reward struct {
 	Code map[string]string
 	// Close releases what the reward holds; nil if it holds nothing.
 	Close func() error
+
+	forJob
 }
+
+type forJob = private.Reward[Sample]
 
 // Sample is the episode of a rollout that has ended. It does not depend on what the model could still see.
 type Sample struct {

@@ -16,7 +16,7 @@ var (
 		"Check that it gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
 	RewardForm = define("reward-form",
 		"What a reward gets depends on how its code is written, or does not fit its type hint or its code.",
-		"Write the type hint, the parameter or the key that the warning names.")
+		"Write the type hint, the attribute, the parameter or the key that the warning names.")
 	RewardParameter = define("reward-parameter",
 		"A parameter of a reward can mean two things, or its column is empty.",
 		"Rename the parameter or the column as the warning says, or set `tasks.columns.truth`.")
@@ -31,7 +31,7 @@ var (
 		"If the error means that a service is down, name it in `outages`. If it is a bug, mend the tool.").atMost(12) // the model can cause any number of kinds of errors
 	ToolUntyped = define("tool-untyped",
 		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model.",
-		"Install pydantic 2, and let the hint and the code of the tool agree.")
+		"Install pydantic 2, and give the tool or its class the attribute `typed_arguments`.")
 	RandomShared = define("random-shared",
 		"`reset` draws random numbers, which are the same in all rollouts of a task.",
 		"Name sessions and folders with `uuid` or `tempfile`. If the numbers only make up the task, ignore this warning.")

@@ -20,7 +20,7 @@ func Position(s *rollout.State) int {
 	return position
 }
 
-// Job is what a job tells its agents. agent.Config embeds it, and [JobOf] is the only way to it.
+// Job is what a job tells its agents and its Python. agent.Config and python.Host embed it, and [JobOf] is the only way to it.
 type Job struct{ facts Facts }
 
 // Facts are the values of a [Job].
@@ -31,6 +31,10 @@ type Facts struct {
 	EarlierRules bool
 	// BuiltInEnv says that the environment is one of focus, so it does nothing with a part of a reply.
 	BuiltInEnv bool
+	// BeforeDeclarations says that a python.Host follows the rules before rundir.RulesOfDeclarations.
+	BeforeDeclarations bool
+	// EarlierRewards says the same of how it calls reward functions.
+	EarlierRewards bool
 }
 
 func (j *Job) jobFacts() *Facts { return &j.facts }

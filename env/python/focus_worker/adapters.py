@@ -34,11 +34,21 @@ class Adapter:
         from pydantic import ValidationError
 
         try:
-            return self.adapter.validate_json(json.dumps(value))  # a strict model takes a date as text only in JSON
+            made = self.adapter.validate_json(json.dumps(value))  # a strict model takes a date as text only in JSON
         except ValidationError as error:
             # The whole message has a link with the version of pydantic, which must not reach a prompt.
             problems = [f"{'.'.join(map(str, (self.name, *one['loc'])))}: {one['msg']}" for one in error.errors()]
             raise BadArgument("; ".join(problems[:3])) from None
+        return with_other_keys(made, value)
+
+
+def with_other_keys(made: object, given: object) -> object:
+    """Puts back the keys that a TypedDict does not declare, which pydantic drops."""
+    if type(made) is dict and isinstance(given, dict) and made.keys() <= given.keys():
+        return {key: with_other_keys(made[key], value) if key in made else value for key, value in given.items()}
+    if type(made) is list and isinstance(given, list) and len(made) == len(given):
+        return list(map(with_other_keys, made, given))
+    return made
 
 
 @contextmanager

@@ -21,7 +21,8 @@ TEXT, MESSAGES = "text", "messages"
 OTHER, MESSAGE, COMPLETION, BATCH = range(4)
 MOST_CALLS = 200
 TEXT_METHODS = set(dir(str)) - set(dir(list))
-TEXT_FUNCTIONS = {"loads", "safe_load", "literal_eval", "model_validate_json", "int", "float"}
+PARSERS = {"loads", "safe_load", "literal_eval", "model_validate_json"}
+TEXT_FUNCTIONS = {*PARSERS, "int", "float"}
 PATTERN_FUNCTIONS = {"search", "match", "fullmatch", "findall", "finditer", "sub"}
 SAME_ITEMS = {"list", "tuple", "reversed", "sorted", "iter", "filter", "deepcopy", "tqdm"}
 
@@ -72,8 +73,11 @@ class Trail:
             return OTHER
         node = definition_of(function)
         if node is None:
-            if Reach(function, None).texts() & {"content", "tool_calls"}:
+            reach = Reach(function, None)
+            if reach.texts() & {"content", "tool_calls"}:
                 self.forms.add(MESSAGES)
+            elif any(PARSERS.intersection(code.co_names) for code in reach.codes):
+                self.forms.add(TEXT)
             return OTHER
         values = dict(function.__globals__)
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
@@ -200,11 +204,13 @@ class Body(ast.NodeVisitor):
 
     def visit_Compare(self, node: ast.Compare) -> None:
         sides = [node.left, *node.comparators]
-        depths = [self.depth(side) for side in sides]
+        is_equation = isinstance(node.ops[0], (ast.Eq, ast.NotEq))
+        # Printed messages can contain an answer, but they never equal one.
+        depths = [self.depth(printed_by(side) if is_equation else side) for side in sides]
         if isinstance(node.ops[0], (ast.In, ast.NotIn)) and depths[:2] == [OTHER, COMPLETION]:
             self.trail.forms.add(TEXT)
-        is_no_text = any(isinstance(side, ast.List) or ast.unparse(side) == "None" for side in sides)
-        if isinstance(node.ops[0], (ast.Eq, ast.NotEq)) and sorted(depths) == [OTHER, COMPLETION] and not is_no_text:
+        fits_messages = any(isinstance(side, ast.List) or ast.unparse(side) in ("None", "''") for side in sides)
+        if is_equation and sorted(depths) == [OTHER, COMPLETION] and not fits_messages:
             self.trail.forms.add(TEXT)
 
     def visit_Call(self, node: ast.Call) -> int:
@@ -229,8 +235,10 @@ class Body(ast.NodeVisitor):
         is_pattern = type(owner).__module__ == "re" or attributes(owner).get("__name__") == "re"
         if name in TEXT_FUNCTIONS or name in PATTERN_FUNCTIONS and is_pattern:
             self.trail.forms.add(TEXT)
-        if name == "apply_chat_template" or name == "isinstance" and "list" in ast.unparse(node.args[-1]):
+        if name == "apply_chat_template":
             self.trail.forms.add(MESSAGES)
+        if name in ("isinstance", "hasattr", "type"):
+            self.trail.forms.update((TEXT, MESSAGES))
 
     def follow(self, called: Any, positional: list[int], named: dict[str, int]) -> int:
         if isinstance(called, ast.AST):
@@ -249,6 +257,15 @@ class Body(ast.NodeVisitor):
         value = inspect.getattr_static(owner, node.attr, None)
         is_method = isinstance(value, (types.FunctionType, staticmethod, classmethod))
         return getattr(owner, node.attr) if is_method else value
+
+
+def printed_by(node: ast.expr) -> ast.expr:
+    """Returns the x of str(x) or f"{x}", or else the node itself."""
+    if isinstance(node, ast.Call) and name_of(node.func) == "str" and node.args:
+        return node.args[0]
+    if isinstance(node, ast.JoinedStr) and len(node.values) == 1 and isinstance(node.values[0], ast.FormattedValue):
+        return node.values[0].value
+    return node
 
 
 def name_of(node: ast.AST) -> str:

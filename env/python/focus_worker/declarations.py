@@ -10,7 +10,6 @@ import types
 import typing
 from typing import Any
 
-from .rules import Rules
 from .shared import captured
 
 MOST_WRAPPERS = 16
@@ -72,8 +71,6 @@ def innermost(function: Any) -> Any:
 
 def bound_keywords(function: Any) -> set[str]:
     """Returns the keywords that functools.partial has bound. No column takes their place."""
-    if Rules.before_declarations:
-        return set()
     return {name for one in layers_of(function) if isinstance(one, functools.partial) for name in one.keywords}
 
 

@@ -201,7 +201,7 @@ def columns_for(state: Any, frame: Frame, row: Frame, **more: Any) -> Frame:
         and (frame.get("parts") or "pictures" not in signature.optional)
     ):
         offered["pictures"] = task_pictures(frame)
-    for name in bound_keywords(state.reset):
+    for name in () if Rules.before_declarations else bound_keywords(state.reset):
         offered.pop(name, None)
     missing = signature.missing(offered)
     if missing and frame["op"] == "probe":  # with the first row of the job

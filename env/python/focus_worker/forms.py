@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import inspect
 import re
 import typing
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
 from .bodies import BATCH, COMPLETION, MESSAGES, TEXT, forms_used, ignores
-from .declarations import bare, class_of, hint_of
+from .calls import Unsupported
+from .declarations import bare, class_of, hint_of, layers_of
 from .rules import Rules
 
 LISTS = (list, Sequence, Collection, Iterable)
@@ -34,83 +36,102 @@ def hinted_form(function: Any, parameter: str) -> str:
     return MESSAGES if class_of(hint) in LISTS and typing.get_args(hint) != (str,) else ""
 
 
+def declared_form(*functions: Any) -> str:
+    """Returns the first attribute `completion_form` of some functions and of what they wrap, or ""."""
+    for layer in (layer for function in functions for layer in layers_of(function)):
+        form = inspect.getattr_static(layer, "completion_form", None)
+        if form in (TEXT, MESSAGES):
+            return str(form)
+        if form is not None:
+            raise Unsupported(f'completion_form of the reward is {form!r}; it must be "text" or "messages"')
+    return ""
+
+
 class Form:
     """The form of the parameter `completion` or `completions`.
 
     The usual form is that of the convention, for one sample. `fixed` takes its place for all samples, unless it is "".
     """
 
-    def __init__(self, function: Any, names: list[str], source: str, *, key: str, plug_in: bool) -> None:
+    def __init__(self, function: Any, names: list[str], source: str, *, key: str, declared: str, plug_in: bool) -> None:
         """key is reward.convention. plug_in says that the trainer runs whose convention the function has."""
         self.parameter = next((name for name in ("completions", "completion") if name in names), "")
         self.is_plural = self.parameter != "completion" and bool({"completions", "prompts", "states"} & set(names))
         self.key = key
+        self.declared = declared
         self.plug_in = plug_in
-        self.hint = hinted_form(function, self.parameter)
+        self.hint = declared or hinted_form(function, self.parameter)
         self.mentioned = mentions_messages(source)
         self.indexed = re.search(r"\[-?\d\](\[|\.get\()'content'", source) is not None  # as in x[-1]["content"]
         self.used: set[str] = set()
+        self.keeps_prompt = False  # as messages, beside a completion that is a text
         if self.parameter:
             depth = BATCH if self.parameter == "completions" else COMPLETION
-            self.used = forms_used(function, self.parameter, depth)
+            self.used = {declared} if declared else forms_used(function, self.parameter, depth)
             prompt = self.parameter.replace("completion", "prompt")
-            # The prompt changes its form together with the completion. And the trail can get lost in a library.
-            if self.mentioned and not self.used:
-                self.used = {MESSAGES} if self.indexed else forms_used(function, prompt, depth) - {TEXT}
+            self.keeps_prompt = self.mentioned and key != "plain" and MESSAGES in forms_used(function, prompt, depth)
         self.matters = bool(self.parameter) and not ignores(function, self.parameter)
         self.fixed = self.choose()
 
     def choose(self) -> str:
         released = MESSAGES if self.mentioned else ""
-        if Rules.before_declarations:
+        if Rules.earlier_rewards:
             return released
-        if self.used == {TEXT} and self.hint != MESSAGES and not self.indexed:
-            released = ""  # the key is that of something else, as in json.loads(completion)["role"]
-        # Many rewards say `completions: list[str]` and read completions[0][0]["content"]. They keep their values.
-        if self.hint == TEXT and MESSAGES not in self.used:
+        # Release 0.5.0 read no hints, and many are wrong. `"<search>" in str(c)` has worked with `list[str]` and
+        # messages. So a hint counts only if the code cannot work with the other form.
+        if self.used == {self.hint}:
+            if self.hint == MESSAGES:
+                return released if self.plug_in else MESSAGES
             return "" if self.key or self.plug_in else TEXT
-        if self.hint == MESSAGES and self.used != {TEXT} and not self.plug_in:
-            return MESSAGES
+        if self.used == {TEXT} and not self.hint and not self.indexed:
+            return ""  # the key is that of something else, as in json.loads(completion)["role"]
         return released
 
-    def declaration(self, form: str) -> str:
+    def hint_for(self, form: str) -> str:
         if self.is_plural:
-            return f"`completions: list[{HINTS[form]}]`"
-        return f"`completion: {HINTS[form]}`"
+            return f"the type hint `completions: list[{HINTS[form]}]`"
+        return f"the type hint `completion: {HINTS[form]}`"
 
     def warning(self, given: str, usual: str) -> str:
         """Returns what the user must know if the function gets this form, or ""."""
         other = OPPOSITE[given]
         gets = f"gets {WORDS[given]}"
         if self.hint == other:
-            return f"{gets}, although the type hint of `{self.parameter}` says {WORDS[other]}, because {self.why()}"
+            says = "completion_form" if self.declared else f"the type hint of `{self.parameter}`"
+            return f"{gets}, although {says} says {WORDS[other]}, because {self.why(given)}"
         if self.used == {other}:
             return f"{gets}, but its code seems to read {WORDS[other]}. For that, {self.advice(other)}"
         if given != usual and not self.hint:
-            return (
-                f"{gets} only because its code has the key 'content', 'role' or 'tool_calls'. "
-                f"Write the type hint {self.declaration(given)}, or {self.declaration(other)} for {WORDS[other]}"
-            )
+            return f"{gets} only because its code has the key 'content', 'role' or 'tool_calls'. {self.choices(given)}"
         return ""
 
-    def why(self) -> str:
+    def why(self, given: str) -> str:
         """Says why the hint does not count."""
-        other = OPPOSITE[self.hint]
-        if other in self.used:
-            return f"its code reads {WORDS[other]}. Write {self.declaration(other)}"
-        if Rules.before_declarations:
-            return "this run was started by a release that read no hints. A new run follows the hint"
+        if self.used == {given}:
+            return f"its code reads {WORDS[given]}. Write {self.hint_for(given)}"
+        if Rules.earlier_rewards:
+            return "this run was started by a release that read no hints"
         if self.plug_in:
-            return f"the trainer passes that form. Write {self.declaration(other)}"
-        return f"reward.convention is {self.key}. Remove that key, or write {self.declaration(other)}"
+            return f"the trainer passes that form. {self.choices(given)}"
+        if self.used == {self.hint}:
+            return f"reward.convention is {self.key}. For {WORDS[self.hint]}, remove that key"
+        return f"focus cannot rule out that its code works with both. {self.choices(given)}"
+
+    def choices(self, given: str) -> str:
+        keep = "remove completion_form" if self.declared else f"write {self.hint_for(given)}"
+        other = OPPOSITE[given]
+        return f"To keep that, {keep}. For {WORDS[other]}, {self.advice(other)}"
 
     def advice(self, form: str) -> str:
         """Says how a function gets a form that it does not get now."""
         if self.plug_in:
             return "change the form of the prompts, which decides under this trainer"
-        hint = f"write the type hint {self.declaration(form)}"
-        return f"{hint}, and remove reward.convention" if self.key else hint
+        advice = f'give the function the attribute `completion_form = "{form}"`'
+        if self.used == {form}:
+            advice = f"write {self.hint_for(form)}"
+        return f"{advice}, and remove reward.convention" if self.key else advice
 
     def is_open(self, given: str) -> bool:
         """Says whether the function may want the other form, because nothing has declared or confirmed this one."""
-        return self.matters and not (self.hint or self.key or self.plug_in or given in self.used)
+        is_confirmed = given in self.used or given == MESSAGES and self.indexed and not self.used
+        return self.matters and not (self.hint or self.key or self.plug_in or is_confirmed)

@@ -19,7 +19,6 @@ from .tools import is_method
 
 GAME, TOOL = "game", "tool"
 GAME_HINT = "`-> tuple[str, float, bool]`"
-REPLY_NAMES = ("reply", "response", "completion")
 
 
 def role_of_step(kind: type) -> tuple[str, str]:
@@ -34,12 +33,10 @@ def role_of_step(kind: type) -> tuple[str, str]:
         if hinted == TOOL:
             return GAME, f"{name} gets the replies against its type hint, because it returns a tuple. Write {GAME_HINT}"
         return GAME, ""
-    parameter = text_parameter(step)
-    if hinted == TOOL or not parameter:
+    if hinted == TOOL or not takes_one_text(step):
         return TOOL, ""
-    # A tool such as step(direction) has the signature of a game, and must stay a tool.
-    names_reply = parameter in REPLY_NAMES and "Args:" not in (step.__doc__ or "")
-    if (hinted == GAME or names_reply) and not returns_one_value(step) and not Rules.before_declarations:
+    # A tool such as step(response) has the signature of a game, and must stay a tool.
+    if hinted == GAME and not returns_one_value(step) and not Rules.before_declarations:
         return GAME, ""
     return TOOL, (
         f"focus takes {name} for a tool, because it cannot see that it returns a text, a reward and whether the game "
@@ -61,14 +58,13 @@ def hinted_role(step: Any) -> str:
     return GAME if len(values) > 2 else TOOL
 
 
-def text_parameter(step: Any) -> str:
-    """Returns the parameter that would get a reply, or "" if the method cannot be called with one text."""
+def takes_one_text(step: Any) -> bool:
     signature = Signature.of(step)
     names = [name for name in signature.names if name != "self"]
     if not names:
-        return "*args" if signature.keywords else ""
+        return bool(signature.keywords)
     takes_text = class_of(hint_of(step, names[0])) in (None, str)
-    return names[0] if takes_text and not signature.missing({"self", names[0]}) else ""
+    return takes_text and not signature.missing({"self", names[0]})
 
 
 def returns_one_value(step: Any) -> bool:

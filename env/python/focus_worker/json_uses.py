@@ -1,42 +1,38 @@
-"""Finds where the code of a tool uses a typed parameter as JSON, against its hint.
+"""Finds out whether the code of a tool may use a typed parameter as JSON, against its hint.
 
-Release 0.5.0 gave all tools JSON, so such code has worked, and must keep its rewards. The search follows the value
-through variables, loops, attributes of `self`, and calls of the user's functions.
+Release 0.5.0 gave all tools JSON, so such code has worked, and must keep its rewards. Only a use that cannot work with
+JSON rules that out. The search follows the value through variables, loops, attributes of `self`, and calls of the
+user's functions.
 """
 
 from __future__ import annotations
 
 import ast
 import inspect
-import textwrap
 import typing
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, NamedTuple
 
 from .blame import is_library
+from .bodies import definition_of, name_of
 from .hints import classes_in, fields_of, is_enum, is_record, is_typed_dict, options_of
 
 PASSES = 4  # each one follows the value at least one step further
+CONTAINERS = (list, tuple, set, frozenset, dict)
 
 Position = tuple[int, int]  # a line and a column
 
 
 class Use(NamedTuple):
-    code: str
+    code: str  # "" if the code shows neither a use as JSON nor one as the type
     fits_schema: bool  # not if the code may expect the name of an enum's member, where the schema has its value
 
 
-def nodes_of(defined: Any) -> list[ast.AST]:
-    """Returns the nodes of a function or a module, without type hints. There are none without a source."""
-    try:
-        nodes: list[ast.AST] = [ast.parse(textwrap.dedent(inspect.getsource(defined)))]
-    except (OSError, TypeError, SyntaxError):
-        return []
-    for node in nodes:
-        hints = (getattr(node, "annotation", None), getattr(node, "returns", None))
-        nodes += [child for child in ast.iter_child_nodes(node) if child not in hints]
-    return nodes
+def nodes_of(function: Any) -> list[ast.AST]:
+    """Returns the nodes of a function. There are none without a source."""
+    definition = definition_of(function)
+    return list(ast.walk(definition)) if definition else []
 
 
 def item_of(hint: Any, key: object = None) -> Any:
@@ -64,6 +60,12 @@ class Flow:
         for _ in range(PASSES):
             for function, node in self.nodes():
                 self.follow(function, node)
+        self.classes = [kind for kind in classes_in(hint) if not is_typed_dict(kind)]
+        self.typed_attributes: set[str] = set()  # as after `self.wanted = Size(answer)`
+        reset = self.read(getattr(owner, "reset", None))
+        for node in self.bodies.get(reset, ()):
+            if isinstance(node, ast.Assign) and self.is_typed(reset, node.value):
+                self.typed_attributes.update(ast.unparse(one) for one in node.targets if isinstance(one, ast.Attribute))
 
     def read(self, function: Any) -> Any:
         function = inspect.unwrap(getattr(function, "func", function))
@@ -208,23 +210,28 @@ class Flow:
             if self.classes_in(function, own) and self.hint_of(function, other) is None:
                 yield other
 
-    def prints_member(self, function: Any, node: ast.AST) -> bool:
-        """Says whether the code would write "Size.BIG" where JSON gives "big"."""
-        kind: Any = None
-        if isinstance(node, ast.FormattedValue):
-            kind = self.class_of(function, node.value)
-        elif isinstance(node, ast.Call) and ast.unparse(node.func) == "str" and node.args:
-            kind = self.class_of(function, node.args[0])
-        return is_enum(kind) and any(str(member) != str(member.value) for member in kind)
+    def needs_type(self, function: Any, node: ast.AST) -> bool:
+        """Says whether an operation cannot work with JSON."""
+        if isinstance(node, ast.Attribute) and (kind := self.class_of(function, node.value)):
+            return node.attr in fields_of(kind) or not hasattr(str if is_enum(kind) else dict, node.attr)
+        if isinstance(node, ast.Call) and node.args and name_of(node.func) in ("asdict", "astuple"):
+            return bool(self.class_of(function, node.args[0]))
+        if isinstance(node, ast.Compare) and isinstance(node.ops[0], (ast.Is, ast.IsNot)):
+            return bool(self.class_of(function, node.left)) and self.is_typed(function, node.comparators[0])
+        return any(self.is_typed(function, other) for other in self.meetings(function, node))
 
-    def knows(self, classes: list[Any]) -> bool:
-        """Says whether the code reads an attribute of the value, or its files name a class outside of hints."""
-        if any(isinstance(node, ast.Attribute) and self.class_of(one, node.value) for one, node in self.nodes()):
-            return True
-        nodes = [node for module in set(map(inspect.getmodule, self.bodies)) for node in nodes_of(module)]
-        nodes += [node for _, node in self.nodes()]  # a notebook has no file
-        names = {getattr(node, "id", None) or getattr(node, "attr", None) for node in nodes}
-        return any(kind.__name__ in names for kind in classes)
+    def is_typed(self, function: Any, node: ast.AST) -> bool:
+        """Says whether an expression is like Size.BIG, Size(answer) or a table with such keys."""
+        if isinstance(node, (ast.Tuple, ast.List, ast.Set, ast.Dict)):
+            items = node.keys if isinstance(node, ast.Dict) else node.elts
+            return bool(items) and all(item and self.is_typed(function, item) for item in items)
+        if isinstance(node, (ast.Attribute, ast.Subscript, ast.Call)):
+            maker = node.func if isinstance(node, ast.Call) else node.value
+            if any(name_of(maker) == kind.__name__ for kind in self.classes):
+                return True
+        value = self.value_of(function, node)
+        values = value if type(value) in CONTAINERS and value else [value]
+        return ast.unparse(node) in self.typed_attributes or all(type(one) in self.classes for one in values)
 
     def columns(self) -> set[str]:
         """Returns the attributes in which `reset` keeps a column of the row, such as "self.answer"."""
@@ -242,31 +249,26 @@ def is_value_pattern(pattern: ast.AST) -> bool:
 
 def is_json(value: Any) -> bool:
     """Says whether a value surely is no enum or record, and holds none. An empty container may get some later."""
-    if type(value) in (list, tuple, set, frozenset, dict):
+    if type(value) in CONTAINERS:
         return bool(value) and all(map(is_json, value))
     return type(value) in (str, int, float)
 
 
 def json_use(tool: Any, owner: type, name: str, hint: Any, *, rows_are_json: bool) -> Use | None:
-    """Returns the first use of a parameter as JSON. owner is the class of the tool, or `object`."""
+    """Returns None if the code needs the type of a parameter. owner is the class of the tool, or `object`."""
     flow = Flow(tool, owner, name, hint)
     columns = flow.columns() if rows_are_json else set()
-    sure, likely = [], []
+    uses = []
     for function, node in flow.nodes():
-        others = list(flow.meetings(function, node))
+        others = flow.meetings(function, node)
         meets_json = any(is_json(flow.value_of(function, one)) or ast.unparse(one) in columns for one in others)
         if meets_json or flow.needs_json(function, node):
-            sure.append(node)
-        elif any(flow.value_of(function, one) is None for one in others) or flow.prints_member(function, node):
-            likely.append(node)
-    classes = classes_in(hint)
-    # Code that never names the class has no value of it to compare with.
-    if likely and not sure and not flow.knows(classes):
-        sure = likely
-    if not sure:
+            uses.append(node)
+    if not uses and any(flow.needs_type(function, node) for function, node in flow.nodes()):
         return None
-    by_name = any(reads_names(kind, node) for kind in classes if is_enum(kind) for node in sure)
-    return Use(ast.unparse(sure[0]).splitlines()[0], not by_name)
+    suspects = uses or [nodes[0] for nodes in flow.bodies.values() if nodes]
+    by_name = any(reads_names(kind, node) for kind in flow.classes if is_enum(kind) for node in suspects)
+    return Use(ast.unparse(uses[0]).splitlines()[0] if uses else "", not by_name)
 
 
 def reads_names(kind: Any, use: ast.AST) -> bool:

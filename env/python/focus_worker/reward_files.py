@@ -11,7 +11,7 @@ from .bodies import MESSAGES
 from .calls import Call, Unsupported
 from .declarations import layers_of
 from .files import Signature, import_module, locate, read_tree, short
-from .forms import Form, mentions_messages
+from .forms import Form, declared_form, mentions_messages
 from .parts import ASKED
 from .rewards import CONVENTIONS, Reward, asks_for_episode, convention_of
 from .shared import captured
@@ -133,12 +133,14 @@ async def load_reward(call: Call, frame: dict[str, Any]) -> Reward:
         options = swift.constructor_arguments(function, options)
     convention = wanted or convention_of(signature, wants_messages=mentions_messages(source))
     made = isinstance(function, type) or not convention and set(signature.names) <= set(options) | signature.optional
+    named = function
     if made:  # a class, or a function that returns the reward
         function, options = await call.run(function, **options), {}
         signature = Signature.of(function)
     trainer = frame.get("trainer") or {}
     under_trl = "parses_replies" in trainer and "completions" in signature.names
-    form = Form(function, signature.names, source, key=wanted or "", plug_in=under_trl)
+    declared = declared_form(function, named)
+    form = Form(function, signature.names, source, key=wanted or "", declared=declared, plug_in=under_trl)
     convention = wanted or convention_of(signature, wants_messages=form.fixed == MESSAGES)
     if not convention and asks_for_episode(signature):
         convention = "plain"

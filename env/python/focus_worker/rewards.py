@@ -125,7 +125,7 @@ class Reward:
         self.options = options
         self.form = form
         self.guesses = Guesses()
-        self.bound = bound_keywords(function)
+        self.bound = set() if Rules.earlier_rewards else bound_keywords(function)
         self.batch = convention in ("trl", "verl-batch", "openrlhf", "swift") or signature.names[:2] == [
             "args",
             "samples",
@@ -194,7 +194,7 @@ class Reward:
         self.named = {*names, *re.findall(r"'(\w+)'", source)}  # the columns whose pictures it gets as images
         self.keys: set[str] = set()  # the texts in all of its code, also in other modules
         self.ids = self.convention in ("slime", "easyr1") or "_ids" in f"{self.signature}{source}"
-        if not Rules.before_declarations and (self.reads_keys or self.convention == "slime"):
+        if not Rules.earlier_rewards and (self.reads_keys or self.convention == "slime"):
             self.keys = Reach(self.function, None).texts()
             # These trainers always pass the token ids. Only code that provably ignores them saves that work.
             self.ids |= self.convention in ("trl", "areal") or bool(self.keys & {"prompt_ids", "completion_ids"})
@@ -244,10 +244,7 @@ class Reward:
         elif not self.is_plain_but_for_keywords():
             return
         elif given == MESSAGES and self.form.is_open(given):
-            self.warn(
-                "gets messages only because it has **kwargs, as in verifiers. "
-                "Write the type hint `completion: list[dict]`, or `completion: str` for a text"
-            )
+            self.warn(f"gets messages only because it has **kwargs, as in verifiers. {self.form.choices(given)}")
         elif given == usual == TEXT and sample["text"].strip() != text_as("answer", sample).strip():
             self.warn(
                 "gets the reply with its reasoning only because it has **kwargs, as in verifiers. "
@@ -272,7 +269,7 @@ class Reward:
             samples = [{**sample, "form": form} for sample in samples]
         calls = [samples] if self.batch else [[sample] for sample in samples]
         scores = [score for some in calls for score in await self.score(call, some, [], step)]
-        return {"scores": scores, "form": WORDS[form], "declaration": self.form.declaration(form)}
+        return {"scores": scores, "form": WORDS[form], "declaration": self.form.advice(form)}
 
     async def score(self, call: Call, samples: list[Sample], environments: list[Any], step: int) -> list[Named]:
         if not self.batch and len(samples) != 1:
@@ -338,6 +335,11 @@ class Reward:
         if self.batch:
             offered["trainer_state"] = trainer_state(self.trainer, step, offered["trainer_state"])
         for name in self.bound.difference(self.options):
+            if name in offered and name in first["row"]:
+                self.warn(
+                    f"does not get the column {name}, because functools.partial has bound that keyword. "
+                    f"For the column, remove the keyword. For one value in all tasks, set reward.args.{name}"
+                )
             offered.pop(name, None)
         return (), self.signature.accepted(offered)
 
@@ -414,6 +416,8 @@ class Reward:
                 values[self.reply] = text_as(self.reply_text, sample)
         elif self.form_for(sample) == TEXT:
             values.update(self.as_texts(sample, values["completion"]))
+        if self.form.keeps_prompt and self.has_forms():
+            values["prompt"] = sample["prompt"]
         if "form" in sample:
             values["completion"] = (
                 text_as("answer", sample) if sample["form"] == TEXT else messages_of(sample, parsed=False)

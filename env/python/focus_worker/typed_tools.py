@@ -7,8 +7,8 @@ from collections.abc import Callable, Container
 from typing import Any
 
 from .adapters import Adapter, BadArgument, Schema
-from .calls import FRAME
-from .hints import classes_in, hints_of, is_enum
+from .calls import FRAME, Unsupported
+from .hints import classes_in, hints_of, is_enum, is_typed_dict
 from .rules import Rules
 from .tools import tool_schema
 
@@ -44,12 +44,20 @@ class TypedTool:
         adapter = self.adapter_of(name, hint)
         if not adapter:
             return
-        use = json_use(function, owner, name, hint, rows_are_json=not FRAME.get().get("object"))
-        if use:
-            kind = classes_in(hint)[0].__name__
-            self.warn(name, f"because of `{use.code}`. Use it only as {kind}, or hint it with dict, str or Literal")
-        else:
+        declared = getattr(function, "typed_arguments", getattr(owner, "typed_arguments", None))
+        if declared is not None and not isinstance(declared, bool):
+            raise Unsupported(f"typed_arguments of {self.schema['name']} is {declared!r}; it must be True or False")
+        # JSON is a TypedDict already. A check would refuse or change values that the tool has accepted.
+        kinds = [kind.__name__ for kind in classes_in(hint) if not is_typed_dict(kind)]
+        use = None
+        if kinds and not declared:
+            use = json_use(function, owner, name, hint, rows_are_json=not FRAME.get().get("object"))
+        if declared or declared is None and kinds and not use:
             self.converters[name] = adapter.convert
+        elif declared is None and use:
+            why = f"because of `{use.code}`" if use.code else "because its code may work with that"
+            advice = f"For {kinds[0]}, give the tool or its class the attribute `typed_arguments = True`"
+            self.warn(name, f"{why}. {advice}. To keep JSON, set it to False")
         if not use or use.fits_schema:
             properties = self.schema["parameters"]["properties"]
             about = properties[name].get("description")

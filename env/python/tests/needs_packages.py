@@ -17,20 +17,30 @@ class Guest(pydantic.BaseModel, strict=True):
 
 class WithPydantic(Case):
     def test_dataclasses_in_a_list(self):
-        schema, convert = self.load("List[Book] = None")
+        schema, convert = self.load("List[Book] = None", "x[0].title")
         self.assertEqual(schema, {"type": "array", "items": BOOK, "nullable": True} | ABOUT)
         self.assertEqual(convert([{"title": "A", "size": "big"}]), [self.module.Book("A", self.module.Size.BIG)])
         self.assertIsNone(convert(None))
 
     def test_a_typed_dict_that_holds_itself(self):
-        schema, convert = self.load("Order")
+        schema, convert = self.load("Order", "x['book'].title")
         fields = {"book": BOOK, "more": {"type": "array", "items": {"type": "object"}}}
         self.assertEqual(schema, {"type": "object", "properties": fields} | ABOUT)
         got = convert({"more": [{"book": {"title": "A", "size": "big"}}]})
         self.assertEqual(got, {"more": [{"book": self.module.Book("A", self.module.Size.BIG)}]})
 
+    def test_a_typed_dict_keeps_other_keys(self):
+        given = {"note": 1, "more": [{"note": 2}]}
+        self.assertEqual(self.load("Order", declared=True)[1](given), given)
+
+    def test_a_typed_dict_of_json_is_checked_only_on_request(self):
+        more = "class Key(TypedDict): id: int"
+        schema, convert = self.load("Key", more=more)
+        self.assertEqual((schema["required"], convert({"note": 1}), self.warnings), (["id"], {"note": 1}, []))
+        self.assertRaises(BadArgument, self.load("Key", more=more, declared=True)[1], {"note": 1})
+
     def test_a_model(self):
-        schema, convert = self.load("Guest", more=GUEST)
+        schema, convert = self.load("Guest", "x.born", more=GUEST)
         self.assertEqual(schema["properties"]["bags"], {"type": "integer", "default": 0, "maximum": 2})
         given = {"born": "2001-02-03"}
         self.assertEqual(convert(given), self.module.Guest.model_validate_json(json.dumps(given)))

@@ -53,6 +53,13 @@ class ReleasedTest(Warned):
             ("completions: list[str], prompts", "[m['role'] == 'user' for m in prompts[0]]", False, "although"),
             ("completions: list[list[dict]]", "[bool(re.match('yes', c)) for c in completions]", False, "although"),
             ("completions: list[list[dict]]", "[c == 'yes' for c in completions]", False, "although"),
+            ("completions: list[str]", "['assistant' in str(c) for c in completions]", True, "completion_form"),
+            ("completions: list[str]", "[len(c) for c in completions]", True, "completion_form"),
+            ("completions: list[str]", "[int(c) if isinstance(c, str) else 1 for c in completions]", True, "both"),
+            ("completions: list[str]", "[m['content'] == 'yes' for m in sum(completions, [])]", True, "both"),
+            ("completions: list[list[dict]]", "[str(c).strip() == 'yes' for c in completions]", False, "both"),
+            ("prompts, completions", "[prompts[0][0]['role'] == 'user' and completions[0] != '']", False, "the key"),
+            ("completion: str, **more", "'assistant' in str(completion)", True, "completion_form"),
             ("completion", "completion[0]['content'] == 'yes'", True, "completion: list[dict]"),
             ("completion: list", "completion.strip() == 'yes'", True, "although"),
             ("completion: list, answer", "completion == answer", True, "although"),
@@ -89,6 +96,7 @@ class ReleasedTest(Warned):
         for methods, tools, warning in (
             (["def step(self, to): return to.upper()"], ["step"], "for a tool"),
             (["def step(self, reply): return 'moved'"], ["step"], "for a tool"),
+            (["def step(self, response: str): return response"], ["step"], "for a tool"),
             (["def step(self, reply) -> str: return reply"], ["step"], ""),
             (["def step(self, metres: int): return metres"], ["step"], ""),
             (["def step(self, to) -> str: return '', 0, True"], [], "against its type hint"),
@@ -105,20 +113,45 @@ class ChangedTest(Warned):
     """A new run gets the right value, and a run of release 0.5.0 keeps the one that it had."""
 
     def test_rewards(self):
-        helpers = self.module("def ids(more): return len(more.get('completion_ids', []))")
+        helpers = self.module(
+            "def ids(more): return len(more.get('completion_ids', []))\n"
+            "def has_role(c): return 'role' in c[0] and c[0]['role'] == 'assistant'"
+        )
+        said = sample("Say.")
+        size = "return len(completion)\nscore.completion_form = "
+        sizes = "return [len(completions[0])]\nscore.completion_form = "
         role = "try: return [json.loads(c)['role'] for c in completions]\n except TypeError: return [0]"
         for source, one, new, old in (
             (f"def score(completions):\n {role}", sample('{"role": 1}'), 1, 0),
-            ("def score(completion: 'Optional[str]', **_): return len(completion)", sample("yes", chat=True), 3, 1),
-            ("def score(completion: 'List[Unknown]'): return len(completion)", sample("yes"), 1, 3),
-            ("score = functools.partial(lambda response, scale: scale, scale=2)", sample("", scale=5), 2, 5),
+            ("def score(completion: 'Optional[str]', **_): return 'y' in completion", sample("yes", chat=True), 1, 0),
+            (f"def score(completion: 'List[Unknown]'): return {helpers}.has_role(completion)", sample("yes"), 1, 0),
+            (f"def score(completion, **_): {size}'text'", sample("yes", chat=True), 3, 1),
+            (f"def score(completions: list[str]): {sizes}'text'", sample("yes", chat=True), 3, 1),
+            (f"def score(completion: str): {size}'messages'", sample("yes"), 1, 3),
+            ("def score(completion: str, prompt): return f'{completion}' == prompt[0]['content']", said, 1, 0),
+            ("def score(completion: str): return [{'content': 'Say.'}][0]['content'] == str(completion)", said, 1, 0),
             (f"def score(completions, **more): return [{helpers}.ids(more)]", sample(""), 1, 0),
         ):
             with self.subTest(source):
-                text = f"import functools, json, {helpers}\n{source}"
+                text = f"import json, {helpers}\n{source}"
                 self.assertEqual(self.scores(text, [one]), [new])
                 self.assert_warning("")
-                self.assertEqual(self.scores(text, [one], before_declarations=True), [old])
+                self.assertEqual(self.scores(text, [one], before_declarations=True), [new])
+                self.assertEqual(self.scores(text, [one], earlier_rewards=True), [old])
+
+    def test_a_bound_keyword_hides_a_column(self):
+        source = "import functools\nscore = functools.partial(lambda response, scale: scale, scale=2)"
+        for keys, want, warning in (
+            ({}, 2, "args.scale"),
+            ({"args": {"scale": 3}}, 3, ""),
+            ({"earlier_rewards": True}, 5, ""),
+        ):
+            self.assertEqual(self.scores(source, [sample("", scale=5)], **keys), [want])
+            self.assert_warning(warning)
+
+    def test_completion_form_names_a_form(self):
+        with self.assertRaisesRegex(Unsupported, "completion_form of the reward is 'str'"):
+            self.load("reward", "def score(completion): return 1\nscore.completion_form = 'str'", "score")
 
     def test_a_helper_reads_the_output_of_a_program(self):
         helpers = self.module("def size(more): return len(more.get('output', ''))")
@@ -137,7 +170,10 @@ class ChangedTest(Warned):
             self.assertEqual(answer.get("scores"), want and [{"score": want}], value)
 
     def test_a_step_that_delegates(self):
-        for head in ("(self, reply)", "(self, to) -> typing.NamedTuple('Move', [(n, int) for n in 'abc'])"):
+        for head in (
+            "(self, reply) -> 'tuple[str, float, bool]'",
+            "(self, to) -> typing.NamedTuple('Move', [(n, int) for n in 'abc'])",
+        ):
             source = game(f"def step{head}: return tuple(['', 2, True])")
             self.assertEqual(self.play(source, "Game", {}, ["go"]), (3, []))
             self.assert_warning("")
@@ -145,7 +181,7 @@ class ChangedTest(Warned):
 
     def test_add_get_reward_is_true_or_false(self):
         with self.assertRaisesRegex(Unsupported, "Game.add_get_reward is 'no'"):
-            self.load("environment", game("def step(self, reply): pass", "add_get_reward = 'no'"), "Game")
+            self.load("environment", game("def step(self, reply): return '', 0, True", "add_get_reward = 'no'"), "Game")
 
     def test_gem(self):
         moves = ["Good.", "See board 2"]

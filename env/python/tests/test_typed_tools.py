@@ -9,7 +9,7 @@ import unittest
 from unittest import mock
 
 from focus_worker.adapters import BadArgument
-from focus_worker.calls import FRAME
+from focus_worker.calls import FRAME, Unsupported
 from focus_worker.declarations import Guesses
 from focus_worker.games import methods_beside_step
 from focus_worker.hints import hints_of
@@ -42,6 +42,7 @@ def title_of(book):
 class Shop:
     def reset(self, answer):
         self.answer = answer
+        self.size = Size(answer)
 
     def buy(self, x: %s):
         """Buys.
@@ -70,11 +71,12 @@ class Case(unittest.TestCase):
         spec.loader.exec_module(self.module)
         return self.module.Shop
 
-    def load(self, *code, **more):
+    def load(self, *code, declared=None, **more):
         """Returns the schema of x, and a function that gives its value."""
         self.warnings = []
         self.addCleanup(FRAME.reset, FRAME.set({"untyped": self.warnings}))
         kind = self.shop(*code, **more)
+        kind.typed_arguments = declared
         tool = TypedTool("buy", kind.buy, kind)
         return tool.schema["parameters"]["properties"]["x"], lambda value: tool.convert({"x": value})["x"]
 
@@ -82,10 +84,17 @@ class Case(unittest.TestCase):
 class Plain(Case):
     def test_an_enum_of_texts(self):
         for hint in ("Size", '"Size", other: "Missing" = 1'):
-            schema, convert = self.load(hint)
+            schema, convert = self.load(hint, "x.value")
             self.assertEqual(schema, SIZE | ABOUT)
             self.assertIs(convert("big"), self.module.Size.BIG)
             self.assertRaisesRegex(BadArgument, "x: must be one of", convert, "BIG")
+
+    def test_an_attribute_settles_what_the_code_leaves_open(self):
+        for declared in (None, False, True):
+            schema, convert = self.load("Size", declared=declared)
+            self.assertEqual((schema, convert("big")), (SIZE | ABOUT, self.module.Size.BIG if declared else "big"))
+            self.assertEqual("typed_arguments = True" in "".join(self.warnings), declared is None)
+        self.assertRaisesRegex(Unsupported, "typed_arguments of buy is 'no'", self.load, "Size", declared="no")
 
     def test_a_game_can_have_a_cached_tool(self):
         game = type("Game", (), {"buy": functools.cache(self.shop("str").buy)})
@@ -97,7 +106,7 @@ class Plain(Case):
 
     def test_an_older_run_keeps_json(self):
         with mock.patch.object(Rules, "before_declarations", new=True):
-            schema, convert = self.load("Size")
+            schema, convert = self.load("Size", "x.value")
         self.assertEqual((schema, convert("big"), self.warnings), (ABOUT, "big", []))
 
     def test_without_pydantic(self):
@@ -122,6 +131,10 @@ class Plain(Case):
             ("Size", "PRICES[x]"),
             ("Size", "{'big': self.a}.get(x)"),
             ("Size", "x.upper()"),
+            ("Size", "Size(x); self.db.execute('select ?', (x,))"),
+            ("Size", "self.x = {'size': x}", "self.x == self.answer"),
+            ("Size", "self.all.append((x, 1))", "('big', 1) in self.all"),
+            ("Size = Size.SMALL", "self.x = x", "self.x == self.stored"),
             ("Size", "return f'a {x} one'"),
             ("Size", "self.x = x", "self.x == 'big'"),
             ("Size", "self.x, self.done = x, True", "self.x == self.wanted()"),
@@ -143,7 +156,10 @@ class Plain(Case):
 
     def test_uses_as_the_type(self):
         for code in (
-            ("Size", "self.x = x"),
+            ("Size", "x == self.size"),
+            ("Size", "x is Size.BIG"),
+            ("Size", "x in (Size.BIG, Size.SMALL)"),
+            ("Size", "COSTS[x]", "0", "COSTS = {Size.BIG: 2}"),
             ("Size", "self.x = x", "self.x == Size.BIG"),
             ("Size", "self.x = x", "self.x == Size(self.answer)"),
             ("Size", "x = x.value; x == 'big'"),

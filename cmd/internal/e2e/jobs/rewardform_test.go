@@ -1,6 +1,9 @@
 package jobs
 
 import (
+	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -8,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
+	"focus/cmd/internal/run/rundir"
 	"focus/internal/slowtest"
 )
 
@@ -31,8 +35,8 @@ func TestAConstantRewardTriesTheOtherForm(t *testing.T) {
 	code, printed := playThinker(t, "run", 1, "python: {workers: 1}, tasks: "+tasks+", reward: ["+strings.Join(rewards, ", ")+"]")
 	require.Equal(t, cmd.ExitDone, code, printed)
 	for _, want := range []string{
-		`wants_text gave 0 .* gets messages, and so gives 0, 0 .* With a text it gives them 1, 1\. .*completions: list\[str\]`,
-		`wants_messages gave 0 .* gets a text, and so gives 0, 0 .* With messages it gives them 1, 1\. .*completion: list\[dict\]`,
+		`wants_text gave 0 .* gets messages, and so gives 0, 0 .* With a text it gives them 1, 1\. .*completion_form = "text"`,
+		`wants_messages gave 0 .* gets a text, and so gives 0, 0 .* With messages it gives them 1, 1\. .*completion_form = "messages"`,
 		`declared gave 0 .* it got the text`,
 		`raises gave 0 .* it got the text`,
 		`compares gave 2 .* it got the text`,
@@ -42,6 +46,29 @@ func TestAConstantRewardTriesTheOtherForm(t *testing.T) {
 	} {
 		assert.Regexp(t, want, printed)
 	}
+}
+
+func TestRewardsFollowThePresentRulesUnderReuse(t *testing.T) {
+	t.Parallel()
+	file := toolJob(t, postOffice)
+	reward := "reward=" + textFile(t, "score.py", `def score(completions: list[str]): return [c == "Done." for c in completions]`)
+	// begunAs returns a run with the rules of release 0.5.0 that was killed at its start.
+	begunAs := func(dir string) string {
+		about, err := rundir.Read(dir)
+		require.NoError(t, err)
+		about.Rules = rundir.RulesOfDeclarations - 1
+		text, err := json.Marshal(about)
+		require.NoError(t, err)
+		killed := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
+		return killed
+	}
+	first, reusing := newDir(t), newDir(t)
+	ran(t, file, "--set", reward, "--out", first)
+	old := begunAs(first)
+	assert.Zero(t, ran(t, file, "--set", reward, "--out", old, "--resume").Reward)
+	assert.Equal(t, 1.0, ran(t, file, "--set", reward, "--out", reusing, "--reuse", old).Reward)
+	assert.Equal(t, 1.0, ran(t, file, "--set", reward, "--out", begunAs(reusing), "--resume").Reward)
 }
 
 func TestTheStartListsTheTools(t *testing.T) {

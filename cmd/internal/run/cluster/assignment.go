@@ -28,8 +28,10 @@ type Assignment struct {
 	// NoValue says that the owner has left out the value model, as an evaluation does.
 	NoValue bool
 	// Rules and Trainer are those of the [job.Plan].
-	Rules   int
-	Trainer string
+	Rules int
+	// EarlierRewards is that of the [job.Plan].
+	EarlierRewards bool
+	Trainer        string
 	// WorkDir is the working directory of the owner.
 	WorkDir string
 }
@@ -37,6 +39,7 @@ type Assignment struct {
 func assignmentOf(l *job.Live, m python.Machine) (a Assignment, err error) {
 	p := l.Plan
 	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Rules: p.Rules, Trainer: p.Trainer}
+	a.EarlierRewards = p.EarlierRewards
 	a.Part, err = l.Part()
 	if err != nil {
 		return a, err
@@ -113,6 +116,7 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	p.Notice = at.Notice
 	p.Warnings.Forward(at.Warnings)
 	p.Rules = a.Rules
+	p.EarlierRewards = a.EarlierRewards
 	p.Trainer = a.Trainer
 	if a.NoValue {
 		p.Config.Value = config.Section{}

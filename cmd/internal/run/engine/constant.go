@@ -10,6 +10,7 @@ import (
 
 	"focus/env/reward"
 	"focus/internal/notice"
+	"focus/internal/private"
 	"focus/rollout"
 	"focus/search"
 )
@@ -35,7 +36,7 @@ type RewardValues struct {
 	Works bool
 	Value float64
 	Text  string
-	// OtherForm is the result of [reward.Reward].OtherForm.
+	// OtherForm is the result of [private.RewardFacts].OtherForm.
 	OtherForm string
 }
 
@@ -73,7 +74,7 @@ func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardVa
 			}
 			v.Text = p.Input(s.scorer.samplesFor(p, []reward.Sample{sample})[0])
 		}
-		if r.constant && p.OtherForm != nil {
+		if r.constant && private.RewardOf(&p).OtherForm != nil {
 			v.OtherForm = s.tryOtherForm(p, first)
 		}
 		all = append(all, v)
@@ -93,7 +94,7 @@ func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), trialTime)
 	defer cancel()
-	return p.OtherForm(ctx, s.scorer.samplesFor(p, samples))
+	return private.RewardOf(&p).OtherForm(ctx, s.scorer.samplesFor(p, samples))
 }
 
 // valuesIn reads one part of the rewards in a tree, and returns the first few rollouts that have a value.

@@ -18,6 +18,7 @@ import (
 	"focus/env/python"
 	"focus/internal/blame"
 	"focus/internal/config"
+	"focus/internal/private"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
 	"focus/policy"
@@ -79,7 +80,8 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.python.Notice = p.notices()
 	l.python.SetNoText = true
-	l.python.BeforeDeclarations = p.Rules < rundir.RulesOfDeclarations
+	private.JobOf(l.python).EarlierRewards = p.EarlierRewards
+	private.JobOf(l.python).BeforeDeclarations = p.Rules < rundir.RulesOfDeclarations
 	l.python.Outages = p.Config.Outages
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()

@@ -41,6 +41,8 @@ type Plan struct {
 	PictureFolder string
 	// Rules is [rundir.Rules], or that of the release that began the run.
 	Rules int
+	// EarlierRewards is [rundir.File.EarlierRewards] of a run that is resumed or replayed.
+	EarlierRewards bool
 	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.
 	Source string
 	// Mode says where the tasks come from. Default: [Batch].

@@ -6,12 +6,10 @@ import (
 
 	"focus/cmd/internal/run/method"
 	"focus/internal/notice"
+	"focus/internal/private"
 	"focus/rollout"
 	"focus/search"
 )
-
-// rewardOfScript is the name under which the plug-in for TRL gives the reward functions of a script.
-const rewardOfScript = "reward_funcs"
 
 // fitSearchToRewards settles whether a search in Python gets rewards, if one of them may need its whole group.
 func (l *Live) fitSearchToRewards(from *Source) error {
@@ -25,8 +23,7 @@ func (l *Live) fitSearchToRewards(from *Source) error {
 			return nil
 		}
 		// Each function of a script takes a list, so there that is no sign of a comparison.
-		isOfScript := l.Plan.Trainer != "" && r.Name == rewardOfScript
-		if !isOfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
+		if !private.RewardOf(&r).OfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
 			return fmt.Errorf("it reads node.reward, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
 				"If it does not, give it the key `compares: false`; otherwise choose by node.value. "+
 				"If the search reads no reward, write `reads_rewards = False` beside it", r.Name)

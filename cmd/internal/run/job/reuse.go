@@ -177,6 +177,9 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 	} else if missing != nil {
 		text += ", so it starts without a server"
 	}
+	if l.Plan.Rules < rundir.Rules && !l.Plan.EarlierRewards {
+		text += ". Requests and environments keep the rules of the older release that began that run; reward functions follow the present rules"
+	}
 	_, err := fmt.Fprintf(notice, "reuse %s: %s\n", r.dir, text)
 	return err
 }

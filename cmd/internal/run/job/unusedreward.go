@@ -6,6 +6,7 @@ import (
 
 	"focus/cmd/internal/run/tally"
 	"focus/internal/notice"
+	"focus/internal/private"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -14,7 +15,7 @@ import (
 func (s *Source) dropsEnvReward() bool {
 	// If a reward looks for the answer, the 42 that a program returns is that answer, and no reward.
 	returnsAnswer := s.Plan.hasProgram() && !s.needs.Terminal
-	reads := func(r Reward) bool { return r.ReadsEnv || returnsAnswer && r.FindsAnswer }
+	reads := func(r Reward) bool { return private.RewardOf(&r).ReadsEnv || returnsAnswer && r.FindsAnswer }
 	return len(s.Rewards) > 0 && !slices.ContainsFunc(s.Rewards, reads)
 }
 

@@ -3,6 +3,7 @@ package method
 import (
 	"fmt"
 
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -15,7 +16,7 @@ const (
 // checkSize refuses a conversation that is far too long for the model, before the tokenizer spends much memory on it.
 // Only growth counts. A huge observation can be the model's doing, and its rollout must still be scored.
 func (v *visit) checkSize(items []item) error {
-	if v.job.Python.BeforeDeclarations {
+	if private.JobOf(v.job.Python).BeforeDeclarations {
 		return nil // such a rollout has ended with a full context, and a resumed run keeps its rules
 	}
 	size := 0

@@ -83,6 +83,10 @@ type File struct {
 	Teachers map[string]Teacher `json:"teachers,omitempty"`
 }
 
+// EarlierRewards reports whether the run calls reward functions as before [RulesOfDeclarations]. A run that takes
+// only the replies of an older one does not, because a new reward is the usual reason to reuse them.
+func (f File) EarlierRewards() bool { return f.Rules < RulesOfDeclarations && !f.ReusedOnlyReplies }
+
 // Teacher describes a teacher. Its answers are logged under Name.
 type Teacher struct {
 	Name    string                `json:"name"`
