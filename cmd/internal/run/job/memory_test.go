@@ -39,7 +39,7 @@ reward: tested
 mix: [{name: rests}, {name: always, tasks: {max_rest: 0, count: 1}}]
 policy: scripted
 run: {retries: -1}
-`, rowsFile(t, `{"id":"easy","prompt":"w"}`, `{"id":"hard","prompt":"x"}`, `{"id":"a","prompt":"y"}`, `{"id":"b","prompt":"z"}`))
+`, fileOfTasks(t, `{"id":"easy","prompt":"w"}`, `{"id":"hard","prompt":"x"}`, `{"id":"a","prompt":"y"}`, `{"id":"b","prompt":"z"}`))
 		// play is killed at a request, and has an outage at a call of the reward.
 		play := func(dir string, concurrency int, kill, outage int64) (Summary, error) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -98,7 +98,7 @@ tasks: {path: %q, epochs: 20, max_rest: 8}
 reward: tested
 policy: scripted
 run: {retries: -1, concurrency: 64, give_up_after: 8}
-`, rowsFile(t, `{"id":"bad","prompt":"w"}`, `{"id":"easy","prompt":"x"}`))
+`, fileOfTasks(t, `{"id":"bad","prompt":"w"}`, `{"id":"easy","prompt":"x"}`))
 		play := func(breaks func(rollout.Task) bool) (Summary, error) {
 			r := withReward(answering, func(ctx context.Context, s []reward.Sample) []reward.Score {
 				out := byDifficulty(ctx, s)

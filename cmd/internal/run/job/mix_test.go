@@ -17,7 +17,7 @@ import (
 	"focus/rollout"
 )
 
-func rowsFile(t *testing.T, rows ...string) string {
+func fileOfTasks(t *testing.T, rows ...string) string {
 	path := filepath.Join(t.TempDir(), "tasks.jsonl")
 	require.NoError(t, os.WriteFile(path, []byte(strings.Join(rows, "\n")), 0o600))
 	return path
@@ -33,7 +33,7 @@ mix:
   - {name: short, weight: 1, agent: {max_tokens: 1}, reward: {kind: tested, weight: 10}}
 policy: scripted
 search: {kind: group, size: 2}
-`, rowsFile(t, `{"prompt":"x"}`, `{"prompt":"y"}`, `{"prompt":"z"}`))
+`, fileOfTasks(t, `{"prompt":"x"}`, `{"prompt":"y"}`, `{"prompt":"z"}`))
 	score := new(calls).length
 	want, whole, err := run(t, opened(t, withReward(answering, score), text))
 	require.NoError(t, err)
@@ -108,7 +108,7 @@ func TestLateBadRowStopsTheJobOrIsSkipped(t *testing.T) {
 	for i := range firstRows {
 		rows = append(rows, fmt.Sprintf(`{"id":"%d","prompt":"%s"}`, i, strings.Repeat("x", 1+200*min(i, 1))))
 	}
-	path := rowsFile(t, append(rows, `{"id":"empty","prompt":[]}`, `{"id":"last","prompt":"y"}`)...)
+	path := fileOfTasks(t, append(rows, `{"id":"empty","prompt":[]}`, `{"id":"last","prompt":"y"}`)...)
 	r, dir := withReward(answering, new(calls).length), t.TempDir()
 	text := fmt.Sprintf("tasks: {path: %q, max_prompt_tokens: 100}\nreward: tested\npolicy: scripted\nsearch: {kind: group, size: 2}", path)
 	sum, err := opened(t, r, text).Run(t.Context(), Options{Out: dir})
