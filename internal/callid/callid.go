@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/parser"
 	"focus/rollout"
 )
 
@@ -51,22 +50,22 @@ func (c *Counter) Skip(calls []rollout.ToolCall) {
 }
 
 // Number gives the calls of a reply unused ids, in its message and in its action.
-func (c *Counter) Number(reply *parser.Parsed) {
-	action, ok := reply.Action.(rollout.Calls)
+func (c *Counter) Number(message *rollout.Message, taken *rollout.Action) {
+	action, ok := (*taken).(rollout.Calls)
 	// A user's parser can run other calls than it shows. Then only it knows which belong together.
-	if !ok || !slices.EqualFunc(action.Calls, reply.Message.ToolCalls, func(a, b rollout.ToolCall) bool { return a.ID == b.ID }) {
+	if !ok || !slices.EqualFunc(action.Calls, message.ToolCalls, func(a, b rollout.ToolCall) bool { return a.ID == b.ID }) {
 		return
 	}
 	action.Calls = slices.Clone(action.Calls)
-	reply.Message.ToolCalls = slices.Clone(reply.Message.ToolCalls)
+	message.ToolCalls = slices.Clone(message.ToolCalls)
 	for i := range action.Calls {
 		if n, ok := numberOf(action.Calls[i].ID); ok && n < min(c.next, parserNumbers) {
 			action.Calls[i].ID = prefix + strconv.Itoa(c.next)
-			reply.Message.ToolCalls[i].ID = action.Calls[i].ID
+			message.ToolCalls[i].ID = action.Calls[i].ID
 		}
 		c.Skip(action.Calls[i : i+1])
 	}
-	reply.Action = action
+	*taken = action
 }
 
 func numberOf(id string) (int, bool) {

@@ -32,7 +32,7 @@ func TestNumber(t *testing.T) {
 		s.Given = []*rollout.Turn{{Reply: new(calling(c.given))}}
 		s = s.WithTurn(&rollout.Turn{Reply: new(calling(c.folded))}).Rewritten([]rollout.Message{calling(c.shown)})
 		reply := parser.Parsed{Message: calling(c.reply), Action: rollout.Calls{Calls: calling(c.reply).ToolCalls}}
-		After(&s).Number(&reply)
+		After(&s).Number(&reply.Message, &reply.Action)
 		assert.Equal(t, calling(c.want), reply.Message, name)
 		assert.Equal(t, rollout.Calls{Calls: calling(c.want).ToolCalls}, reply.Action, name)
 	}

@@ -119,5 +119,5 @@ func (m *Model) numberCalls(t *turn) {
 			ids.Skip(earlier.Message.ToolCalls)
 		}
 	}
-	ids.Number(&t.Parsed)
+	ids.Number(&t.Message, &t.Action)
 }
