@@ -117,7 +117,7 @@ class WithTools(Environment):
         except TypeError as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
         try:
-            if self.typed[name].converters:
+            if self.typed[name].converters or self.typed[name].fields:
                 arguments = await call.run(self.typed[name].convert, arguments)
             result, named = split_mistake(await call.run(method, **arguments))
             answer = {**tool_result(name, result), **named}

@@ -35,8 +35,10 @@ def role_of_step(kind: type) -> tuple[str, str]:
         return GAME, ""
     if hinted == TOOL or not takes_one_text(step):
         return TOOL, ""
-    # A tool such as step(response) has the signature of a game, and must stay a tool.
-    if hinted == GAME and not returns_one_value(step) and not Rules.before_declarations:
+    # A tool such as step(direction) takes one text too, so only the name from focus's own interface counts. If that
+    # method returns no step of a game, its first call fails with a message.
+    names_reply = "reply" in Signature.of(step).names and "Args:" not in (step.__doc__ or "")
+    if (hinted == GAME or names_reply) and not returns_one_value(step) and not Rules.before_declarations:
         return GAME, ""
     return TOOL, (
         f"focus takes {name} for a tool, because it cannot see that it returns a text, a reward and whether the game "

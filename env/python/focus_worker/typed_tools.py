@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+import inspect
 from collections.abc import Callable, Container
 from typing import Any
 
@@ -37,6 +38,7 @@ class TypedTool:
         self.typed = [parameter for parameter in hints if parameter not in hidden and classes_in(hints[parameter])]
         for parameter in self.typed:
             self.add(function, owner, parameter, hints[parameter])
+        self.fields = {} if Rules.before_declarations else fields_of(function)
 
     def add(self, function: Any, owner: type, name: str, hint: Any) -> None:
         from .json_uses import json_use  # most jobs have no such parameter
@@ -82,4 +84,18 @@ class TypedTool:
     def convert(self, arguments: dict[str, Any]) -> dict[str, Any]:
         """Returns the arguments with their types, or raises BadArgument. It runs the validators of the user."""
         typed = {name: convert(arguments[name]) for name, convert in self.converters.items() if name in arguments}
+        for name, field in self.fields.items():
+            if name in arguments:
+                continue
+            if field.is_required():
+                raise BadArgument(f"{name}: Field required")
+            typed[name] = field.get_default(call_default_factory=True)
         return {**arguments, **typed}
+
+
+def fields_of(function: Any) -> dict[str, Any]:
+    """Returns the defaults that are a `Field` of pydantic 2. A call that leaves one out would get that object."""
+    defaults = {name: one.default for name, one in inspect.signature(function).parameters.items()}
+    return {
+        name: one for name, one in defaults.items() if type(one).__name__ == "FieldInfo" and hasattr(one, "is_required")
+    }

@@ -3,8 +3,10 @@
 import json
 
 import numpy.random
+import pydantic
 import test_common_seed
 from focus_worker.adapters import BadArgument
+from focus_worker.typed_tools import TypedTool
 from test_typed_tools import ABOUT, BOOK, Case
 
 GUEST = """
@@ -45,6 +47,15 @@ class WithPydantic(Case):
         given = {"born": "2001-02-03"}
         self.assertEqual(convert(given), self.module.Guest.model_validate_json(json.dumps(given)))
         self.assertRaisesRegex(BadArgument, "^x.born: Field required$", convert, {})
+
+    def test_a_field_as_a_default(self):
+        def book(name: str = pydantic.Field(), bags: int = pydantic.Field(2)):
+            return name, bags
+
+        convert = TypedTool("book", book).convert
+        for given in ({"name": "A"}, {"name": "A", "bags": 1}):
+            self.assertEqual(book(**convert(given)), pydantic.validate_call(book)(**given))
+        self.assertRaisesRegex(BadArgument, "name", convert, {})
 
     def test_a_hint_that_pydantic_refuses(self):
         schema, convert = self.load("Odd", more="class Own: pass\n@dataclasses.dataclass\nclass Odd: own: Own")

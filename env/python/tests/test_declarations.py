@@ -171,7 +171,8 @@ class ChangedTest(Warned):
 
     def test_a_step_that_delegates(self):
         for head in (
-            "(self, reply) -> 'tuple[str, float, bool]'",
+            "(self, reply)",
+            "(self, to) -> 'tuple[str, float, bool]'",
             "(self, to) -> typing.NamedTuple('Move', [(n, int) for n in 'abc'])",
         ):
             source = game(f"def step{head}: return tuple(['', 2, True])")
