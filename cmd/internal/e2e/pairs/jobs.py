@@ -165,14 +165,14 @@ def tasks_keys(f: Features, source: str) -> Json:
 
 def agent_keys(f: Features, env: str, context: Managers) -> Json:
     """Each limit is set so that some rollouts reach it."""
+    usual_reply = (56 if env == "tools" else 16) + (0 if f["think"] == "none" else 19)
     keys: Json = {"max_steps": 12, "max_tokens": REPLY_TOKENS}
     if managers.segments_are_steps(context, env):
-        keys = {"max_steps": 24} if f["loops"] == "yes" else {"max_steps": 24, "max_reply_tokens": REPLY_TOKENS}
+        keys = {"max_steps": 24, "max_reply_tokens": usual_reply + 5}
     if f["stop"] == "yes" and env not in ("program", "agents"):
         keys["stop"] = ["</m>"]
     if f["loops"] == "yes":
         keys["max_repeated_tokens"] = model.LOOP_TOKENS
-    usual_reply = (56 if env == "tools" else 16) + (0 if f["think"] == "none" else 19)
     match f["limit"]:
         case "steps":
             keys["max_steps"] = 2 if env == "single" else 4

@@ -118,7 +118,7 @@ DAMAGES = [
     ("episode replies", episode("completion", lambda messages: messages[2:])),
     ("episode reply", message(0, content="other")),
     ("episode reasoning", message(0, reasoning_content="")),
-    ("episode calls", message(0, tool_calls=[{"function": {}}])),
+    ("episode calls", message(0, tool_calls=[{"id": "other", "function": {}}])),
     ("episode observations", message(1, content="other")),
     ("episode observations", episode("completion", lambda messages: [*messages, {"role": "user", "content": "notes"}])),
     ("episode text", episode("text", lambda text: text.partition("</think>")[2])),
