@@ -168,7 +168,8 @@ def agent_keys(f: Features, env: str, context: Managers) -> Json:
     usual_reply = (56 if env == "tools" else 16) + (0 if f["think"] == "none" else 19)
     keys: Json = {"max_steps": 12, "max_tokens": REPLY_TOKENS}
     if managers.segments_are_steps(context, env):
-        keys = {"max_steps": 24, "max_reply_tokens": usual_reply + 5}
+        spare = 5 if f["limit"] in ("response", "rollout") else 0  # so that those limits are reached too
+        keys = {"max_steps": 24, "max_reply_tokens": usual_reply + spare}
     if f["stop"] == "yes" and env not in ("program", "agents"):
         keys["stop"] = ["</m>"]
     if f["loops"] == "yes":
