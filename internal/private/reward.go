@@ -3,7 +3,7 @@ package private
 import "context"
 
 // Reward is what a reward of focus tells its job. reward.Reward embeds it, and [RewardOf] is the only way to it.
-type Reward[Sample any] struct{ facts RewardFacts[Sample] }
+type Reward[Sample any] struct{ facts RewardFacts[Sample] } //nolint:unused // RewardOf reaches it through a generic interface
 
 // RewardFacts are the values of a [Reward].
 type RewardFacts[Sample any] struct {
@@ -18,7 +18,7 @@ type RewardFacts[Sample any] struct {
 	OtherForm func(ctx context.Context, samples []Sample) string
 }
 
-func (r *Reward[Sample]) rewardFacts() *RewardFacts[Sample] { return &r.facts }
+func (r *Reward[Sample]) rewardFacts() *RewardFacts[Sample] { return &r.facts } //nolint:unused // as above
 
 // RewardOf returns the facts in a value that embeds a [Reward].
 func RewardOf[Sample any](reward interface{ rewardFacts() *RewardFacts[Sample] }) *RewardFacts[Sample] {
