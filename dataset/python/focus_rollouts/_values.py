@@ -28,7 +28,7 @@ class Column:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.for_all: set[str] = set()  # the changes that all code sees, as docs/reference/tasks.md states them
+        self.for_all: set[str] = set()  # the changes that all code sees, as the manual states them
         self.for_files: set[str] = set()  # the types that only objects get
         self.differs = False  # `split` has met such a type
 

@@ -365,6 +365,7 @@ class ReasoningGym(Environment):
     convention, tasks = "reasoning-gym", "own"
 
     def __init__(self, make: Any, options: Frame) -> None:
+        super().__init__(make, options)
         self.dataset = make(**options)
         self.count = len(self.dataset)
 
@@ -394,6 +395,7 @@ class Verifiers(Environment):
     convention, tasks, waits = "verifiers", "own", True
 
     def __init__(self, make: Any, options: Frame) -> None:
+        super().__init__(make, options)
         from verifiers.v1 import Env, Taskset, TasksetConfig
         from verifiers.v1.utils.generic import concrete_type
 

@@ -201,7 +201,7 @@ func TestRewindBranchesWhereTheRewardSays(t *testing.T) {
 	slowtest.Mark(t)
 	w := newWalker(t, "env: walk, reward: first, credit: drgrpo, search: {kind: rewind, size: 2, branches: 3}")
 	dir := newDir(t)
-	sum, err := w.run(t.Context(), dir)
+	sum, err := w.run(t.Context(), dir, "warnings.env-reward-unused=ignore")
 	require.NoError(t, err)
 	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
 	require.Equal(t, checkRewound(t, dir, 2, 1, 3, false), sum.Rewind.Branches)

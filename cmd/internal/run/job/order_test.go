@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -36,8 +37,9 @@ func forgetful(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) 
 	return clumsy(ctx, c)
 }
 
-// forgetfulJob returns a registry with a strategy, the forgetful server and a value model that does
-// not repeat itself either. If changes is set, nor does the environment. asked counts the scores and the values that were not in the log.
+// forgetfulJob returns a registry with a strategy, the forgetful server and a value model that gives
+// other values in each registry. If changes is set, the environment does not repeat itself.
+// asked counts the scores and the values that were not in the log.
 func forgetfulJob(s search.Strategy, changes bool, asked *atomic.Int64) *Registry {
 	hot := rollout.DefaultSampling()
 	hot.Temperature = 1.5
@@ -56,12 +58,14 @@ func forgetfulJob(s search.Strategy, changes bool, asked *atomic.Int64) *Registr
 	config.Register(&r.Policies, "scripted", "", func(Deps, none) (policy.Policy, error) {
 		return processed{scripted.New(forgetful), func() error { asked.Add(1); return nil }}, nil
 	})
+	weights := fmt.Sprint(chance.Float64())
 	config.Register(&r.Values, "stub", "", func(Deps, none) (ValueModel, error) {
 		return ValueModel{Values: func(_ context.Context, states []rollout.State) []*float64 {
 			asked.Add(1)
 			out := make([]*float64, len(states))
 			for i := range out {
-				if v := chance.Float64(); v > 0.1 {
+				seed := rollout.DeriveSeed(weights, string(states[i].Task.ID), fmt.Sprint(states[i].Messages.From(0)))
+				if v := float64(uint64(seed)%1000) / 1000; v > 0.1 {
 					out[i] = &v
 				}
 			}
@@ -115,15 +119,17 @@ func TestTreesThatDependOnTimeAreRepeated(t *testing.T) {
 
 func repeats(t *testing.T, s search.Strategy) {
 	var asked atomic.Int64
+	var latest *Registry
 	run := func(dir string) Summary {
-		l := resumed(t, forgetfulJob(s, false, &asked), job+"value: {kind: stub}\n", dir, append(lifeKeys, "tasks.count=3")...)
+		latest = forgetfulJob(s, false, &asked)
+		l := resumed(t, latest, job+"value: {kind: stub}\n", dir, append(lifeKeys, "tasks.count=3")...)
 		sum, err := l.Run(t.Context(), Options{Out: dir, Resume: true})
 		require.NoError(t, err)
 		return sum
 	}
 	whole := filepath.Join(t.TempDir(), "run")
 	want, trees := run(whole), groves(t, whole)
-	playedAgain(t, forgetfulJob(s, false, &asked), whole, want)
+	playedAgain(t, latest, whole, want) // reuse asks the value model again
 	name := filepath.Join(rundir.RepliesName, "000000.log")
 	log, err := os.ReadFile(filepath.Join(whole, name))
 	require.NoError(t, err)
