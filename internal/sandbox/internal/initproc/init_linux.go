@@ -93,6 +93,8 @@ func (ip *initProcess) setUp(s Setup, _ []byte) (defaults Defaults, _ []byte, er
 		return defaults, nil, err
 	}
 	dropInheritance()
+	// Commands can take all processes that their limit allows. The sandbox would end if this one then needed a thread.
+	ReserveThreads(6)
 	if err := errors.Join(protectSelf(), setRlimits(s)); err != nil {
 		return defaults, nil, err
 	}
