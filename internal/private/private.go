@@ -38,6 +38,8 @@ type Facts struct {
 	BeforeDeclarations bool
 	// EarlierRewards says the same of how it calls reward functions.
 	EarlierRewards bool
+	// NeverFused says that the embedded engine computes as before rundir.RulesOfFusedArithmetic.
+	NeverFused bool
 	// Modules has the texts of the modules that each file of a python.Host can import. The pointer keeps Facts comparable.
 	Modules *map[string]string
 }

@@ -13,30 +13,27 @@ var bundledShape = Config{
 }
 
 // randomModel returns a model with random weights whose logits are neither all equal nor extreme.
-func randomModel(c Config, seed uint64) *Model {
+func randomModel(c Config, seed uint64) *Model { return randomModelIn(0, c, seed) }
+
+func randomModelIn(f form, c Config, seed uint64) *Model {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	normal := func(n int, scale float32) []float32 {
-		v := make([]float32, n)
-		for i := range v {
-			v[i] = float32(rng.NormFloat64()) * scale
-		}
-		return v
-	}
+	c.multipliers = llamaMultipliers(c.HeadDim)
 	gains := func(n int) []float32 {
-		v := normal(n, 0.1)
+		v := normal(rng, n, 0.1)
 		for i := range v {
 			v[i]++
 		}
 		return v
 	}
 	q, kv := c.Heads*c.HeadDim, c.KVHeads*c.HeadDim
-	m := &Model{Config: c, embed: pack(normal(c.Vocab*c.Hidden, 0.3), c.Hidden), norm: gains(c.Hidden), rope: ropeTable(c)}
+	m := &Model{Config: c, embed: pack(f, normal(rng, c.Vocab*c.Hidden, 0.3), c.Hidden), norm: gains(c.Hidden), arithmetic: f & fused}
+	m.rope = m.ropeTable()
 	m.head = m.embed
 	for range c.Layers {
 		l := layer{
 			inNorm: gains(c.Hidden), postNorm: gains(c.Hidden),
-			qkv: pack(normal((q+2*kv)*c.Hidden, 0.1), c.Hidden), out: pack(normal(c.Hidden*q, 0.1), q),
-			gateUp: pack(normal(2*c.FF*c.Hidden, 0.1), c.Hidden), down: pack(normal(c.Hidden*c.FF, 0.1), c.FF),
+			qkv: pack(f, normal(rng, (q+2*kv)*c.Hidden, 0.1), c.Hidden), out: pack(f, normal(rng, c.Hidden*q, 0.1), q),
+			gateUp: pack(f, normal(rng, 2*c.FF*c.Hidden, 0.1), c.Hidden), down: pack(f, normal(rng, c.Hidden*c.FF, 0.1), c.FF),
 		}
 		if c.QKNorm {
 			l.qNorm, l.kNorm = gains(c.HeadDim), gains(c.HeadDim)
@@ -44,6 +41,14 @@ func randomModel(c Config, seed uint64) *Model {
 		m.layers = append(m.layers, l)
 	}
 	return m
+}
+
+func normal(rng *rand.Rand, n int, scale float32) []float32 {
+	v := make([]float32, n)
+	for i := range v {
+		v[i] = float32(rng.NormFloat64()) * scale
+	}
+	return v
 }
 
 func randomIDs(rng *rand.Rand, n, vocab int) []int32 {

@@ -36,7 +36,7 @@ func newCacheSize(m *Model, cacheBytes int, host hostlimit.View) *cacheSize {
 		return &cacheSize{bytes: cacheStep}
 	}
 	enough := cachedWindows * int64(m.Window/blockLen) * int64(m.blockBytes())
-	share := max(0, total-m.weightBytes()) / 4
+	share := max(0, total-m.weightBytes(m.embed.form)) / 4
 	most := min(max(cacheStep, enough), share)
 	return &cacheSize{host: host, bytes: min(cacheStep, most), most: most}
 }
@@ -64,11 +64,21 @@ func (s *cacheSize) lookAgain() {
 	s.wasShort = false
 }
 
-// weightBytes is the size of the model's matrices in memory.
-func (c *Config) weightBytes() int64 {
-	rows := c.Vocab + c.Layers*(2*(c.Heads+c.KVHeads)*c.HeadDim+3*c.FF)
+// layerWeights is the number of weights in the matrices of all layers.
+func (c *Config) layerWeights() int64 {
+	rows := 2*(c.Heads+c.KVHeads)*c.HeadDim + 3*c.FF
+	return int64(c.Layers) * int64(rows) * int64(c.Hidden)
+}
+
+// weightBytes is the size of the model's matrices in memory, if all have this form.
+func (c *Config) weightBytes(f form) int64 {
+	embedding := int64(c.Vocab) * int64(c.Hidden)
+	weights := c.layerWeights() + embedding
 	if !c.Tied {
-		rows += c.Vocab
+		weights += embedding
 	}
-	return 4 * int64(rows) * int64(c.Hidden)
+	if f&paired != 0 {
+		return 2 * weights
+	}
+	return 4 * weights
 }

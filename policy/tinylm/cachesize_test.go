@@ -36,7 +36,7 @@ func fakeHost(t *testing.T, meminfo string, limit, used int64) string {
 }
 
 func TestCacheSize(t *testing.T) {
-	weights := qwenShape.weightBytes()
+	weights := qwenShape.weightBytes(0)
 	short := qwenShape
 	short.Window = 64
 	for name, c := range map[string]struct {
@@ -78,12 +78,14 @@ func TestTheCacheStopsGrowingWhenOthersTakeTheMemory(t *testing.T) {
 }
 
 func TestWeightBytes(t *testing.T) {
-	m := randomModel(bundledShape, 1)
-	rows := len(m.embed.panels)
-	for _, l := range m.layers {
-		rows += len(l.qkv.panels) + len(l.out.panels) + len(l.gateUp.panels) + len(l.down.panels)
+	for f := range forms {
+		m := randomModelIn(f, bundledShape, 1)
+		rows := len(m.embed.panels)
+		for _, l := range m.layers {
+			rows += len(l.qkv.panels) + len(l.out.panels) + len(l.gateUp.panels) + len(l.down.panels)
+		}
+		require.EqualValues(t, 4*lanes*rows, m.weightBytes(f))
+		m.Tied = false
+		require.EqualValues(t, 4*lanes*(rows+len(m.head.panels)), m.weightBytes(f))
 	}
-	require.EqualValues(t, 4*lanes*rows, m.weightBytes())
-	m.Tied = false
-	require.EqualValues(t, 4*lanes*(rows+len(m.head.panels)), m.weightBytes())
 }

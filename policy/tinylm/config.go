@@ -1,6 +1,7 @@
 package tinylm
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,7 +11,7 @@ import (
 
 // Config is the shape of a checkpoint, read from its config.json and generation_config.json.
 type Config struct {
-	Arch     string  // "LlamaForCausalLM" or "Qwen3ForCausalLM"
+	Arch     string  // the class in transformers, such as "LlamaForCausalLM"
 	Hidden   int     // width of the residual stream
 	Layers   int     // decoder layers
 	Heads    int     // query heads
@@ -25,6 +26,9 @@ type Config struct {
 	QKNorm   bool    // RMS norm on each query and key head (Qwen3)
 	EOS      []int32 // ids that end a turn, from generation_config.json if it has them, otherwise from config.json
 	TypeName string  // model_type, for error messages
+
+	scaling     ropeScaling
+	multipliers multipliers
 }
 
 // hfConfig has the keys of config.json that change the computation. A pointer is nil when the key is missing.
@@ -52,6 +56,11 @@ type hfConfig struct {
 	Tied              *bool           `json:"tie_word_embeddings"`
 	QuantizationModel json.RawMessage `json:"quantization_config"`
 	EOS               idList          `json:"eos_token_id"`
+
+	// Granite 4 has these.
+	SharedFF  int    `json:"shared_intermediate_size"`
+	Experts   *int   `json:"num_local_experts"`
+	Positions string `json:"position_embedding_type"`
 }
 
 // idList reads an id, a list of ids, or null.
@@ -125,11 +134,15 @@ func parseConfig(raw []byte) (Config, error) {
 		c.Arch = h.Architectures[0]
 	}
 	switch c.Arch {
-	case "LlamaForCausalLM":
+	case "LlamaForCausalLM", granite3:
+	case granite4:
+		c.FF = cmp.Or(h.SharedFF, 1024) // transformers' default
+		problems = append(problems, checkDense(&h))
 	case "Qwen3ForCausalLM":
 		c.QKNorm, c.HeadDim = true, 128 // transformers' default for this family
 	default:
-		refuse(true, "architectures: %v is not supported, only LlamaForCausalLM and Qwen3ForCausalLM", h.Architectures)
+		// The other keys of an unknown family have unknown meanings.
+		return Config{}, fmt.Errorf("architectures: %q is not supported, only Llama, Qwen3 and dense Granite", h.Architectures)
 	}
 	if h.KVHeads != nil {
 		c.KVHeads = *h.KVHeads
@@ -141,12 +154,7 @@ func parseConfig(raw []byte) (Config, error) {
 		c.Tied = *h.Tied
 	}
 	refuse(!(c.NormEps > 0), "rms_norm_eps: %v must be above 0", c.NormEps)
-	theta, err := ropeTheta(h)
-	refuse(err != nil, "%w", err)
-	refuse(err == nil && h.Theta != nil && !(theta > 0), "rope_theta: %v must be above 0", theta)
-	if theta > 0 {
-		c.Theta = theta
-	}
+	problems = append(problems, c.readRope(&h))
 	for _, n := range []struct {
 		key string
 		val int
@@ -168,49 +176,16 @@ func parseConfig(raw []byte) (Config, error) {
 	refuse(h.AttentionBias, "attention_bias: true is not supported")
 	refuse(h.MLPBias, "mlp_bias: true is not supported")
 	refuse(h.UseSlidingWindow, "use_sliding_window: true is not supported")
-	refuse(slices.ContainsFunc(h.LayerTypes, func(t string) bool { return t != "full_attention" }),
-		"layer_types: %v is not supported, only full_attention", h.LayerTypes)
+	for _, kind := range slices.Compact(slices.Sorted(slices.Values(h.LayerTypes))) {
+		refuse(kind != "full_attention" && kind != "attention", "layer_types: %q is not supported, only full attention", kind)
+	}
 	refuse(h.PartialRotary != nil && *h.PartialRotary != 1, "partial_rotary_factor: only 1 is supported")
 	refuse(len(h.QuantizationModel) > 0 && string(h.QuantizationModel) != "null", "quantization_config: quantised weights are not supported")
+	c.multipliers = llamaMultipliers(c.HeadDim)
+	if c.Arch == granite3 || c.Arch == granite4 {
+		var err error
+		c.multipliers, err = readMultipliers(raw)
+		problems = append(problems, err)
+	}
 	return c, errors.Join(problems...)
-}
-
-// ropeTheta reads the RoPE base from the old or the new keys. It refuses every kind of position scaling.
-func ropeTheta(h hfConfig) (float64, error) {
-	var theta float64
-	if h.Theta != nil {
-		theta = *h.Theta
-	}
-	for _, form := range []struct {
-		key string
-		raw json.RawMessage
-	}{{"rope_scaling", h.RopeScaling}, {"rope_parameters", h.RopeParameters}} {
-		if len(form.raw) == 0 || string(form.raw) == "null" {
-			continue
-		}
-		var p struct {
-			Type    string   `json:"rope_type"`
-			Old     string   `json:"type"`
-			Theta   *float64 `json:"rope_theta"`
-			Partial *float64 `json:"partial_rotary_factor"`
-		}
-		if err := json.Unmarshal(form.raw, &p); err != nil {
-			return 0, fmt.Errorf("%s: %w", form.key, err)
-		}
-		for _, t := range []string{p.Type, p.Old} {
-			if t != "" && t != "default" {
-				return 0, fmt.Errorf("%s: type %q is not supported, only default", form.key, t)
-			}
-		}
-		if p.Partial != nil && *p.Partial != 1 {
-			return 0, fmt.Errorf("%s.partial_rotary_factor: only 1 is supported", form.key)
-		}
-		if p.Theta != nil {
-			theta = *p.Theta
-		}
-	}
-	if theta < 0 {
-		return 0, fmt.Errorf("rope_theta: %g must be positive", theta)
-	}
-	return theta, nil
 }

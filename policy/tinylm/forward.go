@@ -42,12 +42,13 @@ func (m *Model) forward(s *scratch, spans []span) {
 			sp.seq.n++
 		}
 	}
-	width := padded(m.Hidden)
+	width := stride(m.Hidden)
 	x, h := grow(&s.x, len(s.rows)*width), grow(&s.h, len(s.rows)*width)
 	at := x
 	for _, sp := range spans {
 		for _, id := range sp.ids {
 			m.embed.row(at, int(id))
+			multiply(at[:m.Hidden], m.multipliers.Embedding)
 			at = at[width:]
 		}
 	}
@@ -65,15 +66,17 @@ func (r row) hidden(n int) []float32 {
 	return r.seq.blocks[r.pos/blockLen].hidden[r.pos%blockLen*n:][:n]
 }
 
-// predict returns the logits of computed positions. Rows of the result are padded(Vocab) apart. The result is valid
+// predict returns the logits of computed positions. Rows of the result are stride(Vocab) apart. The result is valid
 // until the next call with the same scratch.
 func (m *Model) predict(s *scratch, rows []row) []float32 {
-	h := grow(&s.h, len(rows)*m.Hidden)
+	h := grow(&s.h, len(rows)*stride(m.Hidden))
 	for i, r := range rows {
-		rmsNorm(h[i*m.Hidden:], r.hidden(m.Hidden), m.norm, m.NormEps)
+		normed := h[i*stride(m.Hidden):][:m.Hidden]
+		rmsNorm(normed, r.hidden(m.Hidden), m.norm, m.NormEps)
+		multiply(normed, 1/m.multipliers.Logits)
 	}
-	logits := grow(&s.logits, len(rows)*padded(m.Vocab))
-	m.head.times(logits, h, m.Hidden, len(rows))
+	logits := grow(&s.logits, len(rows)*stride(m.Vocab))
+	m.head.times(logits, h, len(rows))
 	return logits
 }
 
@@ -82,9 +85,9 @@ func (m *Model) attention(s *scratch, li int, x, h []float32) {
 	l, n := &m.layers[li], len(s.rows)
 	q, kv := m.Heads*m.HeadDim, m.KVHeads*m.HeadDim
 	m.normRows(h, x, l.inNorm)
-	width := padded(q + 2*kv)
+	width := stride(q + 2*kv)
 	qkv := grow(&s.qkv, n*width)
-	l.qkv.times(qkv, h, padded(m.Hidden), n)
+	l.qkv.times(qkv, h, n)
 	for i, r := range s.rows {
 		vec := qkv[i*width:]
 		m.rotate(vec[:q], l.qNorm, r.pos)
@@ -92,22 +95,22 @@ func (m *Model) attention(s *scratch, li int, x, h []float32) {
 		m.store(r, li, vec[q:q+kv], vec[q+kv:])
 	}
 	// Store all keys first, because later positions of a span read those of earlier ones.
-	att := grow(&s.att, n*q)
+	att := grow(&s.att, n*stride(q))
 	for i := 0; i < n; {
 		r, end := s.rows[i], i+1
 		for end < n && s.rows[end].seq == r.seq && s.rows[end].pos/blockLen == r.pos/blockLen {
 			end++
 		}
-		m.attend(s, li, s.rows[i:end], att[i*q:], qkv[i*width:], width)
+		m.attend(s, li, s.rows[i:end], att[i*stride(q):], qkv[i*width:], width)
 		i = end
 	}
-	l.out.times(h, att, q, n)
-	add(x, h)
+	l.out.times(h, att, n)
+	m.addResidual(x, h)
 }
 
-// normRows sets each row of h to the norm of the same row of x. Rows are padded(Hidden) long.
+// normRows sets each row of h to the norm of the same row of x. Rows are stride(Hidden) long.
 func (m *Model) normRows(h, x, gain []float32) {
-	for at := 0; at < len(x); at += padded(m.Hidden) {
+	for at := 0; at < len(x); at += stride(m.Hidden) {
 		rmsNorm(h[at:], x[at:], gain, m.NormEps)
 	}
 }
@@ -149,7 +152,6 @@ func (m *Model) store(r row, li int, k, v []float32) {
 // block and go through the blocks before it together. Their queries begin the rows of qkv, which are width apart.
 func (m *Model) attend(s *scratch, li int, rows []row, out, qkv []float32, width int) {
 	group, dim, first := m.Heads/m.KVHeads, m.HeadDim, rows[0].pos
-	scale := float32(1 / math.Sqrt(float64(dim)))
 	n, wide, long := len(rows)*group, padded(dim), padded(first+1)
 	q, scores, mix := grow(&s.q, n*dim), grow(&s.scores, n*long), grow(&s.mix, n*wide)
 	sums := grow(&s.sums, n)
@@ -162,27 +164,35 @@ func (m *Model) attend(s *scratch, li int, rows []row, out, qkv []float32, width
 		}
 		clear(scores)
 		for i, b := range blocks {
-			tile(scores[i*blockLen:], long, b.k[head*dim:(head+1)*dim], q, dim, n)
+			next := blocks[0].v[head*wide:]
+			if i < last {
+				next = blocks[i+1].k[head*dim:]
+			}
+			m.arithmetic.tile(scores[i*blockLen:], long, b.k[head*dim:][:dim], next, q, dim, n)
 		}
 		for t := range n {
 			sc := scores[t*long : (t+1)*long]
 			for i := first + t/group + 1; i < long; i++ {
 				sc[i] = float32(math.Inf(-1)) // a later position, or none yet
 			}
-			sums[t] = softmax(sc, scale)
+			sums[t] = softmax(sc, m.multipliers.Attention)
 		}
 		clear(mix)
-		for d := 0; d < wide; d += lanes {
-			for i, b := range blocks[:last] {
-				tile(mix[d:], wide, b.v[head*wide+d:][:blockLen], scores[i*blockLen:], long, n)
+		for i, b := range blocks[:last] {
+			values, next := b.v[head*wide:], blocks[i+1].v[head*wide:]
+			for d := 0; d < wide; d += lanes {
+				m.arithmetic.tile(mix[d:], wide, values[d:][:blockLen], next[d:], scores[i*blockLen:], long, n)
 			}
-			for i, r := range rows {
-				t := i * group
-				tile(mix[t*wide+d:], wide, blocks[last].v[head*wide+d:][:r.pos%blockLen+1], scores[t*long+last*blockLen:], long, group)
+		}
+		for i, r := range rows {
+			t := i * group
+			for d := 0; d < wide; d += lanes {
+				values := blocks[last].v[head*wide+d:][:r.pos%blockLen+1]
+				m.arithmetic.tile(mix[t*wide+d:], wide, values, values, scores[t*long+last*blockLen:], long, group)
 			}
 		}
 		for t := range n {
-			to := out[t/group*m.Heads*dim+at+t%group*dim:][:dim]
+			to := out[t/group*stride(m.Heads*dim)+at+t%group*dim:][:dim]
 			for i, v := range mix[t*wide:][:dim] {
 				to[i] = v / sums[t]
 			}
@@ -194,20 +204,27 @@ func (m *Model) attend(s *scratch, li int, rows []row, out, qkv []float32, width
 func (m *Model) mlp(s *scratch, l *layer, x, h []float32) {
 	n := len(s.rows)
 	m.normRows(h, x, l.postNorm)
-	width := padded(2 * m.FF)
+	width := stride(2 * m.FF)
 	ff := grow(&s.ff, n*width)
-	l.gateUp.times(ff, h, padded(m.Hidden), n)
-	act := grow(&s.act, n*m.FF)
+	l.gateUp.times(ff, h, n)
+	act := grow(&s.act, n*stride(m.FF))
 	for i := range n {
-		gate(act[i*m.FF:(i+1)*m.FF], ff[i*width:], ff[i*width+m.FF:])
+		gate(act[i*stride(m.FF):][:m.FF], ff[i*width:], ff[i*width+m.FF:])
 	}
-	l.down.times(h, act, m.FF, n)
-	add(x, h)
+	l.down.times(h, act, n)
+	m.addResidual(x, h)
 }
 
-func add(x, y []float32) {
-	y = y[:len(x)]
+func (m *Model) addResidual(x, h []float32) {
+	by := m.multipliers.Residual
+	h = h[:len(x)]
 	for i := range x {
-		x[i] += y[i]
+		x[i] += float32(h[i] * by)
+	}
+}
+
+func multiply(x []float32, by float32) {
+	for i := range x {
+		x[i] *= by
 	}
 }

@@ -45,7 +45,7 @@ func (m *Model) logits(ids []int32) [][]float32 {
 	flat := m.predict(&s, rows)
 	out := make([][]float32, len(ids))
 	for i := range out {
-		out[i] = flat[i*padded(m.Vocab):][:m.Vocab]
+		out[i] = flat[i*stride(m.Vocab):][:m.Vocab]
 	}
 	return out
 }

@@ -4,34 +4,24 @@ package tinylm
 
 import "golang.org/x/sys/cpu"
 
-const vectorTile = true // every amd64 processor has SSE2
-
 // vectorExp says whether softmaxVector and gateVector can run here.
 var vectorExp = cpu.X86.HasAVX2
 
-// wideTile says whether one register holds all lanes of a panel.
-var wideTile = cpu.X86.HasAVX512F
-
-// tileVector is tilePlain. Strides are in elements; n and tokens are at least 1.
-func tileVector(y, w, x *float32, ys, xs, n, tokens int) {
-	switch {
-	case !vectorExp:
-		tileSSE2(y, w, x, ys, xs, n, tokens)
-	case wideTile:
-		tileAVX512(y, w, x, ys, xs, n, tokens)
-	default:
-		tileAVX2(y, w, x, ys, xs, n, tokens)
+// instructionSets returns those that this processor has, the fastest first.
+func instructionSets() []instructionSet {
+	all := []instructionSet{
+		{"AVX-512", lanes, [forms]kernel{tileAVX512, tileAVX512Paired, tileAVX512Fused, tileAVX512FusedPaired}},
+		{"AVX2", lanes / 2, [forms]kernel{tileAVX2, tileAVX2Paired, tileAVX2Fused, tileAVX2FusedPaired}},
+		{"SSE2", lanes / 2, [forms]kernel{tileSSE2, tileSSE2Paired}},
 	}
+	switch {
+	case !cpu.X86.HasAVX2 || !cpu.X86.HasFMA:
+		return all[2:]
+	case !cpu.X86.HasAVX512F || !cpu.X86.HasAVX512DQ:
+		return all[1:]
+	}
+	return all
 }
-
-//go:noescape
-func tileAVX512(y, w, x *float32, ys, xs, n, tokens int)
-
-//go:noescape
-func tileAVX2(y, w, x *float32, ys, xs, n, tokens int)
-
-//go:noescape
-func tileSSE2(y, w, x *float32, ys, xs, n, tokens int)
 
 // softmaxVector is softmaxPlain. n is a multiple of 8 and at least 8.
 //

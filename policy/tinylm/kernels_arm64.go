@@ -2,9 +2,7 @@
 
 package tinylm
 
-const vectorTile = true // every arm64 processor has NEON
-
-// tileVector is tilePlain. Strides are in elements; n and tokens are at least 1.
-//
-//go:noescape
-func tileVector(y, w, x *float32, ys, xs, n, tokens int)
+// instructionSets returns those that this processor has, the fastest first.
+func instructionSets() []instructionSet {
+	return []instructionSet{{"NEON", lanes / 2, [forms]kernel{tileNEON, tileNEONPaired, tileNEONFused, tileNEONFusedPaired}}}
+}

@@ -2,6 +2,4 @@
 
 package tinylm
 
-const vectorTile = false
-
-func tileVector(y, w, x *float32, ys, xs, n, tokens int) {}
+func instructionSets() []instructionSet { return []instructionSet{{name: "Go"}} }

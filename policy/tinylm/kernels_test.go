@@ -46,77 +46,11 @@ func floats(t *rapid.T, label string, n int) []float32 {
 func requireSameBits(t *rapid.T, want, got []float32) {
 	require.Len(t, got, len(want))
 	for i := range want {
-		if want[i] != want[i] && got[i] != got[i] {
+		if want[i] != want[i] && got[i] != got[i] || math.Float32bits(want[i]) == math.Float32bits(got[i]) {
 			continue
 		}
 		require.Equal(t, math.Float32bits(want[i]), math.Float32bits(got[i]), "element %d: want %g, got %g", i, want[i], got[i])
 	}
-}
-
-// sums is what tile adds for one token and one lane.
-func sums(w panel, lane int, x []float32) (total float32) {
-	for first := 0; first < len(w); first += partial {
-		var sum float32
-		for k := first; k < min(len(w), first+partial); k++ {
-			sum += float32(w[k][lane] * x[k])
-		}
-		total += sum
-	}
-	return total
-}
-
-// TestTile compares the assembly and the Go version of tile with the sums in its comment, bit for bit.
-func TestTile(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		n, tokens := rapid.IntRange(0, 100).Draw(t, "n"), rapid.IntRange(0, 11).Draw(t, "tokens")
-		ys, xs := lanes+rapid.IntRange(0, 20).Draw(t, "ys"), n+rapid.IntRange(0, 5).Draw(t, "xs")
-		y, x := floats(t, "y", tokens*ys), floats(t, "x", tokens*xs)
-		w := pack(floats(t, "w", n*lanes), max(1, n)).panels
-		for i := range y {
-			if y[i] == 0 {
-				y[i] = 0 // and not -0
-			}
-		}
-		want := slices.Clone(y)
-		for i := range want {
-			if lane := i % ys; lane < lanes {
-				for first := 0; first < n; first += partial {
-					last := min(n, first+partial)
-					want[i] += sums(w[first:last], lane, x[i/ys*xs+first:])
-				}
-			}
-		}
-		plain := slices.Clone(y)
-		tilePlain(plain, ys, w, x, xs, tokens)
-		requireSameBits(t, want, plain)
-		tile(y, ys, w, x, xs, tokens)
-		requireSameBits(t, want, y)
-	})
-}
-
-func TestTileChecksBounds(t *testing.T) {
-	y, w, x := make([]float32, 2*lanes), make(panel, 3), make([]float32, 6)
-	tile(y, lanes, w, x, 3, 2)
-	require.Panics(t, func() { tile(y[1:], lanes, w, x, 3, 2) })
-	require.Panics(t, func() { tile(y, lanes, w, x[1:], 3, 2) })
-}
-
-func TestMatrix(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		rows, n, tokens := rapid.IntRange(1, 50).Draw(t, "rows"), rapid.IntRange(1, 70).Draw(t, "n"), rapid.IntRange(1, 6).Draw(t, "tokens")
-		w, x := floats(t, "w", rows*n), floats(t, "x", tokens*n)
-		m := pack(w, n)
-		back := make([]float32, n)
-		y := make([]float32, tokens*padded(rows))
-		m.times(y, x, n, tokens)
-		for r := range rows {
-			m.row(back, r)
-			requireSameBits(t, w[r*n:(r+1)*n], back)
-			for tok := range tokens {
-				requireSameBits(t, []float32{sums(m.panels[r/lanes*n:][:n], r%lanes, x[tok*n:])}, y[tok*padded(rows)+r:][:1])
-			}
-		}
-	})
 }
 
 func TestSoftmaxAndGateAreTheSameInAssembly(t *testing.T) {
@@ -140,8 +74,9 @@ func TestSoftmaxAndGateAreTheSameInAssembly(t *testing.T) {
 // TestForwardDoesNotDependOnChunks compares the logits of one pass with those of random chunks that are computed
 // together with other sequences.
 func TestForwardDoesNotDependOnChunks(t *testing.T) {
-	m := randomModel(smallShape, 9)
+	models := []*Model{randomModel(smallShape, 9), randomModelIn(fused|paired, smallShape, 9)}
 	rapid.Check(t, func(t *rapid.T) {
+		m := models[rapid.IntRange(0, 1).Draw(t, "model")]
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
 		ids := randomIDs(rng, rapid.IntRange(1, 50).Draw(t, "length"), m.Vocab)
 		want := m.logits(ids)
@@ -156,7 +91,7 @@ func TestForwardDoesNotDependOnChunks(t *testing.T) {
 				{seq: &after, ids: randomIDs(rng, 1+rng.IntN(5), m.Vocab)},
 			})
 			at += n
-			got := m.predict(&s, []row{{&before, 0}, {&cut, at - 1}})[padded(m.Vocab):]
+			got := m.predict(&s, []row{{&before, 0}, {&cut, at - 1}})[stride(m.Vocab):]
 			require.Equal(t, want[at-1], got[:m.Vocab])
 		}
 	})

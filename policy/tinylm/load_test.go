@@ -1,8 +1,10 @@
 package tinylm
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"io"
 	"math"
 	"os"
 	"strings"
@@ -114,18 +116,24 @@ func FuzzOpenTensors(f *testing.F) {
 	f.Add(file(`{"a":{"dtype":"BF16","shape":[2,1],"data_offsets":[0,4]},"__metadata__":{"format":"pt"}}`, make([]byte, 4)))
 	f.Add(file(`{"a":{"dtype":"I8","shape":[],"data_offsets":[0,4]}}`, make([]byte, 4)))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		open, err := openTensors(raw)
+		tensors, err := readHeader(io.NewSectionReader(bytes.NewReader(raw), 0, int64(len(raw))))
 		if err != nil {
 			require.ErrorIs(t, err, ErrSafetensors)
 			return
 		}
-		for name, info := range open.header {
-			values, err := open.float32s(name, info.Shape...)
-			if err != nil {
-				require.ErrorIs(t, err, ErrSafetensors)
+		for name, info := range tensors {
+			r := reader{tensors: tensors}
+			if r.find(name, info.Shape...); r.err != nil {
+				require.ErrorIs(t, r.err, ErrSafetensors)
 				continue
 			}
-			require.EqualValues(t, info.Offsets[1]-info.Offsets[0], info.width()*uint64(len(values)))
+			n := 1
+			for _, size := range info.Shape {
+				n *= size
+			}
+			info.decode(make([]float32, n), r.raw(info, 0, n))
+			require.NoError(t, r.err)
+			require.Len(t, r.buffer, int(info.Offsets[1]-info.Offsets[0]))
 		}
 	})
 }

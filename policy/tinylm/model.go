@@ -1,11 +1,11 @@
 package tinylm
 
 import (
-	"crypto/sha256"
+	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 )
 
 // Model is a checkpoint in memory. It is read-only, so several engines can share it.
@@ -16,8 +16,9 @@ type Model struct {
 	head   matrix    // vocab × hidden; the same as embed when tied
 	norm   []float32 // [hidden]
 	layers []layer
-	rope   []float32         // [window][headDim/2] pairs cos, sin
-	sum    [sha256.Size]byte // of model.safetensors
+	rope   []float32 // [window][headDim/2] pairs cos, sin
+
+	arithmetic form // fused or 0
 }
 
 // layer is one decoder layer. Matrices with the same input are stacked into one, so that the input is read once.
@@ -39,100 +40,89 @@ func Load(dir string) (*Model, error) {
 	return m, nil
 }
 
-// LoadFS reads config.json, model.safetensors and, if present, generation_config.json. It does not read the tokenizer
-// and the chat template.
-func LoadFS(dir fs.FS) (*Model, error) {
-	cfg, err := readConfig(dir)
-	if err != nil {
-		return nil, err
-	}
-	raw, err := fs.ReadFile(dir, "model.safetensors")
-	if err != nil {
-		return nil, fmt.Errorf("read model.safetensors: %w", err)
-	}
-	m, err := newModel(cfg, raw)
-	if err != nil {
-		return nil, fmt.Errorf("model.safetensors: %w", err)
-	}
-	m.sum = sha256.Sum256(raw)
-	return m, nil
+// LoadFS reads config.json, the weights and, if present, generation_config.json. The weights are in model.safetensors,
+// or in the files that model.safetensors.index.json names. It does not read the tokenizer and the chat template.
+func LoadFS(dir fs.FS) (*Model, error) { return loader{}.load(dir) }
+
+// fusedFrom is the number of weights in its layers from which a model is computed with fused multiply-add. The
+// bundled model has a million, and SmolLM2-135M a hundred million. A change of it changes digests.
+const fusedFrom = 1 << 24
+
+// loader has what a policy changes about its checkpoints.
+type loader struct {
+	window     int // 0 is the model's own
+	neverFused bool
 }
 
-func newModel(c Config, raw []byte) (*Model, error) {
-	t, err := openTensors(raw)
+// config reads the configuration of a checkpoint.
+func (l loader) config(dir fs.FS) (Config, error) {
+	c, err := readConfig(dir)
+	if err != nil {
+		return Config{}, err
+	}
+	if l.window > c.Window {
+		return Config{}, fmt.Errorf("window: %d is more than the model's context length; use at most %d", l.window, c.Window)
+	}
+	c.Window = cmp.Or(l.window, c.Window)
+	return c, nil
+}
+
+func (l loader) load(dir fs.FS) (*Model, error) {
+	c, err := l.config(dir)
 	if err != nil {
 		return nil, err
 	}
-	r := reader{t: t}
 	m := &Model{Config: c}
-	m.embed = r.matrix(c.Hidden, c.Vocab, "model.embed_tokens.weight")
-	m.norm = r.read("model.norm.weight", c.Hidden)
-	m.head = m.embed
-	if !c.Tied {
-		m.head = r.matrix(c.Hidden, c.Vocab, "lm_head.weight")
+	if c.layerWeights() >= fusedFrom && !l.neverFused {
+		m.arithmetic = fused
 	}
-	q, kv := c.Heads*c.HeadDim, c.KVHeads*c.HeadDim
-	for i := 0; i < c.Layers && r.err == nil; i++ {
-		p := fmt.Sprintf("model.layers.%d.", i)
-		l := layer{
-			inNorm:   r.read(p+"input_layernorm.weight", c.Hidden),
-			postNorm: r.read(p+"post_attention_layernorm.weight", c.Hidden),
-			out:      r.matrix(q, c.Hidden, p+"self_attn.o_proj.weight"),
-			down:     r.matrix(c.FF, c.Hidden, p+"mlp.down_proj.weight"),
-			gateUp:   r.matrix(c.Hidden, c.FF, p+"mlp.gate_proj.weight", p+"mlp.up_proj.weight"),
-		}
-		wq := r.read(p+"self_attn.q_proj.weight", q, c.Hidden)
-		wk := r.read(p+"self_attn.k_proj.weight", kv, c.Hidden)
-		wv := r.read(p+"self_attn.v_proj.weight", kv, c.Hidden)
-		l.qkv = pack(slices.Concat(wq, wk, wv), c.Hidden)
-		if c.QKNorm {
-			l.qNorm = r.read(p+"self_attn.q_norm.weight", c.HeadDim)
-			l.kNorm = r.read(p+"self_attn.k_norm.weight", c.HeadDim)
-		}
-		m.layers = append(m.layers, l)
+	if err := m.readWeights(dir); err != nil {
+		return nil, err
 	}
-	if r.err != nil {
-		return nil, r.err
-	}
-	m.rope = ropeTable(c)
 	return m, nil
 }
 
-// reader reads tensors and keeps the first error.
-type reader struct {
-	t   *tensors
-	err error
+func (m *Model) readWeights(dir fs.FS) error {
+	files, err := openTensorFiles(dir)
+	if err != nil {
+		return err
+	}
+	r := &reader{tensors: files.tensors, arithmetic: m.arithmetic}
+	m.embed = r.matrix(m.Hidden, part{"model.embed_tokens.weight", m.Vocab})
+	m.norm = r.vector("model.norm.weight", m.Hidden)
+	m.head = m.embed
+	if !m.Tied {
+		m.head = r.matrix(m.Hidden, part{"lm_head.weight", m.Vocab})
+	}
+	for i := 0; i < m.Layers && r.err == nil; i++ {
+		m.layers = append(m.layers, m.readLayer(r, i))
+	}
+	if err := errors.Join(r.err, files.close()); err != nil {
+		return fmt.Errorf("%s: %w", files.name(), err)
+	}
+	m.rope = m.ropeTable()
+	return nil
 }
 
-func (r *reader) read(name string, shape ...int) []float32 {
-	if r.err != nil {
-		return nil
+func (c *Config) readLayer(r *reader, i int) layer {
+	name := func(module string) string { return fmt.Sprintf("model.layers.%d.%s.weight", i, module) }
+	q, kv := c.Heads*c.HeadDim, c.KVHeads*c.HeadDim
+	l := layer{
+		inNorm:   r.vector(name("input_layernorm"), c.Hidden),
+		postNorm: r.vector(name("post_attention_layernorm"), c.Hidden),
+		qkv:      r.matrix(c.Hidden, part{name("self_attn.q_proj"), q}, part{name("self_attn.k_proj"), kv}, part{name("self_attn.v_proj"), kv}),
+		out:      r.matrix(q, part{name("self_attn.o_proj"), c.Hidden}),
 	}
-	var v []float32
-	v, r.err = r.t.float32s(name, shape...)
-	return v
-}
-
-// matrix reads matrices of rows × n and stacks them.
-func (r *reader) matrix(n, rows int, names ...string) matrix {
-	var all []float32
-	for _, name := range names {
-		all = append(all, r.read(name, rows, n)...)
+	if c.Arch == granite4 {
+		l.gateUp = r.matrix(c.Hidden, part{name("shared_mlp.input_linear"), 2 * c.FF})
+		l.down = r.matrix(c.FF, part{name("shared_mlp.output_linear"), c.Hidden})
+	} else {
+		l.gateUp = r.matrix(c.Hidden, part{name("mlp.gate_proj"), c.FF}, part{name("mlp.up_proj"), c.FF})
+		l.down = r.matrix(c.FF, part{name("mlp.down_proj"), c.Hidden})
 	}
-	return pack(all, n)
-}
-
-// ropeTable returns cos and sin for every position and frequency. It rounds to float32 at the same places as
-// transformers.
-func ropeTable(c Config) []float32 {
-	half := c.HeadDim / 2
-	table := make([]float32, c.Window*half*2)
-	for i := range half {
-		inv := float32(exp(-float64(2*i) / float64(c.HeadDim) * ln(c.Theta)))
-		for p := range c.Window {
-			sin, cos := sincos(float64(float32(p) * inv))
-			table[(p*half+i)*2], table[(p*half+i)*2+1] = float32(cos), float32(sin)
-		}
+	if c.QKNorm {
+		l.qNorm = r.vector(name("self_attn.q_norm"), c.HeadDim)
+		l.kNorm = r.vector(name("self_attn.k_norm"), c.HeadDim)
 	}
-	return table
+	return l
 }

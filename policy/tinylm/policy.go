@@ -3,7 +3,6 @@ package tinylm
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"focus/internal/defaults"
+	"focus/internal/private"
 	"focus/internal/replytext"
 	"focus/policy"
 	"focus/policy/render"
@@ -22,7 +22,7 @@ import (
 
 // PolicyConfig configures the embedded policy. The zero value is the embedded model with all defaults.
 type PolicyConfig struct {
-	// Model is a checkpoint of the Llama or Qwen3 family: its folder, or its name on
+	// Model is a checkpoint of Llama, Qwen3 or dense Granite: its folder, or its name on
 	// Hugging Face, such as Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the
 	// embedded model.
 	Model string `yaml:"model"`
@@ -37,6 +37,17 @@ type PolicyConfig struct {
 	// Engine sets how the embedded engine uses cores and memory. It does not change
 	// results.
 	Engine Options `yaml:"engine"`
+	// Window is the context length in tokens, if it should be less than the model's own.
+	// Default: the model's own.
+	Window int `yaml:"window,omitempty"`
+
+	jobFacts `yaml:"-"`
+}
+
+type jobFacts = private.Job
+
+func (c PolicyConfig) loader() loader {
+	return loader{window: c.Window, neverFused: private.JobOf(&c).NeverFused}
 }
 
 // Validate reports every problem at once.
@@ -45,14 +56,19 @@ func (c PolicyConfig) Validate() error {
 	if c.Logprobs != "" && c.Logprobs != rollout.LogprobsRaw && c.Logprobs != rollout.LogprobsProcessed {
 		mode = fmt.Errorf("logprobs: %q is not known; use raw or processed", c.Logprobs)
 	}
-	return errors.Join(mode, c.Render.Validate())
+	var window error
+	if c.Window < 0 || c.Window == 1 {
+		window = fmt.Errorf("window: %d has no room for a prompt and a reply; leave it out to use the model's context length", c.Window)
+	}
+	return errors.Join(mode, window, c.Render.Validate())
 }
 
 // Policy runs a model inside focus. It has every ability of package policy except Probe. Close it when done.
 type Policy struct {
 	*render.Chat
-	name string
-	mode rollout.LogprobMode
+	name   string
+	mode   rollout.LogprobMode
+	loader loader
 	// sampled is not in the engine, because new weights replace that.
 	sampled atomic.Int64
 
@@ -83,11 +99,15 @@ func newPolicy(dir fs.FS, c PolicyConfig) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := LoadFS(dir)
+	p := &Policy{Chat: chat, mode: defaults.Fill(c).Logprobs, loader: c.loader(), weights: &weights{requests: new(sync.WaitGroup)}}
+	m, err := p.loader.load(dir)
 	if err != nil {
 		return nil, err
 	}
-	p := &Policy{Chat: chat, mode: defaults.Fill(c).Logprobs, weights: &weights{requests: new(sync.WaitGroup), version: rollout.PolicyVersion("tinylm-" + hex.EncodeToString(m.sum[:6]))}}
+	p.weights.version, err = versionOf(dir)
+	if err != nil {
+		return nil, err
+	}
 	p.weights.engine, err = NewEngine(m, c.Engine)
 	return p, err
 }

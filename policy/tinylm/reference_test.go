@@ -13,16 +13,14 @@ import (
 // float32, as in transformers.
 func reference(m *Model, ids []int32) []float64 {
 	times := func(w *matrix, x []float64) []float64 {
-		y := make([]float64, padded(w.rows))
-		for r := 0; r < w.rows; r += lanes {
-			out := (*[lanes]float64)(y[r:])
+		y, row := make([]float64, w.rows), make([]float32, w.n)
+		for r := range y {
+			w.row(row, r)
 			for k, u := range x {
-				for lane, v := range w.panels[r/lanes*w.n+k] {
-					out[lane] += float64(v) * u
-				}
+				y[r] += float64(row[k]) * u
 			}
 		}
-		return y[:w.rows]
+		return y
 	}
 	norm := func(x []float64, gain []float32) []float64 {
 		y, sum := make([]float64, len(x)), 0.0

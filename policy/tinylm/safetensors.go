@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 )
 
@@ -12,102 +13,99 @@ import (
 // read.
 var ErrSafetensors = errors.New("invalid safetensors file")
 
-// tensors is an open safetensors file. The header is checked; values are converted when they are read.
-type tensors struct {
-	data   []byte
-	header map[string]tensorInfo
-}
+// maxHeader is the limit of the format, in bytes.
+const maxHeader = 100_000_000
 
-type tensorInfo struct {
+const bfloat16 = "BF16"
+
+// tensor is a checked entry of a file's header.
+type tensor struct {
 	DType   string    `json:"dtype"`
 	Shape   []int     `json:"shape"`
 	Offsets [2]uint64 `json:"data_offsets"`
+
+	values io.ReaderAt
 }
 
-// openTensors reads the header: a little-endian u64 length, that many bytes of JSON, then the values.
-func openTensors(file []byte) (*tensors, error) {
-	if len(file) < 8 {
-		return nil, fmt.Errorf("%w: %d bytes, no header length", ErrSafetensors, len(file))
+// readHeader returns the tensors of a file, which has a little-endian u64 length, that many bytes of JSON, and the
+// values.
+func readHeader(file *io.SectionReader) (map[string]tensor, error) {
+	if file.Size() < 8 {
+		return nil, fmt.Errorf("%w: %d bytes, no header length", ErrSafetensors, file.Size())
 	}
-	n := binary.LittleEndian.Uint64(file)
-	if n > uint64(len(file)-8) {
-		return nil, fmt.Errorf("%w: header of %d bytes in a file of %d", ErrSafetensors, n, len(file))
+	var n uint64
+	if err := binary.Read(file, binary.LittleEndian, &n); err != nil {
+		return nil, err
+	}
+	if n > uint64(min(file.Size()-8, maxHeader)) {
+		return nil, fmt.Errorf("%w: header of %d bytes in a file of %d", ErrSafetensors, n, file.Size())
+	}
+	header := make([]byte, n)
+	if _, err := io.ReadFull(file, header); err != nil {
+		return nil, err
 	}
 	var entries map[string]json.RawMessage
-	if err := json.Unmarshal(file[8:8+n], &entries); err != nil {
+	if err := json.Unmarshal(header, &entries); err != nil {
 		return nil, fmt.Errorf("%w: header: %w", ErrSafetensors, err)
 	}
-	t := &tensors{data: file[8+n:], header: make(map[string]tensorInfo, len(entries))}
+	delete(entries, "__metadata__")
+	start := 8 + int64(n)
+	tensors := make(map[string]tensor, len(entries))
 	for name, raw := range entries {
-		if name == "__metadata__" {
-			continue
-		}
-		var info tensorInfo
-		if err := json.Unmarshal(raw, &info); err != nil {
+		var t tensor
+		if err := json.Unmarshal(raw, &t); err != nil {
 			return nil, fmt.Errorf("%w: tensor %s: %w", ErrSafetensors, name, err)
 		}
-		if err := info.check(uint64(len(t.data))); err != nil {
+		if err := t.check(uint64(file.Size() - start)); err != nil {
 			return nil, fmt.Errorf("%w: tensor %s: %w", ErrSafetensors, name, err)
 		}
-		t.header[name] = info
+		t.values = io.NewSectionReader(file, start+int64(t.Offsets[0]), int64(t.Offsets[1]-t.Offsets[0]))
+		tensors[name] = t
 	}
-	return t, nil
+	return tensors, nil
 }
 
 // width is the size of one value in bytes; 0 for a type that this package does not read.
-func (i tensorInfo) width() uint64 {
-	switch i.DType {
+func (t tensor) width() uint64 {
+	switch t.DType {
 	case "F32":
 		return 4
-	case "BF16", "F16":
+	case bfloat16, "F16":
 		return 2
 	}
 	return 0
 }
 
-func (i tensorInfo) check(size uint64) error {
-	lo, hi := i.Offsets[0], i.Offsets[1]
+func (t tensor) check(size uint64) error {
+	lo, hi := t.Offsets[0], t.Offsets[1]
 	if lo > hi || hi > size {
 		return fmt.Errorf("offsets [%d,%d) outside %d bytes", lo, hi, size)
 	}
-	w := i.width()
+	w := t.width()
 	if w == 0 {
-		return nil // float32s returns an error if the model needs this tensor
+		return nil // the reader returns an error if the model needs this tensor
 	}
 	want := w
-	for _, d := range i.Shape {
+	for _, d := range t.Shape {
 		if d < 0 || (d > 0 && want > math.MaxInt64/uint64(d)) {
-			return fmt.Errorf("shape %v", i.Shape)
+			return fmt.Errorf("shape %v", t.Shape)
 		}
 		want *= uint64(d)
 	}
 	if hi-lo != want {
-		return fmt.Errorf("shape %v of %s needs %d bytes, has %d", i.Shape, i.DType, want, hi-lo)
+		return fmt.Errorf("shape %v of %s needs %d bytes, has %d", t.Shape, t.DType, want, hi-lo)
 	}
 	return nil
 }
 
-// float32s returns a tensor of exactly this shape as new float32 values.
-func (t *tensors) float32s(name string, shape ...int) ([]float32, error) {
-	info, ok := t.header[name]
-	if !ok {
-		return nil, fmt.Errorf("%w: no tensor %s", ErrSafetensors, name)
-	}
-	n := 1
-	for _, d := range shape {
-		n *= d
-	}
-	if fmt.Sprint(info.Shape) != fmt.Sprint(shape) {
-		return nil, fmt.Errorf("%w: tensor %s has shape %v, but config.json needs %v", ErrSafetensors, name, info.Shape, shape)
-	}
-	src := t.data[info.Offsets[0]:info.Offsets[1]]
-	out := make([]float32, n)
-	switch info.DType {
+// decode converts values of the tensor's type to float32.
+func (t tensor) decode(out []float32, src []byte) {
+	switch t.DType {
 	case "F32":
 		for i := range out {
 			out[i] = math.Float32frombits(binary.LittleEndian.Uint32(src[4*i:]))
 		}
-	case "BF16":
+	case bfloat16:
 		for i := range out {
 			out[i] = math.Float32frombits(uint32(binary.LittleEndian.Uint16(src[2*i:])) << 16)
 		}
@@ -115,10 +113,7 @@ func (t *tensors) float32s(name string, shape ...int) ([]float32, error) {
 		for i := range out {
 			out[i] = fromHalf(binary.LittleEndian.Uint16(src[2*i:]))
 		}
-	default:
-		return nil, fmt.Errorf("%w: tensor %s has type %s, only F32, BF16 and F16 are supported", ErrSafetensors, name, info.DType)
 	}
-	return out, nil
 }
 
 // fromHalf converts an IEEE binary16 exactly.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"reflect"
 	"sync"
 
@@ -86,9 +87,9 @@ func (p *Policy) successor(folder string, version rollout.PolicyVersion) (*Model
 	if err := c.SameVocabulary(p.Decode); err != nil {
 		return nil, err
 	}
-	m, err := Load(folder)
+	m, err := p.loader.load(os.DirFS(folder))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("checkpoint %s: %w", folder, err)
 	}
 	want, got := p.Engine().model.Config, m.Config
 	got.EOS, got.Tied = want.EOS, want.Tied // trainers change these two

@@ -111,7 +111,7 @@ func (w *worker) read() {
 	for i, q := range w.held {
 		for range reads[i] {
 			q.take(logits[:m.Vocab])
-			logits = logits[padded(m.Vocab):]
+			logits = logits[stride(m.Vocab):]
 		}
 	}
 }

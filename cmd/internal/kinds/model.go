@@ -5,7 +5,9 @@ import (
 	"fmt"
 
 	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
 	"focus/internal/hub"
+	"focus/internal/private"
 	"focus/policy"
 	"focus/policy/server"
 	"focus/policy/tinylm"
@@ -47,5 +49,6 @@ func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) 
 		}
 	}
 	d.Model.Found(job.Model{Folder: c.Folder, Weights: true})
+	private.JobOf(&c).NeverFused = job.RulesOf(d) < rundir.RulesOfFusedArithmetic
 	return tinylm.NewPolicy(c)
 }

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/tidwall/gjson"
+
+	"focus/internal/weightfiles"
 )
 
 // Checkpoint is a complete folder in the format of Hugging Face.
@@ -66,26 +66,10 @@ func (c *Checkpoint) read(folder string) (err error) {
 
 // shards returns the names of the files with weights.
 func (c *Checkpoint) shards() ([]string, error) {
-	index, err := readJSON(c.Folder, "model.safetensors.index.json")
-	switch {
-	case c.Adapter:
+	if c.Adapter {
 		return []string{"adapter_model.safetensors"}, nil
-	case errors.Is(err, fs.ErrNotExist):
-		return []string{"model.safetensors"}, nil
-	case err != nil:
-		return nil, err
 	}
-	names := map[string]bool{}
-	for _, file := range index.Get("weight_map").Map() {
-		if file.Str != filepath.Base(file.Str) {
-			return nil, fmt.Errorf("model.safetensors.index.json names %q, which is not in this folder", file.Str)
-		}
-		names[file.Str] = true
-	}
-	if len(names) == 0 {
-		return nil, errors.New("model.safetensors.index.json names no file")
-	}
-	return slices.Sorted(maps.Keys(names)), nil
+	return weightfiles.Indexed(os.DirFS(c.Folder))
 }
 
 func readJSON(folder, name string) (gjson.Result, error) {

@@ -8,6 +8,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
+	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/shaping"
 	contexts "focus/context"
 	"focus/env"
@@ -64,6 +65,14 @@ func MethodsOf(d Deps) *method.Job {
 		return nil
 	}
 	return d.live.methods
+}
+
+// RulesOf returns the [rundir.Rules] that the run began with.
+func RulesOf(d Deps) int {
+	if d.live == nil {
+		return rundir.Rules
+	}
+	return d.live.Plan.Rules
 }
 
 // Estimator turns the rewards of a task's tree into advantages; see package credit.

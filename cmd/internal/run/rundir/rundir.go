@@ -30,7 +30,7 @@ const (
 
 // Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
 // those that it began with.
-const Rules = RulesOfOneLoop
+const Rules = RulesOfFusedArithmetic
 
 // The first rules with each change.
 const (
@@ -49,6 +49,8 @@ const (
 	// room for a reply. No final turn is sampled that nothing reads. A side question does not end a row, a branch
 	// without a reward has no loss, and a search can fork at notes.
 	RulesOfOneLoop = 5
+	// RulesOfFusedArithmetic: the embedded engine computes a large model with fused multiply-add.
+	RulesOfFusedArithmetic = 6
 )
 
 // File is run.json. It describes the run and is written once.

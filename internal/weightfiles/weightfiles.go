@@ -1,0 +1,53 @@
+// Package weightfiles names the files that hold the weights of a checkpoint in the format of Hugging Face.
+package weightfiles
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+)
+
+// A checkpoint has either a single file, or an index of several.
+const (
+	Single = "model.safetensors"
+	Index  = "model.safetensors.index.json"
+)
+
+// In returns the files that transformers would load from a folder. They need not exist.
+func In(dir fs.FS) ([]string, error) {
+	if _, err := fs.Stat(dir, Single); err == nil {
+		return []string{Single}, nil
+	}
+	return Indexed(dir)
+}
+
+// Indexed returns the files that a server would load: those of the index in sorted order, or else the single file.
+func Indexed(dir fs.FS) ([]string, error) {
+	raw, err := fs.ReadFile(dir, Index)
+	if errors.Is(err, fs.ErrNotExist) {
+		return []string{Single}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var index struct {
+		Files map[string]string `json:"weight_map"`
+	}
+	if err := json.Unmarshal(raw, &index); err != nil {
+		return nil, fmt.Errorf("%s is not valid JSON: %w", Index, err)
+	}
+	names := slices.Compact(slices.Sorted(maps.Values(index.Files)))
+	if len(names) == 0 {
+		return nil, errors.New(Index + " names no file")
+	}
+	for _, name := range names {
+		if name != filepath.Base(name) || !filepath.IsLocal(name) {
+			return nil, fmt.Errorf("%s names %q, which is not in this folder", Index, name)
+		}
+	}
+	return names, nil
+}

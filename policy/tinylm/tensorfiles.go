@@ -1,0 +1,108 @@
+package tinylm
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"focus/internal/weightfiles"
+	"focus/rollout"
+)
+
+// tensorFiles are the open files of a checkpoint's weights.
+type tensorFiles struct {
+	names   []string
+	open    []fs.File
+	tensors map[string]tensor
+}
+
+// openTensorFiles reads the headers. Call close at the end.
+func openTensorFiles(dir fs.FS) (*tensorFiles, error) {
+	names, err := weightfiles.In(dir)
+	if err != nil {
+		return nil, err
+	}
+	t := &tensorFiles{names: names, tensors: map[string]tensor{}}
+	for _, name := range names {
+		if err := t.add(dir, name); err != nil {
+			return nil, errors.Join(fmt.Errorf("read %s: %w", name, err), t.close())
+		}
+	}
+	return t, nil
+}
+
+func (t *tensorFiles) add(dir fs.FS, name string) error {
+	file, err := dir.Open(name)
+	if err != nil {
+		return err
+	}
+	t.open = append(t.open, file)
+	content, err := randomAccess(file)
+	if err != nil {
+		return err
+	}
+	tensors, err := readHeader(content)
+	if err != nil {
+		return err
+	}
+	for name, tensor := range tensors {
+		if _, twice := t.tensors[name]; twice {
+			return fmt.Errorf("%w: tensor %s is in another file too", ErrSafetensors, name)
+		}
+		t.tensors[name] = tensor
+	}
+	return nil
+}
+
+// randomAccess reads a file into memory only if it cannot be read at an offset, as in a zip archive.
+func randomAccess(file fs.File) (*io.SectionReader, error) {
+	at, ok := file.(io.ReaderAt)
+	if !ok {
+		all, err := io.ReadAll(file)
+		return io.NewSectionReader(bytes.NewReader(all), 0, int64(len(all))), err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return io.NewSectionReader(at, 0, info.Size()), nil
+}
+
+func (t *tensorFiles) close() (err error) {
+	for _, file := range t.open {
+		err = errors.Join(err, file.Close())
+	}
+	return err
+}
+
+// name is the file that lists the tensors.
+func (t *tensorFiles) name() string {
+	if len(t.names) > 1 {
+		return weightfiles.Index
+	}
+	return t.names[0]
+}
+
+// versionOf names the weights of a checkpoint by the hash of their files.
+func versionOf(dir fs.FS) (rollout.PolicyVersion, error) {
+	names, err := weightfiles.In(dir)
+	if err != nil {
+		return "", err
+	}
+	hash := sha256.New()
+	for _, name := range names {
+		file, err := dir.Open(name)
+		if err != nil {
+			return "", err
+		}
+		_, err = io.Copy(hash, file)
+		if err := errors.Join(err, file.Close()); err != nil {
+			return "", err
+		}
+	}
+	return rollout.PolicyVersion("tinylm-" + hex.EncodeToString(hash.Sum(nil)[:6])), nil
+}
