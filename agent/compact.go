@@ -41,12 +41,19 @@ func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, er
 // fold lets m compact the conversation. It returns contexts.ErrDeclined if m has neither changed it nor asked the policy.
 func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) error {
 	s := st.state
+	forced := why == contexts.ReasonThreshold && st.mustForce(m)
+	if forced {
+		why = contexts.ReasonManual
+	}
 	if why == contexts.ReasonThreshold && !st.fires(m) {
 		return contexts.ErrDeclined
 	}
 	asked := &private.Asked{}
 	c := st.compaction(m, why)
 	c.Rollout = private.WithAsked(&c.Rollout, asked)
+	if forced {
+		c.Rollout = c.Rollout.WithContextData(private.ForcedFoldKey, true)
+	}
 	res, err := m.Compact(ctx, *c)
 	if err := st.takeSession(asked); err != nil {
 		return err
@@ -82,6 +89,19 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 		return err
 	}
 	return st.writeAll(writes)
+}
+
+// mustForce reports whether a rehearsal still waits for the first fold of m, and there is a reply to fold.
+func (st *step) mustForce(m *compactor) bool {
+	if !private.JobOf(&st.agent.cfg).ForcesFolds || st.open || st.agent.followsGiven || st.state.TurnsTaken() == 0 {
+		return false
+	}
+	for r := range st.state.Rewrites.Backward() {
+		if r.Manager == m.position {
+			return false
+		}
+	}
+	return true
 }
 
 // fires asks the trigger of m.

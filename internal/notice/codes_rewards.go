@@ -13,7 +13,7 @@ var (
 		"Mend the error, unless only a wrong reply can cause it.")
 	RewardConstant = define("reward-constant",
 		"A reward gave the same value to all of the first rollouts.",
-		"Check that it gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
+		"If the warning names another cause, mend that. Otherwise check that the reward gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
 	RewardForm = define("reward-form",
 		"What a reward gets depends on how its code is written, or does not fit its type hint or its code.",
 		"Write the type hint, the attribute, the parameter or the key that the warning names.")

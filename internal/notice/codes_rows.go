@@ -41,6 +41,9 @@ var (
 	ReplyCut = define("reply-cut",
 		"A limit truncated a reply in more than a tenth of the rollouts.",
 		"Raise the limit that the warning names, which is mostly `agent.max_tokens`.")
+	FoldBad = define("fold-bad",
+		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts.",
+		"Read a fold with `focus doctor JOB` or `focus inspect`, and change `context` as the warning says.")
 	FoldCut = define("fold-cut",
 		"A limit ended a rollout while its context was compacted.",
 		"Raise `context.max_reply_tokens`, or keep less after a fold.")
@@ -49,7 +52,7 @@ var (
 		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new rows, but the model then sees its old reasoning.")
 	CallsUnread = define("calls-unread",
 		"The parser cannot read many of the model's tool calls.",
-		"Remove `parser` from the job, or set the one that `focus doctor MODEL` names.")
+		"If the calls are malformed, show one in the prompt, or use `parser.accept`. If another parser reads them, remove `parser` from the job, or set the one that `focus doctor MODEL` names.")
 	NoAdvantage = define("no-advantage",
 		"All advantages of this job are 0, so a trainer learns nothing.",
 		"Sample at temperature 1 without `top_k`, and set `search.size` to 2 or more.")

@@ -7,6 +7,9 @@ import "focus/rollout"
 // SavedTextsKey names the store of the manager `workspace` in a rollout's context data.
 const SavedTextsKey = "focus.workspace"
 
+// ForcedFoldKey is set in the context data that a manager gets for a fold of [Facts].ForcesFolds.
+const ForcedFoldKey = "focus.forced"
+
 const positionKey = "focus.position"
 
 // AtPosition returns the state that a context manager gets, which knows its own rewrites by its position in a list.
@@ -32,6 +35,8 @@ type Facts struct {
 	UniqueCallIDs bool
 	// EarlierRules says that the run began before rundir.RulesOfOneLoop, and must keep its rows.
 	EarlierRules bool
+	// ForcesFolds lets each context manager fold once without its trigger, for focus doctor.
+	ForcesFolds bool
 	// BuiltInEnv says that the environment is one of focus, so it does nothing with a part of a reply.
 	BuiltInEnv bool
 	// BeforeDeclarations says that a python.Host follows the rules before rundir.RulesOfDeclarations.

@@ -46,7 +46,8 @@ ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.
 
 With a job file, it rehearses the job on its servers. It tests each sampler, and measures the
 noise of the logprobs and the speed with and without seeds. Then it plays four tasks, and shows
-one prompt, reply and reward. It keeps no run, and changes weights only with --checkpoint. The
+one whole rollout. If the job can fold, that rollout has a fold, which is forced if no trigger
+fires. The rehearsal keeps no run, and changes weights only with --checkpoint. The
 output of --json has no secrets. Exit codes: 0 nothing has failed; 2 the job cannot start;
 4 a check has failed.
 

@@ -67,6 +67,8 @@ func doctorJob(c *cobra.Command, r *job.Registry, file string, f rehearsalFlags)
 	plan.Notice = c.ErrOrStderr()
 	show := newProgress(c.ErrOrStderr(), false)
 	o := doctor.RehearsalOptions{LoadWeights: loadWeights, Step: func(line string) { c.PrintErrln(line) }, Report: show.report}
+	// One task can have a constant reward by chance, so no warning may stop the second run.
+	o.Load = func() (*job.Plan, error) { return job.Load(r, file, append(slices.Clip(f.set), "warnings={}")) }
 	if f.checkpoint != "" {
 		o.Checkpoint, err = filepath.Abs(f.checkpoint)
 		if err != nil {
@@ -102,7 +104,7 @@ func doctorJob(c *cobra.Command, r *job.Registry, file string, f rehearsalFlags)
 
 // RehearsalText ends with what has failed, because that is what stays on the screen.
 func RehearsalText(r doctor.Rehearsal) string {
-	var passed, example, warnings, unproven, failed []doctor.Finding
+	var passed, warnings, unproven, failed []doctor.Finding
 	for _, f := range r.Findings {
 		switch {
 		case f.Failed:
@@ -113,8 +115,9 @@ func RehearsalText(r doctor.Rehearsal) string {
 			passed = append(passed, f)
 		}
 	}
+	example := ""
 	if r.Example != nil {
-		example = exampleFindings(*r.Example)
+		example = safe(r.Example.Rollout)
 	}
 	for _, w := range r.Notices {
 		entry, _ := notice.Find(w.Code.Name)
@@ -127,34 +130,6 @@ func RehearsalText(r doctor.Rehearsal) string {
 	if !r.Passed {
 		verdict.Value = "FAILED; mend what follows, and run this command again"
 	}
-	var blocks []string
-	for _, block := range [][]doctor.Finding{passed, example, warnings, slices.Concat([]doctor.Finding{verdict}, unproven, failed)} {
-		if len(block) > 0 {
-			blocks = append(blocks, findingsText(block))
-		}
-	}
-	return strings.Join(blocks, "\n")
-}
-
-func exampleFindings(e doctor.Example) []doctor.Finding {
-	reward := "none"
-	if e.Reward != nil {
-		reward = fmt.Sprint(*e.Reward)
-	}
-	return []doctor.Finding{
-		{Name: "task", Value: e.Task},
-		{Name: "prompt", Value: bothEnds(e.Prompt)},
-		{Name: "reply", Value: bothEnds(e.Reply)},
-		{Name: "reward", Value: fmt.Sprintf("%s; the rollout ended as %s", reward, e.StopReason)},
-	}
-}
-
-// bothEnds leaves out the middle of a long text. The marks of the chat template are at its ends.
-func bothEnds(text string) string {
-	const keep = 600
-	runes := []rune(text)
-	if len(runes) <= 3*keep {
-		return text
-	}
-	return fmt.Sprintf("%s\n[%d characters are left out; --json has all]\n%s", string(runes[:keep]), len(runes)-2*keep, string(runes[len(runes)-keep:]))
+	blocks := []string{findingsText(passed), example, findingsText(warnings), findingsText(slices.Concat([]doctor.Finding{verdict}, unproven, failed))}
+	return strings.Join(slices.DeleteFunc(blocks, func(block string) bool { return block == "" }), "\n")
 }

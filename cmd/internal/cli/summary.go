@@ -229,6 +229,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Folds.Count > 0 {
 		line("folds", "%s", foldsText(s.Folds))
 	}
+	if s.Notes.Bad() > 0 {
+		line("notes", "%s", s.Notes.BadText())
+	}
 	if again := tally.Recomputed(s.Servers); again > 0 {
 		line("cache", "%.1f %% of the prompt tokens had been computed before, and were computed again", 100*again)
 	}
@@ -262,6 +265,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	if s.Loops.Replies > 0 {
 		line("loops", "%s", loopsText(s.Loops))
+	}
+	if s.EmptyReplies > 0 {
+		line("empty", "%d of the replies had neither a text nor a call", s.EmptyReplies)
 	}
 	if len(s.Visible) > 0 {
 		line("mistakes", "%s", causes(s.Visible))
@@ -304,7 +310,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if misfit := s.Misfit(); misfit != "" {
 		line("misfit", "%s", misfit)
 	}
-	if s.PoorlyRead() {
+	if s.PoorlyRead() && s.MostlyMalformed() {
+		line("unread", "%d of %d replies with a tool call are malformed", s.Malformed, s.Calls)
+	} else if s.PoorlyRead() {
 		line("unread", "%d of %d replies with a tool call could not be read; does `parser` fit the model?", s.Unread, s.Calls)
 	}
 	if len(s.Failures) > 0 {

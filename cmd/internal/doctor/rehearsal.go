@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -51,6 +52,8 @@ type RehearsalOptions struct {
 	Checkpoint string
 	// LoadWeights does what focus weights does, and reports each step as a line.
 	LoadWeights func(ctx context.Context, p policy.Policy, w rundir.Weights, report func(string)) error
+	// Load reads the job again, for a second run in which a fold is forced.
+	Load func() (*job.Plan, error)
 	// Step gets a line before each step, and Report the progress of the tasks.
 	Step   func(string)
 	Report func(rundir.Progress)
@@ -67,10 +70,9 @@ func Rehearse(ctx context.Context, plan *job.Plan, o RehearsalOptions) (Rehearsa
 	if err != nil {
 		return r, err
 	}
-	plan.Config.Output.MaxMiB = 0 // only a trainer's job may have it
-	plan.Config.Run.OutageWait = min(plan.Config.Run.OutageWait, rehearsalOutage)
+	adapt(plan)
 	var live *job.Live
-	options := job.Options{Out: dir, Report: o.Report, MaxTasks: max(rehearsedTasks, len(plan.Sources()))}
+	options := job.Options{Out: filepath.Join(dir, "tasks"), Report: o.Report, MaxTasks: max(rehearsedTasks, len(plan.Sources()))}
 	options.Opened = func(l *job.Live) error {
 		live = l
 		return r.examinePolicy(ctx, l, o)
@@ -78,17 +80,28 @@ func Rehearse(ctx context.Context, plan *job.Plan, o RehearsalOptions) (Rehearsa
 	sum, err := plan.Run(ctx, options)
 	switch {
 	case ctx.Err() != nil:
-		r.fail("rehearsal", "was stopped before its end", "")
 	case live == nil:
 		r.Refused = true
 		r.fail("job", err.Error(), "")
+	case err == nil:
+		r.describeRollouts(ctx, sum, live.Can)
+		r.examineFolds(ctx, live, sum, filepath.Join(dir, "fold"), o)
 	case !errors.Is(err, errSkipTasks):
-		r.describeRollouts(sum, err, live.Can)
+		r.fail("rollouts", err.Error(), "")
+	}
+	if ctx.Err() != nil {
+		r.fail("rehearsal", "was stopped before its end", "")
 	}
 	r.Notices = notice.WithoutSubjects(plan.Warnings.All())
 	r.Passed = !anyFailed(r.Findings)
 	r.hide(secret.Of(ctx))
 	return r, os.RemoveAll(dir)
+}
+
+// adapt changes the keys of a job that do not suit a rehearsal.
+func adapt(plan *job.Plan) {
+	plan.Config.Output.MaxMiB = 0 // only a trainer's job may have it
+	plan.Config.Run.OutageWait = min(plan.Config.Run.OutageWait, rehearsalOutage)
 }
 
 func (r *Rehearsal) add(name, value, advice string) {
@@ -127,10 +140,8 @@ func (r *Rehearsal) tryUpdate(ctx context.Context, l *job.Live, o RehearsalOptio
 		return
 	}
 	o.Step("loading the checkpoint")
-	// The name is new each time, because it is also the salt of the servers' caches.
-	w := rundir.Weights{Checkpoint: o.Checkpoint, Version: rollout.PolicyVersion("rehearsal-" + rand.Text()[:8])}
 	began := time.Now()
-	if err := o.LoadWeights(ctx, l.Policy, w, func(line string) { r.add("update", line, "") }); err != nil {
+	if err := o.LoadWeights(ctx, l.Policy, o.weights(), func(line string) { r.add("update", line, "") }); err != nil {
 		r.fail("update", err.Error(), "")
 		return
 	}
@@ -140,6 +151,11 @@ func (r *Rehearsal) tryUpdate(ctx context.Context, l *job.Live, o RehearsalOptio
 		f.Advice = "read the warning about the weights"
 	}
 	r.Findings = append(r.Findings, f)
+}
+
+// weights gives the checkpoint a new name each time, because that is also the salt of the servers' caches.
+func (o RehearsalOptions) weights() rundir.Weights {
+	return rundir.Weights{Checkpoint: o.Checkpoint, Version: rollout.PolicyVersion("rehearsal-" + rand.Text()[:8])}
 }
 
 func doubtsUpdate(w notice.Warning) bool {
@@ -197,6 +213,7 @@ func (r *Rehearsal) hide(secrets *secret.Set) {
 	if e := r.Example; e != nil {
 		e.Task = secrets.Scrub(e.Task)
 		e.Prompt = secrets.Scrub(e.Prompt)
+		e.Rollout = secrets.Scrub(e.Rollout)
 		e.Reply = secrets.Scrub(e.Reply)
 	}
 	r.Notices = notice.Scrubbed(r.Notices, secrets.Scrub)

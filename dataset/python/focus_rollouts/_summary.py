@@ -62,6 +62,11 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
     yield "trainable", f"{counts['trainable_tokens']} tokens"
     if counts.get("folds"):
         yield "folds", _folds(counts["folds"])
+    if bad := counts.get("notes", {}).get("bad"):
+        faults = ", ".join(f"{fault} {n}" for fault, n in sorted(bad.items()))
+        yield "notes", f"{sum(bad.values())} of {counts['notes']['count']} folds have bad notes ({faults})"
+    if counts.get("empty_replies"):
+        yield "empty", f"{counts['empty_replies']} of the replies had neither a text nor a call"
     # Earlier releases have only the second.
     truncated = max(counts.get("rollouts_truncated", 0), counts.get("rollouts_with_cut_reply", 0))
     if truncated:

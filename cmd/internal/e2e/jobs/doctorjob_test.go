@@ -113,6 +113,9 @@ func TestRehearsalShowsWhatTheJobPlays(t *testing.T) {
 		reply, _, _ := strings.Cut(rest, end)
 		played = append(played, doctor.Example{Task: string(s.TaskID), Prompt: prompt + begin, Reply: reply + end, Reward: s.Reward, StopReason: s.StopReason})
 	}
+	_, inspected, _ := focus(t, "inspect", dir, strings.Fields(r.Example.Rollout)[1], "--tokenizer", modelDir, "--max-text", "0")
+	assert.Equal(t, inspected, r.Example.Rollout)
+	r.Example.Rollout = ""
 	assert.Contains(t, played, *r.Example)
 }
 

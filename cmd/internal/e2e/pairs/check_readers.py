@@ -72,6 +72,17 @@ def check_summary(found: Findings, run: Run, got: Json, record: list[Sampled]) -
     groups = Counter(tree[0].last["task_id"] for tree in run.trees)
     found.equal("groups of each task", list(groups.values()), [run.job.sources["a"]["tasks"]["epochs"]] * run.job.tasks)
     check_warnings(found, run, got.get("notices", []))
+    check_notes(found, run, got)
+
+
+def check_notes(found: Findings, run: Run, got: Json) -> None:
+    """The mock neither repeats a request nor refuses it, but it can call the game's tool in a fold."""
+    notes = got.get("notes", {})
+    found.need("false faults of notes", not {"repeats_request", "refusal"} & set(notes.get("bad", {})), notes)
+    if run.job.features["context"] not in ("summarize", "prefix_summary") or run.job.features["search"] == "beam":
+        return
+    calls = {turn.id for turn in run.turns if turn.fold and '{"value": 0}}' in turn.text and turn.ended}
+    found.equal("call_in_fold", (got["failures_shown_to_policy"] or {}).get("call_in_fold", 0), len(calls))
 
 
 def check_warnings(found: Findings, run: Run, notices: list[Json]) -> None:

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"focus/cmd/internal/run/tally"
 	"focus/env/reward"
 	"focus/internal/notice"
 	"focus/internal/private"
@@ -136,6 +137,8 @@ type watchedReward struct {
 	source string
 	task   rollout.TaskID
 	groups int
+	// count adds up the counts of these groups.
+	count tally.Tally
 }
 
 // add counts one more group.
@@ -157,9 +160,12 @@ func (c *ConstantRewards) Add(g Group) {
 	for _, v := range g.FirstValues {
 		at := slices.IndexFunc(c.watched, func(w *watchedReward) bool { return w.source == g.Task.Source && w.Reward == v.Reward })
 		if at < 0 {
-			c.watched = append(c.watched, &watchedReward{RewardValues: v, source: g.Task.Source, task: g.Task.ID, groups: 1})
-		} else if w := c.watched[at]; w.groups < firstGroups {
+			at = len(c.watched)
+			c.watched = append(c.watched, &watchedReward{source: g.Task.Source, task: g.Task.ID})
+		}
+		if w := c.watched[at]; w.groups < firstGroups {
 			w.add(v)
+			w.count.Add(&g.Count)
 		}
 	}
 }
@@ -189,6 +195,10 @@ func (w *watchedReward) warning() string {
 	name, key := w.Reward, "reward.text"
 	if w.source != "" {
 		name += " of " + w.source
+	}
+	// Another form with other values proves a fault of the reward, and no obstacle explains a success.
+	if obstacle := w.count.Obstacle(); obstacle != "" && w.OtherForm == "" && w.Value <= 0 {
+		return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts, but need not be the cause: %s", name, w.Value, w.Rollouts, obstacle)
 	}
 	if w.TakesEpisode {
 		return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts. In task %s, episode.answer was %.300q. Try the reward on Run.episodes()", name, w.Value, w.Rollouts, w.task, w.Text)

@@ -112,6 +112,9 @@ func (e *engine) apply(ctx context.Context, a *active, p played) {
 	r := p.result
 	end := r.End().State
 	a.count.Rollout(end, r.Failure)
+	if end.Done() {
+		a.count.Notes(&end, e.decode, a.tools(end.Task))
+	}
 	a.count.Reached(r.Path)
 	// A cancelled rollout and a branch that has not reproduced its parent say nothing about the infrastructure.
 	if end.Reason() != rollout.StopCancelled && !tally.Dropped(r.Failure) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/foldcheck"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/rollout"
@@ -32,5 +33,28 @@ func TestAJobNamesTheLimitThatEndedAFold(t *testing.T) {
 				require.Contains(t, text, "a limit ended 1 of 2 rollouts at a fold. "+c.advice)
 			}
 		})
+	}
+}
+
+func TestAFewBadFoldsGiveNoWarning(t *testing.T) {
+	for name, c := range map[string]struct {
+		folds, bad, ended int
+		running, warns    bool
+	}{
+		"a tenth":                  {folds: 100, bad: 10},
+		"more":                     {folds: 100, bad: 11, running: true, warns: true},
+		"too early":                {folds: 19, bad: 19, running: true},
+		"one rollout of ten ends":  {folds: 100, bad: 1, ended: 1},
+		"two end":                  {folds: 100, bad: 2, ended: 2, warns: true},
+		"a limit has ended others": {folds: 100, bad: 1, ended: 5},
+	} {
+		var p rundir.Progress
+		p.Finished = 10
+		p.Stops = map[rollout.StopReason]int{rollout.StopFoldFailed: c.ended}
+		p.Notes = tally.Notes{Count: c.folds, Faults: map[foldcheck.Fault]int{foldcheck.Empty: c.bad}}
+		if c.running {
+			p.InFlight = 1
+		}
+		require.Equal(t, c.warns, new(Live).badFoldWarning(p) != "", name)
 	}
 }

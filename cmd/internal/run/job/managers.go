@@ -32,6 +32,20 @@ func (c Config) ContextKinds() string {
 	return strings.Join(kinds, ", ")
 }
 
+// Compactors returns the most context managers of one source that fold at a trigger.
+func (l *Live) Compactors() (most int) {
+	for _, s := range l.Sources {
+		n := 0
+		for _, member := range contexts.Members(s.agent.Context) {
+			if contexts.Compacts(member.Manager) {
+				n++
+			}
+		}
+		most = max(most, n)
+	}
+	return most
+}
+
 // underContext adds the key of the context managers to an error of one of them.
 func (c Config) underContext(err error) error {
 	if len(c.Context) == 1 {

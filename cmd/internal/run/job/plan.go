@@ -37,6 +37,8 @@ type Plan struct {
 	Warnings *notice.Channel
 	// Fewer says that there may be fewer tasks than tasks.count. Then all are played.
 	Fewer bool
+	// ForcesFolds lets each context manager fold once in a rollout, whatever its trigger says.
+	ForcesFolds bool
 	// PictureFolder is the default of tasks.picture_folder. Empty means the folder of the file.
 	PictureFolder string
 	// Rules is [rundir.Rules], or that of the release that began the run.

@@ -39,7 +39,7 @@ func TestARunWarnsOnceAboutUnreadCalls(t *testing.T) {
 			}
 			require.Len(t, warnings, 1)
 			require.Contains(t, warnings[0], c.want)
-			require.Contains(t, warnings[0], "focus doctor MODEL")
+			require.Equal(t, name == "another dialect", strings.Contains(warnings[0], "Set `parser`"), warnings[0])
 			require.Less(t, len(warnings[0]), 600)
 			require.NotContains(t, warnings[0], "\x1b")
 		})

@@ -61,6 +61,9 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 			advice = fmt.Sprintf("The reward %s has returned None %d times: return 0 for a wrong answer", name, n)
 		}
 	}
+	if 2*(p.Unscored[rollout.StopFoldFailed]+p.Unscored[rollout.StopFoldStuck]) > missing {
+		advice = "Most of them ended at a fold, so mend that first"
+	}
 	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them. %s; see \"Rollouts without a reward\" in `focus help trainers`",
 		missing, ended, strings.Join(why, ", "), advice)
 }
@@ -88,6 +91,7 @@ func (l *Live) warnOfJob() {
 func (r *running) warn(p rundir.Progress) {
 	to := r.live.Plan.Warnings
 	r.live.Gather()
+	to.Warn(notice.FoldBad, r.live.badFoldWarning(p))
 	r.constant.Warn(to)
 	r.live.warnOfUnusedRewards(&p.Tally)
 	to.Warn(notice.ServerGone, GoneWarning(r.outageWait))
@@ -160,6 +164,10 @@ func (r *running) unreadWarning(p rundir.Progress) string {
 	if !p.PoorlyRead() {
 		return ""
 	}
+	if p.MostlyMalformed() {
+		return fmt.Sprintf("the model has written a malformed tool call in %d of %d replies with a call. No other parser reads them either. "+
+			"Show a call in the prompt, or allow the mistake with `parser.accept`; `focus parse` names it%s", p.Malformed, p.Calls, example("One such reply: ", p.First.Malformed))
+	}
 	ours, other := "", "the dialect of the model"
 	if name := r.live.Parser; name != "" {
 		ours = " by the parser " + name
@@ -167,8 +175,16 @@ func (r *running) unreadWarning(p rundir.Progress) string {
 	if name := p.First.Dialect; name != "" {
 		other += ", perhaps " + name
 	}
-	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits. One such reply: %s",
-		p.Unread, p.Calls, ours, other, p.First.Unread)
+	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits%s",
+		p.Unread, p.Calls, ours, other, example("One such reply: ", p.First.Unread))
+}
+
+// example returns the last sentence of a warning. A resumed run has the counts of the earlier groups, but not their texts.
+func example(introduction, text string) string {
+	if text == "" {
+		return ""
+	}
+	return ". " + introduction + text
 }
 
 // GoneWarning says which server the job waits for. It is empty if it does not wait.
@@ -261,18 +277,6 @@ func gatherFrom(can env.Abilities, to *notice.Channel) {
 		to.Add(can.Notices()...)
 	}
 	to.WarnEach(notice.EnvOwn, texts...)
-}
-
-// foldWarning names the limits that can end a rollout in a fold. It is empty if none has.
-func foldWarning(p rundir.Progress) string {
-	if p.CutInFold == 0 {
-		return ""
-	}
-	advice := "Raise context.max_reply_tokens (for prefix_summary, context.reserve_tokens too) or agent.max_rollout_tokens, or use a model with a larger window. In Python, raise max_tokens of c.ask, or shorten its question"
-	if p.Stops[rollout.StopFoldStuck] > 0 || p.Stops[rollout.StopFoldFailed] < p.CutInFold {
-		advice = "What stays after the fold fills the model's window: lower env.limits.result_bytes, or context.keep, context.keep_recent_tokens or context.max_reply_tokens"
-	}
-	return fmt.Sprintf("a limit ended %d of %d rollouts at a fold. %s. The rows are marked as truncated, and credit.overlong says how they are trained", p.CutInFold, p.Finished, advice)
 }
 
 // pictureTokenWarning is empty unless the model has sampled a token of pictures.

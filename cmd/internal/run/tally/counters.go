@@ -16,8 +16,8 @@ type Counters struct {
 	source string
 	// folds counts the rollouts that have each fold.
 	folds map[foldPlace]int
-	// cutTurns does the same for each reply that was cut.
-	cutTurns map[*rollout.Turn]int
+	// cutTurns does the same for each reply that was cut, and the others for the replies of folds.
+	cutTurns, notes, refusedCalls map[*rollout.Turn]int
 }
 
 // tally returns the counts so far.
@@ -46,6 +46,9 @@ func (c *Counters) Step(added []*rollout.Turn) {
 			for _, l := range a.Accepted {
 				count(&c.t.Accepted, l, 1)
 			}
+		}
+		if isEmptyReply(t) {
+			c.t.EmptyReplies++
 		}
 		if t.Transition == nil {
 			continue

@@ -53,6 +53,10 @@ type Tally struct {
 	CutInFold int `json:"rollouts_cut_in_fold,omitempty"`
 	// Folds has the effect of the rewrites of the context.
 	Folds Folds `json:"folds,omitzero"`
+	// Notes has the result of the check of their notes.
+	Notes Notes `json:"notes,omitzero"`
+	// EmptyReplies counts the replies to the task that have neither a text nor a call.
+	EmptyReplies int `json:"empty_replies,omitempty"`
 	// RowTokens has the size of the rows.
 	RowTokens RowTokens `json:"row_tokens,omitzero"`
 	// Loops has the replies that repeat themselves.
@@ -73,10 +77,12 @@ type Tally struct {
 	Calls   int   `json:"replies_with_calls"`
 	Unread  int   `json:"replies_with_calls_unread"`
 	Retries int64 `json:"retries"`
+	// Malformed is the part of Unread that no other parser reads either.
+	Malformed int `json:"replies_with_calls_malformed,omitempty"`
 	// Stops counts the rollouts by stop reason.
 	Stops map[rollout.StopReason]int `json:"stops"`
 	// Failures counts failed attempts by cause. Visible counts the mistakes of the policy, about
-	// which it got a message.
+	// which it got a message, and [CallInFold].
 	Failures map[string]int `json:"failures"`
 	Visible  map[string]int `json:"failures_shown_to_policy"`
 	// Accepted counts the calls that only ran because of a leniency, by its name.
@@ -112,7 +118,8 @@ type Tally struct {
 // read. Dialect names a parser that can read it. Start says why a solved conversation was skipped.
 // NoBranch and NoMistake say why a rewind and the credit could not use the turn of a mistake.
 // Refusal describes a refused request of a program, and EnvBroken an environment that broke.
-type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken string }
+// Malformed is a reply with a call that no parser reads, and Notes are bad notes.
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken, Malformed, Notes string }
 
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
@@ -155,6 +162,11 @@ func (t *Tally) Add(o *Tally) {
 	t.UnusedEnvReward.add(o.UnusedEnvReward)
 	t.addMetrics(o)
 	t.Folds.add(o.Folds)
+	t.Notes.add(o.Notes)
+	t.EmptyReplies += o.EmptyReplies
+	t.Malformed += o.Malformed
+	t.First.Notes = cmp.Or(t.First.Notes, o.First.Notes)
+	t.First.Malformed = cmp.Or(t.First.Malformed, o.First.Malformed)
 	t.RowTokens.add(o.RowTokens)
 	t.Loops.add(o.Loops)
 	t.Trees.add(o.Trees)

@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"cmp"
 	"fmt"
 	"unicode/utf8"
 
@@ -35,15 +36,29 @@ func (c *Counters) Read(turns []*rollout.Turn, decode func([]rollout.TokenID) (s
 		c.mu.Lock()
 		c.t.Calls++
 		if !ok {
-			c.t.Unread++
-			if c.t.First.Unread == "" {
-				text, _ := decode(t.Sampled())
-				c.t.First.Unread, c.t.First.Dialect = shortened(text), dialect
-			}
+			c.countUnread(t, decode, dialect)
 		}
 		c.mu.Unlock()
 	}
 }
+
+// countUnread counts a reply that the parser of dialect would read, or none if that is empty.
+func (c *Counters) countUnread(t *rollout.Turn, decode func([]rollout.TokenID) (string, []int), dialect string) {
+	c.t.Unread++
+	c.t.First.Dialect = cmp.Or(c.t.First.Dialect, dialect)
+	example := &c.t.First.Unread
+	if dialect == "" {
+		c.t.Malformed++
+		example = &c.t.First.Malformed
+	}
+	if *example == "" {
+		text, _ := decode(t.Sampled())
+		*example = shortened(text)
+	}
+}
+
+// MostlyMalformed reports whether another parser would not help with most of the unread calls.
+func (t Tally) MostlyMalformed() bool { return 2*t.Malformed > t.Unread }
 
 // shortened returns a text in quotes, without control characters. It leaves out the middle of a
 // long text, because a call is often at the end.

@@ -1,0 +1,251 @@
+package foldcheck
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/internal/private"
+	"focus/rollout"
+)
+
+// Notes are what the policy has written for one fold.
+type Notes struct {
+	Turn *rollout.Turn
+	// Text has the reply with its calls, and without a given beginning.
+	Text string
+	// Fault is empty if the check has found none.
+	Fault Fault
+}
+
+// Result is what the folds of one rollout have done.
+type Result struct {
+	Notes []Notes
+	// RefusedCalls are the replies of folds whose calls did not run.
+	RefusedCalls []*rollout.Turn
+}
+
+// Decode is that of the policy's abilities.
+type Decode = func([]rollout.TokenID) (string, []int)
+
+const (
+	// summaryTool is the context tool whose argument is notes.
+	summaryTool = "summarise_messages"
+	// notRun begins the result of each call that focus refuses.
+	notRun = "Not run:"
+	// probeTokens is the longest limit of a reply that leaves room only for a verdict, such as "yes".
+	probeTokens = 8
+)
+
+// check reads one rollout from its beginning.
+type check struct {
+	Result
+	state  *rollout.State
+	decode Decode
+	tools  []rollout.ToolSchema
+	// said has the texts of the task, the replies and the observations so far. noted has the sound replies of folds.
+	said  map[string]bool
+	noted []string
+}
+
+// Of checks a rollout that has ended. tools are those in the prompts of its task.
+func Of(s *rollout.State, decode Decode, tools []rollout.ToolSchema) Result {
+	if !mayHaveNotes(s) {
+		return Result{}
+	}
+	c := check{state: s, decode: decode, tools: tools, said: map[string]bool{}}
+	c.remember(s.Seed...)
+	for _, t := range s.Given {
+		c.rememberTurn(t)
+	}
+	rewritten := map[int]bool{}
+	for _, r := range s.Rewrites.All() {
+		if r.Notes || r.Manager == rollout.ByModel {
+			rewritten[r.At-len(s.Given)] = true
+		}
+	}
+	log := slices.Collect(s.Turns())
+	from := 0
+	for i, t := range log {
+		c.rememberTurn(t)
+		isLast := i == len(log)-1
+		switch {
+		case t.Tag != rollout.TagFold:
+			c.checkSummaryTool(t)
+		case t.Fold == nil:
+			c.checkProgram(t)
+		case rewritten[i+1]:
+			c.checkUsed(c.repliesIn(log[from:i+1]), c.conversationBefore(log[i+1:]))
+		case isLast && s.Reason() == rollout.StopFoldFailed:
+			c.checkRejected(c.repliesIn(log[from:]))
+		case isLast || log[i+1].Fold == nil:
+			c.repliesIn(log[from : i+1]) // these questions have changed nothing, but later notes may quote the replies
+		default:
+			continue // the fold goes on
+		}
+		from = i + 1
+	}
+	return c.Result
+}
+
+func mayHaveNotes(s *rollout.State) bool {
+	for t := range s.Backward() {
+		if t.Tag == rollout.TagFold || t.Reply != nil && slices.ContainsFunc(t.Reply.ToolCalls, isSummaryCall) {
+			return true
+		}
+	}
+	return false
+}
+
+func isSummaryCall(call rollout.ToolCall) bool { return call.Name == summaryTool }
+
+func (c *check) rememberTurn(t *rollout.Turn) {
+	if t.Tag == rollout.TagTask && t.Reply != nil {
+		c.remember(*t.Reply)
+	}
+	if t.Transition != nil {
+		c.remember(t.Transition.Observations...)
+	}
+}
+
+func (c *check) remember(messages ...rollout.Message) {
+	for _, m := range messages {
+		c.said[m.Content] = true
+		c.said[m.Reasoning] = true
+		for _, call := range m.ToolCalls {
+			c.said[callText(call)] = true
+		}
+	}
+}
+
+// conversationBefore returns the conversation with which the task goes on in the rest of the log.
+func (c *check) conversationBefore(rest []*rollout.Turn) rollout.List[rollout.Message] {
+	for _, t := range rest {
+		if t.Tag == rollout.TagTask {
+			messages, _ := c.state.Conversation(t.ContextVersion)
+			return messages.Truncate(min(t.Covers, messages.Len()))
+		}
+	}
+	return c.state.Messages
+}
+
+// repliesIn judges the turns of one fold that could be its notes, and records the calls that it has refused.
+func (c *check) repliesIn(fold []*rollout.Turn) (replies []Notes) {
+	for i, t := range fold {
+		switch {
+		case t.Reply == nil:
+		case c.isOfSubAgent(t, fold):
+			c.noted = append(c.noted, t.Reply.Content)
+		case i+1 < len(fold) && refuses(fold[i+1], t):
+			c.RefusedCalls = append(c.RefusedCalls, t)
+		default:
+			n := c.judge(t, t.Reply)
+			if n.Fault == "" {
+				c.noted = append(c.noted, t.Reply.Content)
+			}
+			replies = append(replies, n)
+		}
+	}
+	return replies
+}
+
+// isOfSubAgent reports whether t belongs to a question that was given tools to call.
+func (c *check) isOfSubAgent(t *rollout.Turn, fold []*rollout.Turn) bool {
+	if !private.IsApart(t) || len(t.Fold.Tools) == 0 {
+		return false
+	}
+	// A plain question within the task's conversation also shows tools: exactly those of the task, for one turn.
+	sameName := func(a, b rollout.ToolSchema) bool { return a.Name == b.Name }
+	sameQuestion := func(o *rollout.Turn) bool {
+		return o != t && private.IsApart(o) && o.Conversation.Number == t.Conversation.Number
+	}
+	return private.HasActed(t) || !slices.EqualFunc(t.Fold.Tools, c.tools, sameName) || slices.ContainsFunc(fold, sameQuestion)
+}
+
+// refuses reports whether the prompt of next tells the model that the calls of t did not run.
+func refuses(next, t *rollout.Turn) bool {
+	result := len(t.Fold.Messages)
+	if len(t.Reply.ToolCalls) == 0 || result >= len(next.Fold.Messages) || next.Fold.Messages[result].Role != rollout.RoleTool {
+		return false
+	}
+	return !offers(t.Fold.Tools, t.Reply.ToolCalls[0]) || strings.HasPrefix(strings.Join(next.Fold.Contents[result], ""), notRun)
+}
+
+func offers(tools []rollout.ToolSchema, call rollout.ToolCall) bool {
+	return slices.ContainsFunc(tools, func(tool rollout.ToolSchema) bool { return tool.Name == call.Name })
+}
+
+// checkUsed finds the notes among the replies before a rewrite.
+func (c *check) checkUsed(replies []Notes, after rollout.List[rollout.Message]) {
+	replies = slices.DeleteFunc(replies, func(n Notes) bool { return n.Turn.Sampling.MaxTokens <= probeTokens })
+	if len(replies) == 0 {
+		return
+	}
+	var added []string
+	for _, m := range after.All() {
+		isEmptyNotes := m.Content == "" && m.Role == rollout.RoleUser && len(m.Pictures) == 0
+		if !c.said[m.Content] && !m.Masked || m.Summary || isEmptyNotes {
+			added = append(added, m.Content)
+		}
+	}
+	if len(added) == 0 {
+		return // the manager has only asked what to drop
+	}
+	// A question about the notes may follow them. A short reply proves nothing: "no" is also found in "Your notes".
+	for _, n := range slices.Backward(replies) {
+		isQuoted := slices.ContainsFunc(added, func(text string) bool { return strings.Contains(text, n.Text) })
+		if isQuoted && len(strings.Fields(n.Text)) >= phraseWords {
+			c.add(n)
+			return
+		}
+	}
+	c.add(replies[len(replies)-1])
+}
+
+// checkRejected takes the replies of a fold that has ended its rollout.
+func (c *check) checkRejected(replies []Notes) {
+	if len(replies) == 0 {
+		return
+	}
+	n := replies[len(replies)-1]
+	switch {
+	case n.Turn.Finish == rollout.FinishLength && n.Fault != Echo:
+		return // a limit is the cause, and has a warning of its own
+	case len(n.Turn.Attempts) > 0:
+		n.Fault = Call
+	case n.Fault == "":
+		n.Fault = Rejected
+	}
+	c.add(n)
+}
+
+// checkProgram takes a turn that an agent program has sampled as a summary.
+func (c *check) checkProgram(t *rollout.Turn) {
+	if t.Conversation != nil && 0 < t.Covers && t.Covers <= t.Conversation.Messages.Len() {
+		c.add(c.judge(t, new(t.Conversation.Messages.At(t.Covers-1))))
+	}
+}
+
+// checkSummaryTool takes a turn of the task. No request has asked for these notes, so they cannot repeat one.
+func (c *check) checkSummaryTool(t *rollout.Turn) {
+	if t.Reply == nil || t.Transition == nil || !t.Transition.ByManager {
+		return
+	}
+	at := slices.IndexFunc(t.Reply.ToolCalls, isSummaryCall)
+	if at < 0 {
+		return
+	}
+	n := Notes{Turn: t, Text: gjson.GetBytes(t.Reply.ToolCalls[at].Arguments, "summary").String()}
+	if isBlank(n.Text) {
+		n.Fault = Empty
+	}
+	c.add(n)
+}
+
+func (c *check) add(n Notes) {
+	c.Notes = append(c.Notes, n)
+	if n.Fault == Call {
+		c.RefusedCalls = append(c.RefusedCalls, n.Turn)
+	}
+}

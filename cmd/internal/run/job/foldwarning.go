@@ -1,0 +1,58 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/run/rundir"
+	contexts "focus/context"
+	"focus/internal/config"
+	"focus/rollout"
+)
+
+// The run warns if more than one in badFoldShare of its folds has bad notes, or has ended as many of its rollouts.
+const badFoldShare = 10
+
+// badFoldWarning gives the share of bad notes and an example. It is empty if there are only a few.
+func (l *Live) badFoldWarning(p rundir.Progress) string {
+	bad, ended := p.Notes.Bad(), p.Stops[rollout.StopFoldFailed]
+	areMany := bad*badFoldShare > p.Notes.Count || min(bad, ended)*badFoldShare > p.Finished
+	tooEarly := p.Notes.Count < enoughEnds && p.InFlight > 0
+	if !areMany || tooEarly {
+		return ""
+	}
+	text := p.Notes.BadText()
+	if ended > 0 {
+		text += fmt.Sprintf(", and %d of %d rollouts ended as fold_failed", ended, p.Finished)
+	}
+	return text + ". " + l.FoldAdvice() + example("The first, ", p.First.Notes)
+}
+
+// FoldAdvice says what to do about bad notes.
+func (l *Live) FoldAdvice() string {
+	hasManager := func(s *Source) bool { return contexts.Manages(s.agent.Context) }
+	switch {
+	case slices.ContainsFunc(l.Sources, (*Source).lacksGuidedFold):
+		return "If the model was not trained to write these notes, use `context: {kind: summarize, guided: true}`"
+	case slices.ContainsFunc(l.Sources, hasManager):
+		return "Use a larger model, or a context manager without notes, such as mask_observations"
+	}
+	return "Change how the program asks for its summary"
+}
+
+func (s *Source) lacksGuidedFold() bool {
+	isGuided := func(c config.Section) bool { return config.LongForm(&s.Plan.registry.Managers, c)["guided"] == true }
+	return contexts.Manages(s.agent.Context) && !slices.ContainsFunc(s.Plan.Config.Context, isGuided)
+}
+
+// foldWarning names the limits that can end a rollout in a fold. It is empty if none has.
+func foldWarning(p rundir.Progress) string {
+	if p.CutInFold == 0 {
+		return ""
+	}
+	advice := "Raise context.max_reply_tokens (for prefix_summary, context.reserve_tokens too) or agent.max_rollout_tokens, or use a model with a larger window. In Python, raise max_tokens of c.ask, or shorten its question"
+	if p.Stops[rollout.StopFoldStuck] > 0 || p.Stops[rollout.StopFoldFailed] < p.CutInFold {
+		advice = "What stays after the fold fills the model's window: lower env.limits.result_bytes, or context.keep, context.keep_recent_tokens or context.max_reply_tokens"
+	}
+	return fmt.Sprintf("a limit ended %d of %d rollouts at a fold. %s. The rows are marked as truncated, and credit.overlong says how they are trained", p.CutInFold, p.Finished, advice)
+}

@@ -1,0 +1,30 @@
+package tally
+
+import (
+	"fmt"
+
+	"focus/rollout"
+)
+
+// EndedAtFold returns the number of rollouts that could not go on from a fold.
+func (t Tally) EndedAtFold() int {
+	return t.Stops[rollout.StopFoldFailed] + t.Stops[rollout.StopFoldStuck]
+}
+
+// Obstacle says what has kept most rollouts from a proper answer, so that no advice blames their reward. It is
+// empty if nothing has.
+func (t Tally) Obstacle() string {
+	switch half := t.Finished / 2; {
+	case t.Notes.Rollouts > half:
+		return fmt.Sprintf("%d of %d rollouts had a fold with bad notes; see `focus help fold-bad`", t.Notes.Rollouts, t.Finished)
+	case t.EndedAtFold() > half:
+		return fmt.Sprintf("%d of %d rollouts ended at a fold; see `focus help reference/context`", t.EndedAtFold(), t.Finished)
+	case t.Stops[rollout.StopContextFull] > half:
+		return fmt.Sprintf("%d of %d rollouts ended as context_full; see `focus help context`", t.Stops[rollout.StopContextFull], t.Finished)
+	case t.Stops[rollout.StopParseFailures] > half:
+		return fmt.Sprintf("%d of %d rollouts ended as parse_failures; `focus inspect` shows their replies", t.Stops[rollout.StopParseFailures], t.Finished)
+	case t.Unread > half && 2*t.Unread > t.Calls:
+		return fmt.Sprintf("%d of %d replies with a tool call could not be read; see `focus help calls-unread`", t.Unread, t.Calls)
+	}
+	return ""
+}
