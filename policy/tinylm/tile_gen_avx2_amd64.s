@@ -6,8 +6,6 @@
 #include "textflag.h"
 
 #define tileAVX2Row1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Y8 \
 	VMOVUPS (64*k+32)(DX), Y9 \
 	VBROADCASTSS (4*k)(SI), Y10 \
@@ -26,7 +24,7 @@
 
 #define tileAVX2Row3(k) \
 	tileAVX2Row2(k) \
-	VBROADCASTSS (4*k)(SI)(R9*2), Y10 \
+	VBROADCASTSS (4*k)(R10), Y10 \
 	VMULPS Y10, Y8, Y12 \
 	VADDPS Y12, Y4, Y4 \
 	VMULPS Y10, Y9, Y12 \
@@ -34,7 +32,7 @@
 
 #define tileAVX2Row4(k) \
 	tileAVX2Row3(k) \
-	VBROADCASTSS (4*k)(SI)(R10*1), Y10 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Y10 \
 	VMULPS Y10, Y8, Y12 \
 	VADDPS Y12, Y6, Y6 \
 	VMULPS Y10, Y9, Y12 \
@@ -49,11 +47,10 @@ TEXT ·tileAVX2(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $64, AX
+	MOVL $512, AX
 	CMPQ R8, $5
 	JLT entered
-	LEAL 255(R8), AX
+	LEAL 2047(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -65,6 +62,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_partial, CX
@@ -79,18 +77,36 @@ sum4:
 	VXORPS Y5, Y5, Y5
 	VXORPS Y6, Y6, Y6
 	VXORPS Y7, Y7, Y7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX2Row4(0)
 	tileAVX2Row4(1)
 	tileAVX2Row4(2)
 	tileAVX2Row4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2Row4(4)
+	tileAVX2Row4(5)
+	tileAVX2Row4(6)
+	tileAVX2Row4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -101,6 +117,7 @@ row4:
 	tileAVX2Row4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -143,6 +160,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_partial, CX
@@ -155,18 +173,36 @@ sum3:
 	VXORPS Y3, Y3, Y3
 	VXORPS Y4, Y4, Y4
 	VXORPS Y5, Y5, Y5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX2Row3(0)
 	tileAVX2Row3(1)
 	tileAVX2Row3(2)
 	tileAVX2Row3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2Row3(4)
+	tileAVX2Row3(5)
+	tileAVX2Row3(6)
+	tileAVX2Row3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -177,6 +213,7 @@ row3:
 	tileAVX2Row3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -217,18 +254,35 @@ sum2:
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
 	VXORPS Y3, Y3, Y3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX2Row2(0)
 	tileAVX2Row2(1)
 	tileAVX2Row2(2)
 	tileAVX2Row2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2Row2(4)
+	tileAVX2Row2(5)
+	tileAVX2Row2(6)
+	tileAVX2Row2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -272,18 +326,35 @@ sum1:
 	SUBQ CX, R14
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX2Row1(0)
 	tileAVX2Row1(1)
 	tileAVX2Row1(2)
 	tileAVX2Row1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2Row1(4)
+	tileAVX2Row1(5)
+	tileAVX2Row1(6)
+	tileAVX2Row1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:
@@ -313,8 +384,6 @@ tokens0:
 	RET
 
 #define tileAVX2PairedRow1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Y8 \
 	VANDPS Y11, Y8, Y9 \
 	VPSLLD $16, Y8, Y8 \
@@ -334,7 +403,7 @@ tokens0:
 
 #define tileAVX2PairedRow3(k) \
 	tileAVX2PairedRow2(k) \
-	VBROADCASTSS (4*k)(SI)(R9*2), Y10 \
+	VBROADCASTSS (4*k)(R10), Y10 \
 	VMULPS Y10, Y8, Y12 \
 	VADDPS Y12, Y4, Y4 \
 	VMULPS Y10, Y9, Y12 \
@@ -342,7 +411,7 @@ tokens0:
 
 #define tileAVX2PairedRow4(k) \
 	tileAVX2PairedRow3(k) \
-	VBROADCASTSS (4*k)(SI)(R10*1), Y10 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Y10 \
 	VMULPS Y10, Y8, Y12 \
 	VADDPS Y12, Y6, Y6 \
 	VMULPS Y10, Y9, Y12 \
@@ -360,11 +429,10 @@ TEXT ·tileAVX2Paired(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $32, AX
+	MOVL $256, AX
 	CMPQ R8, $5
 	JLT entered
-	LEAL 127(R8), AX
+	LEAL 1023(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -376,6 +444,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_partial, CX
@@ -390,18 +459,32 @@ sum4:
 	VXORPS Y5, Y5, Y5
 	VXORPS Y6, Y6, Y6
 	VXORPS Y7, Y7, Y7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX2PairedRow4(0)
 	tileAVX2PairedRow4(1)
 	tileAVX2PairedRow4(2)
 	tileAVX2PairedRow4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2PairedRow4(4)
+	tileAVX2PairedRow4(5)
+	tileAVX2PairedRow4(6)
+	tileAVX2PairedRow4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -412,6 +495,7 @@ row4:
 	tileAVX2PairedRow4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -454,6 +538,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_partial, CX
@@ -466,18 +551,32 @@ sum3:
 	VXORPS Y3, Y3, Y3
 	VXORPS Y4, Y4, Y4
 	VXORPS Y5, Y5, Y5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX2PairedRow3(0)
 	tileAVX2PairedRow3(1)
 	tileAVX2PairedRow3(2)
 	tileAVX2PairedRow3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2PairedRow3(4)
+	tileAVX2PairedRow3(5)
+	tileAVX2PairedRow3(6)
+	tileAVX2PairedRow3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -488,6 +587,7 @@ row3:
 	tileAVX2PairedRow3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -528,18 +628,31 @@ sum2:
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
 	VXORPS Y3, Y3, Y3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX2PairedRow2(0)
 	tileAVX2PairedRow2(1)
 	tileAVX2PairedRow2(2)
 	tileAVX2PairedRow2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2PairedRow2(4)
+	tileAVX2PairedRow2(5)
+	tileAVX2PairedRow2(6)
+	tileAVX2PairedRow2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -583,18 +696,31 @@ sum1:
 	SUBQ CX, R14
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX2PairedRow1(0)
 	tileAVX2PairedRow1(1)
 	tileAVX2PairedRow1(2)
 	tileAVX2PairedRow1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2PairedRow1(4)
+	tileAVX2PairedRow1(5)
+	tileAVX2PairedRow1(6)
+	tileAVX2PairedRow1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:
@@ -624,8 +750,6 @@ tokens0:
 	RET
 
 #define tileAVX2FusedRow1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Y12 \
 	VMOVUPS (64*k+32)(DX), Y13 \
 	VBROADCASTSS (4*k)(SI), Y14 \
@@ -640,13 +764,13 @@ tokens0:
 
 #define tileAVX2FusedRow3(k) \
 	tileAVX2FusedRow2(k) \
-	VBROADCASTSS (4*k)(SI)(R9*2), Y14 \
+	VBROADCASTSS (4*k)(R10), Y14 \
 	VFMADD231PS Y14, Y12, Y4 \
 	VFMADD231PS Y14, Y13, Y5 \
 
 #define tileAVX2FusedRow4(k) \
 	tileAVX2FusedRow3(k) \
-	VBROADCASTSS (4*k)(SI)(R10*1), Y14 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Y14 \
 	VFMADD231PS Y14, Y12, Y6 \
 	VFMADD231PS Y14, Y13, Y7 \
 
@@ -671,11 +795,10 @@ TEXT ·tileAVX2Fused(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $64, AX
+	MOVL $512, AX
 	CMPQ R8, $7
 	JLT entered
-	LEAL 383(R8), AX
+	LEAL 3071(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -687,7 +810,8 @@ tokens6:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum6:
 	MOVQ $const_fusedPartial, CX
@@ -706,19 +830,37 @@ sum6:
 	VXORPS Y9, Y9, Y9
 	VXORPS Y10, Y10, Y10
 	VXORPS Y11, Y11, Y11
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest6
 
 rows6:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows6fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows6fetched:
+	ADDQ AX, BX
 	tileAVX2FusedRow6(0)
 	tileAVX2FusedRow6(1)
 	tileAVX2FusedRow6(2)
 	tileAVX2FusedRow6(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedRow6(4)
+	tileAVX2FusedRow6(5)
+	tileAVX2FusedRow6(6)
+	tileAVX2FusedRow6(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows6
 
 rest6:
@@ -729,6 +871,7 @@ row6:
 	tileAVX2FusedRow6(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -782,7 +925,8 @@ tokens5:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum5:
 	MOVQ $const_fusedPartial, CX
@@ -799,19 +943,37 @@ sum5:
 	VXORPS Y7, Y7, Y7
 	VXORPS Y8, Y8, Y8
 	VXORPS Y9, Y9, Y9
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest5
 
 rows5:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows5fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows5fetched:
+	ADDQ AX, BX
 	tileAVX2FusedRow5(0)
 	tileAVX2FusedRow5(1)
 	tileAVX2FusedRow5(2)
 	tileAVX2FusedRow5(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedRow5(4)
+	tileAVX2FusedRow5(5)
+	tileAVX2FusedRow5(6)
+	tileAVX2FusedRow5(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows5
 
 rest5:
@@ -822,6 +984,7 @@ row5:
 	tileAVX2FusedRow5(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -863,6 +1026,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_fusedPartial, CX
@@ -877,18 +1041,36 @@ sum4:
 	VXORPS Y5, Y5, Y5
 	VXORPS Y6, Y6, Y6
 	VXORPS Y7, Y7, Y7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX2FusedRow4(0)
 	tileAVX2FusedRow4(1)
 	tileAVX2FusedRow4(2)
 	tileAVX2FusedRow4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedRow4(4)
+	tileAVX2FusedRow4(5)
+	tileAVX2FusedRow4(6)
+	tileAVX2FusedRow4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -899,6 +1081,7 @@ row4:
 	tileAVX2FusedRow4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -934,6 +1117,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_fusedPartial, CX
@@ -946,18 +1130,36 @@ sum3:
 	VXORPS Y3, Y3, Y3
 	VXORPS Y4, Y4, Y4
 	VXORPS Y5, Y5, Y5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX2FusedRow3(0)
 	tileAVX2FusedRow3(1)
 	tileAVX2FusedRow3(2)
 	tileAVX2FusedRow3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedRow3(4)
+	tileAVX2FusedRow3(5)
+	tileAVX2FusedRow3(6)
+	tileAVX2FusedRow3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -968,6 +1170,7 @@ row3:
 	tileAVX2FusedRow3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -1008,18 +1211,35 @@ sum2:
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
 	VXORPS Y3, Y3, Y3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX2FusedRow2(0)
 	tileAVX2FusedRow2(1)
 	tileAVX2FusedRow2(2)
 	tileAVX2FusedRow2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedRow2(4)
+	tileAVX2FusedRow2(5)
+	tileAVX2FusedRow2(6)
+	tileAVX2FusedRow2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -1063,18 +1283,35 @@ sum1:
 	SUBQ CX, R14
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX2FusedRow1(0)
 	tileAVX2FusedRow1(1)
 	tileAVX2FusedRow1(2)
 	tileAVX2FusedRow1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedRow1(4)
+	tileAVX2FusedRow1(5)
+	tileAVX2FusedRow1(6)
+	tileAVX2FusedRow1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:
@@ -1104,8 +1341,6 @@ tokens0:
 	RET
 
 #define tileAVX2FusedPairedRow1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Y12 \
 	VANDPS Y15, Y12, Y13 \
 	VPSLLD $16, Y12, Y12 \
@@ -1121,13 +1356,13 @@ tokens0:
 
 #define tileAVX2FusedPairedRow3(k) \
 	tileAVX2FusedPairedRow2(k) \
-	VBROADCASTSS (4*k)(SI)(R9*2), Y14 \
+	VBROADCASTSS (4*k)(R10), Y14 \
 	VFMADD231PS Y14, Y12, Y4 \
 	VFMADD231PS Y14, Y13, Y5 \
 
 #define tileAVX2FusedPairedRow4(k) \
 	tileAVX2FusedPairedRow3(k) \
-	VBROADCASTSS (4*k)(SI)(R10*1), Y14 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Y14 \
 	VFMADD231PS Y14, Y12, Y6 \
 	VFMADD231PS Y14, Y13, Y7 \
 
@@ -1155,11 +1390,10 @@ TEXT ·tileAVX2FusedPaired(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $32, AX
+	MOVL $256, AX
 	CMPQ R8, $7
 	JLT entered
-	LEAL 191(R8), AX
+	LEAL 1535(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -1171,7 +1405,8 @@ tokens6:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum6:
 	MOVQ $const_fusedPartial, CX
@@ -1190,19 +1425,33 @@ sum6:
 	VXORPS Y9, Y9, Y9
 	VXORPS Y10, Y10, Y10
 	VXORPS Y11, Y11, Y11
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest6
 
 rows6:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows6fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows6fetched:
+	ADDQ AX, BX
 	tileAVX2FusedPairedRow6(0)
 	tileAVX2FusedPairedRow6(1)
 	tileAVX2FusedPairedRow6(2)
 	tileAVX2FusedPairedRow6(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedPairedRow6(4)
+	tileAVX2FusedPairedRow6(5)
+	tileAVX2FusedPairedRow6(6)
+	tileAVX2FusedPairedRow6(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows6
 
 rest6:
@@ -1213,6 +1462,7 @@ row6:
 	tileAVX2FusedPairedRow6(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -1266,7 +1516,8 @@ tokens5:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum5:
 	MOVQ $const_fusedPartial, CX
@@ -1283,19 +1534,33 @@ sum5:
 	VXORPS Y7, Y7, Y7
 	VXORPS Y8, Y8, Y8
 	VXORPS Y9, Y9, Y9
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest5
 
 rows5:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows5fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows5fetched:
+	ADDQ AX, BX
 	tileAVX2FusedPairedRow5(0)
 	tileAVX2FusedPairedRow5(1)
 	tileAVX2FusedPairedRow5(2)
 	tileAVX2FusedPairedRow5(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedPairedRow5(4)
+	tileAVX2FusedPairedRow5(5)
+	tileAVX2FusedPairedRow5(6)
+	tileAVX2FusedPairedRow5(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows5
 
 rest5:
@@ -1306,6 +1571,7 @@ row5:
 	tileAVX2FusedPairedRow5(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -1347,6 +1613,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_fusedPartial, CX
@@ -1361,18 +1628,32 @@ sum4:
 	VXORPS Y5, Y5, Y5
 	VXORPS Y6, Y6, Y6
 	VXORPS Y7, Y7, Y7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX2FusedPairedRow4(0)
 	tileAVX2FusedPairedRow4(1)
 	tileAVX2FusedPairedRow4(2)
 	tileAVX2FusedPairedRow4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedPairedRow4(4)
+	tileAVX2FusedPairedRow4(5)
+	tileAVX2FusedPairedRow4(6)
+	tileAVX2FusedPairedRow4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -1383,6 +1664,7 @@ row4:
 	tileAVX2FusedPairedRow4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -1418,6 +1700,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_fusedPartial, CX
@@ -1430,18 +1713,32 @@ sum3:
 	VXORPS Y3, Y3, Y3
 	VXORPS Y4, Y4, Y4
 	VXORPS Y5, Y5, Y5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX2FusedPairedRow3(0)
 	tileAVX2FusedPairedRow3(1)
 	tileAVX2FusedPairedRow3(2)
 	tileAVX2FusedPairedRow3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedPairedRow3(4)
+	tileAVX2FusedPairedRow3(5)
+	tileAVX2FusedPairedRow3(6)
+	tileAVX2FusedPairedRow3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -1452,6 +1749,7 @@ row3:
 	tileAVX2FusedPairedRow3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -1492,18 +1790,31 @@ sum2:
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
 	VXORPS Y3, Y3, Y3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX2FusedPairedRow2(0)
 	tileAVX2FusedPairedRow2(1)
 	tileAVX2FusedPairedRow2(2)
 	tileAVX2FusedPairedRow2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedPairedRow2(4)
+	tileAVX2FusedPairedRow2(5)
+	tileAVX2FusedPairedRow2(6)
+	tileAVX2FusedPairedRow2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -1547,18 +1858,31 @@ sum1:
 	SUBQ CX, R14
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX2FusedPairedRow1(0)
 	tileAVX2FusedPairedRow1(1)
 	tileAVX2FusedPairedRow1(2)
 	tileAVX2FusedPairedRow1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX2FusedPairedRow1(4)
+	tileAVX2FusedPairedRow1(5)
+	tileAVX2FusedPairedRow1(6)
+	tileAVX2FusedPairedRow1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:

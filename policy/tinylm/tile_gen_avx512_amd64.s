@@ -6,25 +6,25 @@
 #include "textflag.h"
 
 #define tileAVX512Row1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Z8 \
 	VMULPS.BCST (4*k)(SI), Z8, Z11 \
 	VADDPS Z11, Z0, Z0 \
 
 #define tileAVX512Row2(k) \
 	tileAVX512Row1(k) \
-	VMULPS.BCST (4*k)(SI)(R9*1), Z8, Z11 \
+	VBROADCASTSS (4*k)(SI)(R9*1), Z9 \
+	VMULPS Z9, Z8, Z11 \
 	VADDPS Z11, Z1, Z1 \
 
 #define tileAVX512Row3(k) \
 	tileAVX512Row2(k) \
-	VMULPS.BCST (4*k)(SI)(R9*2), Z8, Z11 \
+	VMULPS.BCST (4*k)(R10), Z8, Z11 \
 	VADDPS Z11, Z2, Z2 \
 
 #define tileAVX512Row4(k) \
 	tileAVX512Row3(k) \
-	VMULPS.BCST (4*k)(SI)(R10*1), Z8, Z11 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Z9 \
+	VMULPS Z9, Z8, Z11 \
 	VADDPS Z11, Z3, Z3 \
 
 #define tileAVX512Row5(k) \
@@ -34,17 +34,19 @@
 
 #define tileAVX512Row6(k) \
 	tileAVX512Row5(k) \
-	VMULPS.BCST (4*k)(R13)(R9*1), Z8, Z11 \
+	VBROADCASTSS (4*k)(R13)(R9*1), Z9 \
+	VMULPS Z9, Z8, Z11 \
 	VADDPS Z11, Z5, Z5 \
 
 #define tileAVX512Row7(k) \
 	tileAVX512Row6(k) \
-	VMULPS.BCST (4*k)(R13)(R9*2), Z8, Z11 \
+	VMULPS.BCST (4*k)(R15), Z8, Z11 \
 	VADDPS Z11, Z6, Z6 \
 
 #define tileAVX512Row8(k) \
 	tileAVX512Row7(k) \
-	VMULPS.BCST (4*k)(R13)(R10*1), Z8, Z11 \
+	VBROADCASTSS (4*k)(R15)(R9*1), Z9 \
+	VMULPS Z9, Z8, Z11 \
 	VADDPS Z11, Z7, Z7 \
 
 TEXT ·tileAVX512(SB), NOSPLIT, $0-64
@@ -56,11 +58,10 @@ TEXT ·tileAVX512(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $64, AX
+	MOVL $512, AX
 	CMPQ R8, $9
 	JLT entered
-	LEAL 511(R8), AX
+	LEAL 4095(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -72,7 +73,9 @@ tokens8:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum8:
 	MOVQ $const_partial, CX
@@ -87,19 +90,38 @@ sum8:
 	VXORPS Z5, Z5, Z5
 	VXORPS Z6, Z6, Z6
 	VXORPS Z7, Z7, Z7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest8
 
 rows8:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows8fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows8fetched:
+	ADDQ AX, BX
 	tileAVX512Row8(0)
 	tileAVX512Row8(1)
 	tileAVX512Row8(2)
 	tileAVX512Row8(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row8(4)
+	tileAVX512Row8(5)
+	tileAVX512Row8(6)
+	tileAVX512Row8(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows8
 
 rest8:
@@ -110,7 +132,9 @@ row8:
 	tileAVX512Row8(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row8
@@ -157,7 +181,9 @@ tokens7:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum7:
 	MOVQ $const_partial, CX
@@ -171,19 +197,38 @@ sum7:
 	VXORPS Z4, Z4, Z4
 	VXORPS Z5, Z5, Z5
 	VXORPS Z6, Z6, Z6
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest7
 
 rows7:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows7fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows7fetched:
+	ADDQ AX, BX
 	tileAVX512Row7(0)
 	tileAVX512Row7(1)
 	tileAVX512Row7(2)
 	tileAVX512Row7(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row7(4)
+	tileAVX512Row7(5)
+	tileAVX512Row7(6)
+	tileAVX512Row7(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows7
 
 rest7:
@@ -194,7 +239,9 @@ row7:
 	tileAVX512Row7(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row7
@@ -231,7 +278,8 @@ tokens6:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum6:
 	MOVQ $const_partial, CX
@@ -244,19 +292,37 @@ sum6:
 	VXORPS Z3, Z3, Z3
 	VXORPS Z4, Z4, Z4
 	VXORPS Z5, Z5, Z5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest6
 
 rows6:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows6fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows6fetched:
+	ADDQ AX, BX
 	tileAVX512Row6(0)
 	tileAVX512Row6(1)
 	tileAVX512Row6(2)
 	tileAVX512Row6(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row6(4)
+	tileAVX512Row6(5)
+	tileAVX512Row6(6)
+	tileAVX512Row6(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows6
 
 rest6:
@@ -267,6 +333,7 @@ row6:
 	tileAVX512Row6(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -301,7 +368,8 @@ tokens5:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum5:
 	MOVQ $const_partial, CX
@@ -313,19 +381,37 @@ sum5:
 	VXORPS Z2, Z2, Z2
 	VXORPS Z3, Z3, Z3
 	VXORPS Z4, Z4, Z4
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest5
 
 rows5:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows5fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows5fetched:
+	ADDQ AX, BX
 	tileAVX512Row5(0)
 	tileAVX512Row5(1)
 	tileAVX512Row5(2)
 	tileAVX512Row5(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row5(4)
+	tileAVX512Row5(5)
+	tileAVX512Row5(6)
+	tileAVX512Row5(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows5
 
 rest5:
@@ -336,6 +422,7 @@ row5:
 	tileAVX512Row5(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -367,6 +454,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_partial, CX
@@ -377,18 +465,36 @@ sum4:
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
 	VXORPS Z3, Z3, Z3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX512Row4(0)
 	tileAVX512Row4(1)
 	tileAVX512Row4(2)
 	tileAVX512Row4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row4(4)
+	tileAVX512Row4(5)
+	tileAVX512Row4(6)
+	tileAVX512Row4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -399,6 +505,7 @@ row4:
 	tileAVX512Row4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -426,6 +533,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_partial, CX
@@ -435,18 +543,36 @@ sum3:
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX512Row3(0)
 	tileAVX512Row3(1)
 	tileAVX512Row3(2)
 	tileAVX512Row3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row3(4)
+	tileAVX512Row3(5)
+	tileAVX512Row3(6)
+	tileAVX512Row3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -457,6 +583,7 @@ row3:
 	tileAVX512Row3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -489,18 +616,35 @@ sum2:
 	SUBQ CX, R14
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX512Row2(0)
 	tileAVX512Row2(1)
 	tileAVX512Row2(2)
 	tileAVX512Row2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row2(4)
+	tileAVX512Row2(5)
+	tileAVX512Row2(6)
+	tileAVX512Row2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -539,18 +683,35 @@ sum1:
 	CMOVQLT R14, CX
 	SUBQ CX, R14
 	VXORPS Z0, Z0, Z0
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX512Row1(0)
 	tileAVX512Row1(1)
 	tileAVX512Row1(2)
 	tileAVX512Row1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512Row1(4)
+	tileAVX512Row1(5)
+	tileAVX512Row1(6)
+	tileAVX512Row1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:
@@ -578,15 +739,12 @@ tokens0:
 	RET
 
 #define tileAVX512PairedRow1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Z16 \
 	VANDPS Z19, Z16, Z17 \
 	VPSLLD $16, Z16, Z16 \
-	VBROADCASTSS (4*k)(SI), Z18 \
-	VMULPS Z18, Z16, Z20 \
+	VMULPS.BCST (4*k)(SI), Z16, Z20 \
 	VADDPS Z20, Z0, Z0 \
-	VMULPS Z18, Z17, Z20 \
+	VMULPS.BCST (4*k)(SI), Z17, Z20 \
 	VADDPS Z20, Z1, Z1 \
 
 #define tileAVX512PairedRow2(k) \
@@ -599,15 +757,14 @@ tokens0:
 
 #define tileAVX512PairedRow3(k) \
 	tileAVX512PairedRow2(k) \
-	VBROADCASTSS (4*k)(SI)(R9*2), Z18 \
-	VMULPS Z18, Z16, Z20 \
+	VMULPS.BCST (4*k)(R10), Z16, Z20 \
 	VADDPS Z20, Z4, Z4 \
-	VMULPS Z18, Z17, Z20 \
+	VMULPS.BCST (4*k)(R10), Z17, Z20 \
 	VADDPS Z20, Z5, Z5 \
 
 #define tileAVX512PairedRow4(k) \
 	tileAVX512PairedRow3(k) \
-	VBROADCASTSS (4*k)(SI)(R10*1), Z18 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Z18 \
 	VMULPS Z18, Z16, Z20 \
 	VADDPS Z20, Z6, Z6 \
 	VMULPS Z18, Z17, Z20 \
@@ -615,10 +772,9 @@ tokens0:
 
 #define tileAVX512PairedRow5(k) \
 	tileAVX512PairedRow4(k) \
-	VBROADCASTSS (4*k)(R13), Z18 \
-	VMULPS Z18, Z16, Z20 \
+	VMULPS.BCST (4*k)(R13), Z16, Z20 \
 	VADDPS Z20, Z8, Z8 \
-	VMULPS Z18, Z17, Z20 \
+	VMULPS.BCST (4*k)(R13), Z17, Z20 \
 	VADDPS Z20, Z9, Z9 \
 
 #define tileAVX512PairedRow6(k) \
@@ -631,15 +787,14 @@ tokens0:
 
 #define tileAVX512PairedRow7(k) \
 	tileAVX512PairedRow6(k) \
-	VBROADCASTSS (4*k)(R13)(R9*2), Z18 \
-	VMULPS Z18, Z16, Z20 \
+	VMULPS.BCST (4*k)(R15), Z16, Z20 \
 	VADDPS Z20, Z12, Z12 \
-	VMULPS Z18, Z17, Z20 \
+	VMULPS.BCST (4*k)(R15), Z17, Z20 \
 	VADDPS Z20, Z13, Z13 \
 
 #define tileAVX512PairedRow8(k) \
 	tileAVX512PairedRow7(k) \
-	VBROADCASTSS (4*k)(R13)(R10*1), Z18 \
+	VBROADCASTSS (4*k)(R15)(R9*1), Z18 \
 	VMULPS Z18, Z16, Z20 \
 	VADDPS Z20, Z14, Z14 \
 	VMULPS Z18, Z17, Z20 \
@@ -657,11 +812,10 @@ TEXT ·tileAVX512Paired(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $64, AX
+	MOVL $512, AX
 	CMPQ R8, $9
 	JLT entered
-	LEAL 511(R8), AX
+	LEAL 4095(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -673,7 +827,9 @@ tokens8:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum8:
 	MOVQ $const_partial, CX
@@ -696,19 +852,38 @@ sum8:
 	VXORPS Z13, Z13, Z13
 	VXORPS Z14, Z14, Z14
 	VXORPS Z15, Z15, Z15
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest8
 
 rows8:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows8fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows8fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow8(0)
 	tileAVX512PairedRow8(1)
 	tileAVX512PairedRow8(2)
 	tileAVX512PairedRow8(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow8(4)
+	tileAVX512PairedRow8(5)
+	tileAVX512PairedRow8(6)
+	tileAVX512PairedRow8(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows8
 
 rest8:
@@ -719,7 +894,9 @@ row8:
 	tileAVX512PairedRow8(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row8
@@ -782,7 +959,9 @@ tokens7:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum7:
 	MOVQ $const_partial, CX
@@ -803,19 +982,38 @@ sum7:
 	VXORPS Z11, Z11, Z11
 	VXORPS Z12, Z12, Z12
 	VXORPS Z13, Z13, Z13
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest7
 
 rows7:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows7fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows7fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow7(0)
 	tileAVX512PairedRow7(1)
 	tileAVX512PairedRow7(2)
 	tileAVX512PairedRow7(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow7(4)
+	tileAVX512PairedRow7(5)
+	tileAVX512PairedRow7(6)
+	tileAVX512PairedRow7(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows7
 
 rest7:
@@ -826,7 +1024,9 @@ row7:
 	tileAVX512PairedRow7(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row7
@@ -877,7 +1077,8 @@ tokens6:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum6:
 	MOVQ $const_partial, CX
@@ -896,19 +1097,37 @@ sum6:
 	VXORPS Z9, Z9, Z9
 	VXORPS Z10, Z10, Z10
 	VXORPS Z11, Z11, Z11
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest6
 
 rows6:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows6fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows6fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow6(0)
 	tileAVX512PairedRow6(1)
 	tileAVX512PairedRow6(2)
 	tileAVX512PairedRow6(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow6(4)
+	tileAVX512PairedRow6(5)
+	tileAVX512PairedRow6(6)
+	tileAVX512PairedRow6(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows6
 
 rest6:
@@ -919,6 +1138,7 @@ row6:
 	tileAVX512PairedRow6(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -965,7 +1185,8 @@ tokens5:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum5:
 	MOVQ $const_partial, CX
@@ -982,19 +1203,37 @@ sum5:
 	VXORPS Z7, Z7, Z7
 	VXORPS Z8, Z8, Z8
 	VXORPS Z9, Z9, Z9
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest5
 
 rows5:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows5fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows5fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow5(0)
 	tileAVX512PairedRow5(1)
 	tileAVX512PairedRow5(2)
 	tileAVX512PairedRow5(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow5(4)
+	tileAVX512PairedRow5(5)
+	tileAVX512PairedRow5(6)
+	tileAVX512PairedRow5(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows5
 
 rest5:
@@ -1005,6 +1244,7 @@ row5:
 	tileAVX512PairedRow5(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -1046,6 +1286,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_partial, CX
@@ -1060,18 +1301,36 @@ sum4:
 	VXORPS Z5, Z5, Z5
 	VXORPS Z6, Z6, Z6
 	VXORPS Z7, Z7, Z7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow4(0)
 	tileAVX512PairedRow4(1)
 	tileAVX512PairedRow4(2)
 	tileAVX512PairedRow4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow4(4)
+	tileAVX512PairedRow4(5)
+	tileAVX512PairedRow4(6)
+	tileAVX512PairedRow4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -1082,6 +1341,7 @@ row4:
 	tileAVX512PairedRow4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -1117,6 +1377,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_partial, CX
@@ -1129,18 +1390,36 @@ sum3:
 	VXORPS Z3, Z3, Z3
 	VXORPS Z4, Z4, Z4
 	VXORPS Z5, Z5, Z5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow3(0)
 	tileAVX512PairedRow3(1)
 	tileAVX512PairedRow3(2)
 	tileAVX512PairedRow3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow3(4)
+	tileAVX512PairedRow3(5)
+	tileAVX512PairedRow3(6)
+	tileAVX512PairedRow3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -1151,6 +1430,7 @@ row3:
 	tileAVX512PairedRow3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -1191,18 +1471,35 @@ sum2:
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
 	VXORPS Z3, Z3, Z3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow2(0)
 	tileAVX512PairedRow2(1)
 	tileAVX512PairedRow2(2)
 	tileAVX512PairedRow2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow2(4)
+	tileAVX512PairedRow2(5)
+	tileAVX512PairedRow2(6)
+	tileAVX512PairedRow2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -1246,18 +1543,35 @@ sum1:
 	SUBQ CX, R14
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX512PairedRow1(0)
 	tileAVX512PairedRow1(1)
 	tileAVX512PairedRow1(2)
 	tileAVX512PairedRow1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512PairedRow1(4)
+	tileAVX512PairedRow1(5)
+	tileAVX512PairedRow1(6)
+	tileAVX512PairedRow1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:
@@ -1287,22 +1601,22 @@ tokens0:
 	RET
 
 #define tileAVX512FusedRow1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Z8 \
 	VFMADD231PS.BCST (4*k)(SI), Z8, Z0 \
 
 #define tileAVX512FusedRow2(k) \
 	tileAVX512FusedRow1(k) \
-	VFMADD231PS.BCST (4*k)(SI)(R9*1), Z8, Z1 \
+	VBROADCASTSS (4*k)(SI)(R9*1), Z9 \
+	VFMADD231PS Z9, Z8, Z1 \
 
 #define tileAVX512FusedRow3(k) \
 	tileAVX512FusedRow2(k) \
-	VFMADD231PS.BCST (4*k)(SI)(R9*2), Z8, Z2 \
+	VFMADD231PS.BCST (4*k)(R10), Z8, Z2 \
 
 #define tileAVX512FusedRow4(k) \
 	tileAVX512FusedRow3(k) \
-	VFMADD231PS.BCST (4*k)(SI)(R10*1), Z8, Z3 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Z9 \
+	VFMADD231PS Z9, Z8, Z3 \
 
 #define tileAVX512FusedRow5(k) \
 	tileAVX512FusedRow4(k) \
@@ -1310,15 +1624,17 @@ tokens0:
 
 #define tileAVX512FusedRow6(k) \
 	tileAVX512FusedRow5(k) \
-	VFMADD231PS.BCST (4*k)(R13)(R9*1), Z8, Z5 \
+	VBROADCASTSS (4*k)(R13)(R9*1), Z9 \
+	VFMADD231PS Z9, Z8, Z5 \
 
 #define tileAVX512FusedRow7(k) \
 	tileAVX512FusedRow6(k) \
-	VFMADD231PS.BCST (4*k)(R13)(R9*2), Z8, Z6 \
+	VFMADD231PS.BCST (4*k)(R15), Z8, Z6 \
 
 #define tileAVX512FusedRow8(k) \
 	tileAVX512FusedRow7(k) \
-	VFMADD231PS.BCST (4*k)(R13)(R10*1), Z8, Z7 \
+	VBROADCASTSS (4*k)(R15)(R9*1), Z9 \
+	VFMADD231PS Z9, Z8, Z7 \
 
 TEXT ·tileAVX512Fused(SB), NOSPLIT, $0-64
 	MOVQ y+0(FP), DI
@@ -1329,11 +1645,10 @@ TEXT ·tileAVX512Fused(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $64, AX
+	MOVL $512, AX
 	CMPQ R8, $9
 	JLT entered
-	LEAL 511(R8), AX
+	LEAL 4095(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -1345,7 +1660,9 @@ tokens8:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum8:
 	MOVQ $const_fusedPartial, CX
@@ -1360,19 +1677,38 @@ sum8:
 	VXORPS Z5, Z5, Z5
 	VXORPS Z6, Z6, Z6
 	VXORPS Z7, Z7, Z7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest8
 
 rows8:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows8fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows8fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow8(0)
 	tileAVX512FusedRow8(1)
 	tileAVX512FusedRow8(2)
 	tileAVX512FusedRow8(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow8(4)
+	tileAVX512FusedRow8(5)
+	tileAVX512FusedRow8(6)
+	tileAVX512FusedRow8(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows8
 
 rest8:
@@ -1383,7 +1719,9 @@ row8:
 	tileAVX512FusedRow8(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row8
@@ -1430,7 +1768,9 @@ tokens7:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum7:
 	MOVQ $const_fusedPartial, CX
@@ -1444,19 +1784,38 @@ sum7:
 	VXORPS Z4, Z4, Z4
 	VXORPS Z5, Z5, Z5
 	VXORPS Z6, Z6, Z6
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest7
 
 rows7:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows7fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows7fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow7(0)
 	tileAVX512FusedRow7(1)
 	tileAVX512FusedRow7(2)
 	tileAVX512FusedRow7(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow7(4)
+	tileAVX512FusedRow7(5)
+	tileAVX512FusedRow7(6)
+	tileAVX512FusedRow7(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows7
 
 rest7:
@@ -1467,7 +1826,9 @@ row7:
 	tileAVX512FusedRow7(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row7
@@ -1504,7 +1865,8 @@ tokens6:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum6:
 	MOVQ $const_fusedPartial, CX
@@ -1517,19 +1879,37 @@ sum6:
 	VXORPS Z3, Z3, Z3
 	VXORPS Z4, Z4, Z4
 	VXORPS Z5, Z5, Z5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest6
 
 rows6:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows6fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows6fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow6(0)
 	tileAVX512FusedRow6(1)
 	tileAVX512FusedRow6(2)
 	tileAVX512FusedRow6(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow6(4)
+	tileAVX512FusedRow6(5)
+	tileAVX512FusedRow6(6)
+	tileAVX512FusedRow6(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows6
 
 rest6:
@@ -1540,6 +1920,7 @@ row6:
 	tileAVX512FusedRow6(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -1574,7 +1955,8 @@ tokens5:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum5:
 	MOVQ $const_fusedPartial, CX
@@ -1586,19 +1968,37 @@ sum5:
 	VXORPS Z2, Z2, Z2
 	VXORPS Z3, Z3, Z3
 	VXORPS Z4, Z4, Z4
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest5
 
 rows5:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows5fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows5fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow5(0)
 	tileAVX512FusedRow5(1)
 	tileAVX512FusedRow5(2)
 	tileAVX512FusedRow5(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow5(4)
+	tileAVX512FusedRow5(5)
+	tileAVX512FusedRow5(6)
+	tileAVX512FusedRow5(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows5
 
 rest5:
@@ -1609,6 +2009,7 @@ row5:
 	tileAVX512FusedRow5(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -1640,6 +2041,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_fusedPartial, CX
@@ -1650,18 +2052,36 @@ sum4:
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
 	VXORPS Z3, Z3, Z3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow4(0)
 	tileAVX512FusedRow4(1)
 	tileAVX512FusedRow4(2)
 	tileAVX512FusedRow4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow4(4)
+	tileAVX512FusedRow4(5)
+	tileAVX512FusedRow4(6)
+	tileAVX512FusedRow4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -1672,6 +2092,7 @@ row4:
 	tileAVX512FusedRow4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -1699,6 +2120,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_fusedPartial, CX
@@ -1708,18 +2130,36 @@ sum3:
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow3(0)
 	tileAVX512FusedRow3(1)
 	tileAVX512FusedRow3(2)
 	tileAVX512FusedRow3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow3(4)
+	tileAVX512FusedRow3(5)
+	tileAVX512FusedRow3(6)
+	tileAVX512FusedRow3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -1730,6 +2170,7 @@ row3:
 	tileAVX512FusedRow3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -1762,18 +2203,35 @@ sum2:
 	SUBQ CX, R14
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow2(0)
 	tileAVX512FusedRow2(1)
 	tileAVX512FusedRow2(2)
 	tileAVX512FusedRow2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow2(4)
+	tileAVX512FusedRow2(5)
+	tileAVX512FusedRow2(6)
+	tileAVX512FusedRow2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -1812,18 +2270,35 @@ sum1:
 	CMOVQLT R14, CX
 	SUBQ CX, R14
 	VXORPS Z0, Z0, Z0
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX512FusedRow1(0)
 	tileAVX512FusedRow1(1)
 	tileAVX512FusedRow1(2)
 	tileAVX512FusedRow1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedRow1(4)
+	tileAVX512FusedRow1(5)
+	tileAVX512FusedRow1(6)
+	tileAVX512FusedRow1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:
@@ -1851,14 +2326,11 @@ tokens0:
 	RET
 
 #define tileAVX512FusedPairedRow1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	VMOVUPS (64*k+0)(DX), Z16 \
 	VANDPS Z19, Z16, Z17 \
 	VPSLLD $16, Z16, Z16 \
-	VBROADCASTSS (4*k)(SI), Z18 \
-	VFMADD231PS Z18, Z16, Z0 \
-	VFMADD231PS Z18, Z17, Z1 \
+	VFMADD231PS.BCST (4*k)(SI), Z16, Z0 \
+	VFMADD231PS.BCST (4*k)(SI), Z17, Z1 \
 
 #define tileAVX512FusedPairedRow2(k) \
 	tileAVX512FusedPairedRow1(k) \
@@ -1868,21 +2340,19 @@ tokens0:
 
 #define tileAVX512FusedPairedRow3(k) \
 	tileAVX512FusedPairedRow2(k) \
-	VBROADCASTSS (4*k)(SI)(R9*2), Z18 \
-	VFMADD231PS Z18, Z16, Z4 \
-	VFMADD231PS Z18, Z17, Z5 \
+	VFMADD231PS.BCST (4*k)(R10), Z16, Z4 \
+	VFMADD231PS.BCST (4*k)(R10), Z17, Z5 \
 
 #define tileAVX512FusedPairedRow4(k) \
 	tileAVX512FusedPairedRow3(k) \
-	VBROADCASTSS (4*k)(SI)(R10*1), Z18 \
+	VBROADCASTSS (4*k)(R10)(R9*1), Z18 \
 	VFMADD231PS Z18, Z16, Z6 \
 	VFMADD231PS Z18, Z17, Z7 \
 
 #define tileAVX512FusedPairedRow5(k) \
 	tileAVX512FusedPairedRow4(k) \
-	VBROADCASTSS (4*k)(R13), Z18 \
-	VFMADD231PS Z18, Z16, Z8 \
-	VFMADD231PS Z18, Z17, Z9 \
+	VFMADD231PS.BCST (4*k)(R13), Z16, Z8 \
+	VFMADD231PS.BCST (4*k)(R13), Z17, Z9 \
 
 #define tileAVX512FusedPairedRow6(k) \
 	tileAVX512FusedPairedRow5(k) \
@@ -1892,13 +2362,12 @@ tokens0:
 
 #define tileAVX512FusedPairedRow7(k) \
 	tileAVX512FusedPairedRow6(k) \
-	VBROADCASTSS (4*k)(R13)(R9*2), Z18 \
-	VFMADD231PS Z18, Z16, Z12 \
-	VFMADD231PS Z18, Z17, Z13 \
+	VFMADD231PS.BCST (4*k)(R15), Z16, Z12 \
+	VFMADD231PS.BCST (4*k)(R15), Z17, Z13 \
 
 #define tileAVX512FusedPairedRow8(k) \
 	tileAVX512FusedPairedRow7(k) \
-	VBROADCASTSS (4*k)(R13)(R10*1), Z18 \
+	VBROADCASTSS (4*k)(R15)(R9*1), Z18 \
 	VFMADD231PS Z18, Z16, Z14 \
 	VFMADD231PS Z18, Z17, Z15 \
 
@@ -1914,11 +2383,10 @@ TEXT ·tileAVX512FusedPaired(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $64, AX
+	MOVL $512, AX
 	CMPQ R8, $9
 	JLT entered
-	LEAL 511(R8), AX
+	LEAL 4095(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -1930,7 +2398,9 @@ tokens8:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum8:
 	MOVQ $const_fusedPartial, CX
@@ -1953,19 +2423,38 @@ sum8:
 	VXORPS Z13, Z13, Z13
 	VXORPS Z14, Z14, Z14
 	VXORPS Z15, Z15, Z15
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest8
 
 rows8:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows8fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows8fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow8(0)
 	tileAVX512FusedPairedRow8(1)
 	tileAVX512FusedPairedRow8(2)
 	tileAVX512FusedPairedRow8(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow8(4)
+	tileAVX512FusedPairedRow8(5)
+	tileAVX512FusedPairedRow8(6)
+	tileAVX512FusedPairedRow8(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows8
 
 rest8:
@@ -1976,7 +2465,9 @@ row8:
 	tileAVX512FusedPairedRow8(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row8
@@ -2039,7 +2530,9 @@ tokens7:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
+	LEAQ (R13)(R9*2), R15
 
 sum7:
 	MOVQ $const_fusedPartial, CX
@@ -2060,19 +2553,38 @@ sum7:
 	VXORPS Z11, Z11, Z11
 	VXORPS Z12, Z12, Z12
 	VXORPS Z13, Z13, Z13
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest7
 
 rows7:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows7fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows7fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow7(0)
 	tileAVX512FusedPairedRow7(1)
 	tileAVX512FusedPairedRow7(2)
 	tileAVX512FusedPairedRow7(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow7(4)
+	tileAVX512FusedPairedRow7(5)
+	tileAVX512FusedPairedRow7(6)
+	tileAVX512FusedPairedRow7(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	ADDQ $32, R15
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows7
 
 rest7:
@@ -2083,7 +2595,9 @@ row7:
 	tileAVX512FusedPairedRow7(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
+	ADDQ $4, R15
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row7
@@ -2134,7 +2648,8 @@ tokens6:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum6:
 	MOVQ $const_fusedPartial, CX
@@ -2153,19 +2668,37 @@ sum6:
 	VXORPS Z9, Z9, Z9
 	VXORPS Z10, Z10, Z10
 	VXORPS Z11, Z11, Z11
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest6
 
 rows6:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows6fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows6fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow6(0)
 	tileAVX512FusedPairedRow6(1)
 	tileAVX512FusedPairedRow6(2)
 	tileAVX512FusedPairedRow6(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow6(4)
+	tileAVX512FusedPairedRow6(5)
+	tileAVX512FusedPairedRow6(6)
+	tileAVX512FusedPairedRow6(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows6
 
 rest6:
@@ -2176,6 +2709,7 @@ row6:
 	tileAVX512FusedPairedRow6(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -2222,7 +2756,8 @@ tokens5:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
-	LEAQ (SI)(R9*4), R13
+	LEAQ (SI)(R9*2), R10
+	LEAQ (R10)(R9*2), R13
 
 sum5:
 	MOVQ $const_fusedPartial, CX
@@ -2239,19 +2774,37 @@ sum5:
 	VXORPS Z7, Z7, Z7
 	VXORPS Z8, Z8, Z8
 	VXORPS Z9, Z9, Z9
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest5
 
 rows5:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows5fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows5fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow5(0)
 	tileAVX512FusedPairedRow5(1)
 	tileAVX512FusedPairedRow5(2)
 	tileAVX512FusedPairedRow5(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	ADDQ $16, R13
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow5(4)
+	tileAVX512FusedPairedRow5(5)
+	tileAVX512FusedPairedRow5(6)
+	tileAVX512FusedPairedRow5(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	ADDQ $32, R13
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows5
 
 rest5:
@@ -2262,6 +2815,7 @@ row5:
 	tileAVX512FusedPairedRow5(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	ADDQ $4, R13
 	SUBQ $1, CX
 	CMPQ CX, $1
@@ -2303,6 +2857,7 @@ tokens4:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum4:
 	MOVQ $const_fusedPartial, CX
@@ -2317,18 +2872,36 @@ sum4:
 	VXORPS Z5, Z5, Z5
 	VXORPS Z6, Z6, Z6
 	VXORPS Z7, Z7, Z7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest4
 
 rows4:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows4fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows4fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow4(0)
 	tileAVX512FusedPairedRow4(1)
 	tileAVX512FusedPairedRow4(2)
 	tileAVX512FusedPairedRow4(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow4(4)
+	tileAVX512FusedPairedRow4(5)
+	tileAVX512FusedPairedRow4(6)
+	tileAVX512FusedPairedRow4(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows4
 
 rest4:
@@ -2339,6 +2912,7 @@ row4:
 	tileAVX512FusedPairedRow4(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row4
@@ -2374,6 +2948,7 @@ tokens3:
 	MOVQ w+8(FP), DX
 	MOVQ n+48(FP), R14
 	MOVQ R11, SI
+	LEAQ (SI)(R9*2), R10
 
 sum3:
 	MOVQ $const_fusedPartial, CX
@@ -2386,18 +2961,36 @@ sum3:
 	VXORPS Z3, Z3, Z3
 	VXORPS Z4, Z4, Z4
 	VXORPS Z5, Z5, Z5
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest3
 
 rows3:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows3fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows3fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow3(0)
 	tileAVX512FusedPairedRow3(1)
 	tileAVX512FusedPairedRow3(2)
 	tileAVX512FusedPairedRow3(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow3(4)
+	tileAVX512FusedPairedRow3(5)
+	tileAVX512FusedPairedRow3(6)
+	tileAVX512FusedPairedRow3(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	ADDQ $32, R10
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows3
 
 rest3:
@@ -2408,6 +3001,7 @@ row3:
 	tileAVX512FusedPairedRow3(0)
 	ADDQ $64, DX
 	ADDQ $4, SI
+	ADDQ $4, R10
 	SUBQ $1, CX
 	CMPQ CX, $1
 	JGE row3
@@ -2448,18 +3042,35 @@ sum2:
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
 	VXORPS Z3, Z3, Z3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow2(0)
 	tileAVX512FusedPairedRow2(1)
 	tileAVX512FusedPairedRow2(2)
 	tileAVX512FusedPairedRow2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow2(4)
+	tileAVX512FusedPairedRow2(5)
+	tileAVX512FusedPairedRow2(6)
+	tileAVX512FusedPairedRow2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -2503,18 +3114,35 @@ sum1:
 	SUBQ CX, R14
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileAVX512FusedPairedRow1(0)
 	tileAVX512FusedPairedRow1(1)
 	tileAVX512FusedPairedRow1(2)
 	tileAVX512FusedPairedRow1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileAVX512FusedPairedRow1(4)
+	tileAVX512FusedPairedRow1(5)
+	tileAVX512FusedPairedRow1(6)
+	tileAVX512FusedPairedRow1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:

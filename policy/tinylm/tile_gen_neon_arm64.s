@@ -6,8 +6,6 @@
 #include "textflag.h"
 
 #define tileNEONRow1(k) \
-	PRFM (R5), PLDL2KEEP \
-	ADD R6, R5 \
 	FMOVQ (64*k+0)(R4), F16 \
 	FMOVQ (64*k+16)(R4), F17 \
 	FMOVQ (64*k+32)(R4), F18 \
@@ -67,10 +65,10 @@ TEXT ·tileNEON(SB), NOSPLIT, $0-64
 	MOVD tokens+56(FP), R7
 	LSL $2, R2
 	LSL $2, R3
-	MOVD $64, R6
+	MOVD $512, R6
 	CMP $5, R7
 	BLT entered
-	ADD $255, R7, R6
+	ADD $2047, R7, R6
 	UDIV R7, R6
 
 entered:
@@ -106,21 +104,38 @@ sum4:
 	VMOVI $0, V13.B16
 	VMOVI $0, V14.B16
 	VMOVI $0, V15.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest4
 
 rows4:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows4fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows4fetched:
+	ADD R6, R5
 	tileNEONRow4(0)
 	tileNEONRow4(1)
 	tileNEONRow4(2)
 	tileNEONRow4(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONRow4(4)
+	tileNEONRow4(5)
+	tileNEONRow4(6)
+	tileNEONRow4(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows4
 
 rest4:
@@ -227,20 +242,37 @@ sum3:
 	VMOVI $0, V9.B16
 	VMOVI $0, V10.B16
 	VMOVI $0, V11.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest3
 
 rows3:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows3fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows3fetched:
+	ADD R6, R5
 	tileNEONRow3(0)
 	tileNEONRow3(1)
 	tileNEONRow3(2)
 	tileNEONRow3(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONRow3(4)
+	tileNEONRow3(5)
+	tileNEONRow3(6)
+	tileNEONRow3(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows3
 
 rest3:
@@ -322,19 +354,36 @@ sum2:
 	VMOVI $0, V5.B16
 	VMOVI $0, V6.B16
 	VMOVI $0, V7.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest2
 
 rows2:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows2fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows2fetched:
+	ADD R6, R5
 	tileNEONRow2(0)
 	tileNEONRow2(1)
 	tileNEONRow2(2)
 	tileNEONRow2(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONRow2(4)
+	tileNEONRow2(5)
+	tileNEONRow2(6)
+	tileNEONRow2(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows2
 
 rest2:
@@ -397,18 +446,35 @@ sum1:
 	VMOVI $0, V1.B16
 	VMOVI $0, V2.B16
 	VMOVI $0, V3.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest1
 
 rows1:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows1fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows1fetched:
+	ADD R6, R5
 	tileNEONRow1(0)
 	tileNEONRow1(1)
 	tileNEONRow1(2)
 	tileNEONRow1(3)
-	ADD $256, R4
-	ADD $16, R10
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONRow1(4)
+	tileNEONRow1(5)
+	tileNEONRow1(6)
+	tileNEONRow1(7)
+	ADD $512, R4
+	ADD $32, R10
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows1
 
 rest1:
@@ -445,8 +511,6 @@ tokens0:
 	RET
 
 #define tileNEONPairedRow1(k) \
-	PRFM (R5), PLDL2KEEP \
-	ADD R6, R5 \
 	FMOVQ (64*k+0)(R4), F16 \
 	VAND V21.B16, V16.B16, V18.B16 \
 	VSHL $16, V16.S4, V16.S4 \
@@ -510,10 +574,10 @@ TEXT ·tileNEONPaired(SB), NOSPLIT, $0-64
 	MOVD tokens+56(FP), R7
 	LSL $2, R2
 	LSL $2, R3
-	MOVD $32, R6
+	MOVD $256, R6
 	CMP $5, R7
 	BLT entered
-	ADD $127, R7, R6
+	ADD $1023, R7, R6
 	UDIV R7, R6
 
 entered:
@@ -549,21 +613,34 @@ sum4:
 	VMOVI $0, V13.B16
 	VMOVI $0, V14.B16
 	VMOVI $0, V15.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest4
 
 rows4:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows4fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows4fetched:
+	ADD R6, R5
 	tileNEONPairedRow4(0)
 	tileNEONPairedRow4(1)
 	tileNEONPairedRow4(2)
 	tileNEONPairedRow4(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONPairedRow4(4)
+	tileNEONPairedRow4(5)
+	tileNEONPairedRow4(6)
+	tileNEONPairedRow4(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows4
 
 rest4:
@@ -670,20 +747,33 @@ sum3:
 	VMOVI $0, V9.B16
 	VMOVI $0, V10.B16
 	VMOVI $0, V11.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest3
 
 rows3:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows3fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows3fetched:
+	ADD R6, R5
 	tileNEONPairedRow3(0)
 	tileNEONPairedRow3(1)
 	tileNEONPairedRow3(2)
 	tileNEONPairedRow3(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONPairedRow3(4)
+	tileNEONPairedRow3(5)
+	tileNEONPairedRow3(6)
+	tileNEONPairedRow3(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows3
 
 rest3:
@@ -765,19 +855,32 @@ sum2:
 	VMOVI $0, V5.B16
 	VMOVI $0, V6.B16
 	VMOVI $0, V7.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest2
 
 rows2:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows2fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows2fetched:
+	ADD R6, R5
 	tileNEONPairedRow2(0)
 	tileNEONPairedRow2(1)
 	tileNEONPairedRow2(2)
 	tileNEONPairedRow2(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONPairedRow2(4)
+	tileNEONPairedRow2(5)
+	tileNEONPairedRow2(6)
+	tileNEONPairedRow2(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows2
 
 rest2:
@@ -840,18 +943,31 @@ sum1:
 	VMOVI $0, V1.B16
 	VMOVI $0, V2.B16
 	VMOVI $0, V3.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest1
 
 rows1:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows1fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows1fetched:
+	ADD R6, R5
 	tileNEONPairedRow1(0)
 	tileNEONPairedRow1(1)
 	tileNEONPairedRow1(2)
 	tileNEONPairedRow1(3)
-	ADD $256, R4
-	ADD $16, R10
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONPairedRow1(4)
+	tileNEONPairedRow1(5)
+	tileNEONPairedRow1(6)
+	tileNEONPairedRow1(7)
+	ADD $512, R4
+	ADD $32, R10
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows1
 
 rest1:
@@ -888,8 +1004,6 @@ tokens0:
 	RET
 
 #define tileNEONFusedRow1(k) \
-	PRFM (R5), PLDL2KEEP \
-	ADD R6, R5 \
 	FMOVQ (64*k+0)(R4), F24 \
 	FMOVQ (64*k+16)(R4), F25 \
 	FMOVQ (64*k+32)(R4), F26 \
@@ -949,10 +1063,10 @@ TEXT ·tileNEONFused(SB), NOSPLIT, $0-64
 	MOVD tokens+56(FP), R7
 	LSL $2, R2
 	LSL $2, R3
-	MOVD $64, R6
+	MOVD $512, R6
 	CMP $7, R7
 	BLT entered
-	ADD $383, R7, R6
+	ADD $3071, R7, R6
 	UDIV R7, R6
 
 entered:
@@ -998,23 +1112,40 @@ sum6:
 	VMOVI $0, V21.B16
 	VMOVI $0, V22.B16
 	VMOVI $0, V23.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest6
 
 rows6:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows6fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows6fetched:
+	ADD R6, R5
 	tileNEONFusedRow6(0)
 	tileNEONFusedRow6(1)
 	tileNEONFusedRow6(2)
 	tileNEONFusedRow6(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	ADD $16, R14
-	ADD $16, R15
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedRow6(4)
+	tileNEONFusedRow6(5)
+	tileNEONFusedRow6(6)
+	tileNEONFusedRow6(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	ADD $32, R14
+	ADD $32, R15
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows6
 
 rest6:
@@ -1159,22 +1290,39 @@ sum5:
 	VMOVI $0, V17.B16
 	VMOVI $0, V18.B16
 	VMOVI $0, V19.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest5
 
 rows5:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows5fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows5fetched:
+	ADD R6, R5
 	tileNEONFusedRow5(0)
 	tileNEONFusedRow5(1)
 	tileNEONFusedRow5(2)
 	tileNEONFusedRow5(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	ADD $16, R14
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedRow5(4)
+	tileNEONFusedRow5(5)
+	tileNEONFusedRow5(6)
+	tileNEONFusedRow5(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	ADD $32, R14
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows5
 
 rest5:
@@ -1294,21 +1442,38 @@ sum4:
 	VMOVI $0, V13.B16
 	VMOVI $0, V14.B16
 	VMOVI $0, V15.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest4
 
 rows4:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows4fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows4fetched:
+	ADD R6, R5
 	tileNEONFusedRow4(0)
 	tileNEONFusedRow4(1)
 	tileNEONFusedRow4(2)
 	tileNEONFusedRow4(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedRow4(4)
+	tileNEONFusedRow4(5)
+	tileNEONFusedRow4(6)
+	tileNEONFusedRow4(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows4
 
 rest4:
@@ -1409,20 +1574,37 @@ sum3:
 	VMOVI $0, V9.B16
 	VMOVI $0, V10.B16
 	VMOVI $0, V11.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest3
 
 rows3:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows3fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows3fetched:
+	ADD R6, R5
 	tileNEONFusedRow3(0)
 	tileNEONFusedRow3(1)
 	tileNEONFusedRow3(2)
 	tileNEONFusedRow3(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedRow3(4)
+	tileNEONFusedRow3(5)
+	tileNEONFusedRow3(6)
+	tileNEONFusedRow3(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows3
 
 rest3:
@@ -1504,19 +1686,36 @@ sum2:
 	VMOVI $0, V5.B16
 	VMOVI $0, V6.B16
 	VMOVI $0, V7.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest2
 
 rows2:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows2fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows2fetched:
+	ADD R6, R5
 	tileNEONFusedRow2(0)
 	tileNEONFusedRow2(1)
 	tileNEONFusedRow2(2)
 	tileNEONFusedRow2(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedRow2(4)
+	tileNEONFusedRow2(5)
+	tileNEONFusedRow2(6)
+	tileNEONFusedRow2(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows2
 
 rest2:
@@ -1579,18 +1778,35 @@ sum1:
 	VMOVI $0, V1.B16
 	VMOVI $0, V2.B16
 	VMOVI $0, V3.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest1
 
 rows1:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows1fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+	PRFM 256(R5), PLDL2KEEP
+	PRFM 320(R5), PLDL2KEEP
+	PRFM 384(R5), PLDL2KEEP
+	PRFM 448(R5), PLDL2KEEP
+
+rows1fetched:
+	ADD R6, R5
 	tileNEONFusedRow1(0)
 	tileNEONFusedRow1(1)
 	tileNEONFusedRow1(2)
 	tileNEONFusedRow1(3)
-	ADD $256, R4
-	ADD $16, R10
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedRow1(4)
+	tileNEONFusedRow1(5)
+	tileNEONFusedRow1(6)
+	tileNEONFusedRow1(7)
+	ADD $512, R4
+	ADD $32, R10
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows1
 
 rest1:
@@ -1627,8 +1843,6 @@ tokens0:
 	RET
 
 #define tileNEONFusedPairedRow1(k) \
-	PRFM (R5), PLDL2KEEP \
-	ADD R6, R5 \
 	FMOVQ (64*k+0)(R4), F24 \
 	VAND V29.B16, V24.B16, V26.B16 \
 	VSHL $16, V24.S4, V24.S4 \
@@ -1692,10 +1906,10 @@ TEXT ·tileNEONFusedPaired(SB), NOSPLIT, $0-64
 	MOVD tokens+56(FP), R7
 	LSL $2, R2
 	LSL $2, R3
-	MOVD $32, R6
+	MOVD $256, R6
 	CMP $7, R7
 	BLT entered
-	ADD $191, R7, R6
+	ADD $1535, R7, R6
 	UDIV R7, R6
 
 entered:
@@ -1741,23 +1955,36 @@ sum6:
 	VMOVI $0, V21.B16
 	VMOVI $0, V22.B16
 	VMOVI $0, V23.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest6
 
 rows6:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows6fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows6fetched:
+	ADD R6, R5
 	tileNEONFusedPairedRow6(0)
 	tileNEONFusedPairedRow6(1)
 	tileNEONFusedPairedRow6(2)
 	tileNEONFusedPairedRow6(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	ADD $16, R14
-	ADD $16, R15
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedPairedRow6(4)
+	tileNEONFusedPairedRow6(5)
+	tileNEONFusedPairedRow6(6)
+	tileNEONFusedPairedRow6(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	ADD $32, R14
+	ADD $32, R15
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows6
 
 rest6:
@@ -1902,22 +2129,35 @@ sum5:
 	VMOVI $0, V17.B16
 	VMOVI $0, V18.B16
 	VMOVI $0, V19.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest5
 
 rows5:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows5fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows5fetched:
+	ADD R6, R5
 	tileNEONFusedPairedRow5(0)
 	tileNEONFusedPairedRow5(1)
 	tileNEONFusedPairedRow5(2)
 	tileNEONFusedPairedRow5(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	ADD $16, R14
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedPairedRow5(4)
+	tileNEONFusedPairedRow5(5)
+	tileNEONFusedPairedRow5(6)
+	tileNEONFusedPairedRow5(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	ADD $32, R14
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows5
 
 rest5:
@@ -2037,21 +2277,34 @@ sum4:
 	VMOVI $0, V13.B16
 	VMOVI $0, V14.B16
 	VMOVI $0, V15.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest4
 
 rows4:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows4fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows4fetched:
+	ADD R6, R5
 	tileNEONFusedPairedRow4(0)
 	tileNEONFusedPairedRow4(1)
 	tileNEONFusedPairedRow4(2)
 	tileNEONFusedPairedRow4(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	ADD $16, R13
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedPairedRow4(4)
+	tileNEONFusedPairedRow4(5)
+	tileNEONFusedPairedRow4(6)
+	tileNEONFusedPairedRow4(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	ADD $32, R13
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows4
 
 rest4:
@@ -2152,20 +2405,33 @@ sum3:
 	VMOVI $0, V9.B16
 	VMOVI $0, V10.B16
 	VMOVI $0, V11.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest3
 
 rows3:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows3fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows3fetched:
+	ADD R6, R5
 	tileNEONFusedPairedRow3(0)
 	tileNEONFusedPairedRow3(1)
 	tileNEONFusedPairedRow3(2)
 	tileNEONFusedPairedRow3(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	ADD $16, R12
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedPairedRow3(4)
+	tileNEONFusedPairedRow3(5)
+	tileNEONFusedPairedRow3(6)
+	tileNEONFusedPairedRow3(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	ADD $32, R12
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows3
 
 rest3:
@@ -2247,19 +2513,32 @@ sum2:
 	VMOVI $0, V5.B16
 	VMOVI $0, V6.B16
 	VMOVI $0, V7.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest2
 
 rows2:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows2fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows2fetched:
+	ADD R6, R5
 	tileNEONFusedPairedRow2(0)
 	tileNEONFusedPairedRow2(1)
 	tileNEONFusedPairedRow2(2)
 	tileNEONFusedPairedRow2(3)
-	ADD $256, R4
-	ADD $16, R10
-	ADD $16, R11
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedPairedRow2(4)
+	tileNEONFusedPairedRow2(5)
+	tileNEONFusedPairedRow2(6)
+	tileNEONFusedPairedRow2(7)
+	ADD $512, R4
+	ADD $32, R10
+	ADD $32, R11
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows2
 
 rest2:
@@ -2322,18 +2601,31 @@ sum1:
 	VMOVI $0, V1.B16
 	VMOVI $0, V2.B16
 	VMOVI $0, V3.B16
-	CMP $4, R9
+	CMP $8, R9
 	BLT rest1
 
 rows1:
+	PRFM 0(R5), PLDL2KEEP
+	CMP $65, R6
+	BLT rows1fetched
+	PRFM 64(R5), PLDL2KEEP
+	PRFM 128(R5), PLDL2KEEP
+	PRFM 192(R5), PLDL2KEEP
+
+rows1fetched:
+	ADD R6, R5
 	tileNEONFusedPairedRow1(0)
 	tileNEONFusedPairedRow1(1)
 	tileNEONFusedPairedRow1(2)
 	tileNEONFusedPairedRow1(3)
-	ADD $256, R4
-	ADD $16, R10
-	SUB $4, R9
-	CMP $4, R9
+	tileNEONFusedPairedRow1(4)
+	tileNEONFusedPairedRow1(5)
+	tileNEONFusedPairedRow1(6)
+	tileNEONFusedPairedRow1(7)
+	ADD $512, R4
+	ADD $32, R10
+	SUB $8, R9
+	CMP $8, R9
 	BGE rows1
 
 rest1:

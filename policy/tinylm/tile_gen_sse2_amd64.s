@@ -6,8 +6,6 @@
 #include "textflag.h"
 
 #define tileSSE2Row1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	MOVUPS (64*k+0)(DX), X8 \
 	MOVUPS (64*k+16)(DX), X9 \
 	MOVUPS (64*k+32)(DX), X10 \
@@ -53,11 +51,10 @@ TEXT ·tileSSE2(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $64, AX
+	MOVL $512, AX
 	CMPQ R8, $3
 	JLT entered
-	LEAL 127(R8), AX
+	LEAL 1023(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -83,18 +80,35 @@ sum2:
 	XORPS X5, X5
 	XORPS X6, X6
 	XORPS X7, X7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileSSE2Row2(0)
 	tileSSE2Row2(1)
 	tileSSE2Row2(2)
 	tileSSE2Row2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileSSE2Row2(4)
+	tileSSE2Row2(5)
+	tileSSE2Row2(6)
+	tileSSE2Row2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -163,18 +177,35 @@ sum1:
 	XORPS X1, X1
 	XORPS X2, X2
 	XORPS X3, X3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+	PREFETCHT1 256(BX)
+	PREFETCHT1 320(BX)
+	PREFETCHT1 384(BX)
+	PREFETCHT1 448(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileSSE2Row1(0)
 	tileSSE2Row1(1)
 	tileSSE2Row1(2)
 	tileSSE2Row1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileSSE2Row1(4)
+	tileSSE2Row1(5)
+	tileSSE2Row1(6)
+	tileSSE2Row1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:
@@ -211,8 +242,6 @@ tokens0:
 	RET
 
 #define tileSSE2PairedRow1(k) \
-	PREFETCHT1 (BX) \
-	ADDQ AX, BX \
 	MOVUPS (64*k+0)(DX), X8 \
 	MOVUPS X8, X10 \
 	ANDPS X13, X10 \
@@ -266,11 +295,10 @@ TEXT ·tileSSE2Paired(SB), NOSPLIT, $0-64
 	MOVQ tokens+56(FP), R8
 	SHLQ $2, R12
 	SHLQ $2, R9
-	LEAQ (R9)(R9*2), R10
-	MOVL $32, AX
+	MOVL $256, AX
 	CMPQ R8, $3
 	JLT entered
-	LEAL 63(R8), AX
+	LEAL 511(R8), AX
 	XORL DX, DX
 	DIVL R8
 
@@ -296,18 +324,31 @@ sum2:
 	XORPS X5, X5
 	XORPS X6, X6
 	XORPS X7, X7
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest2
 
 rows2:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows2fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows2fetched:
+	ADDQ AX, BX
 	tileSSE2PairedRow2(0)
 	tileSSE2PairedRow2(1)
 	tileSSE2PairedRow2(2)
 	tileSSE2PairedRow2(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileSSE2PairedRow2(4)
+	tileSSE2PairedRow2(5)
+	tileSSE2PairedRow2(6)
+	tileSSE2PairedRow2(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows2
 
 rest2:
@@ -376,18 +417,31 @@ sum1:
 	XORPS X1, X1
 	XORPS X2, X2
 	XORPS X3, X3
-	CMPQ CX, $4
+	CMPQ CX, $8
 	JLT rest1
 
 rows1:
+	PREFETCHT1 0(BX)
+	CMPQ AX, $65
+	JLT rows1fetched
+	PREFETCHT1 64(BX)
+	PREFETCHT1 128(BX)
+	PREFETCHT1 192(BX)
+
+rows1fetched:
+	ADDQ AX, BX
 	tileSSE2PairedRow1(0)
 	tileSSE2PairedRow1(1)
 	tileSSE2PairedRow1(2)
 	tileSSE2PairedRow1(3)
-	ADDQ $256, DX
-	ADDQ $16, SI
-	SUBQ $4, CX
-	CMPQ CX, $4
+	tileSSE2PairedRow1(4)
+	tileSSE2PairedRow1(5)
+	tileSSE2PairedRow1(6)
+	tileSSE2PairedRow1(7)
+	ADDQ $512, DX
+	ADDQ $32, SI
+	SUBQ $8, CX
+	CMPQ CX, $8
 	JGE rows1
 
 rest1:

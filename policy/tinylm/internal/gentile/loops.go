@@ -7,23 +7,27 @@ import (
 
 const (
 	rowBytes = 64 // of a panel
-	unrolled = 4  // rows in the inner loop
+	unrolled = 8  // rows in the inner loop
 )
 
-// counter is a register that counts down.
+// counter is a register that steers the loops.
 type counter int
 
 const (
 	tokensLeft counter = iota
 	rowsLeft           // of the panel, after the present partial sum
 	rowsOfSum          // that the present partial sum still gets
+	share              // bytes that an inner loop prefetches
 )
 
 // instructions spells the steps of a kernel. A pass multiplies the whole panel by a few tokens.
 type instructions interface {
-	// enter reads the arguments. It divides the prefetch of the next panel equally among all rows of all passes.
+	// enter reads the arguments. It divides the prefetch of the next panel equally among all inner loops of all passes.
 	enter()
 	leave()
+	// prefetch asks for the bytes at an offset from the present share, and nextShare goes on to the following one.
+	prefetch(offset int)
+	nextShare()
 	jumpIfLess(c counter, than int, label string)
 	jumpIfAtLeast(c counter, least int, label string)
 
@@ -169,6 +173,9 @@ func (k *kernel) passes(in instructions, tokens int) {
 func (k *kernel) rows(in instructions, rows, tokens int, loop, end string) {
 	in.jumpIfLess(rowsOfSum, rows, end)
 	k.label(loop)
+	if rows == unrolled {
+		k.prefetchShare(in, loop+"fetched")
+	}
 	for i := range rows {
 		k.emitf("%s(%d)", k.row(tokens), i)
 	}
@@ -176,3 +183,16 @@ func (k *kernel) rows(in instructions, rows, tokens int, loop, end string) {
 	in.jumpIfAtLeast(rowsOfSum, rows, loop)
 	k.label(end)
 }
+
+func (k *kernel) prefetchShare(in instructions, end string) {
+	in.prefetch(0)
+	in.jumpIfLess(share, rowBytes+1, end) // a prompt has so many passes that one row is enough
+	for offset := rowBytes; offset < k.wholeShare(); offset += rowBytes {
+		in.prefetch(offset)
+	}
+	k.label(end)
+	in.nextShare()
+}
+
+// wholeShare is what an inner loop prefetches if there is only one pass.
+func (k *kernel) wholeShare() int { return unrolled * k.bytesRead() }

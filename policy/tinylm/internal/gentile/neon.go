@@ -5,7 +5,7 @@ package main
 //	R0, R1      the first token of the pass in y and in x
 //	R2, R3      the bytes of a row of y and of x
 //	R4          the present row of the panel
-//	R5, R6      the next address to prefetch, and by how much each row moves it
+//	R5, R6      the next address to prefetch, and the share
 //	R7, R8, R9  the counters
 //	R10 to R15  the present place in x of each token
 type arm struct{ *kernel }
@@ -25,7 +25,7 @@ func (a arm) word(operation, d, n, m int) {
 }
 
 func (arm) counter(c counter) string {
-	return [...]string{tokensLeft: "R7", rowsLeft: "R8", rowsOfSum: "R9"}[c]
+	return [...]string{tokensLeft: "R7", rowsLeft: "R8", rowsOfSum: "R9", share: "R6"}[c]
 }
 
 func (arm) place(token int) int { return 10 + token }
@@ -44,9 +44,9 @@ func (a arm) enter() {
 	a.emitf("LSL $2, R2")
 	a.emitf("LSL $2, R3")
 
-	a.emitf("MOVD $%d, R6", a.bytesRead())
+	a.emitf("MOVD $%d, R6", a.wholeShare())
 	a.jumpIfLess(tokensLeft, a.mostTokens()+1, "entered")
-	a.emitf("ADD $%d, R7, R6", a.bytesRead()*a.mostTokens()-1)
+	a.emitf("ADD $%d, R7, R6", a.wholeShare()*a.mostTokens()-1)
 	a.emitf("UDIV R7, R6")
 	a.label("entered")
 }
@@ -96,9 +96,10 @@ func (a arm) advance(rows, tokens int) {
 
 func (a arm) zero(register int) { a.emitf("VMOVI $0, V%d.B16", register) }
 
+func (a arm) prefetch(offset int) { a.emitf("PRFM %d(R5), PLDL2KEEP", offset) }
+func (a arm) nextShare()          { a.emitf("ADD R6, R5") }
+
 func (a arm) loadRow() {
-	a.emitf("PRFM (R5), PLDL2KEEP")
-	a.emitf("ADD R6, R5")
 	for i := range a.loads() {
 		low := a.weight(i)
 		a.emitf("FMOVQ (%d*k+%d)(R4), F%d", rowBytes, i*a.bytes, low)

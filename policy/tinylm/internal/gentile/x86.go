@@ -4,20 +4,21 @@ import "fmt"
 
 // x86 spells a kernel for SSE2, AVX2 or AVX-512. Its general registers:
 //
-//	DI, R11   the first token of the pass in y and in x
-//	SI, R13   the present place in x of the first and of the fifth token
-//	R9, R10   the bytes of one and of three rows of x
-//	R12       the bytes of a row of y
-//	DX        the present row of the panel
-//	BX, AX    the next address to prefetch, and by how much each row moves it
-//	R8, R14, CX  the counters
+//	DI, R11            the first token of the pass in y and in x
+//	R12, R9            the bytes of a row of y and of x
+//	DX                 the present row of the panel
+//	BX, AX             the next address to prefetch, and the share
+//	R8, R14, CX        the counters
+//	SI, R10, R13, R15  the present place in x of every second token
 type x86 struct{ *kernel }
 
 func newX86(k *kernel) instructions { return x86{k} }
 
 func (x86) counter(c counter) string {
-	return [...]string{tokensLeft: "R8", rowsLeft: "R14", rowsOfSum: "CX"}[c]
+	return [...]string{tokensLeft: "R8", rowsLeft: "R14", rowsOfSum: "CX", share: "AX"}[c]
 }
+
+func (x86) place(token int) string { return [...]string{"SI", "R10", "R13", "R15"}[token/2] }
 
 func (a x86) isSSE() bool    { return a.bytes == 16 }
 func (a x86) isAVX512() bool { return a.bytes == 64 }
@@ -69,11 +70,10 @@ func (a x86) enter() {
 	a.emitf("MOVQ tokens+56(FP), R8")
 	a.emitf("SHLQ $2, R12")
 	a.emitf("SHLQ $2, R9")
-	a.emitf("LEAQ (R9)(R9*2), R10")
 
-	a.emitf("MOVL $%d, AX", a.bytesRead())
+	a.emitf("MOVL $%d, AX", a.wholeShare())
 	a.jumpIfLess(tokensLeft, a.mostTokens()+1, "entered")
-	a.emitf("LEAL %d(R8), AX", a.bytesRead()*a.mostTokens()-1)
+	a.emitf("LEAL %d(R8), AX", a.wholeShare()*a.mostTokens()-1)
 	a.emitf("XORL DX, DX")
 	a.emitf("DIVL R8")
 	a.label("entered")
@@ -100,8 +100,8 @@ func (a x86) beginPass(tokens int) {
 	a.emitf("MOVQ w+8(FP), DX")
 	a.emitf("MOVQ n+48(FP), R14")
 	a.emitf("MOVQ R11, SI")
-	if tokens > 4 {
-		a.emitf("LEAQ (SI)(R9*4), R13")
+	for token := 2; token < tokens; token += 2 {
+		a.emitf("LEAQ (%s)(R9*2), %s", a.place(token-2), a.place(token))
 	}
 }
 
@@ -122,18 +122,18 @@ func (a x86) takeRows(most string) {
 
 func (a x86) advance(rows, tokens int) {
 	a.emitf("ADDQ $%d, DX", rows*rowBytes)
-	a.emitf("ADDQ $%d, SI", rows*4)
-	if tokens > 4 {
-		a.emitf("ADDQ $%d, R13", rows*4)
+	for token := 0; token < tokens; token += 2 {
+		a.emitf("ADDQ $%d, %s", rows*4, a.place(token))
 	}
 	a.emitf("SUBQ $%d, CX", rows)
 }
 
 func (a x86) zero(register int) { a.compute("XORPS", a.vector(register), register, register) }
 
+func (a x86) prefetch(offset int) { a.emitf("PREFETCHT1 %d(BX)", offset) }
+func (a x86) nextShare()          { a.emitf("ADDQ AX, BX") }
+
 func (a x86) loadRow() {
-	a.emitf("PREFETCHT1 (BX)")
-	a.emitf("ADDQ AX, BX")
 	shift := "PSLLD"
 	if a.isSSE() {
 		shift = "PSLLL"
@@ -149,12 +149,15 @@ func (a x86) loadRow() {
 }
 
 func (a x86) multiply(token int) {
-	base := [...]string{"(SI)", "(R13)"}[token/4]
-	index := [...]string{"", "(R9*1)", "(R9*2)", "(R10*1)"}[token%4]
-	input := "(4*k)" + base + index
+	input := "(4*k)(" + a.place(token) + ")"
+	indexed := token%2 == 1
+	if indexed {
+		input += "(R9*1)"
+	}
 	suffix := ""
-	if a.isAVX512() && a.vectors() == 1 {
-		suffix = ".BCST" // an input that is used once needs no register
+	if a.isAVX512() && !indexed {
+		// This saves an instruction and costs a load. With every second token, neither holds up the arithmetic.
+		suffix = ".BCST"
 	} else {
 		a.broadcast(input, a.input())
 		input = a.vector(a.input())
