@@ -19,12 +19,22 @@ import (
 // of a model. The model is a folder or a name. notice gets a line about each long download;
 // nil means none.
 func Tokenizer(ctx context.Context, model string, notice io.Writer) (string, error) {
-	return folder(ctx, model, notice, tokenizerFile)
+	return folder(ctx, model, notice, nil)
 }
 
 // Checkpoint is [Tokenizer] for a folder that also has the weights.
-func Checkpoint(ctx context.Context, model string, notice io.Writer) (string, error) {
-	return folder(ctx, model, notice, tokenizerFile, weightsFile)
+func Checkpoint(ctx context.Context, model string, notice io.Writer, accept Accept) (string, error) {
+	return folder(ctx, model, notice, accept)
+}
+
+// Accept can refuse a model by its configuration, before any weights are downloaded.
+type Accept func(folder fs.FS) error
+
+func (a Accept) checked(folder string) (string, error) {
+	if a == nil {
+		return folder, nil
+	}
+	return folder, a(os.DirFS(folder))
 }
 
 // LocalTokenizers returns the folders of this machine that have a tokenizer of a model: the folder of that name,
@@ -57,7 +67,7 @@ func cachedRevisions(model string) (folders []string) {
 	return folders
 }
 
-func folder(ctx context.Context, model string, notice io.Writer, required ...string) (string, error) {
+func folder(ctx context.Context, model string, notice io.Writer, accept Accept) (string, error) {
 	path, err := expandHome(model)
 	if err != nil {
 		return "", err
@@ -65,7 +75,7 @@ func folder(ctx context.Context, model string, notice io.Writer, required ...str
 	info, err := os.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
-		return path, nil
+		return accept.checked(path)
 	case err == nil:
 		return "", fmt.Errorf("%s is a file: name its folder", model)
 	case !errors.Is(err, fs.ErrNotExist):
@@ -80,7 +90,7 @@ func folder(ctx context.Context, model string, notice io.Writer, required ...str
 		return "", err
 	}
 	defer c.http.CloseIdleConnections()
-	return c.folder(ctx, n, required)
+	return c.folder(ctx, n, accept)
 }
 
 // name is a model or a data set at a revision: a branch, a tag or a commit.

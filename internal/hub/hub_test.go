@@ -32,7 +32,7 @@ func patient(t *testing.T) *client {
 }
 
 func (c *client) tokenizer(t *testing.T) (string, error) {
-	return c.folder(t.Context(), name{repo: "org/model", revision: "main"}, []string{tokenizerFile})
+	return c.folder(t.Context(), name{repo: "org/model", revision: "main"}, nil)
 }
 
 func TestModelIsDownloadedOnce(t *testing.T) {
@@ -53,14 +53,14 @@ func TestModelIsDownloadedOnce(t *testing.T) {
 	assert.Equal(t, filepath.Join(root, "snapshots", testCommit), dir)
 	assert.Equal(t, testCommit, read(t, root, "refs", "main"))
 
-	weights, err := Checkpoint(t.Context(), "org/model", nil)
+	weights, err := Checkpoint(t.Context(), "org/model", nil, anyModel)
 	require.NoError(t, err)
 	assert.Equal(t, dir, weights)
 	assert.Equal(t, h.files["model.safetensors"], read(t, dir, "model.safetensors"))
 
 	h.Close() // From here on, a request would fail.
 	for _, text := range []string{"org/model", "org/model@main", "org/model@" + testCommit, dir} {
-		again, err := Checkpoint(t.Context(), text, nil)
+		again, err := Checkpoint(t.Context(), text, nil, anyModel)
 		require.NoError(t, err, text)
 		assert.Equal(t, dir, again, text)
 	}

@@ -5,34 +5,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"focus/internal/backoff"
 	"focus/internal/lazyregexp"
+	"focus/internal/weightfiles"
 )
 
-const (
-	tokenizerFile = "tokenizer.json"
-	weightsFile   = "model.safetensors"
-)
+const tokenizerFile = "tokenizer.json"
 
 // smallFiles are the files that the packages tokenizer, render and vllm read.
 var smallFiles = lazyregexp.New(`^(tokenizer\.json|tokenizer_config\.json|chat_template\.jinja|chat_template\.json|` +
 	`additional_chat_templates/\w[\w.-]*\.jinja|config\.json|generation_config\.json)$`)
 
-// folder returns the folder of a model with the required files and all small files.
-func (c *client) folder(ctx context.Context, n name, required []string) (string, error) {
+// folder returns the folder of a model with all small files. Unless accept is nil, it has the weights too.
+func (c *client) folder(ctx context.Context, n name, accept Accept) (string, error) {
 	r := c.repo(n)
 	commit := r.commit(n.revision)
+	complete := func(commit string) bool {
+		return r.has(commit, tokenizerFile) && (accept == nil || r.hasWeights(commit))
+	}
 	names := r.names(commit)
 	if names == nil {
 		found, all, err := c.list(ctx, n, cmp.Or(commit, n.revision))
-		if err != nil && commit != "" && r.has(commit, required...) {
+		if err != nil && commit != "" && complete(commit) {
 			// Python has filled the cache, and only the hub knows whether the model has more files.
 			c.warnOfCache(n, "model", err)
-			return r.snapshot(commit), nil
+			return accept.checked(r.snapshot(commit))
 		}
 		if _, ok := errors.AsType[*temporary](err); ok {
 			err = fmt.Errorf("no model of this name is in the cache or can be downloaded: %w; HF_ENDPOINT can name another hub", err)
@@ -41,37 +43,66 @@ func (c *client) folder(ctx context.Context, n name, required []string) (string,
 			return "", fmt.Errorf("there is no folder %s, and %w%s", n.repo, err, similar(n.repo))
 		}
 		// A complete cache can be read-only.
-		if err := r.remember(n.revision, found, all); err != nil && !r.has(found, required...) {
+		if err := r.remember(n.revision, found, all); err != nil && !complete(found) {
 			return "", c.unwritable(err)
 		}
 		commit, names = found, all
 	}
-	for _, f := range required {
+	if !slices.Contains(names, tokenizerFile) {
+		return "", fmt.Errorf("%s has no %s, and focus reads no other tokenizer. In Python, AutoTokenizer.from_pretrained(%q).save_pretrained(FOLDER) can write one; then name that folder",
+			n.repo, tokenizerFile, n.repo)
+	}
+	small := slices.DeleteFunc(slices.Clone(names), func(f string) bool { return !smallFiles.MatchString(f) })
+	if err := c.downloadAbsent(ctx, n, commit, small...); err != nil {
+		return "", err
+	}
+	folder, err := accept.checked(r.snapshot(commit))
+	if err != nil || accept == nil {
+		return folder, err
+	}
+	return folder, c.downloadWeights(ctx, n, commit, names)
+}
+
+// downloadWeights gets the weights of a model that has files of these names.
+func (c *client) downloadWeights(ctx context.Context, n name, commit string, names []string) error {
+	if slices.Contains(names, weightfiles.Single) {
+		return c.downloadAbsent(ctx, n, commit, weightfiles.Single)
+	}
+	if !slices.Contains(names, weightfiles.Index) {
+		return fmt.Errorf("%s has no %s and no index of such files, and focus reads no other weights. In Python, save_pretrained(FOLDER) can write them; then name that folder",
+			n.repo, weightfiles.Single)
+	}
+	if err := c.downloadAbsent(ctx, n, commit, weightfiles.Index); err != nil {
+		return err
+	}
+	files, err := weightfiles.Indexed(os.DirFS(c.repo(n).snapshot(commit)))
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
 		if !slices.Contains(names, f) {
-			return "", missing(n, f)
+			return fmt.Errorf("%s names %q, which %s does not have", weightfiles.Index, f, n.repo)
 		}
 	}
-	absent := slices.DeleteFunc(slices.Clone(names), func(f string) bool {
-		return !smallFiles.MatchString(f) && !slices.Contains(required, f) || r.has(commit, f)
-	})
+	return c.downloadAbsent(ctx, n, commit, files...)
+}
+
+func (c *client) downloadAbsent(ctx context.Context, n name, commit string, files ...string) error {
+	absent := slices.DeleteFunc(slices.Clone(files), func(f string) bool { return c.repo(n).has(commit, f) })
 	if len(absent) > 0 && !c.offline {
 		fmt.Fprintf(c.notice, "downloading %s from %s: %s\n", n.repo, c.host, strings.Join(absent, ", "))
 	}
 	for _, f := range absent {
 		if err := c.download(ctx, n, commit, f); err != nil {
-			return "", fmt.Errorf("%s: %w", f, err)
+			return fmt.Errorf("%s: %w", f, err)
 		}
 	}
-	return r.snapshot(commit), nil
+	return nil
 }
 
-// missing says that a model does not have a file that focus needs.
-func missing(n name, file string) error {
-	if file == weightsFile {
-		return fmt.Errorf("%s has no %s: its weights have another format or are in several files, which focus cannot read", n.repo, file)
-	}
-	return fmt.Errorf("%s has no %s, and focus reads no other tokenizer. In Python, AutoTokenizer.from_pretrained(%q).save_pretrained(FOLDER) can write one; then name that folder",
-		n.repo, file, n.repo)
+func (r repo) hasWeights(commit string) bool {
+	files, err := weightfiles.In(os.DirFS(r.snapshot(commit)))
+	return err == nil && r.has(commit, files...)
 }
 
 // longestWait is counted in first pauses. It is longer than the five minutes of the hub's rate limits.

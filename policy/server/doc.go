@@ -115,8 +115,8 @@
 //
 //   - vLLM and SGLang usually sample none, and at most 16, as the local engine does.
 //   - llama-server samples none, or the whole reply if the string has a special token.
-//   - A server that refuses stop strings samples up to 16 tokens or a fifth of the reply. `focus serve` and vLLM
-//     with --tokens-only refuse all. Otherwise vLLM accepts 4 strings, and SGLang 32.
+//   - A server that refuses stop strings samples up to 16 tokens or a fifth of the reply. vLLM with
+//     --tokens-only refuses all. Otherwise vLLM accepts 4 strings, and SGLang 32.
 //
 // The ids of a picture are fetched once for each size of picture.
 //

@@ -34,7 +34,7 @@ func (p *Policy) requestToStop(ctx context.Context, conv *conversation, o *diale
 	if kindOf(err) != policy.KindRefused || errors.Is(err, policy.ErrContextFull) || !strings.Contains(strings.ToLower(err.Error()), "stop") {
 		return part, from, err
 	}
-	// vLLM with --tokens-only, SGLang with --skip-tokenizer-init and `focus serve` refuse stop strings.
+	// vLLM with --tokens-only and SGLang with --skip-tokenizer-init refuse stop strings.
 	part, from, err = p.requestUnwatched(ctx, conv, o, len(sofar))
 	if err == nil {
 		p.refusesStops.Store(true)

@@ -1,11 +1,12 @@
 // Package tinylm is the embedded policy: a small transformer that runs inside focus on the CPU. It loads ordinary
-// Hugging Face checkpoint folders of the Llama and Qwen3 families and serves many requests at the same time.
+// Hugging Face checkpoint folders of Llama, Qwen3 and dense Granite, and serves many requests at the same time.
 //
 // Invariants:
 //
 //  1. The logits of a sequence depend only on the model and the sequence's own ids, bit for bit. Other requests, chunks,
 //     the prefix cache, the number of threads and the machine make no difference. So every sum has a fixed order,
-//     multiplication and addition are never fused, and functions whose last bit differs between processors are not used.
+//     the model alone decides whether multiplication and addition are fused, and functions whose last bit differs
+//     between processors are not used.
 //  2. The random numbers of a request depend only on its seed, so the same request gives the same result at any
 //     concurrency.
 //  3. A setting of a checkpoint that this package does not support is an error that names the key.
@@ -30,7 +31,12 @@
 //		IDs: prompt, MaxTokens: 64, Stop: m.EOS, Sampling: tinylm.Sampling{Temperature: 1, Seed: 7},
 //	})
 //
-// It does not train, quantise, stream or scale RoPE, and it computes in float32 only.
+// It does not train, quantise or stream, and it computes in float32 only.
+//
+// # Arithmetic
+//
+// A model with at least 2^24 weights in its layers is computed with fused multiply-add. A processor without that
+// instruction emulates it exactly, and slowly. A smaller model rounds each product, which is fast on any processor.
 //
 // # Layout
 //
@@ -48,10 +54,13 @@
 //	       y[0] … y[15]                its values       positions              an element of the head
 //
 // Each lane has sums of its own, so computing 16 of them side by side changes no bit. A block of the KV cache holds 16
-// positions because a panel has 16 lanes. tile is in assembly for amd64 and arm64, the exponentials of softmax and of the
-// gate for amd64 with AVX2 alone. Everything else is plain Go, which gives the same bits. With GODEBUG=cpu.avx2=off, an
-// amd64 machine runs what older processors run. With the build tag purego, every machine runs plain Go.
-// With AVX-512, tile holds a whole row of a panel in one register.
+// positions because a panel has 16 lanes. Weights in bfloat16 keep their size: each element of their panels has two of
+// them, and tile widens them in its registers.
+//
+// The program internal/gentile writes tile in assembly for AVX-512, AVX2, SSE2 and NEON; run go generate after a change.
+// The exponentials of softmax and of the gate are in assembly for AVX2 alone. Everything else is plain Go, which gives
+// the same bits. With GODEBUG=cpu.avx512f=off or cpu.avx2=off, an amd64 machine runs what older processors run. With
+// the build tag purego, every machine runs plain Go.
 //
 // # Prefix cache
 //

@@ -131,7 +131,7 @@ func FuzzOpenTensors(f *testing.F) {
 			for _, size := range info.Shape {
 				n *= size
 			}
-			info.decode(make([]float32, n), r.raw(info, 0, n))
+			info.decode(make([]float32, n), r.next(info.values, n*int(info.width())))
 			require.NoError(t, r.err)
 			require.Len(t, r.buffer, int(info.Offsets[1]-info.Offsets[0]))
 		}

@@ -1,5 +1,10 @@
 package tinylm
 
+import (
+	"encoding/binary"
+	"math"
+)
+
 // matrix is a matrix of rows × n that is stored in panels; see the package documentation. Missing rows of the last
 // panel are zero.
 type matrix struct {
@@ -23,6 +28,28 @@ func (m *matrix) row(dst []float32, r int) {
 	w, lane := m.place(r)
 	for k := range w {
 		dst[k] = m.at(&w[k], lane)
+	}
+}
+
+// setRow sets a row of a matrix that is not paired.
+func (m *matrix) setRow(r int, values []float32) {
+	w, lane := m.place(r)
+	for k, v := range values {
+		w[k][lane] = v
+	}
+}
+
+// setPanel sets the panel of a paired matrix that has row r. raw has its rows in little-endian bfloat16.
+func (m *matrix) setPanel(r int, raw []byte) {
+	w, _ := m.place(r)
+	rowBytes := 2 * m.n
+	raw = append(raw, make([]byte, m.width()*rowBytes-len(raw))...)
+	for lane := range lanes {
+		low, high := raw[lane*rowBytes:][:rowBytes], raw[(lanes+lane)*rowBytes:][:rowBytes]
+		for k := range w {
+			a, b := binary.LittleEndian.Uint16(low[2*k:2*k+2]), binary.LittleEndian.Uint16(high[2*k:2*k+2])
+			w[k][lane] = math.Float32frombits(uint32(a) | uint32(b)<<16)
+		}
 	}
 }
 

@@ -1,10 +1,9 @@
 package tinylm
 
 import (
-	"encoding/binary"
+	"bufio"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 )
 
@@ -37,12 +36,11 @@ func (r *reader) find(name string, shape ...int) tensor {
 	return t
 }
 
-// raw returns the bytes of n values of t, which are valid until the next call.
-func (r *reader) raw(t tensor, first, n int) []byte {
-	size := n * int(t.width())
-	r.buffer = slices.Grow(r.buffer[:0], size)[:size]
+// next returns the next n bytes, which are valid until the next call.
+func (r *reader) next(from io.Reader, n int) []byte {
+	r.buffer = slices.Grow(r.buffer[:0], n)[:n]
 	if r.err == nil {
-		_, r.err = io.ReadFull(io.NewSectionReader(t.values, int64(first)*int64(t.width()), int64(size)), r.buffer)
+		_, r.err = io.ReadFull(from, r.buffer)
 	}
 	return r.buffer
 }
@@ -53,66 +51,51 @@ func (r *reader) vector(name string, n int) []float32 {
 		return nil
 	}
 	v := make([]float32, n)
-	t.decode(v, r.raw(t, 0, n))
+	t.decode(v, r.next(t.values, n*int(t.width())))
 	return v
 }
 
 // matrix stacks tensors with n columns. They stay bfloat16 if all are.
 func (r *reader) matrix(n int, parts ...part) matrix {
-	f := r.arithmetic | paired
+	var tensors []tensor
 	rows := 0
 	for _, p := range parts {
-		if r.find(p.name, p.rows, n).DType != bfloat16 {
-			f = r.arithmetic
-		}
+		tensors = append(tensors, r.find(p.name, p.rows, n))
 		rows += p.rows
 	}
-	if r.err != nil {
+	switch {
+	case r.err != nil:
 		return matrix{}
+	case slices.ContainsFunc(tensors, func(t tensor) bool { return t.DType != bfloat16 }):
+		return r.wideMatrix(rows, n, tensors)
 	}
-	m := newMatrix(f, rows, n)
+	return r.pairedMatrix(rows, n, tensors)
+}
+
+func (r *reader) wideMatrix(rows, n int, tensors []tensor) matrix {
+	m := newMatrix(r.arithmetic, rows, n)
+	row := make([]float32, n)
 	at := 0
-	for _, p := range parts {
-		r.fill(&m, at, r.tensors[p.name])
-		at += p.rows
+	for _, t := range tensors {
+		values := bufio.NewReaderSize(t.values, 64<<10)
+		for range t.Shape[0] {
+			t.decode(row, r.next(values, n*int(t.width())))
+			m.setRow(at, row)
+			at++
+		}
 	}
 	return m
 }
 
-// fill copies t to the rows of m that begin with at.
-func (r *reader) fill(m *matrix, at int, t tensor) {
-	values := make([]float32, m.n)
-	for first := 0; first < t.Shape[0]; first += m.width() {
-		rows := min(m.width(), t.Shape[0]-first)
-		for row := range slices.Chunk(r.raw(t, first*m.n, rows*m.n), m.n*int(t.width())) {
-			if m.form&paired != 0 {
-				m.setHalves(at, row)
-			} else {
-				t.decode(values, row)
-				m.setRow(at, values)
-			}
-			at++
-		}
+func (r *reader) pairedMatrix(rows, n int, tensors []tensor) matrix {
+	m := newMatrix(r.arithmetic|paired, rows, n)
+	var each []io.Reader
+	for _, t := range tensors {
+		each = append(each, t.values)
 	}
-}
-
-// setRow sets a row of a matrix that is not paired.
-func (m *matrix) setRow(r int, values []float32) {
-	w, lane := m.place(r)
-	for k, v := range values {
-		w[k][lane] = v
+	values := io.MultiReader(each...)
+	for first := 0; first < rows; first += m.width() {
+		m.setPanel(first, r.next(values, min(m.width(), rows-first)*2*n))
 	}
-}
-
-// setHalves sets a row of a paired matrix to little-endian bfloat16. Rows must be set in ascending order.
-func (m *matrix) setHalves(r int, raw []byte) {
-	w, lane := m.place(r)
-	for k := range w {
-		bits := uint32(binary.LittleEndian.Uint16(raw[2*k : 2*k+2]))
-		pair := &w[k][lane&(lanes-1)]
-		if lane >= lanes {
-			bits = bits<<16 | math.Float32bits(*pair)
-		}
-		*pair = math.Float32frombits(bits)
-	}
+	return m
 }

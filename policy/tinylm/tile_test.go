@@ -23,18 +23,21 @@ func onEachProcessor(t *testing.T, test func(t *testing.T)) {
 // pack stores w, which is [rows][n]. For a paired form, it first cuts the values of w to bfloat16.
 func pack(f form, w []float32, n int) matrix {
 	m := newMatrix(f, len(w)/n, n)
+	var raw []byte
 	for r := range m.rows {
 		row := w[r*n:][:n]
 		if f&paired == 0 {
 			m.setRow(r, row)
 			continue
 		}
-		var raw []byte
 		for k, v := range row {
 			row[k] = math.Float32frombits(math.Float32bits(v) >> 16 << 16)
 			raw = binary.LittleEndian.AppendUint16(raw, uint16(math.Float32bits(v)>>16))
 		}
-		m.setHalves(r, raw)
+		if (r+1)%f.width() == 0 || r+1 == m.rows {
+			m.setPanel(r, raw)
+			raw = nil
+		}
 	}
 	return m
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"focus/internal/sandbox"
 	"focus/policy/render"
 	"focus/policy/server"
+	"focus/policy/tinylm"
 )
 
 func doctorCommand(registry *job.Registry) *cobra.Command {
@@ -155,6 +157,7 @@ func writeReport(w io.Writer, dir string, r doctor.Report) error {
 		stops = append(stops, shown(s))
 	}
 	line("ends with", strings.Join(stops, " or "))
+	line("on the CPU", localVerdict(dir))
 	for _, w := range r.Warnings {
 		line("warning", w)
 	}
@@ -201,4 +204,16 @@ func writeReport(w io.Writer, dir string, r doctor.Report) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// localVerdict says whether the local engine can run a model. It is empty for a folder that has only a tokenizer.
+func localVerdict(dir string) string {
+	err := tinylm.Check(os.DirFS(dir))
+	switch {
+	case err == nil:
+		return "The local engine can run it."
+	case errors.Is(err, os.ErrNotExist):
+		return ""
+	}
+	return "The local engine cannot run it, so it needs a server: " + strings.ReplaceAll(err.Error(), "\n", "; ")
 }

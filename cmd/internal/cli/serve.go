@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/serve"
 	"focus/internal/hub"
@@ -46,7 +47,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 			folder := model
 			if model != "" {
 				var err error
-				if folder, err = hub.Checkpoint(ctx, model, c.ErrOrStderr()); err != nil {
+				if folder, err = hub.Checkpoint(ctx, model, c.ErrOrStderr(), kinds.RunsLocally(model)); err != nil {
 					return refused(fmt.Errorf("--model: %w", err))
 				}
 			}
@@ -85,7 +86,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 		},
 	}
 	c.Flags().StringVar(&addr, "addr", "127.0.0.1:8000", "`host:port` to listen on; port 0 chooses a free port")
-	c.Flags().StringVar(&model, "model", "", "a `checkpoint` of the Llama or Qwen3 family, instead of the embedded model: its folder, or its name, such as Qwen/Qwen3-0.6B")
+	c.Flags().StringVar(&model, "model", "", "a `checkpoint` of Llama, Qwen3 or dense Granite, instead of the embedded model: its folder, or its name, such as Qwen/Qwen3-0.6B")
 	c.Flags().StringVar(&name, "name", "tinylm", "the model `name` that clients use")
 	c.Flags().StringVar(&mode, "logprobs-mode", "raw", "logprobs before (raw) or after (processed) temperature and truncation, as in vLLM")
 	c.Flags().IntVar(&seqs, "max-seqs", 0, "sequences that run at the same time (default 64)")

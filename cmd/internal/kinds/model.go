@@ -2,7 +2,13 @@ package kinds
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"os"
+	"strings"
+
+	"io/fs"
+	"mvdan.cc/sh/v3/syntax"
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
@@ -44,11 +50,36 @@ func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {
 // policy.
 func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) {
 	if c.Model != "" {
-		if c.Folder, err = hub.Checkpoint(d.Context, cmp.Or(d.Model.Known(), c.Model), d.Notice); err != nil {
+		if c.Folder, err = hub.Checkpoint(d.Context, cmp.Or(d.Model.Known(), c.Model), d.Notice, RunsLocally(c.Model)); err != nil {
 			return nil, fmt.Errorf("model: %w", err)
 		}
 	}
 	d.Model.Found(job.Model{Folder: c.Folder, Weights: true})
 	private.JobOf(&c).NeverFused = job.RulesOf(d) < rundir.RulesOfFusedArithmetic
 	return tinylm.NewPolicy(c)
+}
+
+// RunsLocally refuses a model that the embedded engine cannot run here, and says how to serve it.
+func RunsLocally(model string) hub.Accept {
+	return func(folder fs.FS) error {
+		err := tinylm.Check(folder)
+		if err == nil || errors.Is(err, fs.ErrNotExist) { // a server needs config.json too
+			return err
+		}
+		return fmt.Errorf("the local engine cannot run %s: %w\nStart a server with `%s`, and use {kind: server, url: \"http://127.0.0.1:8000\"}",
+			model, err, serverCommand(model))
+	}
+}
+
+func serverCommand(model string) string {
+	name, revision, pinned := strings.Cut(model, "@")
+	if _, err := os.Stat(model); err == nil || !pinned {
+		return "vllm serve " + shellWord(model)
+	}
+	return "vllm serve " + shellWord(name) + " --revision " + shellWord(revision)
+}
+
+func shellWord(text string) string {
+	word, _ := syntax.Quote(text, syntax.LangBash) // it refuses only a null byte, which no path has
+	return word
 }

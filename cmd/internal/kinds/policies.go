@@ -12,7 +12,7 @@ import (
 // registerPolicies adds the models that come with focus.
 func registerPolicies(r *job.Registry) {
 	job.RegisterPolicy(r, job.Kind{
-		Name: "tinylm", Doc: "the embedded model, or a checkpoint of the Llama or Qwen3 family",
+		Name: "tinylm", Doc: "the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite",
 		Faster:   tally.Change("the model runs in this process, so give", "policy.engine.workers", " more cores"),
 		Embedded: true, ModelIsPath: true,
 	}, tinylm.PolicyConfig{}, openTinylm)

@@ -8,6 +8,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rewind"
+	"focus/cmd/internal/run/rundir"
 	"focus/search"
 )
 
@@ -144,7 +145,7 @@ func registerScored[S strategist](r *job.Registry, kind, doc string, defaults S,
 	c := scoredConfig[S]{Own: defaults, scoreKeys: scoreKeys{Score: (*score(&defaults)).Name()}, score: score}
 	registerWithDeps(r, kind, doc, c, func(d job.Deps, c scoredConfig[S]) (search.Strategy, error) {
 		s := c.scored()
-		if job.SearchReadsNotes(d) {
+		if job.RulesOf(d) >= rundir.RulesOfOneLoop {
 			*score(&s) = withNotes{*score(&s)}
 		}
 		return s.Strategy(), nil

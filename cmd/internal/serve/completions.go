@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -147,7 +146,7 @@ func check(req Request, rep Reply) error {
 	if rep.Finish != rollout.FinishStop {
 		return nil
 	}
-	if n := len(rep.Tokens); n == 0 || !slices.Contains(req.Sampling.StopIDs, rep.Tokens[n-1].ID) {
+	if len(req.Sampling.StopStrings) == 0 && !rep.endsWithStopID(req.Sampling.StopIDs) {
 		return fmt.Errorf("backend stopped without a stop id")
 	}
 	return nil

@@ -32,6 +32,6 @@
 //	}
 //	return serve.Serve(ctx, ln, h, 10*time.Second)
 //
-// It does not offer chat, stop strings, penalties, grammars or LoRA. Of vLLM's development mode it has
+// It does not offer chat, stop strings in a stream, penalties, grammars or LoRA. Of vLLM's development mode it has
 // the routes for new weights. It has no authentication, so use it only on the loopback interface.
 package serve

@@ -45,7 +45,6 @@ var refused = []struct {
 	name    string
 	neutral []string
 }{
-	{"stop", []string{`[]`}},
 	{"presence_penalty", []string{`0`, `0.0`}},
 	{"frequency_penalty", []string{`0`, `0.0`}},
 	{"repetition_penalty", []string{`1`, `1.0`}},
@@ -115,7 +114,10 @@ func (s *Server) read(f *fields) (*order, *apiError) {
 	if f.err != nil {
 		return nil, f.err
 	}
-	var bad *apiError
+	bad := s.readStopStrings(f, o)
+	if bad != nil {
+		return nil, bad
+	}
 	if o.prompts, bad = s.prompts(f); bad != nil {
 		return nil, bad
 	}

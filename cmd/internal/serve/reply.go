@@ -28,7 +28,7 @@ type choice struct {
 	Text           string                     `json:"text"`
 	Logprobs       *logprobs                  `json:"logprobs"`
 	FinishReason   *rollout.Finish            `json:"finish_reason"`
-	StopReason     *rollout.TokenID           `json:"stop_reason"`
+	StopReason     any                        `json:"stop_reason"`
 	TokenIDs       []rollout.TokenID          `json:"token_ids"`
 	PromptTokenIDs []rollout.TokenID          `json:"prompt_token_ids"`
 	PromptLogprobs []map[string]promptLogprob `json:"prompt_logprobs"`
@@ -80,8 +80,8 @@ func (s *Server) assemble(o *order, results []result) completion {
 	for i, res := range results {
 		c := s.choice(o, i, res.reply.Tokens)
 		prompt, scores := o.prompts[i/o.n], results[i/o.n*o.n].scores
-		c.FinishReason, c.StopReason = &res.reply.Finish, s.stopReason(o, res.reply)
-		c.Text = s.text(s.visible(o, res.reply), o)
+		c.FinishReason = &res.reply.Finish
+		c.Text, c.StopReason = s.ending(o, res.reply)
 		if o.echo && !o.returnIDs {
 			c.Text = s.text(prompt, o) + c.Text
 		}
@@ -170,12 +170,17 @@ func (s *Server) name(o *order, id rollout.TokenID) string {
 	return s.config.Tokenizer.Decode([]rollout.TokenID{id})
 }
 
-// visible returns the ids whose text is shown: all except the one that ended the reply.
-func (s *Server) visible(o *order, rep Reply) []rollout.TokenID {
-	ids := make([]rollout.TokenID, len(rep.Tokens))
-	for i, t := range rep.Tokens {
+func (r Reply) ids() []rollout.TokenID {
+	ids := make([]rollout.TokenID, len(r.Tokens))
+	for i, t := range r.Tokens {
 		ids[i] = t.ID
 	}
+	return ids
+}
+
+// visible returns the ids whose text is shown: all except the one that ended the reply.
+func (s *Server) visible(o *order, rep Reply) []rollout.TokenID {
+	ids := rep.ids()
 	if rep.Finish == rollout.FinishStop && !o.keepStopText {
 		ids = ids[:len(ids)-1]
 	}

@@ -73,6 +73,13 @@ func (p parrot) Generate(_ context.Context, r serve.Request) (serve.Reply, error
 		if !p.silent {
 			r.OnToken(t)
 		}
+		said := letters{}.Decode(ids[:len(rep.Tokens)])
+		for _, stop := range r.Sampling.StopStrings {
+			if strings.Contains(said, stop) {
+				rep.Finish = rollout.FinishStop
+				return rep, nil
+			}
+		}
 		for _, stop := range r.Sampling.StopIDs {
 			if id == stop {
 				rep.Finish = rollout.FinishStop

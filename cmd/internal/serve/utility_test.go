@@ -120,11 +120,11 @@ func TestOpenAIClient(t *testing.T) {
 	}
 	assert.Equal(t, "hi", text)
 
-	ask.Stream, ask.Stop = false, []string{"x"}
+	ask.Stream, ask.PresencePenalty = false, 1
 	_, err = client.CreateCompletion(t.Context(), ask)
 	var refused *openai.APIError
 	require.ErrorAs(t, err, &refused)
 	assert.Equal(t, http.StatusBadRequest, refused.HTTPStatusCode)
-	assert.Equal(t, "stop", *refused.Param)
+	assert.Equal(t, "presence_penalty", *refused.Param)
 	assert.True(t, strings.Contains(refused.Message, "not supported"), refused.Message)
 }

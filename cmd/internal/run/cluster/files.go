@@ -87,7 +87,7 @@ func (s fileStore) putModel(m job.Model) ([]file, error) {
 	}
 	patterns := []string{"tokenizer*.json", "chat_template.*", "additional_chat_templates/*.jinja", "config.json", "generation_config.json"}
 	if m.Weights {
-		patterns = append(patterns, "*.safetensors")
+		patterns = append(patterns, "*.safetensors", "*.safetensors.index.json")
 	}
 	var paths []string
 	for _, pattern := range patterns {

@@ -8,6 +8,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/job"
+	"focus/policy/tinylm"
 )
 
 func TestFilesAreCheckedAndStayInTheirFolder(t *testing.T) {
@@ -30,4 +34,15 @@ func TestAFileOfSeveralPartsArrivesWhole(t *testing.T) {
 	got, err := os.ReadFile(filepath.Join(dir, f.Path))
 	assert.NoError(t, err)
 	assert.Equal(t, f.SHA256, sha256.Sum256(got))
+}
+
+func TestWorkersGetACheckpointInSeveralFiles(t *testing.T) {
+	const folder = "../../../../policy/tinylm/testdata/llama3"
+	store := fileStore(t.TempDir())
+	files, err := store.putModel(job.Model{Folder: folder, Weights: true})
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, fetch(dir, files, func(p filePart) ([]byte, error) { return os.ReadFile(store.path(p.SHA256)) }))
+	_, err = tinylm.Load(dir)
+	assert.NoError(t, err)
 }

@@ -7,7 +7,6 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
-	"focus/cmd/internal/run/rundir"
 	"focus/internal/replies"
 	"focus/rollout"
 	"focus/search/credit"
@@ -71,9 +70,4 @@ func (l *Live) unusedValues() string {
 		return ""
 	}
 	return fmt.Sprintf("%s does not rank its nodes by the value model. If it should, set search.%s", l.Strategy.Name, key)
-}
-
-// SearchReadsNotes is false in a run that began before [rundir.RulesOfOneLoop].
-func SearchReadsNotes(d Deps) bool {
-	return d.live == nil || d.live.Plan.Rules >= rundir.RulesOfOneLoop
 }

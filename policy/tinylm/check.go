@@ -1,0 +1,53 @@
+package tinylm
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+
+	"focus/internal/hostlimit"
+)
+
+// Check says why the engine cannot run a checkpoint on this machine: it does not support the model, or the weights do
+// not fit into memory. It reads only the configuration, so the weights need not have been downloaded.
+func Check(dir fs.FS) error {
+	total, _ := hostlimit.Look("/").Memory()
+	return check(dir, total)
+}
+
+func check(dir fs.FS, memory int64) error {
+	c, err := readConfig(dir)
+	if err != nil {
+		return err
+	}
+	f, err := declaredForm(dir)
+	if err != nil {
+		return err
+	}
+	// The rest is for the keys and values of requests, and for the job.
+	if weights := c.weightBytes(f); weights > memory/4*3 {
+		return fmt.Errorf("its weights need %.1f GB, which is more than three quarters of the %.1f GB of memory here", float64(weights)/1e9, float64(memory)/1e9)
+	}
+	return nil
+}
+
+// declaredForm returns how the weights will be stored if config.json is right about their type.
+func declaredForm(dir fs.FS) (form, error) {
+	raw, err := fs.ReadFile(dir, "config.json")
+	if err != nil {
+		return 0, err
+	}
+	var h struct {
+		Type    string `json:"dtype"`
+		OldType string `json:"torch_dtype"`
+	}
+	if err := json.Unmarshal(raw, &h); err != nil {
+		return 0, fmt.Errorf("config.json: %w", err)
+	}
+	// Without a type, only what cannot fit in any is refused.
+	if cmp.Or(h.Type, h.OldType, "bfloat16") == "bfloat16" {
+		return paired, nil
+	}
+	return 0, nil
+}
