@@ -87,6 +87,7 @@ func TestBadFoldsAreNamed(t *testing.T) {
 	}{
 		"calls in place":             {inPlace, "", []string{orderCall}, 1, 3, foldcheck.Call},
 		"calls of a tool not shown":  {retold, "", []string{orderCall}, 1, 3, foldcheck.Call},
+		"broken calls in place":      {inPlace, "", []string{"<tool_call>\n{]\n</tool_call>"}, 1, 3, foldcheck.Call},
 		"a call, and then notes":     {inPlace, "", []string{orderCall, soundNotes}, 1, 1, ""},
 		"empty":                      {retold, "", []string{" "}, 1, 0, foldcheck.Empty},
 		"echo":                       {retold, "", []string{sumUp}, 1, 0, foldcheck.Echo},
@@ -144,6 +145,20 @@ func TestEmptyRepliesAndSummariesAreCounted(t *testing.T) {
 	file := withReplies(t, buyerJob(t, "context_tools", ""), []string{orderCall}, []string{call}, []string{"\n"})
 	_, summary, _ := focus(t, "run", file, "--out", newDir(t), "--quiet")
 	assert.Regexp(t, `(?s)notes +2 of 2 folds have bad notes \(empty 2\).*\nempty +2 of the replies`, summary)
+}
+
+func TestNotesThatAToolAsksForAreChecked(t *testing.T) {
+	const call = "<tool_call>\n" + `{"name": "shorten", "arguments": {}}` + "\n</tool_call>"
+	file := withReplies(t, buyerJob(t, "notes.py", ""), []string{call}, []string{""})
+	writeFile(t, filepath.Dir(file), "notes.py", []byte(`class Notes:
+    async def shorten(self, c) -> str:
+        """Shortens the conversation."""
+        notes = await c.ask(c.messages + [{"role": "user", "content": "Sum up."}])
+        c.messages = c.seed + [{"role": "user", "content": "My notes: " + notes}] + c.messages[-1:]
+        return "done"
+`))
+	sum := ran(t, file, "--out", newDir(t))
+	assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "2 of 2 folds have bad notes (empty 2)")
 }
 
 func TestRehearsalShowsAFold(t *testing.T) {

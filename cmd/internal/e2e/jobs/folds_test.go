@@ -27,6 +27,8 @@ func TestFoldExamples(t *testing.T) {
 			dir := newDir(t)
 			sum := ran(t, file, "--out", dir, "--set", "tasks.count=2", "--set", "search.size=2")
 			require.Equal(t, 4, sum.Finished)
+			require.Positive(t, sum.Notes.Count)
+			require.NotContains(t, codesOf(sum.Notices), "fold-bad")
 			unusable := sum.Stops[rollout.StopFoldFailed] + sum.Stops[rollout.StopFoldStuck] + sum.Stops[rollout.StopContextFull]
 			require.Less(t, unusable, sum.Finished/2, "%v", sum.Stops)
 			run, err := dataset.Read(dir)

@@ -74,7 +74,17 @@ func (c *check) ownText(t *rollout.Turn, reply *rollout.Message) string {
 		return text
 	}
 	begin, _ := c.decode(reply.Sampled[:given])
-	return strings.TrimSpace(strings.TrimPrefix(text, strings.TrimSpace(begin)))
+	// The beginning can first close the reasoning, as with "</think>". The text has only what follows such a tag.
+	for {
+		if own, found := strings.CutPrefix(text, strings.TrimSpace(begin)); found {
+			return strings.TrimSpace(own)
+		}
+		tagEnd := strings.IndexAny(begin, ">]")
+		if tagEnd < 0 {
+			return text
+		}
+		begin = begin[tagEnd+1:]
+	}
 }
 
 // isBlank also holds for the marks of an empty list.

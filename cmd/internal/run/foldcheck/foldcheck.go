@@ -166,7 +166,13 @@ func (c *check) isOfSubAgent(t *rollout.Turn, fold []*rollout.Turn) bool {
 // refuses reports whether the prompt of next tells the model that the calls of t did not run.
 func refuses(next, t *rollout.Turn) bool {
 	result := len(t.Fold.Messages)
-	if len(t.Reply.ToolCalls) == 0 || result >= len(next.Fold.Messages) || next.Fold.Messages[result].Role != rollout.RoleTool {
+	if result >= len(next.Fold.Messages) {
+		return false
+	}
+	if len(t.Reply.ToolCalls) == 0 {
+		return t.Status == rollout.ParseMalformed && slices.Equal(next.Fold.Messages[result-1].Sampled, t.Reply.Sampled)
+	}
+	if next.Fold.Messages[result].Role != rollout.RoleTool {
 		return false
 	}
 	return !offers(t.Fold.Tools, t.Reply.ToolCalls[0]) || strings.HasPrefix(strings.Join(next.Fold.Contents[result], ""), notRun)

@@ -110,6 +110,7 @@ func TestAManagerInGo(t *testing.T) {
 	}{
 		"an empty message":         {"Sum up.", "", "", Empty},
 		"only the given words":     {"Sum up.", begin, "", Empty},
+		"given after reasoning":    {"Sum up.", "<think>\n</think>\n\n" + begin, "", Empty},
 		"an empty list":            {"Sum up.", begin, "\n-", Empty},
 		"a fact after them":        {"Begin with: " + begin, begin, " kettle", ""},
 		"a copy of a request":      {sentence, "", sentence, Echo},

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/foldcheck"
+	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -133,6 +135,17 @@ func TestWhichTurnsAreFolds(t *testing.T) {
 				assert.Zero(t, f.Compactions)
 			}
 		})
+	}
+}
+
+func TestTheSummariesOfAProgramAreChecked(t *testing.T) {
+	for text, want := range map[string]foldcheck.Fault{summary: "", " ": foldcheck.Empty, "I'm sorry, I cannot.": foldcheck.Refusal} {
+		r := open(t)
+		r.sumUp(text, compaction...)
+		r.chat("b", user("So far: "+text))
+		found := foldcheck.Of(new(r.end().State), scripted.New(nil).Abilities().Decode, nil)
+		require.Len(t, found.Notes, 1, text)
+		assert.Equal(t, want, found.Notes[0].Fault, text)
 	}
 }
 
