@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -20,6 +21,24 @@ func (a *Agent) withPrefill(s *rollout.State, p policy.Prompt) (policy.Prompt, e
 	p.Tokens = p.Tokens.Append(ids...)
 	p.Prefill = len(ids)
 	return p, nil
+}
+
+// answerOpening returns what stands between a prompt and the first word of a reply without reasoning. That is an empty
+// think block for Qwen3, and the header of the final channel for gpt-oss.
+func (a *Agent) answerOpening(p policy.Prompt) (opening string) {
+	const word = "Zanzibar"
+	if a.can.Template != nil {
+		w, err := a.can.Template.Sample([]rollout.Message{rollout.User("Where?"), rollout.Assistant(word)}, nil)
+		if before, _, found := strings.Cut(w.Text, word); err == nil && found {
+			opening = before
+		}
+	}
+	// Some templates open the reasoning in the prompt, and leave it out of a finished reply.
+	reader := a.wholeParser()
+	if closing := reader.Abilities().Reasoning.Close; parser.Thinks(reader, a.tail(p.Tokens)) && !strings.Contains(opening, closing) {
+		return "\n" + closing + "\n\n" + opening
+	}
+	return opening
 }
 
 // withoutRepeatedTag removes the tag that opens the reasoning from a prefill, if the template has already

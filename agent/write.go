@@ -35,7 +35,7 @@ type waiting struct {
 //go:noinline
 func (a *Agent) waitingIn(s *rollout.State) waiting {
 	if q := a.cfg.question; q != nil {
-		return waiting{text: q.Begin} // with that, the agent of a question takes one turn
+		return waiting{text: q.Begin} // each reply of the question begins with it
 	}
 	if w, ok := s.ContextData(waitingKey).(waiting); ok && w.after == taskTurns(s) {
 		return w
@@ -149,6 +149,9 @@ func (st *step) addWaitingText() {
 	text := a.waitingIn(st.state).text
 	if text == "" {
 		return
+	}
+	if q := a.cfg.question; q != nil && q.BeginsAnswer {
+		text = a.answerOpening(*p) + text
 	}
 	if !st.reply.delivered && p.Prefill == 0 {
 		text = a.withoutRepeatedTag(text, *p)

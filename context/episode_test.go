@@ -42,6 +42,8 @@ func TestAManagerChangesTheRowsAndNeverTheEpisode(t *testing.T) {
 		{"summarize in place", inPlace(t, 2), "ttf t", 4},
 		{"in place after masking", combine(t, masks, inPlace(t, 2)), "ttf t", 4},
 		{"in place after dropping", combine(t, recent(t, 2, second), inPlace(t, 2)), "tt f t", 5},
+		{"guided", guided(t, 2), "ttf t", 4},
+		{"segments and a guided fold", combine(t, halves, guided(t, 2)), "ttttf t", 4},
 		{"untrained notes", asking(untrained(onLive)), "tt f:untrained t", 4},
 		{"segments", halves, "ttttt", 3},
 		{"segments and a fold in place", combine(t, halves, inPlace(t, 2)), "ttttf t", 4},

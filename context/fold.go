@@ -9,6 +9,7 @@ import (
 
 	"focus/context/internal/summary"
 	"focus/env"
+	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -50,6 +51,9 @@ func (f *fold) run(ctx context.Context) (string, error) {
 // askForNotes plays the fold in place if it may and can. Otherwise its request has the conversation as a text.
 func (f *fold) askForNotes(ctx context.Context) (rollout.State, error) {
 	cfg := f.m.cfg
+	if cfg.Guided {
+		return f.askGuided(ctx)
+	}
 	fresh := f.inquiry
 	if cfg.InPlace {
 		// The prompt cannot get new tools, so those of the workspace must be in it already.
@@ -65,10 +69,18 @@ func (f *fold) askForNotes(ctx context.Context) (rollout.State, error) {
 	if _, ok := f.workspace.(env.Store); ok {
 		f.env = foldEnv{ToolEnv: f.m.withStore, nudge: cfg.FoldWorkspace == nil}
 	}
+	return f.askRetold(ctx, f.instruction(cfg.Instruction), "")
+}
+
+// askRetold plays the fold in a conversation of its own. The user's message has the record, and then the closing text.
+func (f *fold) askRetold(ctx context.Context, system, closing string) (rollout.State, error) {
 	record, pictures := labelPictures(f.c.Messages)
 	request := &foldRequest{
 		agent: f.c.Agent, record: summary.Transcript(record), pictures: pictures, tools: f.env.Abilities().Tools, replies: f.expectedTokens(),
-		system: f.instruction(cfg.Instruction), user: func(record string) string { return strings.Replace(cfg.TranscriptTemplate, "{transcript}", record, 1) },
+		system: system,
+		user: func(record string) string {
+			return strings.Replace(f.m.cfg.TranscriptTemplate, "{transcript}", record, 1) + closing
+		},
 	}
 	end, err := f.retell(ctx, request)
 	f.shortened = request.shortened
@@ -82,7 +94,7 @@ func (f *fold) expectedTokens() int {
 	if f.hasWorkspace() || f.m.cfg.StructuredSummary {
 		return 2 * f.maxTokens // a call, a reminder or a repair comes before the notes
 	}
-	return f.maxTokens
+	return len(private.QuestionOf(&f.inquiry).Begin) + f.maxTokens // an id has at least one byte
 }
 
 // checkNotes keeps the turns of the fold, and returns the text of its last reply. It accepts notes that
@@ -90,10 +102,15 @@ func (f *fold) expectedTokens() int {
 func (f *fold) checkNotes(end rollout.State) summary.Verdict {
 	f.turns = slices.Collect(end.Turns())
 	f.limited = endedByLimit(end)
-	if f.m.cfg.RequireCompleteReply {
-		return summary.CheckReply(end, rollout.FinishStop)
+	accepted := []rollout.Finish{rollout.FinishStop}
+	if !f.m.cfg.RequireCompleteReply {
+		accepted = append(accepted, rollout.FinishLength)
 	}
-	return summary.CheckReply(end, rollout.FinishStop, rollout.FinishLength)
+	notes := summary.CheckReply(end, accepted...)
+	if f.m.cfg.Guided && notes.Text == guidedBegin {
+		return summary.Verdict{Reason: summary.Empty} // the model has added nothing to the given words
+	}
+	return notes
 }
 
 // structured parses notes in JSON and lets the model correct them once.

@@ -93,8 +93,7 @@ func masked(m rollout.Message) rollout.Message {
 // selectOld returns the positions of the observations to clear.
 func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	// Beside tools, a message of the user is a request, which the model must not lose.
-	can := c.Agent.Env().Abilities()
-	hasTools := len(can.Tools) > 0 || can.RowTools && len(c.Rollout.Task.Tools) > 0
+	hasTools := c.hasTaskTools()
 	var observations []int
 	for i := c.SeedLen(); i < len(c.Messages); i++ {
 		if each := &c.Messages[i]; each.Role == rollout.RoleTool || !hasTools && each.Role == rollout.RoleUser && !each.Summary {

@@ -20,7 +20,7 @@ func (m *Summarize) Rehearse(ctx context.Context, rs rollout.State, a Agent) (er
 		defer func() { err = errors.Join(err, ws.Close()) }()
 	}
 	folds := foldEnv{ToolEnv: foldTools()}
-	if _, ok := ws.(env.Store); ok {
+	if _, ok := ws.(env.Store); ok && !m.cfg.Guided {
 		folds.ToolEnv = m.withStore
 	}
 	if _, err := a.Derive(folds, Derivation{Sampling: m.cfg.Sampling, MaxTokens: m.MaxNotesTokens(a)}); err != nil {

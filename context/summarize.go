@@ -25,13 +25,16 @@ type SummarizeConfig struct {
 	// folded. It is not used if a trigger is set. Default: the lesser of 8,192 and half of the context length.
 	MaxPromptTokens int `yaml:"max_prompt_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of each reply during a fold.
-	// Default: the lesser of 2,048 and a quarter of the context length, or an eighth with `in_place`.
+	// Default: the lesser of 2,048 and a quarter of the context length, or an eighth with `in_place` or `guided`.
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
 	// InPlace asks for the notes at the end of the conversation itself, if there is room. Default false: a new request
 	// retells the conversation.
 	InPlace bool `yaml:"in_place"`
+	// Guided folds in a way that a pretrained model follows without training. It asks in place, gives the notes their
+	// first words, keeps the last turn, and shows the notes as the result of a tool. Default false.
+	Guided bool `yaml:"guided"`
 	// KeepTurns is how many of the last replies stay after the notes, with their observations, as far as they fit.
-	// Default 0.
+	// Default 0. With `guided`, it is at least 1.
 	KeepTurns int `yaml:"keep_turns"`
 	// MaxFolds is the most summaries of one rollout. After them, the conversation grows until the context is full,
 	// and a spent `state_counter` is not reset.
@@ -49,7 +52,7 @@ type SummarizeConfig struct {
 	// Sampling sets how the replies of a fold are sampled. Default: as all other
 	// replies.
 	Sampling *rollout.SamplingParams `yaml:"sampling"`
-	// Instruction is the system message of a fold, or its request with `in_place`. It may contain {workspace}, {budget}
+	// Instruction is the system message of a fold, or its request with `in_place` or `guided`. It may contain {workspace}, {budget}
 	// and {limit}, which focus replaces. Default: the built-in text.
 	Instruction string `yaml:"instruction"`
 	// FoldWorkspace gives every fold an empty workspace, which is closed after it.
@@ -84,7 +87,7 @@ func (c SummarizeConfig) Validate() error {
 	errs := []error{
 		notNegative("max_interactions", c.MaxInteractions), notNegative("max_prompt_tokens", c.MaxPromptTokens),
 		notNegative("max_reply_tokens", c.MaxReplyTokens), notNegative("summary_target_tokens", c.SummaryTargetTokens),
-		notNegative("keep_turns", c.KeepTurns), notNegative("max_folds", c.MaxFolds), checkSampling(c.Sampling),
+		notNegative("keep_turns", c.KeepTurns), notNegative("max_folds", c.MaxFolds), checkSampling(c.Sampling), c.checkGuided(),
 	}
 	if c.InPlace && c.FoldWorkspace != nil {
 		errs = append(errs, errors.New("fold_workspace: a fold in place has only the tools of the conversation. Remove the key, and add the context manager `workspace`"))
@@ -130,6 +133,10 @@ func (c SummarizeConfig) withDefaults() SummarizeConfig {
 	c.MaxReplyTokens = cmp.Or(c.MaxReplyTokens, defaultNotesTokens)
 	c.Instruction = cmp.Or(c.Instruction, DefaultInstruction)
 	c.ResumeInstruction = cmp.Or(c.ResumeInstruction, resumeInstruction)
+	if c.Guided {
+		c.InPlace = true
+		c.KeepTurns = max(1, c.KeepTurns)
+	}
 	if c.Trigger == nil {
 		c.Trigger = PromptTokens{Max: c.MaxPromptTokens}
 	}
@@ -194,10 +201,14 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	if err != nil {
 		return Result{}, fmt.Errorf("reset the trigger of task %s: %w", c.Rollout.Task.ID, err)
 	}
-	memory := m.memory(notes, f.stored, state)
+	notes = m.annotated(notes, f.stored, state)
+	memory := m.memory(notes)
 	// The request had gaps, so the model may never have seen the newest results.
 	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(memory, unread, 0) {
 		firstKept = unread
+	}
+	if m.cfg.Guided {
+		memory = m.guidedMemory(&c, notes, memory, firstKept)
 	}
 	res := Result{
 		Messages: slices.Concat(c.Seed, memory, c.Messages[firstKept:]), State: c.State, Turns: f.turns,
@@ -243,13 +254,9 @@ func (m *Summarize) workspace(ctx context.Context, c Compaction) (rollout.Worksp
 	return ws, nil
 }
 
-// memory returns the messages that take the place of what was folded.
-func (m *Summarize) memory(notes string, stored []string, state any) []rollout.Message {
-	var parts []string
-	if *m.cfg.IncludeFoldedGuidance {
-		parts = append(parts, foldedGuidance)
-	}
-	parts = append(parts, notes)
+// annotated returns the notes with the names of the stored texts and the environment's state.
+func (m *Summarize) annotated(notes string, stored []string, state any) string {
+	parts := []string{notes}
 	if len(stored) > 0 {
 		parts = append(parts, "Stored in the workspace: "+strings.Join(stored, ", "))
 	}
@@ -260,7 +267,14 @@ func (m *Summarize) memory(notes string, stored []string, state any) []rollout.M
 	if about != "" {
 		parts = append(parts, about)
 	}
-	text := strings.Join(parts, "\n\n")
+	return strings.Join(parts, "\n\n")
+}
+
+// memory returns the messages that take the place of what was folded.
+func (m *Summarize) memory(text string) []rollout.Message {
+	if *m.cfg.IncludeFoldedGuidance {
+		text = foldedGuidance + "\n\n" + text
+	}
 	messages := []rollout.Message{{Role: m.cfg.MemoryRole, Content: text, Summary: true}}
 	if m.cfg.MemoryRole == rollout.RoleAssistant {
 		messages = append(messages, rollout.Message{Role: rollout.RoleUser, Content: m.cfg.ResumeInstruction, Summary: true})

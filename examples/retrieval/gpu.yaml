@@ -10,9 +10,10 @@ python: {limit: 60s} # the first searches wait for the disk
 reward: reward.py
 context:
   kind: summarize
+  guided: true
   instruction: Write down the facts that help to answer the question, and what is still to be found.
   trigger: {kind: prompt_tokens, max: 2048}
-  max_reply_tokens: 2048 # for the reasoning and the notes together
+  max_reply_tokens: 512
   no_step: true
 agent: {max_steps: 6, max_tokens: 1024, stop: ["</search>", "</answer>"]}
 search: {kind: group, size: 8}

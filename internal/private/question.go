@@ -14,6 +14,8 @@ type QuestionFacts struct {
 	// Begin is the given beginning of the reply, and Stop has the texts that end it.
 	Begin string
 	Stop  []string
+	// BeginsAnswer says that Begin stands after the reasoning, which is then empty.
+	BeginsAnswer bool
 	// Apart says that the question has a conversation of its own, which all earlier turns belong to. Its prompt
 	// shows Tools, if there are any.
 	Apart bool

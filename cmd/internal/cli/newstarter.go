@@ -23,6 +23,8 @@ type starter struct {
 }
 
 var starters = []starter{
+	{"agent", "agent", "Write a tool agent that folds its context, for a small pretrained model on the CPU",
+		"The first run downloads ibm-granite/granite-4.0-350m, which has 0.7 GB. Your tools go into DIR/env.py.\nNext: focus run DIR/job.yaml"},
 	{"code", "code", "Write code tasks whose tests run in a sandbox",
 		"The replies are scripted. For a model, change the line `policy` of DIR/job.yaml.\nNext: focus run DIR/job.yaml"},
 	{"terminal", "terminal", "Write terminal tasks, with a tree search over the sandbox's files",

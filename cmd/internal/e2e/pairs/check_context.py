@@ -3,6 +3,7 @@
 import re
 from itertools import pairwise
 
+import model
 import tokens
 from findings import Findings
 from jobs import Job
@@ -79,12 +80,25 @@ def check_fold(found: Findings, job: Job, rollout: Rollout, before: Reply, after
     found.need("notes in the prompt", tokens.answer(after.fold[-1].text) in prompt)
     if before.turns:
         check_place(found, job, rollout, before.turns[-1], after.fold)
+    if keys.get("guided"):
+        check_guided(found, after)
     if "summarize" not in rollout.managers or job.limits_context:
         return
-    found.equal("keep_turns", prompt.count(tokens.REPLY), keys.get("keep_turns", 0))
+    kept = prompt.rpartition(model.FIRST_WORDS)[2]  # guided notes can follow a call
+    found.equal("keep_turns", kept.count(tokens.REPLY), keys.get("keep_turns", int("guided" in keys)))
     if "mask_observations" in rollout.managers and before.turns and before.observation:
         found.need("fold although masking made room", masked_length(job, before) > keys["trigger"]["max"])
         found.met["folds after masking"] += 1
+
+
+def check_guided(found: Findings, after: Reply) -> None:
+    """The first words are given, outside the reasoning. Only the newest notes stay."""
+    for turn in after.fold:
+        found.equal("first words", tokens.answer(turn.text.removesuffix(turn.sampled)), model.FIRST_WORDS)
+    prompt = after.turns[0].prompt
+    found.equal("notes in the prompt", prompt.count(model.FIRST_WORDS), 1)
+    is_result = f"{tokens.START}tool\n{model.FIRST_WORDS}" in prompt
+    found.met["guided notes as a " + ("result" if is_result else "message")] += 1
 
 
 def masked_length(job: Job, reply: Reply) -> int:
@@ -100,7 +114,7 @@ def masked_length(job: Job, reply: Reply) -> int:
 
 def check_place(found: Findings, job: Job, rollout: Rollout, before: Turn, fold: list[Turn]) -> None:
     """A fold in place goes on from the very ids of the reply before it, in the same row."""
-    in_place = rollout.fold_keys["in_place"]
+    in_place = rollout.fold_keys["in_place"] or "guided" in rollout.fold_keys
     if in_place and job.limits_context and tokens.REPLY not in fold[0].prompt:
         in_place = False
         found.met["folds retold for lack of room"] += 1
@@ -116,7 +130,7 @@ def check_place(found: Findings, job: Job, rollout: Rollout, before: Turn, fold:
 
 def shown_results(rollout: Rollout, number: int) -> dict[int, str]:
     """Returns the results in the prompt of a reply, by the number of the reply that each has answered."""
-    pieces = rollout.replies[number].turns[0].prompt.split(tokens.REPLY)[1:]
+    pieces = rollout.replies[number].turns[0].prompt.rpartition(model.FIRST_WORDS)[2].split(tokens.REPLY)[1:]
     shown = {}
     for earlier, piece in enumerate(pieces, number - len(pieces)):
         role, _, content = piece.partition(tokens.START)[2].partition(tokens.END)[0].partition("\n")
@@ -154,6 +168,8 @@ def check_masks(found: Findings, job: Job, rollout: Rollout) -> None:
 
 def check_workspace(found: Findings, rollout: Rollout) -> None:
     """`recall` returns what the latest fold of this very branch has stored."""
+    if "guided" in rollout.fold_keys:  # such a fold runs no tool
+        return
     stored = None
     for turn, following in pairwise(rollout.turns):
         if not turn.ended:

@@ -64,6 +64,8 @@ def are_used(rollout: Rollout, notes: Turn) -> bool:
     """`summarize` can also use notes that were cut."""
     if "python" in rollout.managers:
         return notes.accepted
+    if "<tool_call>" in notes.text:
+        return False
     return notes.ended or ("summarize" in rollout.managers and notes.info.get("fold", {}).get("accepted", False))
 
 

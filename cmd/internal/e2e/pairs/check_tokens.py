@@ -16,6 +16,9 @@ from rollouts import Rollout, Run, Turn, answer_of, grouped, pictures_of, reason
 from server import TEACHER_WEIGHTS, Json, Sampled
 from user import game, plans
 
+# The most tokens between a call in a fold and the first sampled token of the next reply.
+REFUSAL_TOKENS = 150
+
 
 def check_record(found: Findings, run: Run, record: list[Sampled]) -> None:
     """Proves that each turn is what the server sampled, after the prompt that it got. The other checks rely on that."""
@@ -88,6 +91,11 @@ def may_end_with_notes(job: Job, rollout: Rollout) -> bool:
         return bool(used < rollout.limits["max_rollout_tokens"] and rollout.last["stop_reason"] == "fold_failed")
     if "python" in rollout.managers:
         return job.limits_tokens
+    if job.features["limit"] == "response":
+        # A fold in place has room for one reply. A call and its refusal can use that up.
+        used = len(rollout.last["token_ids"]) - rollout.last["prompt_len"]
+        is_full = used + REFUSAL_TOKENS >= rollout.limits["max_response_tokens"]
+        return bool(is_full and "<tool_call>" in rollout.turns[-1].text and rollout.last["truncated"])
     return job.features["limit"] == "window"
 
 

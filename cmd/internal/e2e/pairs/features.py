@@ -20,7 +20,7 @@ VALUES = {
         "python",
     ],
     "segments": ["no", "steps", "tokens", "stop"],
-    "in_place": ["no", "yes"],
+    "in_place": ["no", "yes", "guided"],
     "no_step": ["no", "yes"],
     "workspace": ["no", "yes"],
     "search": [
@@ -90,15 +90,16 @@ IDLE = {
         "segments=steps", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list,python"
     ),
     *between("segments=steps", "env=tools"),
-    *between("in_place=yes", "context=append_only,keep_recent,context_tools,mask_observations,python"),
+    *between("in_place=yes,guided", "context=append_only,keep_recent,context_tools,mask_observations,python"),
+    *between("in_place=guided", "context=prefix_summary"),
     *between("no_step=yes", "context=append_only,context_tools,mask_observations"),
     *between("workspace=yes", "context=append_only,prefix_summary,keep_recent,context_tools,mask_observations,python"),
     # Without segments it never acts inside a reply. A job that the stage repeats has this pair.
     *between("context=python", "segments=no"),
     # These follow from the pairs above.
-    *between("in_place=yes", "env=program,agents"),
+    *between("in_place=yes,guided", "env=program,agents"),
     *between("no_step=yes", "env=program,agents"),
-    *between("in_place=yes", "segments=steps"),
+    *between("in_place=yes,guided", "segments=steps"),
     *between("no_step=yes", "segments=steps"),
     *between("workspace=yes", "segments=steps"),
 }

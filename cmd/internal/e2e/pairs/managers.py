@@ -34,6 +34,8 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
     trigger = {"kind": "prompt_tokens", "max": most}
     step = {"no_step": f["no_step"] == "yes"}
     notes = {"max_reply_tokens": NOTES_TOKENS, "in_place": f["in_place"] == "yes", **step}
+    if f["in_place"] == "guided":
+        notes["guided"] = True
     # Masking makes room at first, and later it does not.
     early = {"kind": "prompt_tokens", "max": most - (50 if f["env"] == "tools" else 100)}
     # Notes before the first reply could reach these limits, and the oracle needs a reply.

@@ -11,6 +11,8 @@ USUAL = 24  # the weight of a usual reply, where an odd one has 1
 TOO_LONG = "?" * 130
 LOOP = "=xyz" * 10
 LOOP_TOKENS = 24
+# The words that a guided fold gives.
+FIRST_WORDS = "The results so far were:\n1."
 
 
 def logprob(token_hash: int, weights: int) -> float:
@@ -91,6 +93,9 @@ def say(prompt: str, seed: int, features: Features) -> list[int]:
     history, _, begun = prompt.rpartition(tokens.REPLY)
     begun = re.sub(r"~(\d)", lambda hidden: "?" * int(hidden[1]), begun)  # letters that user/manager.py has hidden
     rng = random.Random(f"{seed} {prompt}")
+    if FIRST_WORDS in begun:  # the reasoning is over
+        begun = begun.partition(FIRST_WORDS)[2]
+        features = features | {"think": "none"}
     fitting = {
         pattern: weight
         for pattern, weight in patterns(history, features).items()

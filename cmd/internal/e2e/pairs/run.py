@@ -55,6 +55,8 @@ EVENTS = [
     "functions of sub-agents",
     "gathered questions",
     "get_reward beside step",
+    "guided notes as a message",
+    "guided notes as a result",
     "hinted replies",
     "jobs with objects",
     "kills",

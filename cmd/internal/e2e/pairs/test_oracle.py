@@ -198,6 +198,7 @@ LIST_DAMAGES = [
     ("unread result is lost", shown("RIGHT")),
     ("recalled text", shown('(?<="text": ")[a-z]+')),
 ]
+GUIDED_DAMAGES = [("first words", shown("so far"))]
 STEP_DAMAGES = [
     ("seeds", lambda rows, job: job.features.update(seeds="no")),
     ("max_steps", manager("keep_recent", no_step=False)),
@@ -355,6 +356,11 @@ class ListTest(PlayedJob):
 
     def test_each_damage_is_noticed(self):
         self.assert_noticed(self.damages)
+
+
+class GuidedTest(ListTest):
+    job_features = features.PLAIN | {"env": "tools", "context": "summarize", "in_place": "guided", "think": "open"}
+    damages = GUIDED_DAMAGES
 
 
 class StepsTest(ListTest):

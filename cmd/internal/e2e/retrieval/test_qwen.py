@@ -16,7 +16,8 @@ from test_scripted import rollouts, sampled
 from tokenizers import Tokenizer
 
 THOUGHT = "<think>\nLet me see.\n</think>\n\n"
-NOTES = THOUGHT + "Next: <search>Ombry</search>, then <answer>Ombry</answer>.<|im_end|>"
+GIVEN = "<think>\n\n</think>\n\nThe results so far were:\n1."
+NOTES = " Next: <search>Ombry</search>, then <answer>Ombry</answer>.<|im_end|>"
 # Each reply, and what it counts as.
 REPLIES = {
     THOUGHT + "<search>Skarrow Lighthouse</search>": "search",
@@ -140,16 +141,18 @@ class Qwen(unittest.TestCase):
             )
             for i, row in enumerate(rows):
                 self.assertAlmostEqual(row["reward"], want, msg=[text[:70] for text in texts])
-                self.assertEqual(row["kind"], "fold" if i % 2 else "task", "only a fold begins a new sequence")
+                self.assertEqual(row["span_tag"][-1] == "fold", i < len(rows) - 1, "only a fold begins a new sequence")
                 self.assertEqual(row["loss_mask"], row["sampled_mask"])
                 trained = tokenizer.decode(
                     [token for token, loss in zip(row["token_ids"], row["loss_mask"]) if loss],
                     skip_special_tokens=False,
                 )
                 self.assertNotIn("<information>", trained)
-                if row["kind"] == "fold":
-                    self.assertEqual(trained, NOTES)
-                    self.assertEqual(row["advantages"][-1], rows[0]["advantages"][-1])
+                if row["span_tag"][-1] == "fold":
+                    self.assertIn(GIVEN + NOTES, tokenizer.decode(row["token_ids"], skip_special_tokens=False))
+                    self.assertTrue(trained.endswith(NOTES))
+                    self.assertNotIn("so far", trained)
+                    self.assertEqual(row["advantages"][-1], rows[-1]["advantages"][-1])
                     trained_notes += row["advantages"][-1] != 0
         self.assertEqual(seen, set(REPLIES))
         self.assertGreater(trained_notes, 0)

@@ -52,7 +52,8 @@ class Summarize(BuiltIn):
     These are the keys of `context: summarize`, and None stands for the default: `trigger`, `max_interactions`,
     `max_prompt_tokens`, `max_reply_tokens`, `summary_target_tokens`, `require_complete_reply`, `structured_summary`,
     `sampling`, `instruction`, `fold_workspace`, `transcript_template`, `memory_role`, `render_counters`,
-    `resume_instruction`, `include_folded_guidance`, `penalty_cap`, `in_place`, `keep_turns`, `max_folds`, `no_step`.
+    `resume_instruction`, `include_folded_guidance`, `penalty_cap`, `in_place`, `keep_turns`, `max_folds`, `no_step`,
+    `guided`.
 
     sampling_params: Another name of `sampling`.
     state_renderer: Only Go can set it. Use `render_counters`.
@@ -80,6 +81,7 @@ class Summarize(BuiltIn):
         include_folded_guidance: bool | None = None,
         penalty_cap: float | None = None,
         in_place: bool | None = None,
+        guided: bool | None = None,
         keep_turns: int | None = None,
         max_folds: int | None = None,
         no_step: bool | None = None,
@@ -110,6 +112,7 @@ class Summarize(BuiltIn):
         self.include_folded_guidance = include_folded_guidance
         self.penalty_cap = penalty_cap
         self.in_place = in_place
+        self.guided = guided
         self.keep_turns = keep_turns
         self.max_folds = max_folds
         self.no_step = no_step

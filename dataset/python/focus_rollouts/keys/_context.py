@@ -230,16 +230,20 @@ class ContextSummarize(TypedDict, total=False):
     fold_workspace: _forms.Text
     """The workspace that the model can use during a fold. Default: the workspace of the rollout. memory gives each
     fold a new, empty workspace in memory."""
+    guided: bool
+    """Folds in a way that a pretrained model follows without training. It asks in place, gives the notes their
+    first words, keeps the last turn, and shows the notes as the result of a tool. Default false."""
     in_place: bool
     """Asks for the notes at the end of the conversation itself, if there is room. Default false: a new request
     retells the conversation."""
     include_folded_guidance: bool | None
     """Puts an explanation before the notes, which tells the model what they are. Default true."""
     instruction: _forms.Text
-    """The system message of a fold, or its request with `in_place`. It may contain {workspace}, {budget} and
-    {limit}, which focus replaces. Default: the built-in text."""
+    """The system message of a fold, or its request with `in_place` or `guided`. It may contain {workspace},
+    {budget} and {limit}, which focus replaces. Default: the built-in text."""
     keep_turns: int
-    """How many of the last replies stay after the notes, with their observations, as far as they fit. Default 0."""
+    """How many of the last replies stay after the notes, with their observations, as far as they fit. Default 0.
+    With `guided`, it is at least 1."""
     kind: Required[Literal["summarize"]]
     """asks the model for notes, which then replace the conversation"""
     max_folds: int
@@ -253,7 +257,7 @@ class ContextSummarize(TypedDict, total=False):
     Default: the lesser of 8,192 and half of the context length."""
     max_reply_tokens: int
     """The maximum number of tokens of each reply during a fold. Default: the lesser of 2,048 and a quarter of the
-    context length, or an eighth with `in_place`."""
+    context length, or an eighth with `in_place` or `guided`."""
     memory_role: _forms.Text
     """The role of the message that holds the notes in the new conversation: user or assistant. Default user."""
     no_step: bool

@@ -165,7 +165,7 @@ class PolicyTinylmEngine(TypedDict, total=False):
 
 
 class PolicyTinylm(TypedDict, total=False):
-    """the embedded model, or a checkpoint of the Llama or Qwen3 family"""
+    """the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite"""
 
     chat_template_kwargs: Mapping[Any, Any]
     """Variables that the chat template gets, such as {enable_thinking: false}. The built-in ChatML has none."""
@@ -179,13 +179,13 @@ class PolicyTinylm(TypedDict, total=False):
     fork: follow the template and start a new training row. keep: send the ids as they were sampled. fail: end
     the rollout. Default fork."""
     kind: Required[Literal["tinylm"]]
-    """the embedded model, or a checkpoint of the Llama or Qwen3 family"""
+    """the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite"""
     logprobs: _forms.Text
     """Says which logprobs are recorded. processed: those after temperature and truncation. raw: those before. At
     temperature 1 without truncation they are the same. Default processed."""
     model: _forms.Text
-    """A checkpoint of the Llama or Qwen3 family: its folder, or its name on Hugging Face, such as Qwen/Qwen3-0.6B
-    or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
+    """A checkpoint of Llama, Qwen3 or dense Granite: its folder, or its name on Hugging Face, such as
+    Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
     template: _forms.Text
     """Says which chat template is used. auto: the one in the model's folder, or the built-in ChatML if the folder
     has none. chatml: always the built-in ChatML, with tools as Hermes writes them. Default auto."""
@@ -197,6 +197,8 @@ class PolicyTinylm(TypedDict, total=False):
     """Says how the model learns which tools it has. template: the chat template describes them. text: focus
     describes them in the first message and sends results as user messages, for chat templates without tools.
     prompt: the prompts of the tasks describe them. Default template."""
+    window: int
+    """The context length in tokens, if it should be less than the model's own. Default: the model's own."""
 
 
 class PolicyVllm(TypedDict, total=False):

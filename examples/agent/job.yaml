@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../job.schema.json
+# Three tool calls. A fold drops the first result, so the last call needs the email address from the model's notes.
+name: agent
+tasks: tasks.jsonl
+env: env.py
+policy: {kind: tinylm, model: ibm-granite/granite-4.0-350m}
+context:
+  kind: summarize
+  guided: true # for a model that was not trained to write notes
+  trigger: {kind: turns, every: 2} # for longer tasks, try {kind: prompt_tokens, max: 4096}
+  max_reply_tokens: 96
+agent:
+  max_steps: 5
+  max_tokens: 64
+  stop: ["</tool_call>"] # or this model sends all calls at once, and invents their arguments
+sampling: {temperature: 0.3}
+search: {kind: group, size: 2}
