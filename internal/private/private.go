@@ -43,8 +43,9 @@ type Facts struct {
 	BeforeDeclarations bool
 	// EarlierRewards says the same of how it calls reward functions.
 	EarlierRewards bool
-	// NeverFused says that the embedded engine computes as before rundir.RulesOfFusedArithmetic.
-	NeverFused bool
+	// MayFuse lets the embedded engine use fused multiply-add. Only code that knows the rules of its run sets it: a
+	// policy that a user's Go program has built may resume a run from before rundir.RulesOfFusedArithmetic.
+	MayFuse bool
 	// Modules has the texts of the modules that each file of a python.Host can import. The pointer keeps Facts comparable.
 	Modules *map[string]string
 }

@@ -25,6 +25,14 @@ func In(dir fs.FS) ([]string, error) {
 	return Indexed(dir)
 }
 
+// IsAmbiguous reports whether transformers and a server would load different weights. save_pretrained leaves an
+// old single file beside new shards.
+func IsAmbiguous(dir fs.FS) bool {
+	indexed, indexErr := Indexed(dir)
+	_, singleErr := fs.Stat(dir, Single)
+	return indexErr == nil && singleErr == nil && !slices.Contains(indexed, Single)
+}
+
 // Indexed returns the files that a server would load: those of the index in sorted order, or else the single file.
 func Indexed(dir fs.FS) ([]string, error) {
 	raw, err := fs.ReadFile(dir, Index)

@@ -47,6 +47,7 @@ type hfConfig struct {
 	Theta             *float64        `json:"rope_theta"`
 	RopeScaling       json.RawMessage `json:"rope_scaling"`
 	RopeParameters    json.RawMessage `json:"rope_parameters"`
+	OriginalWindow    *float64        `json:"original_max_position_embeddings"`
 	PartialRotary     *float64        `json:"partial_rotary_factor"`
 	Act               string          `json:"hidden_act"`
 	AttentionBias     bool            `json:"attention_bias"`
@@ -62,6 +63,8 @@ type hfConfig struct {
 	Experts   *int   `json:"num_local_experts"`
 	Positions string `json:"position_embedding_type"`
 }
+
+func isGiven(value json.RawMessage) bool { return len(value) > 0 && string(value) != "null" }
 
 // idList reads an id, a list of ids, or null.
 type idList []int32
@@ -180,7 +183,7 @@ func parseConfig(raw []byte) (Config, error) {
 		refuse(kind != "full_attention" && kind != "attention", "layer_types: %q is not supported, only full attention", kind)
 	}
 	refuse(h.PartialRotary != nil && *h.PartialRotary != 1, "partial_rotary_factor: only 1 is supported")
-	refuse(len(h.QuantizationModel) > 0 && string(h.QuantizationModel) != "null", "quantization_config: quantised weights are not supported")
+	refuse(isGiven(h.QuantizationModel), "quantization_config: quantised weights are not supported")
 	c.multipliers = llamaMultipliers(c.HeadDim)
 	if c.Arch == granite3 || c.Arch == granite4 {
 		var err error

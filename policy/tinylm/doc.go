@@ -5,7 +5,7 @@
 //
 //  1. The logits of a sequence depend only on the model and the sequence's own ids, bit for bit. Other requests, chunks,
 //     the prefix cache, the number of threads and the machine make no difference. So every sum has a fixed order,
-//     the model alone decides whether multiplication and addition are fused, and functions whose last bit differs
+//     the processor never decides whether multiplication and addition are fused, and functions whose last bit differs
 //     between processors are not used.
 //  2. The random numbers of a request depend only on its seed, so the same request gives the same result at any
 //     concurrency.
@@ -35,8 +35,9 @@
 //
 // # Arithmetic
 //
-// A model with at least 2^24 weights in its layers is computed with fused multiply-add. A processor without that
-// instruction emulates it exactly, and slowly. A smaller model rounds each product, which is fast on any processor.
+// The kind tinylm of a job and focus serve use fused multiply-add for a model with at least 2^24 weights in its layers.
+// A processor without that instruction emulates it exactly, and slowly. A smaller model rounds each product, which is
+// fast on any processor. So does a model that your own Go code loads, since its stored runs depend on those bits.
 //
 // # Layout
 //

@@ -45,7 +45,7 @@ func loadWith(t *testing.T, arithmetic form, dir fs.FS) *Model {
 	c, err := readConfig(dir)
 	require.NoError(t, err)
 	m := &Model{Config: c, arithmetic: arithmetic}
-	require.NoError(t, m.readWeights(dir))
+	require.NoError(t, m.readWeights(dir, nil))
 	return m
 }
 
@@ -98,7 +98,8 @@ func TestAModelMustFitIntoMemory(t *testing.T) {
 
 func TestEachFileOfACheckpointCounts(t *testing.T) {
 	whole := inMemory(t, "llama3", nil)
-	version, err := versionOf(whole)
+	got, want := sha256.New(), sha256.New()
+	_, err := loader{}.load(whole, got)
 	require.NoError(t, err)
 	shards, err := fs.Glob(whole, "*.safetensors")
 	require.NoError(t, err)
@@ -106,10 +107,7 @@ func TestEachFileOfACheckpointCounts(t *testing.T) {
 	for i, name := range shards {
 		dir := inMemory(t, "llama3", nil)
 		data := dir[name].Data
-		data[len(data)-1]++
-		other, err := versionOf(dir)
-		require.NoError(t, err)
-		require.NotEqual(t, version, other)
+		want.Write(data)
 
 		dir[name].Data = data[:len(data)-1]
 		_, err = LoadFS(dir)
@@ -122,6 +120,29 @@ func TestEachFileOfACheckpointCounts(t *testing.T) {
 		delete(dir, name)
 		_, err = LoadFS(dir)
 		require.ErrorContains(t, err, name)
+	}
+	require.Equal(t, want.Sum(nil), got.Sum(nil))
+}
+
+func TestNewWeightsWithAnIndex(t *testing.T) {
+	p, err := NewPolicy(PolicyConfig{})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, p.Close()) }()
+	folder := weightstest.Changed(t, Bundled(), 7, 0)
+	want, err := Load(folder)
+	require.NoError(t, err)
+	require.NoError(t, os.Rename(folder+"/model.safetensors", folder+"/1.safetensors"))
+	require.NoError(t, os.WriteFile(folder+"/model.safetensors.index.json", []byte(`{"weight_map": {"a": "1.safetensors"}}`), 0o600))
+	require.NoError(t, p.LoadWeights(t.Context(), folder, "next"))
+	require.Equal(t, want.logits([]int32{5}), p.Engine().model.logits([]int32{5}))
+
+	require.NoError(t, os.Link(folder+"/1.safetensors", folder+"/model.safetensors"))
+	require.ErrorContains(t, p.LoadWeights(t.Context(), folder, "third"), "delete the older")
+}
+
+func TestScalingInTwoPlacesIsRefused(t *testing.T) {
+	for key, value := range map[string]any{"original_max_position_embeddings": 32, "rope_scaling": map[string]any{"rope_type": "default"}} {
+		require.ErrorContains(t, Check(inMemory(t, "llama3", map[string]any{key: value})), key)
 	}
 }
 
@@ -153,11 +174,11 @@ func TestFusedResultsAreTheSameOnEveryMachine(t *testing.T) {
 func TestOnlyALargeModelIsFusedAndNewWeightsKeepThat(t *testing.T) {
 	for _, c := range []struct {
 		layers int
-		never  bool
+		may    bool
 		want   form
-	}{{85, false, 0}, {86, false, fused}, {86, true, 0}} {
+	}{{85, true, 0}, {86, true, fused}, {86, false, 0}} {
 		config := PolicyConfig{Model: weightstest.Deep(t, Bundled(), c.layers)}
-		private.JobOf(&config).NeverFused = c.never
+		private.JobOf(&config).MayFuse = c.may
 		p, err := NewPolicy(config)
 		require.NoError(t, err)
 		require.Equal(t, c.want|paired, p.Engine().model.head.form)

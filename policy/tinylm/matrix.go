@@ -58,7 +58,7 @@ func (m *matrix) setPanel(r int, raw []byte) {
 func stride(n int) int { return (n+2*lanes-1)/(2*lanes)*(2*lanes) + lanes }
 
 // cachedInputs is how many elements of x stay in a core's own cache while the weights pass through it.
-var cachedInputs = 96 << 10
+const cachedInputs = 160 << 10
 
 // times sets y[t] to the product of m and x[t]. Rows of y and x have the [stride] of their lengths.
 func (m *matrix) times(y, x []float32, tokens int) {

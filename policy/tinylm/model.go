@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash"
+	"io"
 	"io/fs"
 	"os"
 )
@@ -42,7 +44,7 @@ func Load(dir string) (*Model, error) {
 
 // LoadFS reads config.json, the weights and, if present, generation_config.json. The weights are in model.safetensors,
 // or in the files that model.safetensors.index.json names. It does not read the tokenizer and the chat template.
-func LoadFS(dir fs.FS) (*Model, error) { return loader{}.load(dir) }
+func LoadFS(dir fs.FS) (*Model, error) { return loader{}.load(dir, nil) }
 
 // fusedFrom is the number of weights in its layers from which a model is computed with fused multiply-add. The
 // bundled model has a million, and SmolLM2-135M a hundred million. A change of it changes digests.
@@ -50,8 +52,8 @@ const fusedFrom = 1 << 24
 
 // loader has what a policy changes about its checkpoints.
 type loader struct {
-	window     int // 0 is the model's own
-	neverFused bool
+	window  int // 0 is the model's own
+	mayFuse bool
 }
 
 // config reads the configuration of a checkpoint.
@@ -67,22 +69,23 @@ func (l loader) config(dir fs.FS) (Config, error) {
 	return c, nil
 }
 
-func (l loader) load(dir fs.FS) (*Model, error) {
+// load reads a checkpoint. Unless sum is nil, it gets the files that the weights were read from.
+func (l loader) load(dir fs.FS, sum hash.Hash) (*Model, error) {
 	c, err := l.config(dir)
 	if err != nil {
 		return nil, err
 	}
 	m := &Model{Config: c}
-	if c.layerWeights() >= fusedFrom && !l.neverFused {
+	if c.layerWeights() >= fusedFrom && l.mayFuse {
 		m.arithmetic = fused
 	}
-	if err := m.readWeights(dir); err != nil {
+	if err := m.readWeights(dir, sum); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
-func (m *Model) readWeights(dir fs.FS) error {
+func (m *Model) readWeights(dir fs.FS, sum hash.Hash) error {
 	files, err := openTensorFiles(dir)
 	if err != nil {
 		return err
@@ -96,6 +99,9 @@ func (m *Model) readWeights(dir fs.FS) error {
 	}
 	for i := 0; i < m.Layers && r.err == nil; i++ {
 		m.layers = append(m.layers, m.readLayer(r, i))
+	}
+	if r.err == nil && sum != nil {
+		_, r.err = io.Copy(sum, io.MultiReader(files.contents...))
 	}
 	if err := errors.Join(r.err, files.close()); err != nil {
 		return fmt.Errorf("%s: %w", files.name(), err)

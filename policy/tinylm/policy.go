@@ -3,6 +3,8 @@ package tinylm
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,7 +49,7 @@ type PolicyConfig struct {
 type jobFacts = private.Job
 
 func (c PolicyConfig) loader() loader {
-	return loader{window: c.Window, neverFused: private.JobOf(&c).NeverFused}
+	return loader{window: c.Window, mayFuse: private.JobOf(&c).MayFuse}
 }
 
 // Validate reports every problem at once.
@@ -100,14 +102,12 @@ func newPolicy(dir fs.FS, c PolicyConfig) (*Policy, error) {
 		return nil, err
 	}
 	p := &Policy{Chat: chat, mode: defaults.Fill(c).Logprobs, loader: c.loader(), weights: &weights{requests: new(sync.WaitGroup)}}
-	m, err := p.loader.load(dir)
+	sum := sha256.New()
+	m, err := p.loader.load(dir, sum)
 	if err != nil {
 		return nil, err
 	}
-	p.weights.version, err = versionOf(dir)
-	if err != nil {
-		return nil, err
-	}
+	p.weights.version = rollout.PolicyVersion("tinylm-" + hex.EncodeToString(sum.Sum(nil)[:6]))
 	p.weights.engine, err = NewEngine(m, c.Engine)
 	return p, err
 }

@@ -27,6 +27,10 @@ func (c *Config) readRope(h *hfConfig) error {
 	if err := c.readRopeSection(h.RopeParameters); err != nil {
 		return fmt.Errorf("rope_parameters: %w", err)
 	}
+	// transformers has rules for such a mixture, and they differ between its releases.
+	if c.scaling.Factor != 0 && (h.OriginalWindow != nil || isGiven(h.RopeScaling) && isGiven(h.RopeParameters)) {
+		return errors.New("rope_scaling, rope_parameters and original_max_position_embeddings: give all of the scaling in one of the first two")
+	}
 	if c.Theta <= 0 {
 		return fmt.Errorf("rope_theta: %v must be above 0", c.Theta)
 	}
@@ -34,7 +38,7 @@ func (c *Config) readRope(h *hfConfig) error {
 }
 
 func (c *Config) readRopeSection(raw json.RawMessage) error {
-	if len(raw) == 0 {
+	if !isGiven(raw) {
 		return nil
 	}
 	var p struct {

@@ -2,22 +2,20 @@ package tinylm
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 
 	"focus/internal/weightfiles"
-	"focus/rollout"
 )
 
 // tensorFiles are the open files of a checkpoint's weights.
 type tensorFiles struct {
-	names   []string
-	open    []fs.File
-	tensors map[string]tensor
+	names    []string
+	open     []fs.File
+	contents []io.Reader
+	tensors  map[string]tensor
 }
 
 // openTensorFiles reads the headers. Call close at the end.
@@ -45,6 +43,7 @@ func (t *tensorFiles) add(dir fs.FS, name string) error {
 	if err != nil {
 		return err
 	}
+	t.contents = append(t.contents, io.NewSectionReader(content, 0, content.Size()))
 	tensors, err := readHeader(content)
 	if err != nil {
 		return err
@@ -85,24 +84,4 @@ func (t *tensorFiles) name() string {
 		return weightfiles.Index
 	}
 	return t.names[0]
-}
-
-// versionOf names the weights of a checkpoint by the hash of their files.
-func versionOf(dir fs.FS) (rollout.PolicyVersion, error) {
-	names, err := weightfiles.In(dir)
-	if err != nil {
-		return "", err
-	}
-	hash := sha256.New()
-	for _, name := range names {
-		file, err := dir.Open(name)
-		if err != nil {
-			return "", err
-		}
-		_, err = io.Copy(hash, file)
-		if err := errors.Join(err, file.Close()); err != nil {
-			return "", err
-		}
-	}
-	return rollout.PolicyVersion("tinylm-" + hex.EncodeToString(hash.Sum(nil)[:6])), nil
 }

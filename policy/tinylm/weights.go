@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"sync"
 
+	"focus/internal/weightfiles"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/rollout"
@@ -87,7 +88,10 @@ func (p *Policy) successor(folder string, version rollout.PolicyVersion) (*Model
 	if err := c.SameVocabulary(p.Decode); err != nil {
 		return nil, err
 	}
-	m, err := p.loader.load(os.DirFS(folder))
+	if weightfiles.IsAmbiguous(os.DirFS(folder)) {
+		return nil, fmt.Errorf("checkpoint %s has %s, and an index of other files: delete the older of the two", folder, weightfiles.Single)
+	}
+	m, err := p.loader.load(os.DirFS(folder), nil)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint %s: %w", folder, err)
 	}

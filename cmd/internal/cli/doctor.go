@@ -211,7 +211,7 @@ func localVerdict(dir string) string {
 	err := tinylm.Check(os.DirFS(dir))
 	switch {
 	case err == nil:
-		return "The local engine can run it."
+		return "The local engine supports this model, and it fits into memory."
 	case errors.Is(err, os.ErrNotExist):
 		return ""
 	}

@@ -18,6 +18,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/serve"
 	"focus/internal/hub"
+	"focus/internal/private"
 	"focus/policy"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
@@ -51,7 +52,9 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 					return refused(fmt.Errorf("--model: %w", err))
 				}
 			}
-			p, err := tinylm.NewPolicy(tinylm.PolicyConfig{Model: folder, Logprobs: rollout.LogprobMode(mode)})
+			local := tinylm.PolicyConfig{Model: folder, Logprobs: rollout.LogprobMode(mode)}
+			private.JobOf(&local).MayFuse = true
+			p, err := tinylm.NewPolicy(local)
 			if err != nil {
 				return refused(err)
 			}

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 
-	"io/fs"
 	"mvdan.cc/sh/v3/syntax"
 
 	"focus/cmd/internal/run/job"
@@ -55,7 +55,7 @@ func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) 
 		}
 	}
 	d.Model.Found(job.Model{Folder: c.Folder, Weights: true})
-	private.JobOf(&c).NeverFused = job.RulesOf(d) < rundir.RulesOfFusedArithmetic
+	private.JobOf(&c).MayFuse = job.RulesOf(d) >= rundir.RulesOfFusedArithmetic
 	return tinylm.NewPolicy(c)
 }
 

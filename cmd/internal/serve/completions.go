@@ -119,7 +119,7 @@ func (s *Server) sequence(ctx context.Context, o *order, i int, sink func(int, T
 		return err
 	})
 	if err == nil {
-		err = check(req, res.reply)
+		err = s.check(req, res.reply)
 	}
 	if err != nil {
 		return res, err
@@ -134,7 +134,7 @@ func (o *order) scores() bool {
 }
 
 // check refuses a reply of the backend that breaks the rules of [Backend].
-func check(req Request, rep Reply) error {
+func (s *Server) check(req Request, rep Reply) error {
 	if len(rep.Tokens) > req.Sampling.MaxTokens {
 		return fmt.Errorf("backend sampled %d ids, asked for at most %d", len(rep.Tokens), req.Sampling.MaxTokens)
 	}
@@ -146,7 +146,7 @@ func check(req Request, rep Reply) error {
 	if rep.Finish != rollout.FinishStop {
 		return nil
 	}
-	if len(req.Sampling.StopStrings) == 0 && !rep.endsWithStopID(req.Sampling.StopIDs) {
+	if !rep.endsWithStopID(req.Sampling.StopIDs) && s.stopStringIn(rep, req.Sampling.StopStrings) == "" {
 		return fmt.Errorf("backend stopped without a stop id")
 	}
 	return nil

@@ -57,6 +57,7 @@ func TestFinish(t *testing.T) {
 		{"stop string of two ids, text kept", `{"prompt":[9],"stop":["x","hi"],"return_token_ids":true,"include_stop_str_in_output":true}`, "hi", "stop", "hi", []any{104., 105.}},
 		{"stop string inside an id", `{"prompt":[9],"stop":"s","ignore_eos":true,"skip_special_tokens":false,"return_token_ids":true}`, "hi<", "stop", "s", []any{104., 105., 3.}},
 		{"stop string that does not come", `{"prompt":[9],"stop":["x"],"return_token_ids":true}`, "hi", "stop", nil, []any{104., 105., 3.}},
+		{"stop string in a hidden id", `{"prompt":[9],"stop":"<s>","ignore_eos":true,"return_token_ids":true}`, "hi", "stop", "<s>", []any{104., 105., 3.}},
 		{"cap", `{"prompt":[9],"max_tokens":1,"return_token_ids":true}`, "h", "length", nil, []any{104.}},
 		{"max_tokens reached by the end id", `{"prompt":[9],"max_tokens":3,"return_token_ids":true}`, "hi", "stop", nil, []any{104., 105., 3.}},
 		{"end ids ignored", `{"prompt":[9],"max_tokens":4,"ignore_eos":true,"return_token_ids":true}`, "hiz", "length", nil, []any{104., 105., 3., 122.}},

@@ -37,17 +37,25 @@ func (r Reply) endsWithStopID(stops []rollout.TokenID) bool {
 	return len(r.Tokens) > 0 && slices.Contains(stops, r.Tokens[len(r.Tokens)-1].ID)
 }
 
+// stopStringIn returns the first of stops in a reply, or "".
+func (s *Server) stopStringIn(rep Reply, stops []string) string {
+	if len(stops) == 0 {
+		return ""
+	}
+	stop, _ := replytext.FirstStop(s.config.Tokenizer.Decode(rep.ids()), 0, stops)
+	return stop
+}
+
 // ending returns the text of a whole reply and its stop_reason. A stop string cuts the text, and never the ids.
 func (s *Server) ending(o *order, rep Reply) (text string, reason any) {
 	if rep.Finish != rollout.FinishStop || rep.endsWithStopID(o.sampling.StopIDs) {
 		return s.text(s.visible(o, rep), o), s.stopReason(o, rep)
 	}
-	// The backend also finds a stop string in special tokens, which the text may leave out.
-	stop, _ := replytext.FirstStop(s.config.Tokenizer.Decode(rep.ids()), 0, o.sampling.StopStrings)
+	stop := s.stopStringIn(rep, o.sampling.StopStrings)
 	text = s.text(rep.ids(), o)
 	shown, end := replytext.FirstStop(text, 0, []string{stop})
 	switch {
-	case shown == "":
+	case shown == "": // it has a special token, which the text leaves out
 		return text, stop
 	case o.keepStopText:
 		return text[:end], stop

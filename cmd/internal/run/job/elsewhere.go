@@ -30,7 +30,7 @@ var Counterparts = []Counterpart{
 	{"max_tokens max_new_tokens max_completion_tokens rollout_max_response_len", "agent.max_tokens", ""},
 	{"max_completion_length max_response_length response_length", "agent.max_response_tokens", "all replies and tool results together; also raise agent.max_tokens, which limits each reply"},
 	{"max_prompt_length prompt_length rollout_max_prompt_len", "tasks.max_prompt_tokens", ""},
-	{"max_model_len max_seq_len max_length context_length rollout_max_context_len", "policy.window", "for a server: the most tokens of prompt and reply together"},
+	{"max_model_len max_seq_len max_length context_length rollout_max_context_len", "policy.window", "the most tokens of prompt and reply together"},
 	{"max_turns max_assistant_turns max_tool_calling_iterations", "agent.max_steps", ""},
 	{"max_steps", "agent.max_steps", "the most turns of a rollout; the number of training steps is a setting of your trainer"},
 	{"stop stop_strings stop_sequences rollout_stop", "agent.stop", ""},
@@ -183,7 +183,7 @@ func adviseForm(g config.KeyGuess) string {
 	case g.Path == "sandbox":
 		return "leave it out: focus makes its own sandboxes, without Docker (focus help sandbox)"
 	case g.Path == "context" && isCount:
-		return "this key chooses the context compaction; for the context length of a server, write policy.window"
+		return "this key chooses the context compaction; for the context length, write policy.window"
 	case ok && (g.Path != "search" || isCount):
 		return "write `" + fmt.Sprintf(form, g.Value) + "`"
 	}

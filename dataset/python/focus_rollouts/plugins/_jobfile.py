@@ -11,7 +11,7 @@ from .. import _program
 from .._keys import Keys
 from ..job import Path, Settings, _assignments
 
-_RENDERING = ("chat_template_kwargs", "date", "history", "template", "tokens", "tools")
+_OF_ANY_KIND = ("chat_template_kwargs", "date", "history", "template", "tokens", "tools", "window")
 _OF_ONE_SERVER = ("url", "urls", "urls_file", "dialect", "model", "version", "logprob_mode")
 _WHOLE_WINDOW = 2**24  # the policy lowers the limit of a reply to the room in its window
 _WHOLE_BATCH = 100_000  # the trainer's batch limits the rollouts, and the pool holds back what the servers cannot take
@@ -210,7 +210,9 @@ class JobFile:
         """
         own = self.section("policy")
         remote = self._facts["policy_is_service"]
-        policy = {key: value for key, value in own.items() if key in _RENDERING or remote and key not in _OF_ONE_SERVER}
+        policy = {
+            key: value for key, value in own.items() if key in _OF_ANY_KIND or remote and key not in _OF_ONE_SERVER
+        }
         policy |= {
             "kind": "server",
             "urls": sorted(url if "://" in url else f"http://{url}" for url in urls),

@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from accelerate.utils import gather_object
 
 from . import _trl_internals, _trl_peers
-from ._jobfile import _RENDERING, JobFile
+from ._jobfile import _OF_ANY_KIND, JobFile
 from ._sampler_requests import Engine
 from ._sampler_server import Server
 from ._sampler_transformers import TransformersEngine
@@ -30,8 +30,8 @@ _USE_THE_CPU = "Or sample on the CPU, with set={'policy.kind': 'tinylm'}"
 
 
 def names_policy(file: JobFile) -> bool:
-    """Says whether the job chooses what samples. The keys for the chat template do not."""
-    return bool(file.section("policy").keys() - {*_RENDERING})
+    """Says whether the job chooses what samples. The window and the keys for the chat template do not."""
+    return bool(file.section("policy").keys() - {*_OF_ANY_KIND})
 
 
 def samples_itself(args: Any, file: JobFile, workers: object) -> bool:

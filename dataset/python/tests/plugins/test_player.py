@@ -49,6 +49,10 @@ class PlayerTest(PluginTest):
         self.addCleanup(player.close)
         return player, file.served([server], MODEL, None) | file.training(how)
 
+    def test_the_window_of_the_local_engine_holds_on_the_trainers_server(self):
+        file = JobFile(self.job, ["policy.window=300"])
+        self.assertEqual(file.served(["127.0.0.1:1"], MODEL, None, 900)["policy"]["window"], 300)
+
     def test_jobs_share_a_server_and_are_paused_between_their_plays(self):
         player, keys = self.player(self.serve("--allow-weights"), Sampling(2, 4, 1, 1, None))
         for name, version in ("train", 0), ("train", 0), ("val", 1), ("train", 1), ("val", 2):
