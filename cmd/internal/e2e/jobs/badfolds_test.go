@@ -161,6 +161,13 @@ func TestNotesThatAToolAsksForAreChecked(t *testing.T) {
 	assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "2 of 2 folds have bad notes (empty 2)")
 }
 
+func TestAGuidedFoldIsNotAdvisedAgain(t *testing.T) {
+	r, _ := rehearsed(t, cmd.ExitProblems, buyerJob(t, foldsOnce+", guided: true}", ""))
+	warning := warningOf(r.Notices, notice.FoldBad)
+	assert.Contains(t, warning, "(empty 2)")
+	assert.NotContains(t, warning, "guided")
+}
+
 func TestRehearsalShowsAFold(t *testing.T) {
 	const late = "trigger: {kind: turns, every: 50}"
 	const summarize = "{kind: summarize, keep_turns: 2, instruction: '" + sumUp + "', " + late + "}"

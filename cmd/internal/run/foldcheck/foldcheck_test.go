@@ -38,7 +38,9 @@ func faultOf(t *testing.T, m contexts.Manager, item, reply string) Fault {
 		replies = replies[1:]
 		return append(ids, scripted.IMEnd), nil
 	})
-	a, err := agent.New(agent.Config{Policy: model, Env: shop, Context: m, MaxSteps: 2})
+	config := agent.Config{Policy: model, Env: shop, Context: m, MaxSteps: 2}
+	private.JobOf(&config).ForcesFolds = true // a guided fold would wait for a second turn
+	a, err := agent.New(config)
 	require.NoError(t, err)
 	path, err := a.Play(t.Context(), agent.Expansion{Task: rollout.Task{ID: "task"}})
 	require.NoError(t, err)
@@ -79,6 +81,12 @@ func TestNotesWithAFactAreNotBad(t *testing.T) {
 		"[assistant]\ncalls get_order {\"order_id\": 237}\n\n[tool get_order]\n" + `{"item": "kettle", "status": "shipped", "customer_id": "K682"}`,
 	} {
 		assert.Empty(t, faultOf(t, summarizing(t, contexts.SummarizeConfig{}), "kettle", reply), reply)
+	}
+}
+
+func TestGuidedNotes(t *testing.T) {
+	for reply, want := range map[string]Fault{"": Empty, "\n-": Empty, " customer K682": ""} {
+		assert.Equal(t, want, faultOf(t, summarizing(t, contexts.SummarizeConfig{Guided: true}), "kettle", reply), reply)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	contexts "focus/context"
-	"focus/internal/config"
 	"focus/rollout"
 )
 
@@ -41,8 +40,12 @@ func (l *Live) FoldAdvice() string {
 }
 
 func (s *Source) lacksGuidedFold() bool {
-	isGuided := func(c config.Section) bool { return config.LongForm(&s.Plan.registry.Managers, c)["guided"] == true }
-	return contexts.Manages(s.agent.Context) && !slices.ContainsFunc(s.Plan.Config.Context, isGuided)
+	for _, member := range contexts.Members(s.agent.Context) {
+		if m, ok := member.Manager.(*contexts.Summarize); ok && m.Config().Guided {
+			return false
+		}
+	}
+	return contexts.Manages(s.agent.Context)
 }
 
 // foldWarning names the limits that can end a rollout in a fold. It is empty if none has.
