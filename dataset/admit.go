@@ -24,7 +24,7 @@ func (w *Writer) admit(r Rows, pictures []rollout.Picture) ([][]byte, error) {
 			ofTree(t.id, &found)(ErrTrainTwice, NoTurn, "the tree is in the run already, in an earlier group")
 		}
 		for _, s := range t.samples {
-			checkSample(s, refusals(s, &found))
+			checkSample(s, r.prefixes[s], refusals(s, &found))
 		}
 		checkTree(t.nodes, t.samples, t.id, &found)
 	}

@@ -15,7 +15,7 @@ func TestAPanicOfTheArrowReaderIsDamage(t *testing.T) {
 	write(t, config(t, dir), simple("a"))
 	m, err := readManifest(dir)
 	require.NoError(t, err)
-	err = openShard(dir, m.Shards[0], memory.DefaultAllocator, func(*ipc.Reader, *meter) error { panic("slice bounds out of range") })
+	err = (&Run{Dir: dir, mem: memory.DefaultAllocator}).openShard(m.Shards[0], func(*ipc.Reader, *meter) error { panic("slice bounds out of range") })
 	require.ErrorIs(t, err, ErrDamaged)
 	require.ErrorContains(t, err, m.Shards[0].Name)
 }

@@ -19,7 +19,7 @@ func Build(t Tree) (Rows, error) {
 }
 
 func (t Tree) build() (Rows, error) {
-	out := Rows{memory: spareColumns.Get().(*columns), files: pictureFiles{}}
+	out := Rows{memory: spareColumns.Get().(*columns), files: pictureFiles{}, prefixes: map[*Sample]fingerprint{}}
 	edges, places, err := t.edges()
 	if err != nil {
 		return out, err
@@ -41,6 +41,7 @@ func (t Tree) build() (Rows, error) {
 		r.severalNames = severalNames
 		r.memory = out.memory
 		r.files = out.files
+		r.prefixes = out.prefixes
 		r.start, r.kept = t.rewoundTo(branch)
 		rows, err := r.build()
 		if err == nil && len(rows) > 0 {

@@ -14,8 +14,9 @@ import (
 type say func(err error, turn int, format string, args ...any)
 
 // checkSample runs the checks that need only the row itself. The writer runs
-// them before it writes a row, and Verify after it reads one.
-func checkSample(s *Sample, say say) {
+// them before it writes a row, and Verify after it reads one. built is the fingerprint that
+// the row had when it was built, or zero.
+func checkSample(s *Sample, built fingerprint, say say) {
 	if !checkLengths(s, say) {
 		return
 	}
@@ -28,6 +29,9 @@ func checkSample(s *Sample, say say) {
 	checkArrays(s, say)
 	checkPictures(s, say)
 	checkSpans(s, say)
+	if !s.hasFingerprint(built) {
+		checkPrefixes(s, say)
+	}
 	checkTurns(s, say)
 	checkRewards(s, say)
 	checkParts(s, say)

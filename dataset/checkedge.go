@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 )
@@ -111,7 +112,7 @@ func joinEdges(rows []*Sample, turns []rowTurn, edges []*Node, into *[]*RefusedE
 			}
 			part := edges[k].IDs[off:]
 			n := min(len(part), len(rest))
-			if !slices.Equal(part[:n], rest[:n]) {
+			if !bytes.Equal(littleEndian(part[:n]), littleEndian(rest[:n])) {
 				refusals(s, into)(ErrPrefix, NoTurn, "tokens [%d, %d) differ from the edge of node %d", at, at+n, edges[k].Node)
 				return
 			}

@@ -61,14 +61,12 @@ func indexOther(mask []int8, want int8) int {
 	return slices.IndexFunc(mask, func(m int8) bool { return m != want })
 }
 
-// checkTurns checks the prefix hash of each turn, and that turns, spans and
-// masks agree.
-func checkTurns(s *Sample, say say) {
-	sent, end, sampled := newPrefixHash(), 0, 0
+// checkPrefixes checks the prefix hash of each turn.
+func checkPrefixes(s *Sample, say say) {
+	sent, end := newPrefixHash(), 0
 	for i, t := range s.Info.Turns {
 		if t.At < end {
-			say(ErrSpan, i, "starts at %d, inside the turn before it", t.At)
-			return
+			return // checkTurns reports it
 		}
 		sent.extend(s.TokenIDs[sent.n:t.At])
 		for sent.pictures < len(s.Pictures) && int(s.Pictures[sent.pictures].Start) < t.At {
@@ -76,6 +74,18 @@ func checkTurns(s *Sample, say say) {
 		}
 		if got := sent.hex(); got != t.Prefix {
 			say(ErrPrefix, i, "the %d tokens before it have the hash %s, but it was sampled after tokens with the hash %s", t.At, got, t.Prefix)
+		}
+		end = t.At + t.N
+	}
+}
+
+// checkTurns checks that turns, spans and masks agree.
+func checkTurns(s *Sample, say say) {
+	end, sampled := 0, 0
+	for i, t := range s.Info.Turns {
+		if t.At < end {
+			say(ErrSpan, i, "starts at %d, inside the turn before it", t.At)
+			return
 		}
 		if end = t.At + t.N; indexOther(s.SampledMask[t.At:end], 1) >= 0 {
 			say(ErrMask, i, "tokens [%d, %d) are not all sampled", t.At, end)

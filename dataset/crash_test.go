@@ -87,7 +87,7 @@ func listedIsWhole(t *testing.T, dir string, n int) {
 	}
 	require.NoError(t, err, "operation %d", n)
 	for _, s := range m.Shards {
-		f, err := prove(dir, s)
+		f, err := prove(dir, s, receipt{})
 		require.NoError(t, err, "operation %d", n)
 		require.NoError(t, f.Close())
 	}

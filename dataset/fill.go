@@ -3,6 +3,8 @@ package dataset
 import (
 	"fmt"
 
+	"github.com/zeebo/xxh3"
+
 	"focus/rollout"
 )
 
@@ -23,7 +25,11 @@ func (r *rolloutRows) fill(s *Sample, region rollout.Region, credited bool) erro
 	s.PromptLen, s.Exact = int32(n), true
 	s.Sampling, s.Seed = samplingOf(region), region.Turns[0].Sampling.Seed
 	s.Info.LogprobMode = logprobMode(region)
-	sent := newPrefixHash()
+	sent, quick := newPrefixHash(), xxh3.New()
+	extend := func(ids []rollout.TokenID) {
+		sent.extend(ids)
+		_, _ = quick.Write(littleEndian(ids)) // a hash returns no error
+	}
 	for i, t := range region.Turns {
 		info, err := turnInfo(t, r.places[t])
 		if err != nil {
@@ -39,9 +45,9 @@ func (r *rolloutRows) fill(s *Sample, region rollout.Region, credited bool) erro
 			sent.addPicture(spanOf(p, 0))
 		}
 		if i > 0 { // in two parts, because From would copy both to join them
-			sent.extend(t.Context.Truncate(region.Turns[i-1].Context.Len()).From(sent.n))
+			extend(t.Context.Truncate(region.Turns[i-1].Context.Len()).From(sent.n))
 		}
-		sent.extend(t.Prefix().From(sent.n))
+		extend(t.Prefix().From(sent.n))
 		info.Prefix = sent.hex()
 		s.Info.Turns = append(s.Info.Turns, info)
 		s.Exact = s.Exact && t.Exact
@@ -51,6 +57,9 @@ func (r *rolloutRows) fill(s *Sample, region rollout.Region, credited bool) erro
 		if credited {
 			r.credit(s, t)
 		}
+	}
+	if sent.pictures == 0 {
+		r.prefixes[s] = fingerprintOf(quick, s.Info.Turns)
 	}
 	if err := fillAnchor(s, region); err != nil {
 		return err

@@ -196,7 +196,7 @@ func write(t testing.TB, cfg Config, groups ...Tree) {
 
 func mustVerify(t testing.TB, dir string) Report {
 	t.Helper()
-	r, err := verify(dir, memoryOf(t), 1)
+	r, err := verify(dir, memoryOf(t), 1, nil)
 	require.NoError(t, err)
 	return r
 }

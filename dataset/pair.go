@@ -144,7 +144,7 @@ func (p *pair) tree(t treeRows) {
 	}
 	for _, s := range t.samples {
 		say := refusals(s, &found)
-		checkSample(s, say)
+		checkSample(s, p.v.run.receipts[p.samplesShard.Name].prefixesOf(p.rowOf[s]), say)
 		if text, err := marshal(s.Info); err != nil || string(text) != s.infoText {
 			say(ErrText, NoTurn, "info is not in the form that focus writes")
 		}

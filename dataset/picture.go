@@ -117,7 +117,15 @@ func (s *Sample) Conversation() ([]rollout.Message, error) {
 }
 
 // mayShowPictures is false if no message has a picture. It decodes nothing, so text rows pay almost nothing.
-func (s *Sample) mayShowPictures() bool { return bytes.Contains(s.Messages, []byte(`"pictures":[`)) }
+func (s *Sample) mayShowPictures() bool {
+	// A search for the whole key would stop at each quotation mark. Brackets are rarer.
+	for before := range bytes.SplitAfterSeq(s.Messages, []byte("[")) {
+		if bytes.HasSuffix(before, []byte(`"pictures":[`)) {
+			return true
+		}
+	}
+	return false
+}
 
 // AllPictures returns each picture of the row's ids and messages once.
 func (s *Sample) AllPictures() []rollout.Picture {

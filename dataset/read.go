@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"bufio"
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -14,6 +13,8 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 	"github.com/apache/arrow/go/v17/arrow/memory"
+
+	"focus/dataset/internal/vectorsha"
 )
 
 // Run reads the files of a run that are in its manifest.
@@ -24,6 +25,8 @@ type Run struct {
 	mem memory.Allocator
 	// seen, if set, gets the metadata of each file.
 	seen func(s Shard, md Metadata, format int)
+	// receipts is nil unless the writer reads its own run.
+	receipts map[string]receipt
 }
 
 // Read opens the run in dir. It reads only the manifest.
@@ -61,7 +64,7 @@ func (r *Run) Metadata() (out Metadata, err error) {
 	if l := r.Manifest.Pairs()[0].cachedLayout(t); l != nil {
 		return l.Metadata, nil
 	}
-	return out, openShard(r.Dir, s, r.mem, use)
+	return out, r.openShard(s, use)
 }
 
 func (r *Run) shards(t table) []Shard {
@@ -108,7 +111,7 @@ func rowsIn[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R, e
 // batch, and returns where the batches are.
 func scanShard[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R, error), visit func(batch int, row *R) error) (layout, error) {
 	var out layout
-	err := openShard(r.Dir, s, r.mem, func(rd *ipc.Reader, at *meter) error {
+	err := r.openShard(s, func(rd *ipc.Reader, at *meter) error {
 		md, err := readMetadata(rd.Schema(), t)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -155,13 +158,13 @@ func scanShard[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R
 // openShard checks a file and passes its stream to use. The hash is checked
 // before Arrow reads anything, because a flipped bit in a schema can make the
 // reader allocate hundreds of gigabytes.
-func openShard(dir string, s Shard, mem memory.Allocator, use func(*ipc.Reader, *meter) error) (err error) {
-	f, err := prove(dir, s)
+func (r *Run) openShard(s Shard, use func(*ipc.Reader, *meter) error) (err error) {
+	f, err := prove(r.Dir, s, r.receipts[s.Name])
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if err := readStream(bufio.NewReaderSize(f, 1<<18), mem, use); err != nil {
+	if err := readStream(bufio.NewReaderSize(f, 1<<18), r.mem, use); err != nil {
 		return fmt.Errorf("read %s: %w", s.Name, err)
 	}
 	return nil
@@ -188,7 +191,7 @@ func readStream(in io.Reader, mem memory.Allocator, use func(*ipc.Reader, *meter
 }
 
 // prove opens a file and checks its size and hash.
-func prove(dir string, s Shard) (*os.File, error) {
+func prove(dir string, s Shard, written receipt) (*os.File, error) {
 	f, err := os.Open(filepath.Join(dir, filepath.FromSlash(s.Name)))
 	if err != nil && s.deletedFrom(dir) {
 		return nil, fmt.Errorf("read %s: %w", s.Name, ErrDeleted)
@@ -196,7 +199,10 @@ func prove(dir string, s Shard) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w: %w", s.Name, ErrDamaged, err)
 	}
-	sum := sha256.New()
+	if written.covers(s, f) {
+		return f, nil
+	}
+	sum := vectorsha.New()
 	n, err := io.Copy(sum, f)
 	if err == nil {
 		switch got := hex.EncodeToString(sum.Sum(nil)); {

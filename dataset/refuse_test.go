@@ -32,6 +32,8 @@ func damages() []damage {
 		{"another observation", a(func(s *Sample) { s.TokenIDs[8]++ }), ErrPrefix, "a-a", 0, 1},
 		{"another token of an earlier reply", a(func(s *Sample) { s.TokenIDs[5]++ }), ErrPrefix, "a-a", 0, 1},
 		{"another sampled token", a(func(s *Sample) { s.TokenIDs[10]++ }), ErrPrefix, "a-a", 0, NoTurn},
+		{"another prefix hash", a(func(s *Sample) { s.Info.Turns[1].Prefix = s.Info.Turns[0].Prefix }), ErrPrefix, "a-a", 0, 1},
+		{"a turn in another place", a(func(s *Sample) { s.Info.Turns[0].At-- }), ErrPrefix, "a-a", 0, 0},
 		{"another edge", node(1, func(n *Node) { n.IDs[2]++ }), ErrPrefix, "a-a", 0, NoTurn},
 		{"a longer edge", node(2, func(n *Node) { n.IDs = append(n.IDs, 1) }), ErrPrefix, "a-a", 0, NoTurn},
 		{"a shorter edge", node(2, func(n *Node) { n.IDs = n.IDs[:2] }), ErrPrefix, "a-a", 0, NoTurn},

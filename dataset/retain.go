@@ -32,6 +32,7 @@ func (w *Writer) commit() error {
 		}
 		old = append(old, filepath.Join(w.cfg.Dir, filepath.FromSlash(s.Name)), unplayedFile(w.cfg.Dir, number))
 		m.Shards = m.Shards[1:]
+		delete(w.receipts, s.Name)
 		m.Deleted++
 		size -= s.Bytes
 		deletedPair = number

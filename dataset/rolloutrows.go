@@ -40,6 +40,8 @@ type rolloutRows struct {
 	describedRow int32
 	// messages has those of each row.
 	messages [][]rollout.Message
+	// prefixes gets the fingerprints of the rows.
+	prefixes map[*Sample]fingerprint
 }
 
 func (r *rolloutRows) build() ([]builtRow, error) {

@@ -14,7 +14,7 @@ func TestVerifyFindsATreeTwiceHoweverFewIDsItKeeps(t *testing.T) {
 		want, err := Verify(cfg.Dir)
 		require.NoError(t, err)
 		require.Equal(t, again == nil, want.OK())
-		got, err := verify(cfg.Dir, memoryOf(t), 1)
+		got, err := verify(cfg.Dir, memoryOf(t), 1, nil)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}

@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"bufio"
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,6 +10,9 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
+	"github.com/zeebo/xxh3"
+
+	"focus/dataset/internal/vectorsha"
 )
 
 // shardFile is a shard that is being written, under a temporary name.
@@ -30,6 +32,7 @@ type shardFile struct {
 	pending     int
 	pendingRows int
 	shard       Shard
+	receipt     receipt
 }
 
 // limits say when a batch is full.
@@ -39,12 +42,14 @@ type limits struct{ batchBytes, batchRows int }
 type sink struct {
 	file  File
 	sum   hash.Hash
+	quick *xxh3.Hasher
 	bytes int64
 }
 
 func (s *sink) Write(p []byte) (int, error) {
 	n, err := s.file.Write(p)
 	s.sum.Write(p[:n])
+	_, _ = s.quick.Write(p[:n]) // a hash returns no error
 	s.bytes += int64(n)
 	return n, err
 }
@@ -57,7 +62,7 @@ func createShard(cfg Config, t table, number int) (*shardFile, error) {
 	if s.file, err = s.fs.Create(s.tmp); err != nil {
 		return nil, fmt.Errorf("create %s: %w", s.tmp, err)
 	}
-	s.sink = &sink{file: s.file, sum: sha256.New()}
+	s.sink = &sink{file: s.file, sum: vectorsha.New(), quick: xxh3.New()}
 	s.out = bufio.NewWriterSize(s.sink, 1<<16)
 	schema := cfg.Metadata.schema(t, cfg.format)
 	s.stream = ipc.NewWriter(s.out, append(cfg.Compression.options(), ipc.WithSchema(schema), ipc.WithAllocator(cfg.mem))...)
@@ -130,6 +135,7 @@ func (s *shardFile) finish() error {
 		return fmt.Errorf("close %s: %w", s.tmp, err)
 	}
 	s.shard.Bytes, s.shard.SHA256 = s.sink.bytes, hex.EncodeToString(s.sink.sum.Sum(nil))
+	s.receipt.sha256, s.receipt.quick = s.shard.SHA256, s.sink.quick.Sum128()
 	return nil
 }
 

@@ -82,6 +82,8 @@ type Rows struct {
 	unplayed unplayedTrees
 	// memory is nil unless the rows come from [Build].
 	memory *columns
+	// prefixes is nil unless the rows come from [Build].
+	prefixes map[*Sample]fingerprint
 	// files is nil unless the rows come from [Build].
 	files pictureFiles
 }

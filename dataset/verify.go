@@ -1,7 +1,6 @@
 package dataset
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"focus/dataset/internal/hashsort"
+	"focus/dataset/internal/vectorsha"
 )
 
 // Names of checks that are not about one row.
@@ -28,16 +28,22 @@ const (
 // Verify checks a finished run and reports all problems. It returns an error
 // only if there is no run to check: [ErrNoRun], or a manifest that does not
 // parse. For a large run it uses a temporary file, and also fails if that cannot be read.
-func Verify(dir string) (Report, error) { return verify(dir, uncleared{recycled}, recentIDs) }
+func Verify(dir string) (Report, error) { return verify(dir, uncleared{recycled}, recentIDs, nil) }
+
+// Verify is [Verify] for the run of a closed writer. It reads all files back and finds the same
+// problems, but is faster: it does not compute a SHA-256 again for bytes that have not changed.
+func (w *Writer) Verify() (Report, error) {
+	return verify(w.cfg.Dir, uncleared{recycled}, recentIDs, w.receipts)
+}
 
 // verify keeps about maxIDs ids in memory.
-func verify(dir string, mem memory.Allocator, maxIDs int) (Report, error) {
+func verify(dir string, mem memory.Allocator, maxIDs int, receipts map[string]receipt) (Report, error) {
 	m, err := readManifest(dir)
 	if err != nil {
 		return Report{}, fmt.Errorf("verify: %w", err)
 	}
 	v := &verifier{
-		run: &Run{Dir: dir, Manifest: m, mem: mem}, ids: sha256.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
+		run: &Run{Dir: dir, Manifest: m, mem: mem, receipts: receipts}, ids: vectorsha.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
 		report: Report{
 			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards), Deleted: m.Deleted,
 			Kinds: map[Kind]int{}, Problems: []Problem{},
@@ -65,7 +71,7 @@ func verify(dir string, mem memory.Allocator, maxIDs int) (Report, error) {
 	}
 	report, err := v.done()
 	if errors.Is(err, errRepeats) {
-		return verify(dir, mem, math.MaxInt) // to find the rows
+		return verify(dir, mem, math.MaxInt, receipts) // to find the rows
 	}
 	return report, err
 }

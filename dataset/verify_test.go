@@ -16,7 +16,7 @@ import (
 )
 
 // unchecked writes rows as the writer does, but without its checks.
-func unchecked(t *testing.T, dir string, groups ...Rows) {
+func unchecked(t *testing.T, dir string, groups ...Rows) *Writer {
 	t.Helper()
 	cfg := config(t, dir)
 	w, err := Create(cfg)
@@ -32,6 +32,39 @@ func unchecked(t *testing.T, dir string, groups ...Rows) {
 	}
 	require.NoError(t, w.Close())
 	require.NoError(t, w.Abort())
+	return w
+}
+
+// requireSameReport compares what the writer finds in its run with what anybody else finds.
+func requireSameReport(t *testing.T, w *Writer) {
+	t.Helper()
+	want, wantErr := Verify(w.cfg.Dir)
+	got, err := w.Verify()
+	require.Equal(t, wantErr, err)
+	require.Equal(t, want, got)
+}
+
+func TestReceiptsMatchWhatIsUnchanged(t *testing.T) {
+	dir := t.TempDir()
+	w := unchecked(t, dir, build(t, branched("a")), build(t, folded("b")))
+	shard := w.manifest.Shards[0]
+	written := w.receipts[shard.Name]
+	samples, _ := readRun(t, dir)
+	for i, s := range samples {
+		require.True(t, s.hasFingerprint(written.prefixesOf(i)), "row %d", i)
+	}
+	samples[0].Pictures = []PictureSpan{{}}
+	require.False(t, samples[0].hasFingerprint(written.prefixesOf(0)), "a picture changes the prefixes")
+
+	f, err := os.OpenFile(filepath.Join(dir, shard.Name), os.O_RDWR|os.O_APPEND, 0)
+	require.NoError(t, err)
+	require.True(t, written.covers(shard, f))
+	require.False(t, written.covers(Shard{Bytes: shard.Bytes + 1, SHA256: shard.SHA256}, f))
+	require.False(t, written.covers(Shard{Bytes: shard.Bytes, SHA256: "00"}, f))
+	_, err = f.WriteString("x")
+	require.NoError(t, err)
+	require.False(t, written.covers(shard, f), "the file has grown")
+	require.NoError(t, f.Close())
 }
 
 // Verify finds everything that the writer refuses.
@@ -41,7 +74,7 @@ func TestVerifyFindsEachDamage(t *testing.T) {
 			dir := t.TempDir()
 			rows := build(t, branched("a"))
 			p.change(&rows)
-			unchecked(t, dir, build(t, simple("b")), rows)
+			requireSameReport(t, unchecked(t, dir, build(t, simple("b")), rows))
 			r := mustVerify(t, dir)
 			found := slices.ContainsFunc(r.Problems, func(q Problem) bool { return q.Check == p.err.Error() })
 			require.True(t, found, "want %q, got %v", p.err, r.Problems)
@@ -82,7 +115,7 @@ func TestVerifyFindsATreeThatIsWrittenTwice(t *testing.T) {
 // manifest.
 func TestFlippedBytesAreCaught(t *testing.T) {
 	dir := t.TempDir()
-	write(t, config(t, dir), branched("a"), failedGroup("b"))
+	w := unchecked(t, dir, build(t, branched("a")), build(t, failedGroup("b")))
 	files := []string{ManifestName, "shards/samples-000000.arrows", "shards/nodes-000000.arrows"}
 	for _, name := range files {
 		path := filepath.Join(dir, name)
@@ -93,7 +126,8 @@ func TestFlippedBytesAreCaught(t *testing.T) {
 			bad := bytes.Clone(data)
 			bad[i] ^= 1 << (i % 8)
 			require.NoError(t, os.WriteFile(path, bad, 0o644))
-			r, err := verify(dir, memoryOf(t), 1)
+			requireSameReport(t, w)
+			r, err := verify(dir, memoryOf(t), 1, nil)
 			if err == nil && r.OK() {
 				require.Equal(t, ManifestName, name)
 				require.True(t, sameManifest(data, bad), "a flip at %d of %s went unnoticed:\n%s", i, name, bad)

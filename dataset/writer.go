@@ -95,6 +95,8 @@ type Writer struct {
 	unplayed unplayedTrees
 	pictures *picture.Store
 	err      error
+	// receipts has those of the shards that this writer has closed, by name.
+	receipts map[string]receipt
 }
 
 // errClosed is returned after Close or Abort.
@@ -145,6 +147,9 @@ func (w *Writer) append(r Rows, infos [][]byte) error {
 	for i, s := range r.Samples {
 		if err := w.samples.addSample(s, infos[i]); err != nil {
 			return err
+		}
+		if !w.cfg.ForgetTrees { // an endless run must keep nothing for each row
+			w.samples.receipt.prefixes = append(w.samples.receipt.prefixes, r.prefixes[s])
 		}
 	}
 	for _, n := range r.Nodes {
@@ -215,6 +220,7 @@ func (w *Writer) seal() error {
 			return err
 		}
 		shards = append(shards, s.shard)
+		w.receipts[s.shard.Name] = s.receipt
 	}
 	dir := filepath.Join(w.cfg.Dir, shardsDir)
 	if err := w.cfg.FS.SyncDir(dir); err != nil {

@@ -192,19 +192,19 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if r.writeErr != nil {
 		return sum, err
 	}
-	report, verifyErr := verifyRun(o)
+	report, verifyErr := verifyRun(r.files.Rows, o)
 	sum.Verified = report
 	return sum, errors.Join(err, verifyErr)
 }
 
 // verifyRun checks the files of the run. The report is zero if a stop has left no time for that.
-func verifyRun(o Options) (dataset.Report, error) {
+func verifyRun(rows *dataset.Writer, o Options) (dataset.Report, error) {
 	type result struct {
 		dataset.Report
 		err error
 	}
 	v := withStopDeadline(o.Stop, func() result {
-		report, err := dataset.Verify(o.Out)
+		report, err := rows.Verify()
 		return result{report, err}
 	})
 	if v.err == nil && v.RunID != "" && !v.OK() {
