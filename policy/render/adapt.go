@@ -85,10 +85,12 @@ func (t *Template) adapt(messages []rollout.Message, schemas []rollout.ToolSchem
 		a.tools = toolsText(schemas)
 	}
 	for i := 0; i < len(messages); i++ {
+		if keep != nil && !keep[i] {
+			a.skip(&messages[i])
+			continue
+		}
 		m := messages[i]
 		switch {
-		case keep != nil && !keep[i]:
-			a.skip(m)
 		case m.Role == rollout.RoleSystem && (t.limits.noSystem || i == 0 && a.tools != ""):
 			a.system = join(a.system, m.Content)
 			a.move(m.Pictures)
@@ -307,7 +309,7 @@ func readable(calls []rollout.ToolCall) bool {
 }
 
 // skip counts the calls of a message that is left out.
-func (a *adapter) skip(m rollout.Message) {
+func (a *adapter) skip(m *rollout.Message) {
 	for _, c := range m.ToolCalls {
 		a.keepsID(c)
 		a.calls++

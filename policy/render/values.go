@@ -37,11 +37,7 @@ func (t *Template) values(messages []adapted) []jinja.Value {
 func (t *Template) value(i int, m rollout.Message, task *taskTexts) *jinja.Dict {
 	src := jinja.FromMessage(i)
 	d := jinja.NewDict(3)
-	roleFrom := src
-	if slices.Contains([]rollout.Role{rollout.RoleSystem, rollout.RoleUser, rollout.RoleAssistant, rollout.RoleTool}, m.Role) {
-		roleFrom = jinja.Trusted
-	}
-	d.Set("role", jinja.Untrusted(whole(string(m.Role)), roleFrom))
+	d.Set("role", roleValue(m.Role, src))
 	d.Set("content", t.content(m, src, task))
 	if m.Reasoning != "" {
 		for _, key := range t.keys {
@@ -62,6 +58,21 @@ func (t *Template) value(i int, m rollout.Message, task *taskTexts) *jinja.Dict 
 		d.Set("name", jinja.Untrusted(whole(m.Name), src))
 	}
 	return d
+}
+
+// trustedRoles are shared by all messages.
+var trustedRoles = []*jinja.Str{
+	jinja.String(string(rollout.RoleUser)), jinja.String(string(rollout.RoleAssistant)),
+	jinja.String(string(rollout.RoleTool)), jinja.String(string(rollout.RoleSystem)),
+}
+
+func roleValue(role rollout.Role, src jinja.Source) *jinja.Str {
+	for _, known := range trustedRoles {
+		if known.Text() == string(role) {
+			return known
+		}
+	}
+	return jinja.Untrusted(whole(string(role)), src)
 }
 
 // content returns the content of a message: a text, or a list of parts as transformers' processors pass it.

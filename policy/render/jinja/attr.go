@@ -94,7 +94,7 @@ func isDunder(id string) bool {
 func (st *state) getAttr(x Value, id *Str) Value {
 	switch o := x.(type) {
 	case *Dict:
-		if strings.HasPrefix(id.s, "__") || dictMethods[id.s] != nil || mutators["dict"][id.s] {
+		if isDictAttribute(id.s) {
 			break
 		}
 		if i := o.findStr(id.s); i >= 0 {
@@ -286,4 +286,12 @@ func sliceBounds(n int, start, stop, step Value) (lo, hi, by int) {
 	}
 	by = max(by, -1<<62)
 	return part(start, n-1, -1, n-1), part(stop, -1, -1, n-1), by
+}
+
+// isDictAttribute reports whether Python may find a name on the type dict, before it looks at the keys.
+func isDictAttribute(name string) bool {
+	if name == "role" || name == "content" || name == "tool_calls" {
+		return false // templates ask each message for these many times
+	}
+	return strings.HasPrefix(name, "__") || dictMethods[name] != nil || mutators["dict"][name]
 }

@@ -134,7 +134,8 @@ func (t *Template) state() *state {
 	}
 	old.out.reset()
 	clear(old.stack[:cap(old.stack)])
-	return &state{
+	*old = state{
 		prog: t.prog, out: old.out, last: old.last, stack: old.stack[:0], spare: old.spare, filters: filters, tests: tests, strMethods: strTable,
 	}
+	return old
 }
