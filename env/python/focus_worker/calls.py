@@ -26,6 +26,7 @@ STOPS: dict[
     int, Future[None]
 ] = {}  # by the id of a frame that focus times: a future that is done when its time is over
 LONG_WAIT = 60.0  # the seconds after which the guard hears of a call
+PLAIN = (tuple, str, list, float, type(None))  # usual results, for which the slow test of awaitables is not needed
 
 
 class Unsupported(Exception):
@@ -171,7 +172,7 @@ class Call:
             else:
                 with self:
                     result = self.in_scope(function, *args, **kwargs)
-            if inspect.isawaitable(result):
+            if type(result) not in PLAIN and inspect.isawaitable(result):
                 result = await self.result_of(result)
             return result
         finally:
@@ -327,7 +328,7 @@ async def value_or_error(awaitable: Awaitable[Any]) -> tuple[Any, BaseException 
 
 def numpy_random() -> types.ModuleType | None:
     module = sys.modules.get("numpy.random")
-    return module if hasattr(module, "set_state") else None  # another thread may be importing it
+    return module if module and hasattr(module, "set_state") else None  # another thread may be importing it
 
 
 def next_word(numpy: types.ModuleType) -> int:
@@ -352,7 +353,8 @@ class Randomness:
         self.first_of_numpy: int | None = None
 
     def __copy__(self) -> Randomness:
-        other = Randomness(self.seed)
+        other = object.__new__(Randomness)  # __init__ would seed a generator, which costs more than most copies
+        other.seed, other.first, other.first_of_numpy = self.seed, self.first, None
         other.python, other.numpy = self.python, self.numpy
         return other
 

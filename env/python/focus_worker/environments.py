@@ -16,7 +16,7 @@ from .columns import task_pictures, with_images
 from .declarations import Guesses, bound_keywords
 from .files import Signature, import_module, is_async, locate, read_tree, short
 from .games import GAME, adds_get_reward, declared_adding, methods_beside_step, role_of_step, with_suffix
-from .messages import add_observation, content_text, for_wire, is_chat, prompt_of
+from .messages import add_observation, content_text, for_wire, observation_for_wire, prompt_of
 from .metrics import metrics_of
 from .object_environments import complete, parts_of_object
 from .pictures import has_picture, is_picture
@@ -26,6 +26,7 @@ from .tools import is_method
 from .typed_tools import TypedTool
 
 Frame = dict[str, Any]
+INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
 
 
 class Environment:
@@ -324,7 +325,7 @@ class Gymnasium(WithTools):
             return await self.use(call, state, tool)
         # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
         # But the indentation of a function's body stays, as in Tidy of internal/content.
-        indented = re.match(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S", text)
+        indented = INDENTED.match(text)
         result = await call.run(state.step, text if indented else text.strip())
         if not isinstance(result, tuple) or len(result) < 3:
             raise TypeError(
@@ -333,9 +334,7 @@ class Gymnasium(WithTools):
         observation, reward, *ended = result
         info = ended.pop() if len(ended) > 1 else {}
         observation = with_suffix(self.kind, observation, info, self.guesses)
-        if not is_chat(observation):
-            observation = [{"role": "user", "content": observation if has_picture(observation) else str(observation)}]
-        answer = {"messages": for_wire(observation), "done": any(ended)}
+        answer = {"messages": observation_for_wire(observation), "done": any(ended)}
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
         scored = as_score(state.step, "reward", reward, info)

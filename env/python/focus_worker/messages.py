@@ -57,6 +57,15 @@ def for_wire(messages: Any) -> Any:
     return [message_for_wire(message) if isinstance(message, dict) else message for message in messages]
 
 
+def observation_for_wire(observation: object) -> Any:
+    """Returns the messages that the observation of a step stands for."""
+    if type(observation) is str:  # the usual case needs no search for pictures
+        return [{"role": "user", "content": observation}]
+    if is_chat(observation):
+        return for_wire(observation)
+    return for_wire([{"role": "user", "content": observation if has_picture(observation) else str(observation)}])
+
+
 def message_for_wire(message: Message) -> Message:
     out = {key: value for key, value in message.items() if key not in ("pictures", "parts")}
     content = message.get("content")

@@ -64,7 +64,7 @@ async def load_code(frame: Frame) -> Frame:
         return await methods.load(call, frame)
     if frame["kind"] == "environment":
         watch = Watch() if frame.get("watch") else None
-        with watch.watching() if watch else nullcontext():
+        with watch or nullcontext():
             name, e = await load_environment(call, frame)
         declared = declared_branching(e.kind)
         if watch and not declared:

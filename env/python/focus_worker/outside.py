@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
@@ -62,21 +61,19 @@ class Watch:
             install()
         WATCHES.append(self)
 
-    @contextmanager
-    def watching(self) -> Iterator[None]:
-        """Takes what happens meanwhile for the work of the environment."""
+    def __enter__(self) -> None:
+        """Takes what happens until the exit for the work of the environment."""
         if self.globals and not self.busy and not self.why:
             self.globals.changed()  # by a reward, for example
         self.busy += 1
         FRAME.get()["watcher"] = self
-        try:
-            yield
-        finally:
-            self.busy -= 1
-            if self.globals and not self.why and (name := self.globals.changed()):
-                self.why = f"it changes {name}, which all its objects share"
-            if not self.why and (name := next(filter(sys.modules.__contains__, SILENT), "")):
-                self.why = f"it can open a database with {name.lstrip('_')}"
+
+    def __exit__(self, kind: object, error: object, trace: object) -> None:
+        self.busy -= 1
+        if self.globals and not self.why and (name := self.globals.changed()):
+            self.why = f"it changes {name}, which all its objects share"
+        if not self.why and (name := next(filter(sys.modules.__contains__, SILENT), "")):
+            self.why = f"it can open a database with {name.lstrip('_')}"
 
     def see(self, event: str, args: tuple[Any, ...], at: FrameType | None) -> None:
         appends = False

@@ -83,6 +83,8 @@ def as_number(function: object, value: Any) -> "float | None":
 
 def as_score(function: object, key: str, result: object, info: object = None) -> dict[str, object]:
     """Returns the score of an environment under a key, the turn that it blames, and its metrics. result can be a dict with all."""
+    if type(result) is float and (info is None or type(info) is dict and not info):  # most steps
+        return {key: as_number(function, result)}
     score, rest = split_result(function, result, "score") if isinstance(result, dict) else (result, {})
     answer: dict[str, object] = {key: as_number(function, score), **metrics_of(info, rest)}
     for keys in (rest, info):

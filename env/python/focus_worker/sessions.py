@@ -39,7 +39,7 @@ class Session:
         if self.needs_replay():
             return {"replay": self.why_not_copied()}
         try:
-            with watch.watching():
+            with watch:
                 answer = await work()
         except (Exception, Limit):
             # The error can come from shared state, such as a file that the other copy has removed. Then it must not be scored.
@@ -100,7 +100,7 @@ class Session:
             state, self.state = self.state, None
             watch = self.environment.watch
             try:
-                with watch.watching() if watch else nullcontext():
+                with watch or nullcontext():
                     await self.environment.release(self.call(frame), state)
             finally:
                 if self.scope:

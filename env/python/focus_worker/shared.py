@@ -159,7 +159,7 @@ class Globals:
         values: list[Any] = []
         for space in self.spaces:
             values += space.values()
-        return values + gc.get_referents(*self.holders)
+        return values + gc.get_referents(*self.holders) if self.holders else values
 
     def misses(self) -> int:
         return sum(cache.cache_info().misses for cache in self.caches) if self.caches else 0

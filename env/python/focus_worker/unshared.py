@@ -21,7 +21,7 @@ class Unshared:
 
     def check(self, function: Any, advice: str) -> None:
         """Stops the job if an attribute has changed."""
-        if changed := attributes_of(self.objects) ^ self.attributes:
+        if self.objects and (changed := attributes_of(self.objects) ^ self.attributes):
             name, _ = min(changed)
             raise fatal(
                 f"{definition_of(function)}: self.{name} has changed, but one object serves all rollouts. {advice}, and a cache in a global variable"

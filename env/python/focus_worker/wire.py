@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 ALIVE = '{"id": 0, "ok": {}}'
 UNWINDING = 1.0  # the seconds that interrupted tools get for their `finally`, before their objects are closed
+decode_at = json.JSONDecoder().raw_decode
 
 
 class Wire:
@@ -47,10 +48,12 @@ class Wire:
         self.unread += chunk
         if b"\n" not in chunk:
             return
-        *lines, self.unread = self.unread.split(b"\n")
-        for line in lines:
-            if not Call.ending:
-                self.handle(json.loads(line.decode("utf-8", "surrogatepass")))
+        lines, _, self.unread = self.unread.rpartition(b"\n")
+        text = lines.decode("utf-8", "surrogatepass")
+        end = -1
+        while end < len(text) and not Call.ending:
+            frame, end = decode_at(text, end + 1)  # it finds the end of the line anyway
+            self.handle(frame)
 
     def handle(self, frame: dict[str, Any]) -> None:
         if frame["op"] == "stop":
@@ -114,9 +117,9 @@ class Wire:
         if frame.get("timed"):
             STOPS[frame["id"]] = self.loop.create_future()
         try:
-            answer = to_json(
-                {"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
-            )
+            result = await OPERATIONS[frame["op"]](frame)
+            blocked = round(frame["blocked"], 2) if frame["blocked"] else 0
+            answer = f'{{"id": {frame["id"]}, "ok": {"{}" if result == {} else to_json(result)}, "blocked": {blocked}}}'
         except BaseException as error:  # noqa: BLE001 - also SystemExit, and Limit
             answer = to_json({"id": frame["id"], "err": describe(error)})
         if frame.get("starved"):
@@ -141,6 +144,7 @@ class Process(Wire):
         self.source = os.dup(0)
         super().__init__(os.dup(1))
         self.polled = os.dup(0)  # the loop's own copy, because SIGTERM replaces the source
+        self.is_polled = self.awaits_input = False
         nothing = os.open(os.devnull, os.O_RDONLY)
         os.dup2(nothing, 0)
         os.dup2(2, 1)  # prints, also those of child processes, go to the log
@@ -151,13 +155,26 @@ class Process(Wire):
     def serve(self) -> None:
         while not Call.ending:
             if self.waiting:
-                self.loop.add_reader(self.polled, self.loop.stop)
-                self.loop.run_forever()
-                self.loop.remove_reader(self.polled)
+                self.run_until_input()
             chunk = os.read(self.source, 1 << 16)  # what a pipe holds; a larger buffer costs three more system calls
             if not chunk:
                 return
             self.feed(chunk)
+
+    def run_until_input(self) -> None:
+        """Runs the event loop. It keeps watching the input afterwards, because to begin that costs as much as a quick call."""
+        if not self.is_polled:
+            self.loop.add_reader(self.polled, self.on_input)
+        self.is_polled = self.awaits_input = True
+        self.loop.run_forever()
+        self.awaits_input = False
+
+    def on_input(self) -> None:
+        if self.awaits_input:
+            self.loop.stop()
+        else:  # `close_all` or the user's code runs the loop, and must not be stopped
+            self.loop.remove_reader(self.polled)
+            self.is_polled = False
 
     def handle(self, frame: dict[str, Any]) -> None:
         if frame.get("kind") == "environment":
