@@ -82,13 +82,46 @@ func (p *planner) messagesAt(n *search.Node) []rollout.Message {
 
 func (p *planner) describePath(path []*search.Node, before []rollout.Message) []searchNode {
 	out := make([]searchNode, len(path))
+	// The first step can have given messages, and the last one can settle the episode.
+	added, beforeLast := p.addedAlong(path[:max(0, len(path)-1)])
 	for i, n := range path {
-		after := p.messagesAt(n)
 		out[i] = p.describe(n)
+		if i > 0 && i <= len(added) {
+			out[i].messageChange = changeOf(nil, added[i-1])
+			before = beforeLast
+			continue
+		}
+		after := p.messagesAt(n)
 		out[i].messageChange = changeOf(before, after)
 		before = after
 	}
 	return out
+}
+
+// addedAlong returns the messages that each node after the first one adds, and all messages at the last node.
+// It returns nothing unless the steps only add whole messages. To derive the episode at each node takes a time
+// that grows with the square of the turns.
+func (p *planner) addedAlong(path []*search.Node) (added [][]rollout.Message, atEnd []rollout.Message) {
+	if len(path) < 2 {
+		return nil, nil
+	}
+	sum := slices.Clip(p.messagesAt(path[0]))
+	for _, n := range path[1:] {
+		turns, _ := p.tree.Edge(n.ID) // the search has checked the edge
+		// Such messages are in the state, and the turns alone do not show them.
+		if len(n.State.Appended()) > 0 || slices.ContainsFunc(turns, func(t *rollout.Turn) bool { return t.Reply == nil }) {
+			return nil, nil
+		}
+		own := rollout.State{}.WithTurn(turns...).Episode().Main().Completion()
+		added = append(added, own)
+		sum = append(sum, own...)
+	}
+	// The segments of one reply, for example, do not add up in this way.
+	atEnd = p.messagesAt(path[len(path)-1])
+	if !slices.EqualFunc(sum, atEnd, content.Same) {
+		return nil, nil
+	}
+	return added, atEnd
 }
 
 func (p *planner) describe(n *search.Node) searchNode {
