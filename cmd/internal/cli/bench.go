@@ -56,6 +56,7 @@ peak memory and bytes a token. Python workers are included:
   agent      1,024 rollouts of 30 turns with a Python environment
   tree       128 trees of 16 such replies, which branch every 512 tokens
   folds      512 rollouts of the agent job, folded at 4,096 tokens
+  methods    256 such rollouts, with a context manager, a search and a reward in Python
   turns      short turns with prompts of 128 and 8,192 tokens, and a job without a server
   in-flight  20,000 rollouts at the same time against 2,000
   tasks      1,280 tasks of the reasoning job against 128
@@ -72,7 +73,7 @@ Rates depend on the machine. Ratios can be compared between machines.`,
 	}
 	f := c.Flags()
 	f.BoolVar(&o.asJSON, "json", false, "print as JSON")
-	f.StringSliceVar(&o.Parts, "only", append(batches.Parts(), "reasoning", "agent", "tree", "folds", benchTurns), "the `parts` to measure")
+	f.StringSliceVar(&o.Parts, "only", append(batches.Parts(), "reasoning", "agent", "tree", "folds", "methods", benchTurns), "the `parts` to measure")
 	f.StringSliceVar(&o.Peers, "peers", benchPeers(), "the `players` beside focus; can be empty")
 	f.StringVar(&o.Tokenizer, "tokenizer", "", "the name or folder of a `model` (default "+wholejobs.DefaultTokenizer+", or the embedded one if that cannot be downloaded)")
 	f.StringArrayVar(&o.Pythons, "python", nil, "an `interpreter` that has the packages of a peer; can be repeated")

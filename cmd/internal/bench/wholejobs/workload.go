@@ -33,6 +33,7 @@ func workloads() []workload {
 		{name: "agent", file: "agent.yaml", tasks: 128, concurrency: 1024, reply: 150, maxTokens: 400, turns: 30, lines: 32, python: true},
 		{name: "tree", file: "tree.yaml", tasks: 128, concurrency: 1024, reply: 4000, turns: 1},
 		{name: "folds", file: "folds.yaml", tasks: 64, concurrency: 1024, reply: 150, maxTokens: 400, turns: 30, lines: 32},
+		{name: "methods", file: "methods.yaml", tasks: 32, concurrency: 1024, reply: 150, maxTokens: 400, turns: 30, lines: 32},
 		{name: inFlight, file: "agent.yaml", tasks: 2500, concurrency: 20000, reply: 32, maxTokens: 400, turns: 3, lines: 1},
 		{name: manyTasks, file: "reasoning.yaml", tasks: 1280, concurrency: 256, reply: 4000, maxTokens: 8000, turns: 1},
 		{name: screens, file: "pictures.yaml", tasks: 125, concurrency: 32, reply: 32, maxTokens: 400, turns: 20, pictures: true},

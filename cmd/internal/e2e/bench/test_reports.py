@@ -57,6 +57,13 @@ class Reports(unittest.TestCase):
         self.assertGreater(folds["turns"], 240 + 3 * 8)
         self.assertLess(folds["prompt_tokens"], 4096 * folds["turns"])
 
+    def test_the_methods_in_python_branch_and_fold(self) -> None:
+        methods = JOBS["methods"]["focus"]
+        self.assertEqual(methods["rollouts"], 8)
+        # Four rollouts have 30 turns and four about 15. The other turns are notes.
+        self.assertGreater(methods["turns"], 4 * 30 + 4 * 16)
+        self.assertLess(methods["turns"], 8 * 30)
+
     def test_each_turn_has_a_screenshot(self) -> None:
         pictures, text = JOBS["pictures"]["focus"], JOBS["pictures"]["no pictures"]
         self.assertEqual(pictures["pictures"], 160)
