@@ -10,16 +10,28 @@ from typing import Any
 
 Json = dict[str, Any]
 HERE = Path(__file__).resolve().parent
+DESK = HERE.parents[1] / "examples/agent/env.py"
+CHATTER = [
+    "Hello team, I hope that you all had a pleasant weekend.",
+    "Several colleagues on the second floor have asked me to write to you.",
+    "We have already restarted our laptops, and that did not change anything.",
+    "The printer and the telephones seem to work as they always do.",
+    "Something similar happened last spring, but it went away after lunch.",
+    "Our quarterly report is due soon, so people are getting a little nervous.",
+    "I will be in meetings for most of the afternoon, and hard to reach.",
+    "Nobody here has installed new software lately, as far as I know.",
+    "The visitors who come tomorrow would also like to see a demonstration.",
+    "Thank you very much for your patience, and for all your help.",
+]
 
-# Each fold comes after the second result, and drops the first. None costs a step.
-TRIGGER = {"kind": "turns", "every": 2}
-NOTES = {"kind": "summarize", "trigger": TRIGGER, "max_folds": 1, "max_reply_tokens": 96, "no_step": True}
+# No fold costs a step.
+NOTES = {"kind": "summarize", "max_reply_tokens": 96, "no_step": True}
 SETTINGS: dict[str, Json] = {
     "none": {"kind": "append_only"},
     "guided": NOTES | {"guided": True},
     "default": NOTES,
-    "masking": {"kind": "mask_observations", "trigger": TRIGGER, "keep": 1},
-    "keep_recent": {"kind": "keep_recent", "trigger": TRIGGER, "keep": 2, "no_step": True},
+    "masking": {"kind": "mask_observations", "keep": 1},
+    "keep_recent": {"kind": "keep_recent", "keep": 2, "no_step": True},
 }
 
 
@@ -42,23 +54,51 @@ def shop_row(rng: random.Random) -> Json:
 
 def desk_row(rng: random.Random) -> Json:
     ticket = rng.randint(100, 999)
+    server = f"{rng.choice(['web', 'db', 'mail', 'cache'])}-{rng.randint(10, 99)}"
+    email = f"{rng.choice(['ana', 'ben', 'eva', 'kim', 'max', 'tom'])}{rng.randint(10, 99)}@example.org"
     return {
         "prompt": "Read the ticket. Then check its server. Then send the error code to the reporter's email. "
         f"The ticket is {ticket}.",
         "ticket": ticket,
-        "server": f"{rng.choice(['web', 'db', 'mail', 'cache'])}-{rng.randint(10, 99)}",
-        "email": f"{rng.choice(['ana', 'ben', 'eva', 'kim', 'max', 'tom'])}{rng.randint(10, 99)}@example.org",
+        "text": f"The server {server} is down since this morning. Reported by {email}.",
+        "server": server,
+        "email": email,
         "code": f"E{rng.randint(100, 999)}",
     }
 
 
+def long_desk_row(rng: random.Random) -> Json:
+    """The ticket is longer than the notes can be, and has its facts at any place."""
+    row = desk_row(rng)
+    sentences = list(CHATTER)
+    sentences.insert(rng.randint(0, len(sentences)), row["text"])
+    return row | {"text": " ".join(sentences)}
+
+
+def chat_row(rng: random.Random) -> Json:
+    box, room = rng.sample(range(100, 1000), 2)
+    return {
+        "prompt": "I will tell you some facts. Reply only with OK, until I ask a question.",
+        "messages_to_come": [f"The key is in box {box}.", f"We meet in room {room}.", "In which box is the key?"],
+        "box": str(box),
+    }
+
+
+KINDS = {
+    "desk": (desk_row, DESK),
+    "long_desk": (long_desk_row, DESK),
+    "shop": (shop_row, HERE / "shop.py"),
+    "chat": (chat_row, HERE / "chat.py"),
+}
+
+
 def write_job(args: argparse.Namespace) -> Path:
     rng = random.Random(args.seed)
-    row = {"shop": shop_row, "desk": desk_row}[args.kind]
+    row, env = KINDS[args.kind]
     rows = [{"id": f"{args.kind}-{number}", **row(rng)} for number in range(args.tasks)]
     job = {
-        "tasks": "tasks.jsonl",
-        "env": str(HERE / f"{args.kind}.py"),
+        "tasks": {"path": "tasks.jsonl", "columns": {"prompt": "prompt"}},
+        "env": str(env),
         "policy": {"kind": "tinylm", "model": args.model, "engine": {"workers": 1}},
         "sampling": {"temperature": 0.3},
         "agent": {"max_steps": 4, "max_tokens": 64, "stop": ["</tool_call>"], "final_answer": False},
@@ -76,7 +116,12 @@ def write_job(args: argparse.Namespace) -> Path:
 def play(args: argparse.Namespace, job: Path, setting: str) -> Json:
     """Returns the summary of a run. All settings share the replies before the fold with the run `none`."""
     out, plain = args.out / setting, args.out / "none"
-    keys = [f"context={json.dumps(SETTINGS[setting])}", *args.set]
+    context = dict(SETTINGS[setting])
+    if setting != "none":
+        context["trigger"] = {"kind": "turns", "every": args.every}
+    if context["kind"] == "summarize":
+        context["max_folds"] = args.folds
+    keys = [f"context={json.dumps(context)}", *args.set]
     reuse = ["--reuse", plain] if plain.exists() else []
     command = [args.focus, "run", job, "--out", out, *reuse, *(f"--set={key}" for key in keys)]
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
@@ -94,9 +139,11 @@ def wilson(solved: int, count: int) -> tuple[float, float]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("out", type=Path, help="a folder for the runs")
-    parser.add_argument("--kind", choices=["desk", "shop"], default="desk")
+    parser.add_argument("--kind", choices=KINDS, default="desk")
     parser.add_argument("--settings", nargs="+", choices=SETTINGS, default=list(SETTINGS))
     parser.add_argument("--tasks", type=int, default=48)
+    parser.add_argument("--every", type=int, default=2, help="the replies before a fold")
+    parser.add_argument("--folds", type=int, default=1, help="the most summaries of a rollout")
     parser.add_argument("--seed", type=int, default=2, help="chooses the rows; those of 1 were used for tuning")
     parser.add_argument("--model", default="ibm-granite/granite-4.0-350m")
     parser.add_argument("--focus", default="focus")

@@ -2,8 +2,8 @@
 
 
 class Desk:
-    def reset(self, ticket: int, server: str, email: str, code: str, **row: object) -> None:
-        self.tickets = {ticket: f"The server {server} is down since this morning. Reported by {email}."}
+    def reset(self, ticket: int, server: str, email: str, code: str, text: str, **row: object) -> None:
+        self.tickets = {ticket: text}
         self.servers = {server: f"The server has stopped with the error code {code}."}
         self.wanted = (email, code)
         self.sent = ("", "")

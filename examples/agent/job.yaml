@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../job.schema.json
 # Three tool calls. A fold drops the first result, so the last call needs the email address from the model's notes.
 name: agent
-tasks: tasks.jsonl
+tasks: {path: tasks.jsonl, columns: {prompt: prompt}} # `reset` gets the other columns
 env: env.py
 policy: {kind: tinylm, model: ibm-granite/granite-4.0-350m}
 context:

@@ -107,3 +107,20 @@ func TestContextStarterFolds(t *testing.T) {
 	require.Positive(t, sum.Folds.Count)
 	require.Zero(t, sum.Failed)
 }
+
+func TestAgentStarterNeedsItsNotes(t *testing.T) {
+	slowtest.NeedPython(t)
+	dir := t.TempDir()
+	code, _, errs := focus(t, "new", "agent", dir)
+	require.Equal(t, ExitDone, code, errs)
+	for setting, solved := range map[string]int{
+		"context.max_reply_tokens=400":                               8, // a token of the script is a byte
+		"context={kind: mask_observations, keep: 1, trigger: turns}": 0,
+	} {
+		sum := ran(t, filepath.Join(dir, "job.yaml"), "--out", newDir(t), "--set", setting,
+			"--set", "agent.max_tokens=200", "--set", "policy={kind: scripted, path: testdata/granite-replies.yaml}")
+		assert.EqualValues(t, 8, sum.Folds.Count, setting)
+		assert.EqualValues(t, 8, sum.Successes.Scored, setting)
+		assert.EqualValues(t, solved, sum.Successes.Count, setting)
+	}
+}
