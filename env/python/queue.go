@@ -13,9 +13,6 @@ const (
 	quick = 10 * time.Millisecond
 	// ahead is how many quick calls are sent ahead.
 	ahead = 16
-	// aheadAtHome is that number for calls that no other worker could take. A worker that answers
-	// many in a row keeps its code in the processor's caches.
-	aheadAtHome = 64
 	// longestPause is how long answers may wait to be read together.
 	longestPause = 20 * time.Millisecond
 )
@@ -119,8 +116,6 @@ func (s *slot) room(c *call) bool {
 		return len(s.sent) < maxAhead
 	case s.front().together:
 		return true // these calls leave the worker free while they wait
-	case c.life != 0 && c.home != nil:
-		return s.answered && s.pace < quick && len(s.sent) < aheadAtHome
 	}
 	return s.answered && s.pace < quick && len(s.sent) < ahead
 }
@@ -162,7 +157,7 @@ func (s *slot) pause() time.Duration {
 	if len(s.sent) < ahead/2 || s.sent[0].together {
 		return 0
 	}
-	return min(s.pace*time.Duration(min(len(s.sent), ahead))/2, longestPause)
+	return min(s.pace*time.Duration(len(s.sent))/2, longestPause)
 }
 
 // fill sends the next calls to a worker while it has room. The caller holds the lock.
