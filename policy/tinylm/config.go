@@ -77,7 +77,7 @@ func (l *idList) UnmarshalJSON(b []byte) error {
 	}
 	var one int32
 	if err := json.Unmarshal(b, &one); err != nil {
-		return fmt.Errorf("ids %s: %w", b, err)
+		return fmt.Errorf("eos_token_id: %s is no integer and no list of integers", b)
 	}
 	*l = idList{one}
 	return nil

@@ -23,7 +23,7 @@ type Options struct {
 	// A negative number turns the cache off.
 	CacheBytes int `yaml:"cache_bytes"`
 	// Chunk is the maximum number of prompt tokens that one worker computes in one step.
-	// With more, other replies wait longer. Default 128.
+	// With more, other replies wait longer. It is at least 16. Default 128.
 	Chunk int `yaml:"chunk" default:"128"`
 }
 

@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -63,8 +64,14 @@ func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) 
 func RunsLocally(model string) hub.Accept {
 	return func(folder fs.FS) error {
 		err := tinylm.Check(folder)
-		if err == nil || errors.Is(err, fs.ErrNotExist) { // a server needs config.json too
-			return err
+		if syntaxErr, ok := errors.AsType[*json.SyntaxError](err); ok {
+			return fmt.Errorf("%s: %w, at byte %d", model, err, syntaxErr.Offset)
+		}
+		if errors.Is(err, fs.ErrNotExist) { // a server needs config.json too
+			return fmt.Errorf("%s: %w", model, err)
+		}
+		if err == nil {
+			return nil
 		}
 		return fmt.Errorf("the local engine cannot run %s: %w\nStart a server with `%s`, and use {kind: server, url: \"http://127.0.0.1:8000\"}",
 			model, err, serverCommand(model))
