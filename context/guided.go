@@ -45,7 +45,11 @@ func (f *fold) askGuided(ctx context.Context) (rollout.State, error) {
 		facts.Begin = guidedBegin
 		facts.BeginsAnswer = true
 	}
-	request := f.instruction(cmp.Or(f.m.written.Instruction, guidedRequest))
+	builtIn := guidedRequest
+	if f.m.cfg.SummaryTargetTokens > 0 {
+		builtIn += "{limit}"
+	}
+	request := f.instruction(cmp.Or(f.m.written.Instruction, builtIn))
 	fresh := f.inquiry
 	end, err := f.askInPlace(ctx, request, f.expectedTokens())
 	if !errors.Is(err, errNotInPlace) {
@@ -67,7 +71,6 @@ func (m *Summarize) guidedMemory(c *Compaction, notes string, asUser []rollout.M
 		reply := rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}, Summary: true}
 		result := rollout.ToolResult(call, notes)
 		result.Summary = true
-		result.Masked = true // the observation is gone, and masking must leave the notes alone
 		memory := append(slices.Clone(request), reply, result)
 		// A call can hold a whole file, which the fold must drop.
 		if messageTokens(c.Agent)(reply) <= m.MaxNotesTokens(c.Agent) && c.leavesRoom(memory, firstKept, 0) {

@@ -61,6 +61,28 @@ func TestOtherManagersKeepGuidedNotes(t *testing.T) {
 	}
 }
 
+// A manager in Python that edits a message keeps only its mark Summary.
+func TestMaskingKeepsEditedGuidedNotes(t *testing.T) {
+	a := (&walk{}).agent(t, agent.Config{}, mask(t, contexts.MaskConfig{Keep: new(0)}))
+	call := rollout.ToolCall{ID: "c", Name: "look", Arguments: []byte(`{}`)}
+	reply := rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}}
+	notes := rollout.ToolResult(call, firstWords)
+	notes.Summary = true
+	page := rollout.ToolResult(call, strings.Repeat("x", 5000))
+	s, err := a.Compact(t.Context(), start(t, a).WithMessages(reply, notes, reply, page, reply, page))
+	require.NoError(t, err)
+	assert.Len(t, effects(s), 1)
+	assert.Equal(t, "at*atat", outline(s))
+}
+
+func TestAGuidedFoldAsksForALengthOnlyIfOneIsSet(t *testing.T) {
+	for target, want := range map[int]string{0: "add nothing.<|im_end|>", 70: "add nothing. Aim at 70 tokens"} {
+		w := evenWalk(2, 10)
+		w.play(t, agent.Config{}, summarize(t, contexts.SummarizeConfig{Guided: true, Trigger: contexts.Turns{Every: 2}, SummaryTargetTokens: target}))
+		assert.Contains(t, w.foldPrompts[0], want)
+	}
+}
+
 func TestWhereGuidedNotesStand(t *testing.T) {
 	turn := func(tokens int) []rollout.Message {
 		call := rollout.ToolCall{ID: "c", Name: "look", Arguments: []byte(`{"page": "` + strings.Repeat("x", tokens) + `"}`)}

@@ -105,7 +105,8 @@ func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	}
 	unread := c.afterLastReply()
 	old := observations[:max(0, len(observations)-keep)]
-	return slices.DeleteFunc(old, func(i int) bool { return i >= unread || c.Messages[i].Masked })
+	// The notes of a guided fold have the role of a result, and must stay.
+	return slices.DeleteFunc(old, func(i int) bool { return i >= unread || c.Messages[i].Masked || c.Messages[i].Summary })
 }
 
 // isWorthClearing reports whether these observations justify a rewrite, which begins a new training sequence.

@@ -61,7 +61,11 @@ func recordWith(messages []rollout.Message, cut func(text string, limit int) str
 			}
 			add("[Assistant tool calls]", strings.Join(calls, "; "))
 		case rollout.RoleTool:
-			add("[Tool result]", cut(m.Content, ToolResultMaxChars))
+			text := m.Content
+			if !m.Summary { // the notes of a guided fold are all that is left of the earlier turns
+				text = cut(text, ToolResultMaxChars)
+			}
+			add("[Tool result]", text)
 		}
 	}
 	return parts

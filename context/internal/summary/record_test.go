@@ -37,6 +37,7 @@ func TestSerializeConversation(t *testing.T) {
 		{"arguments that are not an object", calling("", c("f", `[1]`)), "[Assistant tool calls]: f()"},
 		{"a result of 2,000 characters", rollout.ToolResult(c("f", ""), long), "[Tool result]: " + long},
 		{"a result of 2,003 characters", rollout.ToolResult(c("f", ""), long+"abc"), "[Tool result]: " + long + "\n\n[... and 3 characters more]"},
+		{"notes as a result", rollout.Message{Role: rollout.RoleTool, Content: long + "abc", Summary: true}, "[Tool result]: " + long + "abc"},
 		{"only results are cut", rollout.User(long + "abc"), "[User]: " + long + "abc"},
 	} {
 		require.Equal(t, tc.want, summary.Join(summary.Record([]rollout.Message{tc.m})), tc.name)
