@@ -134,6 +134,10 @@ func (c *check) isEcho(text string, asked *rollout.FoldConversation) bool {
 	if countTrue(echoed) < needed {
 		return false
 	}
+	// Good notes often copy the last ones. To read the whole rollout at each such fold would take quadratic time.
+	if latest := c.noted[max(0, len(c.noted)-1):]; countTrue(copiedFrom(words, latest)) >= phraseWords {
+		return false
+	}
 	material := slices.Concat(slices.Collect(maps.Keys(c.said)), c.noted, textsIn(gjson.ParseBytes(c.state.Task.Row)))
 	known := vocabulary(material)
 	quoted := copiedFrom(words, material)

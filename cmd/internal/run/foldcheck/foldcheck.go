@@ -220,6 +220,8 @@ func (c *check) checkRejected(replies []Notes) {
 		return // a limit is the cause, and has a warning of its own
 	case len(n.Turn.Attempts) > 0:
 		n.Fault = Call
+	case n.Fault == "" && c.state.Truncated && c.state.CutReplies() == 0:
+		return // the reply is sound, but a limit has left no room for the next question
 	case n.Fault == "":
 		n.Fault = Rejected
 	}

@@ -20,8 +20,8 @@ import (
 	"focus/rollout"
 )
 
-// faultOf plays a look-up of the order of an item, and then a fold with this reply.
-func faultOf(t *testing.T, m contexts.Manager, item, reply string) Fault {
+// notesOf plays a look-up of the order of an item, and then a fold with this reply.
+func notesOf(t *testing.T, m contexts.Manager, item, reply string) []Notes {
 	order := map[string][2]string{"kettle": {"237", "K682"}, "lamp": {"967", "K921"}}[item]
 	open := func(context.Context, rollout.Task) (int, []rollout.Message, error) {
 		return 0, []rollout.Message{rollout.User("Look up order " + order[0] + ". Then look up its customer, and tell me their city.")}, nil
@@ -44,9 +44,13 @@ func faultOf(t *testing.T, m contexts.Manager, item, reply string) Fault {
 	require.NoError(t, err)
 	path, err := a.Play(t.Context(), agent.Expansion{Task: rollout.Task{ID: "task"}})
 	require.NoError(t, err)
-	found := Of(&path[len(path)-1].State, model.Abilities().Decode, a.Tools())
-	require.Len(t, found.Notes, 1)
-	return found.Notes[0].Fault
+	return Of(&path[len(path)-1].State, model.Abilities().Decode, a.Tools()).Notes
+}
+
+func faultOf(t *testing.T, m contexts.Manager, item, reply string) Fault {
+	notes := notesOf(t, m, item, reply)
+	require.Len(t, notes, 1)
+	return notes[0].Fault
 }
 
 func summarizing(t *testing.T, c contexts.SummarizeConfig) contexts.Manager {
@@ -130,4 +134,36 @@ func TestAManagerInGo(t *testing.T) {
 			assert.Equal(t, c.want, faultOf(t, m, "kettle", c.reply))
 		})
 	}
+}
+
+// failing ends its fold after one reply, as Ask does if the next question has no room.
+type failing struct {
+	asking
+	truncated bool
+}
+
+func (m failing) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
+	res, err := m.asking.Compact(ctx, c)
+	if err != nil {
+		return res, err
+	}
+	return contexts.Result{}, &contexts.IncompleteError{Turns: res.Turns, Truncated: m.truncated}
+}
+
+func TestALimitDoesNotMakeEarlierNotesBad(t *testing.T) {
+	m := failing{asking: asking{Base: contexts.Base{Trigger: contexts.Turns{}}, request: "Sum up."}}
+	assert.Equal(t, Rejected, faultOf(t, m, "kettle", "K682"))
+	m.truncated = true
+	assert.Empty(t, notesOf(t, m, "kettle", "K682"))
+}
+
+func TestACopyOfTheLastNotesDoesNotReadTheWholeRollout(t *testing.T) {
+	const notes, results = "The mill stands by the river.", 1000
+	c := check{state: &rollout.State{}, said: map[string]bool{}, noted: []string{notes}}
+	for i := range results {
+		c.remember(rollout.User(fmt.Sprint("result ", i)))
+	}
+	asked := &rollout.FoldConversation{Messages: []rollout.Message{{Role: rollout.RoleTool}}, Contents: [][]string{{notes}}}
+	allocations := testing.AllocsPerRun(1, func() { assert.False(t, c.isEcho(notes, asked)) })
+	assert.Less(t, int(allocations), results)
 }
