@@ -113,7 +113,7 @@ func (e *engine) apply(ctx context.Context, a *active, p played) {
 	end := r.End().State
 	a.count.Rollout(end, r.Failure)
 	if end.Done() {
-		a.count.Notes(&end, e.decode, a.tools(end.Task))
+		a.count.Notes(ctx, &end, e.decode, a.tools(end.Task))
 	}
 	a.count.Reached(r.Path)
 	// A cancelled rollout and a branch that has not reproduced its parent say nothing about the infrastructure.

@@ -122,7 +122,7 @@ func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Rep
 // try plays an edge once, asks for its values, and adds its cost to cost.
 func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 	began := time.Now()
-	x := e.expansion(at)
+	x := e.expansion(ctx, at)
 	if x.From != nil {
 		cost.ToolCalls += at.replay
 	} else {
@@ -179,7 +179,7 @@ func (at *start) recordSteps(x *agent.Expansion) *replies.Steps {
 }
 
 // expansion returns what the player gets in one attempt.
-func (e *engine) expansion(at *start) *agent.Expansion {
+func (e *engine) expansion(ctx context.Context, at *start) *agent.Expansion {
 	seen := 0
 	tools := at.tools(at.task)
 	x := &agent.Expansion{
@@ -191,7 +191,7 @@ func (e *engine) expansion(at *start) *agent.Expansion {
 			added = added[min(len(added), max(0, at.counted-before)):]
 			at.counted = max(at.counted, seen)
 			at.count.Step(added)
-			at.count.Read(added, e.decode, tools)
+			at.count.Read(ctx, added, e.decode, tools)
 		},
 	}
 	hint.Set(x, hint.Of(&at.x))

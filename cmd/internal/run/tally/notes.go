@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,7 +47,7 @@ func (n Notes) BadText() string {
 }
 
 // Notes counts the notes of a rollout that has ended, and the calls that its folds have refused.
-func (c *Counters) Notes(s *rollout.State, decode foldcheck.Decode, tools []rollout.ToolSchema) {
+func (c *Counters) Notes(ctx context.Context, s *rollout.State, decode foldcheck.Decode, tools []rollout.ToolSchema) {
 	found := foldcheck.Of(s, decode, tools)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,14 +58,14 @@ func (c *Counters) Notes(s *rollout.State, decode foldcheck.Decode, tools []roll
 		}
 	}
 	for _, n := range found.Notes {
-		c.countNotes(&s.Task, n)
+		c.countNotes(ctx, &s.Task, n)
 	}
 	if slices.ContainsFunc(found.Notes, func(n foldcheck.Notes) bool { return n.Fault != "" }) {
 		c.t.Notes.Rollouts++
 	}
 }
 
-func (c *Counters) countNotes(task *rollout.Task, n foldcheck.Notes) {
+func (c *Counters) countNotes(ctx context.Context, task *rollout.Task, n foldcheck.Notes) {
 	count(&c.notes, n.Turn, 1)
 	if c.notes[n.Turn] > 1 {
 		return
@@ -77,9 +78,9 @@ func (c *Counters) countNotes(task *rollout.Task, n foldcheck.Notes) {
 	if c.t.First.Notes != "" {
 		return
 	}
-	c.t.First.Notes = fmt.Sprintf("in task %q: %s", task.ID, shortened(n.Text))
+	c.t.First.Notes = fmt.Sprintf("in task %q: %s", task.ID, shortened(ctx, n.Text))
 	if n.Fault == foldcheck.Rejected && n.Turn.Issue != "" {
-		c.t.First.Notes += ", rejected with " + shortened(n.Turn.Issue)
+		c.t.First.Notes += ", rejected with " + shortened(ctx, n.Turn.Issue)
 	}
 }
 

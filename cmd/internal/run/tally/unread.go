@@ -2,10 +2,12 @@ package tally
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"unicode/utf8"
 
 	"focus/cmd/internal/run/unread"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -24,7 +26,7 @@ const (
 
 // Read counts the replies with a tool call, and those of them that the parser could not read. It
 // keeps the first of these as an example.
-func (c *Counters) Read(turns []*rollout.Turn, decode func([]rollout.TokenID) (string, []int), tools []rollout.ToolSchema) {
+func (c *Counters) Read(ctx context.Context, turns []*rollout.Turn, decode func([]rollout.TokenID) (string, []int), tools []rollout.ToolSchema) {
 	for _, t := range turns {
 		if t.Conversation != nil {
 			tools = t.Conversation.Tools
@@ -36,14 +38,14 @@ func (c *Counters) Read(turns []*rollout.Turn, decode func([]rollout.TokenID) (s
 		c.mu.Lock()
 		c.t.Calls++
 		if !ok {
-			c.countUnread(t, decode, dialect)
+			c.countUnread(ctx, t, decode, dialect)
 		}
 		c.mu.Unlock()
 	}
 }
 
 // countUnread counts a reply that the parser of dialect would read, or none if that is empty.
-func (c *Counters) countUnread(t *rollout.Turn, decode func([]rollout.TokenID) (string, []int), dialect string) {
+func (c *Counters) countUnread(ctx context.Context, t *rollout.Turn, decode func([]rollout.TokenID) (string, []int), dialect string) {
 	c.t.Unread++
 	c.t.First.Dialect = cmp.Or(c.t.First.Dialect, dialect)
 	example := &c.t.First.Unread
@@ -53,7 +55,7 @@ func (c *Counters) countUnread(t *rollout.Turn, decode func([]rollout.TokenID) (
 	}
 	if *example == "" {
 		text, _ := decode(t.Sampled())
-		*example = shortened(text)
+		*example = shortened(ctx, text)
 	}
 }
 
@@ -62,7 +64,8 @@ func (t Tally) MostlyMalformed() bool { return 2*t.Malformed > t.Unread }
 
 // shortened returns a text in quotes, without control characters. It leaves out the middle of a
 // long text, because a call is often at the end.
-func shortened(text string) string {
+func shortened(ctx context.Context, text string) string {
+	text = secret.Of(ctx).Scrub(text) // nobody could find a secret after it was cut in two
 	if utf8.RuneCountInString(text) <= exampleRunes {
 		return fmt.Sprintf("%q", text)
 	}
