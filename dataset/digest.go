@@ -1,13 +1,13 @@
 package dataset
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"hash"
 	"math"
 
 	"focus/dataset/internal/hashsort"
-	"focus/dataset/internal/vectorsha"
 )
 
 // digest is a hash of a set of rows that does not depend on their order.
@@ -27,7 +27,7 @@ type rowHash struct {
 }
 
 func (d *digest) newRow(t table) *rowHash {
-	h := &rowHash{h: vectorsha.New(), old: d.format < 4}
+	h := &rowHash{h: sha256.New(), old: d.format < 4}
 	h.text(string(t))
 	return h
 }
@@ -171,7 +171,7 @@ func (d *digest) add(h *rowHash) { d.rows.Add(hashsort.Hash(h.h.Sum(nil))) }
 
 // hex returns the SHA-256 of the sorted row hashes.
 func (d *digest) hex() (string, error) {
-	h := vectorsha.New()
+	h := sha256.New()
 	err := d.rows.Ascending(func(row hashsort.Hash) { h.Write(row[:]) })
 	return hex.EncodeToString(h.Sum(nil)), err
 }

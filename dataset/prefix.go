@@ -2,11 +2,11 @@ package dataset
 
 import (
 	"crypto/sha256"
+	"encoding"
 	"encoding/binary"
 	"encoding/hex"
 	"hash"
 
-	"focus/dataset/internal/vectorsha"
 	"focus/rollout"
 )
 
@@ -23,7 +23,7 @@ type prefixHash struct {
 	pictureSum [sha256.Size]byte
 }
 
-func newPrefixHash() *prefixHash { return &prefixHash{h: vectorsha.New()} }
+func newPrefixHash() *prefixHash { return &prefixHash{h: sha256.New()} }
 
 func (h *prefixHash) extend(ids []rollout.TokenID) {
 	h.n += len(ids)
@@ -41,8 +41,10 @@ func (h *prefixHash) addPicture(p PictureSpan) {
 func (h *prefixHash) hex() string {
 	whole := h.h
 	if h.pictures > 0 {
-		// More ids follow, so the pictures go into a copy. A SHA-256 can always be cloned.
-		whole, _ = h.h.(hash.Cloner).Clone()
+		// More ids follow, so the pictures go into a copy. A SHA-256 can always save and load its state.
+		state, _ := h.h.(encoding.BinaryMarshaler).MarshalBinary()
+		whole = sha256.New()
+		_ = whole.(encoding.BinaryUnmarshaler).UnmarshalBinary(state)
 		whole.Write([]byte{0})
 		whole.Write(h.pictureSum[:])
 	}

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"bufio"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -13,8 +14,6 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 	"github.com/apache/arrow/go/v17/arrow/memory"
-
-	"focus/dataset/internal/vectorsha"
 )
 
 // Run reads the files of a run that are in its manifest.
@@ -202,7 +201,7 @@ func prove(dir string, s Shard, written receipt) (*os.File, error) {
 	if written.covers(s, f) {
 		return f, nil
 	}
-	sum := vectorsha.New()
+	sum := sha256.New()
 	n, err := io.Copy(sum, f)
 	if err == nil {
 		switch got := hex.EncodeToString(sum.Sum(nil)); {

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"bufio"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,8 +12,6 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 	"github.com/zeebo/xxh3"
-
-	"focus/dataset/internal/vectorsha"
 )
 
 // shardFile is a shard that is being written, under a temporary name.
@@ -62,7 +61,7 @@ func createShard(cfg Config, t table, number int) (*shardFile, error) {
 	if s.file, err = s.fs.Create(s.tmp); err != nil {
 		return nil, fmt.Errorf("create %s: %w", s.tmp, err)
 	}
-	s.sink = &sink{file: s.file, sum: vectorsha.New(), quick: xxh3.New()}
+	s.sink = &sink{file: s.file, sum: sha256.New(), quick: xxh3.New()}
 	s.out = bufio.NewWriterSize(s.sink, 1<<16)
 	schema := cfg.Metadata.schema(t, cfg.format)
 	s.stream = ipc.NewWriter(s.out, append(cfg.Compression.options(), ipc.WithSchema(schema), ipc.WithAllocator(cfg.mem))...)

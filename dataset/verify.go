@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"focus/dataset/internal/hashsort"
-	"focus/dataset/internal/vectorsha"
 )
 
 // Names of checks that are not about one row.
@@ -43,7 +43,7 @@ func verify(dir string, mem memory.Allocator, maxIDs int, receipts map[string]re
 		return Report{}, fmt.Errorf("verify: %w", err)
 	}
 	v := &verifier{
-		run: &Run{Dir: dir, Manifest: m, mem: mem, receipts: receipts}, ids: vectorsha.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
+		run: &Run{Dir: dir, Manifest: m, mem: mem, receipts: receipts}, ids: sha256.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
 		report: Report{
 			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards), Deleted: m.Deleted,
 			Kinds: map[Kind]int{}, Problems: []Problem{},
