@@ -59,13 +59,16 @@ func checkLengths(s *Sample, say say) bool {
 		}
 	}
 	for i, t := range s.Info.Turns {
-		if t.At < 0 || t.N < 0 || t.At+t.N > n {
+		if !t.liesWithin(n) {
 			say(ErrLength, i, "its tokens [%d, %d) lie outside a row of %d", t.At, t.At+t.N, n)
 			ok = false
 		}
 	}
 	return ok
 }
+
+// liesWithin reports whether a row of n tokens has those of the turn. In a damaged row, At+N can overflow.
+func (t TurnInfo) liesWithin(n int) bool { return t.At >= 0 && t.N >= 0 && t.N <= n-t.At }
 
 func checkIdentity(s *Sample, say say) {
 	if s.RolloutID == "" || s.GroupID == "" || s.TaskID == "" || s.TreeID == "" {

@@ -124,7 +124,7 @@ func equalScores(a, b *Sample) bool {
 // checkOwned checks that no turn has loss in two rows of its tree.
 func checkOwned(s *Sample, trained map[place]*Sample, say say) {
 	for i, t := range s.Info.Turns {
-		if t.At+t.N > len(s.LossMask) || t.At < 0 || !slices.Contains(s.LossMask[t.At:t.At+t.N], 1) {
+		if !t.liesWithin(len(s.LossMask)) || !slices.Contains(s.LossMask[t.At:t.At+t.N], 1) {
 			continue
 		}
 		at := place{t.Node, t.Turn}

@@ -47,6 +47,8 @@ func damages() []damage {
 		{"short advantages", a(func(s *Sample) { s.Advantages = s.Advantages[1:] }), ErrLength, "a-a", 0, NoTurn},
 		{"short weights", a(func(s *Sample) { s.Weights = s.Weights[:0] }), ErrLength, "a-a", 0, NoTurn},
 		{"turn out of bounds", a(func(s *Sample) { s.Info.Turns[1].N = 9 }), ErrLength, "a-a", 0, 1},
+		{"a turn of negative length", a(func(s *Sample) { s.Info.Turns[1].N = -1 }), ErrLength, "a-a", 0, 1},
+		{"a turn whose end overflows", a(func(s *Sample) { s.Info.Turns[1].At = math.MaxInt }), ErrLength, "a-a", 0, 1},
 		{"loss on the prompt", a(func(s *Sample) { s.LossMask[0] = 1 }), ErrMask, "a-a", 0, NoTurn},
 		{"mask of 2", a(func(s *Sample) { s.SampledMask[0] = 2 }), ErrMask, "a-a", 0, NoTurn},
 		{"loss on part of a turn", a(func(s *Sample) { s.LossMask[6] = 0 }), ErrMask, "a-a", 0, 0},
