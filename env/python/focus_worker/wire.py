@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
 ALIVE = '{"id": 0, "ok": {}}'
 UNWINDING = 1.0  # the seconds that interrupted tools get for their `finally`, before their objects are closed
-decode_at = json.JSONDecoder().raw_decode
 
 
 class Wire:
@@ -48,12 +47,10 @@ class Wire:
         self.unread += chunk
         if b"\n" not in chunk:
             return
-        lines, _, self.unread = self.unread.rpartition(b"\n")
-        text = lines.decode("utf-8", "surrogatepass")
-        end = -1
-        while end < len(text) and not Call.ending:
-            frame, end = decode_at(text, end + 1)  # it finds the end of the line anyway
-            self.handle(frame)
+        *lines, self.unread = self.unread.split(b"\n")
+        for line in lines:
+            if not Call.ending:
+                self.handle(json.loads(line.decode("utf-8", "surrogatepass")))
 
     def handle(self, frame: dict[str, Any]) -> None:
         if frame["op"] == "stop":
@@ -117,9 +114,9 @@ class Wire:
         if frame.get("timed"):
             STOPS[frame["id"]] = self.loop.create_future()
         try:
-            result = await OPERATIONS[frame["op"]](frame)
-            blocked = round(frame["blocked"], 2) if frame["blocked"] else 0
-            answer = f'{{"id": {frame["id"]}, "ok": {"{}" if result == {} else to_json(result)}, "blocked": {blocked}}}'
+            answer = to_json(
+                {"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
+            )
         except BaseException as error:  # noqa: BLE001 - also SystemExit, and Limit
             answer = to_json({"id": frame["id"], "err": describe(error)})
         if frame.get("starved"):
