@@ -78,7 +78,7 @@ def long_desk_row(rng: random.Random) -> Json:
 def chat_row(rng: random.Random) -> Json:
     box, room = rng.sample(range(100, 1000), 2)
     return {
-        "prompt": "I will tell you some facts. Reply only with OK, until I ask a question.",
+        "prompt": "I will tell you two facts, and then ask a question. Be brief.",
         "messages_to_come": [f"The key is in box {box}.", f"We meet in room {room}.", "In which box is the key?"],
         "box": str(box),
     }
