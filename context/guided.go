@@ -14,7 +14,7 @@ import (
 // bench/folds, so repeat those after a change.
 
 const (
-	guidedRequest = "Write the notes that will replace the results above. Copy every fact of every result exactly, and add nothing."
+	guidedRequest = "Write the notes that will replace the results above. Copy every name, address, id and number that the rest of the task needs."
 	guidedBegin   = "The results so far were:\n1."
 	guidedSystem  = "You write notes about a conversation."
 )

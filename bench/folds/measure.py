@@ -67,12 +67,31 @@ def desk_row(rng: random.Random) -> Json:
     }
 
 
-def long_desk_row(rng: random.Random) -> Json:
-    """The ticket is longer than the notes can be, and has its facts at any place."""
-    row = desk_row(rng)
+def buried(facts: str, rng: random.Random) -> str:
+    """Returns a text that is longer than the notes can be, and has the facts at any place."""
     sentences = list(CHATTER)
-    sentences.insert(rng.randint(0, len(sentences)), row["text"])
-    return row | {"text": " ".join(sentences)}
+    sentences.insert(rng.randint(0, len(sentences)), facts)
+    return " ".join(sentences)
+
+
+def long_desk_row(rng: random.Random) -> Json:
+    row = desk_row(rng)
+    return row | {"text": buried(row["text"], rng)}
+
+
+def offer_row(rng: random.Random) -> Json:
+    letter = rng.randint(100, 999)
+    product = f"P{rng.randint(100, 999)}"
+    city = rng.choice(["Porto", "Graz", "Leeds", "Turku", "Ghent", "Basel"])
+    return {
+        "prompt": "Read the letter. Then check its product. Then send the price to the sender's city. "
+        f"The letter is {letter}.",
+        "letter": letter,
+        "text": buried(f"What does the product {product} cost? We are in the city {city}.", rng),
+        "product": product,
+        "price": rng.randint(10, 99),
+        "city": city,
+    }
 
 
 def chat_row(rng: random.Random) -> Json:
@@ -87,6 +106,7 @@ def chat_row(rng: random.Random) -> Json:
 KINDS = {
     "desk": (desk_row, DESK),
     "long_desk": (long_desk_row, DESK),
+    "offer": (offer_row, HERE / "offer.py"),
     "shop": (shop_row, HERE / "shop.py"),
     "chat": (chat_row, HERE / "chat.py"),
 }
@@ -108,7 +128,7 @@ def write_job(args: argparse.Namespace) -> Path:
         job["reward"] = str(HERE / "reward.py")
     args.out.mkdir(parents=True, exist_ok=True)
     (args.out / "tasks.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
-    path = args.out / "job.yaml"
+    path: Path = args.out / "job.yaml"
     path.write_text(json.dumps(job))
     return path
 
@@ -125,7 +145,8 @@ def play(args: argparse.Namespace, job: Path, setting: str) -> Json:
     reuse = ["--reuse", plain] if plain.exists() else []
     command = [args.focus, "run", job, "--out", out, *reuse, *(f"--set={key}" for key in keys)]
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-    return json.loads(subprocess.check_output([args.focus, "inspect", out, "--json"]))
+    summary: Json = json.loads(subprocess.check_output([args.focus, "inspect", out, "--json"]))
+    return summary
 
 
 def wilson(solved: int, count: int) -> tuple[float, float]:

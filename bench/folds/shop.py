@@ -4,7 +4,7 @@ import json
 
 
 class Shop:
-    def reset(self, records: dict[str, dict], **row: object) -> None:
+    def reset(self, records: dict[str, dict[str, str]], **row: object) -> None:
         self.records = records
 
     def get_order(self, order_id: int) -> str:
