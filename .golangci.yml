@@ -151,9 +151,9 @@ linters:
       - ^policy/server/(bench_test|buffer_test|constant|constant_test|example_test|fake_test|generate_test)\.go$
       - ^policy/server/(main_test|probe_test|retry_test|stats)\.go$
       - ^policy/tinylm/(bench_test|bundled|config|doc|engine|engine_test|forward|golden_test|kernels)\.go$
-      - ^policy/tinylm/(kernels_amd64|kernels_amd64_test|kernels_arm64|kernels_noexp|kernels_notile)\.go$
-      - ^policy/tinylm/(kernels_test|kv|load_test|math|math_test|model|policy|policy_test|prefix|prefix_test)\.go$
-      - ^policy/tinylm/(reference_test|request|safetensors|sample|sample_test|worker)\.go$
+      - ^policy/tinylm/(kernels_amd64|kernels_arm64|kernels_noexp|kernels_notile|kernels_test|kv|load_test|math)\.go$
+      - ^policy/tinylm/(math_test|model|policy|policy_test|prefix|prefix_test|reference_test|request)\.go$
+      - ^policy/tinylm/(safetensors|sample|sample_test|worker)\.go$
       - ^policy/tokenizer/(added|bench_test|bpe|build|bytelevel|cachedecode|cachefile|class|config|cuts|decode)\.go$
       - ^policy/tokenizer/(decoding|dfa|doc|edits|encode_test|example_test|finders|golden_test|heap|jsonlist)\.go$
       - ^policy/tokenizer/(lists|load|load_test|match|merges|metaspace|nfc|normalize|pattern|pattern_class)\.go$

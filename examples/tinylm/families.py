@@ -61,7 +61,7 @@ def main() -> None:
                 torch.nn.init.normal_(weights, mean=float(weights.ndim == 1), std=0.2)
             net.bfloat16().save_pretrained(folder, max_shard_size="30KB" if name == "llama3" else "1GB")
         prompts = [rng.choices(range(70), k=n) for n in (1, 2, 3, 15, 16, 17, 32, 50, 100, 128)]
-        golden(folder, f"logits-{name}.json.gz", prompts)
+        golden(folder, f"logits-{name}.json.gz", prompts)  # type: ignore[no-untyped-call]
 
 
 if __name__ == "__main__":

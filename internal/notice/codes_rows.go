@@ -43,7 +43,7 @@ var (
 		"Raise the limit that the warning names, which is mostly `agent.max_tokens`.")
 	FoldBad = define("fold-bad",
 		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts.",
-		"Read a fold with `focus doctor JOB` or `focus inspect`, and change `context` as the warning says.")
+		"Read the notes of a rollout, which `focus inspect` and the rehearsal print, and change `context` as the warning says.")
 	FoldCut = define("fold-cut",
 		"A limit ended a rollout while its context was compacted.",
 		"Raise `context.max_reply_tokens`, or keep less after a fold.")

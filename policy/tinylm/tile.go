@@ -145,7 +145,10 @@ func addRounded(y *[lanes]float32, w panel, x []float32) {
 			d += float32(p[3] * u)
 		}
 		o := (*[4]float32)(y[l:])
-		o[0], o[1], o[2], o[3] = o[0]+a, o[1]+b, o[2]+c, o[3]+d
+		o[0] += a
+		o[1] += b
+		o[2] += c
+		o[3] += d
 	}
 }
 

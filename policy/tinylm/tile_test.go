@@ -72,7 +72,8 @@ func TestTileInGoFollowsItsDefinition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := form(rapid.IntRange(0, int(forms)-1).Draw(t, "form"))
 		n := rapid.IntRange(1, 140).Draw(t, "n")
-		y, w, x := floats(t, "y", f.width()), floats(t, "w", n*f.width()), floats(t, "x", n)
+		y := floats(t, "y", f.width())
+		w, x := floats(t, "w", n*f.width()), floats(t, "x", n)
 		m := pack(f, w, n)
 		want := slices.Clone(y)
 		for lane := range want {
@@ -123,7 +124,8 @@ func TestFusedTileRoundsOnce(t *testing.T) {
 
 func TestTileChecksBounds(t *testing.T) {
 	for f := range forms {
-		y, w, x := make([]float32, 2*f.width()), make(panel, 3), make([]float32, 6)
+		y := make([]float32, 2*f.width())
+		w, x := make(panel, 3), make([]float32, 6)
 		f.tile(y, f.width(), w, w, x, 3, 2)
 		require.Panics(t, func() { f.tile(y[1:], f.width(), w, w, x, 3, 2) })
 		require.Panics(t, func() { f.tile(y, f.width(), w, w, x[1:], 3, 2) })
@@ -133,7 +135,8 @@ func TestTileChecksBounds(t *testing.T) {
 func TestMatrix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := form(rapid.IntRange(0, int(forms)-1).Draw(t, "form"))
-		rows, n, tokens := rapid.IntRange(1, 70).Draw(t, "rows"), rapid.IntRange(1, 70).Draw(t, "n"), rapid.IntRange(1, 3).Draw(t, "tokens")
+		rows := rapid.IntRange(1, 70).Draw(t, "rows")
+		n, tokens := rapid.IntRange(1, 70).Draw(t, "n"), rapid.IntRange(1, 3).Draw(t, "tokens")
 		w, x := floats(t, "w", rows*n), floats(t, "x", tokens*stride(n))
 		m := pack(f, w, n)
 		back := make([]float32, n)

@@ -159,7 +159,7 @@ class PolicyTinylmEngine(TypedDict, total=False):
     the memory of the machine or container. A negative number turns the cache off."""
     chunk: int
     """The maximum number of prompt tokens that one worker computes in one step. With more, other replies wait
-    longer. Default 128."""
+    longer. It is at least 16. Default 128."""
     workers: int
     """The number of goroutines that compute. Default: one for each core."""
 
