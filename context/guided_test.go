@@ -76,7 +76,7 @@ func TestMaskingKeepsEditedGuidedNotes(t *testing.T) {
 }
 
 func TestAGuidedFoldAsksForALengthOnlyIfOneIsSet(t *testing.T) {
-	for target, want := range map[int]string{0: "add nothing.<|im_end|>", 70: "add nothing. Aim at 70 tokens"} {
+	for target, want := range map[int]string{0: "task needs.<|im_end|>", 70: "task needs. Aim at 70 tokens"} {
 		w := evenWalk(2, 10)
 		w.play(t, agent.Config{}, summarize(t, contexts.SummarizeConfig{Guided: true, Trigger: contexts.Turns{Every: 2}, SummaryTargetTokens: target}))
 		assert.Contains(t, w.foldPrompts[0], want)
