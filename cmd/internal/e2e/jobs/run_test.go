@@ -193,12 +193,12 @@ func TestBadInput(t *testing.T) {
 		{"output below a file", []string{"run", quickstart, "--out", rows + "/run"}, "choose another folder"},
 		{"bench of nothing", []string{"bench", "--turns", "-1"}, "--turns"},
 		{"missing task file", []string{"run", quickstart, "--set", "tasks={path: gone.jsonl}"}, "gone.jsonl"},
-		{"model folder without a model", []string{"run", quickstart, "--set", "policy={kind: tinylm, model: " + t.TempDir() + "}"}, "tokenizer.json"},
+		{"model folder without a model", []string{"run", quickstart, "--set", "policy={kind: tinylm, model: " + t.TempDir() + "}"}, "config.json"},
 		{"template that always refuses", []string{"run", quickstart, "--set", "policy={kind: tinylm, model: " + refusing + "}"}, "find the parser that fits the model: chat template: template line 1: no"},
 		{"no run to verify", []string{"verify", t.TempDir()}, "manifest.json"},
 		{"no rollout to inspect", []string{"inspect", finished, "zzz"}, "zzz"},
 		{"tokenizer of another run", []string{"inspect", finished, "nope", "--tokenizer", "."}, "nope"},
-		{"serve without a model", []string{"serve", "--model", t.TempDir(), "--addr", "127.0.0.1:0"}, "tokenizer.json"},
+		{"serve without a model", []string{"serve", "--model", t.TempDir(), "--addr", "127.0.0.1:0"}, "config.json"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := newDir(t)

@@ -208,7 +208,7 @@ class Branch:
         if plan.form == "delegate":
             return self.delegate(plans.request(self.trail) + plans.ORDER, train=plan.train)
         asked = self.gather(plan) if plan.form == "gather" else self.ask(plan)
-        return asked, tokens.answer(asked[-1].text) if asked else ""
+        return asked, tokens.answer(asked[-1].text) + tokens.cut_call(asked[-1].text) if asked else ""
 
     def next_question(self, request: str, *, train: bool) -> Turn | None:
         """Takes the next turn if it answers the request. Only a limit can prevent that."""

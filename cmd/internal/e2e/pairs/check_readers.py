@@ -82,6 +82,9 @@ def check_notes(found: Findings, run: Run, got: Json) -> None:
     if run.job.features["context"] not in ("summarize", "prefix_summary") or run.job.features["search"] == "beam":
         return
     calls = {turn.id for turn in run.turns if turn.fold and '{"value": 0}}' in turn.text and turn.ended}
+    # A guided fold does not run the tools of the workspace either.
+    guided = [turn for r in run.rollouts if "guided" in r.managers.get("summarize", {}) for turn in r.turns]
+    calls |= {turn.id for turn in guided if turn.fold and "</tool_call>" in turn.text and turn.ended}
     found.equal("call_in_fold", (got["failures_shown_to_policy"] or {}).get("call_in_fold", 0), len(calls))
 
 

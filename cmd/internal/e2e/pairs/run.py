@@ -82,7 +82,6 @@ EVENTS = [
     "questions with begin and stop",
     "recalled texts",
     "refusals of a tool in Python",
-    "replies in steps at their limit",
     "replies without seeds",
     "rewinds",
     "rewrites of an open reply",

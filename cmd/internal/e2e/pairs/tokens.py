@@ -85,6 +85,12 @@ def answer(reply: str) -> str:
     return without_calls(re.sub(r"(?s)<think>.*?(</think>|$)", "", reply.removesuffix(END)))
 
 
+def cut_call(reply: str) -> str:
+    """Returns a call at the end of a reply whose JSON a limit has cut. It stays in the text."""
+    _, tag, rest = reply.rpartition("<tool_call>")
+    return (tag + rest).rstrip() if tag and "}}" not in rest and "</tool_call>" not in rest else ""
+
+
 def reasoning(reply: str) -> str:
     return reply.partition("<think>")[2].partition("</think>")[0].strip()
 
