@@ -1,5 +1,5 @@
 #!/bin/sh
-# Trains a model: run.sh [FILE.py] [FLAG...]. FILE.py is train.py, smollm.py, distill.py, compare.py, compare_folds.py or mistakes/experiment.py, and the flags are for it.
+# Trains a model: run.sh [FILE.py] [FLAG...]. FILE.py is train.py, smollm.py, distill.py, arms/run.py, compare.py or mistakes/experiment.py, and the flags are for it.
 # Python packages are installed outside of the repository.
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
