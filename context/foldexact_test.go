@@ -55,7 +55,7 @@ func TestAFoldContinuesExactly(t *testing.T) {
 	require.Equal(t, rollout.StopAnswered, s.Reason())
 	require.Equal(t, []string{
 		"rendered", "continued", // the task's two prompts, the second one folded instead
-		"rendered", "rendered", "continued", "continued", // the fold, measured and sent; its last prompt asks for a repair
+		"rendered", "continued", "continued", // the fold; its last prompt asks for a repair
 		"rendered", "rendered", // the folded context, measured and sent
 	}, *pol.made)
 

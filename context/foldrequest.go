@@ -2,8 +2,11 @@ package contexts
 
 import (
 	"context"
+	"slices"
+
 	"focus/context/internal/summary"
 	"focus/internal/content"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -50,10 +53,12 @@ func (q *inquiry) retell(ctx context.Context, r *foldRequest) (rollout.State, er
 	text := summary.Join(r.record)
 	size := len(text)
 	for {
-		keep := r.shareThatFits(text)
+		first := r.render(text)
+		keep := r.shareThatFits(first)
 		shortest := size <= shortestRecord && len(r.pictures) == 0
 		if keep >= 1 || shortest {
-			end, err := q.ask(ctx, r.messages(r.pictures, text))
+			q.prompts = first
+			end, err := q.ask(ctx, first.messages)
 			if err != nil || shortest || !refusedAsTooLong(end) {
 				return end, err
 			}
@@ -74,13 +79,10 @@ func (q *inquiry) retell(ctx context.Context, r *foldRequest) (rollout.State, er
 
 // shareThatFits returns which share of a record fits the window. The replies get at most a quarter of what the
 // instructions leave free. A request that cannot be rendered counts as fitting: its fold reports why.
-func (r foldRequest) shareThatFits(record string) float64 {
+func (r foldRequest) shareThatFits(first rendered) float64 {
 	window := r.agent.Abilities().Window
-	if window <= 0 {
-		return 1
-	}
-	full, err := r.agent.Policy().Prepare(r.messages(r.pictures, record), r.tools)
-	if err != nil || full.Tokens.Len()+r.replies <= window {
+	full := first.prompt
+	if window <= 0 || first.err != nil || full.Tokens.Len()+r.replies <= window {
 		return 1
 	}
 	empty, err := r.agent.Policy().Prepare(r.messages(nil, ""), r.tools)
@@ -91,4 +93,33 @@ func (r foldRequest) shareThatFits(record string) float64 {
 	used := full.Tokens.Len() - empty.Tokens.Len()
 	// With 4,000 free tokens and replies of up to 2,000, the record keeps 3,000 and not only 2,000.
 	return float64(free-min(r.replies, free/4)) / float64(max(1, used))
+}
+
+// render returns the first request for a record.
+func (r foldRequest) render(record string) rendered {
+	first := rendered{messages: r.messages(r.pictures, record), tools: r.tools}
+	first.prompt, first.err = r.agent.Policy().Prepare(first.messages, first.tools)
+	return first
+}
+
+// rendered is [AppendOnly] with a first prompt that is rendered already. So the record, which is about as long as the
+// context, is tokenized only once.
+type rendered struct {
+	AppendOnly
+	messages []rollout.Message
+	tools    []rollout.ToolSchema
+	prompt   policy.Prompt
+	err      error
+}
+
+func (m rendered) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	if rs.Len() == 0 && m.err == nil && m.isOf(rs.Messages.From(0), tools) {
+		return m.prompt, nil
+	}
+	return m.AppendOnly.Prepare(rs, a, tools)
+}
+
+// isOf reports whether the prompt shows exactly these messages and tools. The agent that plays the fold can add its own.
+func (m rendered) isOf(messages []rollout.Message, tools []rollout.ToolSchema) bool {
+	return slices.EqualFunc(messages, m.messages, content.Same) && slices.EqualFunc(tools, m.tools, content.SameTool)
 }

@@ -19,7 +19,7 @@ type inquiry struct {
 	maxTokens int
 	// steps is how many replies may come before the notes are demanded. With 0, the first reply ends it, whatever it has.
 	steps int
-	// prompts is nil if the conversation is rendered as usual. inPlace says that it continues the training sequence of the task.
+	// prompts makes the prompts of the conversation. inPlace says that it continues the training sequence of the task.
 	prompts Manager
 	inPlace bool
 	ofMethod

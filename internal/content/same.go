@@ -17,3 +17,8 @@ func Same(a, b rollout.Message) bool {
 func SameCall(a, b rollout.ToolCall) bool {
 	return a.ID == b.ID && a.Name == b.Name && bytes.Equal(a.Arguments, b.Arguments)
 }
+
+// SameTool reports whether two descriptions of a tool are equal, byte for byte.
+func SameTool(a, b rollout.ToolSchema) bool {
+	return a.Name == b.Name && a.Description == b.Description && bytes.Equal(a.Parameters, b.Parameters)
+}

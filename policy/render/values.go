@@ -1,11 +1,11 @@
 package render
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"focus/internal/content"
 	"focus/policy/render/jinja"
 	"focus/rollout"
 )
@@ -152,7 +152,7 @@ func (t *Template) tools(schemas []rollout.ToolSchema) (jinja.Value, error) {
 	if len(schemas) == 0 || t.tooling == ToolsAsText || t.tooling == ToolsInPrompt {
 		return t.limits.noTools, nil
 	}
-	if last := t.lastTools.Load(); last != nil && slices.EqualFunc(last.schemas, schemas, sameSchema) {
+	if last := t.lastTools.Load(); last != nil && slices.EqualFunc(last.schemas, schemas, content.SameTool) {
 		return last.value, nil
 	}
 	value, err := declared(schemas)
@@ -170,10 +170,6 @@ func (t *Template) tools(schemas []rollout.ToolSchema) (jinja.Value, error) {
 type parsedTools struct {
 	schemas []rollout.ToolSchema
 	value   jinja.Value
-}
-
-func sameSchema(a, b rollout.ToolSchema) bool {
-	return a.Name == b.Name && a.Description == b.Description && bytes.Equal(a.Parameters, b.Parameters)
 }
 
 // declared returns the descriptions of tools as a template sees them.

@@ -1,10 +1,10 @@
 package gateway
 
 import (
-	"bytes"
 	"slices"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -64,7 +64,7 @@ type root struct {
 // request with other tools cannot continue the ids of an earlier one.
 func (s *Session) rootOf(tools []rollout.ToolSchema) *node {
 	for _, r := range s.roots {
-		if slices.EqualFunc(r.tools, tools, sameTool) {
+		if slices.EqualFunc(r.tools, tools, content.SameTool) {
 			return r.node
 		}
 	}
@@ -79,10 +79,6 @@ func (s *Session) rootOf(tools []rollout.ToolSchema) *node {
 	}
 	s.roots = append(s.roots, &root{node: start, tools: tools})
 	return start
-}
-
-func sameTool(a, b rollout.ToolSchema) bool {
-	return a.Name == b.Name && a.Description == b.Description && bytes.Equal(a.Parameters, b.Parameters)
 }
 
 // toolsRenderAlike reports whether two lists of tools give the same prompt.

@@ -7,6 +7,7 @@ import (
 
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -20,7 +21,7 @@ func (s *Session) newTurn(req *wire.Request, messages []wire.Message, known *nod
 	}
 	// Each request brings its own copy of the tools. The session keeps only one.
 	for _, r := range s.roots {
-		if slices.EqualFunc(r.tools, req.Tools, sameTool) {
+		if slices.EqualFunc(r.tools, req.Tools, content.SameTool) {
 			t.req.Tools = r.tools
 		}
 	}
