@@ -36,7 +36,7 @@ func (t *Template) Reasoning() (open, closing string, err error) {
 	isNamed := reasoningName.MatchString(open)
 	// A control token with another name is part of the message's header.
 	if open == "" || closes(open) || lastMark(plain) == open || !isNamed && strings.Contains(open, "|") {
-		open, closing = t.named()
+		open, closing = t.namedMarkers()
 		return open, closing, nil
 	}
 	if closing = t.counterpart(open); !isNamed || closing == "" {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -68,6 +69,8 @@ type Template struct {
 	local bool
 	// lastTools saves parsing the same schemas at every turn.
 	lastTools *atomic.Pointer[parsedTools]
+	// namedMarkers is the result of named. Each fold and each question asks for it again.
+	namedMarkers func() (open, closing string)
 	// givenStops and eos are those of the [Source].
 	givenStops []rollout.TokenID
 	eos        string
@@ -81,6 +84,7 @@ type Template struct {
 func NewTemplate(enc Vocabulary, trust Trust, src Source) (*Template, error) {
 	t := &Template{enc: enc, trust: trust, now: src.Now, added: enc.Added(), keys: reasoningKeys(src.Text), tooling: src.Tools, text: src.Text + src.ForTools}
 	t.lastTools = new(atomic.Pointer[parsedTools])
+	t.namedMarkers = sync.OnceValues(t.named)
 	var err error
 	if t.plain, err = jinja.Parse(src.Text); err != nil {
 		return nil, fmt.Errorf("chat template: %w", err)
