@@ -149,8 +149,9 @@ class Dialogue:
         loop = asyncio.get_running_loop()
         loop.set_task_factory(TaskFactory(loop.get_task_factory()))
         self.task = asyncio.Task(self.main(answer))
-        self.task.add_done_callback(self.pause)
-        await asyncio.sleep(0)  # most calls end in their first round, and then need no timer
+        await asyncio.sleep(0)  # most calls end in their first round, and then need no timer and no callback
+        if not self.task.done():
+            self.task.add_done_callback(self.pause)
         return await self.advance()
 
     async def main(self, awaitable: Awaitable[Frame]) -> tuple[Any, BaseException | None]:
