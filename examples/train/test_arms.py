@@ -108,6 +108,13 @@ class Script(InFolder):
         self.assertIn("out.jsonl is from another plan", refused.stderr)
         self.assertEqual(len(self.lines("out.jsonl")), 2)
 
+    def test_results_of_two_builds_get_a_warning(self):
+        self.run_script("out.jsonl", KILL_AT="1 9")
+        self.assertNotIn("several builds", self.run_script("out.jsonl", "--show").stderr)
+        resumed = self.run_script("out.jsonl", "--focus", sys.executable)
+        self.assertIn("3 of the plan's 3 seeds", resumed.stdout)
+        self.assertIn("out.jsonl has results of several builds of focus", resumed.stderr)
+
 
 class Plans(InFolder):
     def test_the_digest_follows_the_files_of_a_job_but_not_its_comments(self):

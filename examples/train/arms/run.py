@@ -9,6 +9,7 @@ import argparse
 import dataclasses
 import fcntl
 import functools
+import hashlib
 import json
 import multiprocessing
 import multiprocessing.connection
@@ -34,6 +35,8 @@ def main() -> None:
     lines = read_results(args.out)
     if is_of_other_plan(lines, plan):
         print(f"warning: the plan or one of its files has changed since {args.out} was written", file=sys.stderr)
+    if len({line["program"] for line in lines}) > 1:
+        print(f"warning: {args.out} has results of several builds of focus, whose costs can differ", file=sys.stderr)
     show(plan, lines, args.out.with_suffix(".svg"))
 
 
@@ -71,7 +74,8 @@ def play_missing(plan: Plan, out: pathlib.Path, focus: str, jobs: int) -> None:
             raise PlanError(f"{out} is from another plan, or a file of the plan has changed: name another --out")
         file.truncate(out.read_bytes().rfind(b"\n") + 1)  # a stop can leave half a line
         done = {(line["arm"], line["seed"]) for line in lines}
-        play = functools.partial(play_trial, plan, plan.digest(), os.path.abspath(program), out.resolve())
+        origin = {"plan": plan.digest(), "program": hashlib.sha256(pathlib.Path(program).read_bytes()).hexdigest()[:16]}
+        play = functools.partial(play_trial, plan, origin, os.path.abspath(program), out.resolve())
         # Seed after seed, so that all arms are equally far after a stop.
         missing = [(arm, seed) for seed in plan.seeds for arm in plan.arms if (arm, seed) not in done]
         in_processes({f"{arm}, seed {seed}": functools.partial(play, arm, seed) for arm, seed in missing}, jobs)
@@ -99,13 +103,13 @@ def in_processes(calls: dict[str, Callable[[], None]], jobs: int) -> None:
         raise PlanError(f"{'; '.join(failed)}. The same command goes on with the missing trials")
 
 
-def play_trial(plan: Plan, digest: str, program: str, out: pathlib.Path, arm: str, seed: int) -> None:
+def play_trial(plan: Plan, origin: dict[str, str], program: str, out: pathlib.Path, arm: str, seed: int) -> None:
     function, keys = plan.trial(arm)
     os.chdir(plan.path.parent)
     with tempfile.TemporaryDirectory() as folder:
         points = function(Trial(seed, plan.seeds.index(seed), pathlib.Path(folder), program), **keys)
     solved = points[-1].solved
-    line = {"plan": digest, "arm": arm, "seed": seed, "points": [dataclasses.asdict(point) for point in points]}
+    line = {**origin, "arm": arm, "seed": seed, "points": [dataclasses.asdict(point) for point in points]}
     with out.open("ab", buffering=0) as file:  # one write, because other trials append too
         file.write(json.dumps(line).encode() + b"\n")
         os.fsync(file.fileno())
@@ -121,7 +125,7 @@ def read_results(path: pathlib.Path) -> list[dict[str, Any]]:
     for number, text in enumerate(whole, 1):
         try:
             stored = json.loads(text)
-            line = {key: stored[key] for key in ("plan", "arm", "seed")}
+            line = {key: stored[key] for key in ("plan", "program", "arm", "seed")}
             line["points"] = [Point(**point) for point in stored["points"]]
         except (ValueError, KeyError, TypeError):
             raise PlanError(f"{path}:{number} is no result of a trial: name another --out") from None

@@ -115,7 +115,8 @@ class Sampler:
             # The engine is faster with many groups at once, so this asks for as many as are likely to fit.
             fitting = (tokens - self.tokens) * self.groups // max(self.tokens, 1)
             batch = self.job.batch(groups=max(fitting, 1))
-            if batch.metrics["rollouts_failed"]:
+            # A group in which all rollouts have failed is dropped, and is not among those of the batch.
+            if any(batch.metrics[name] for name in ("rollouts_failed", "dropped/failed", "dropped/outage")):
                 raise RuntimeError("rollouts have failed, so the arms are not comparable: try the job with `focus run`")
             self.tokens += int(batch.metrics["generated_tokens"])
             self.groups += int(batch.metrics["groups"])
