@@ -161,6 +161,18 @@ class Plans(InFolder):
         self.assertGreater(len(paths), 0)
         self.assertEqual(len(seeds), len(set(seeds)))
 
+    def test_each_page_shows_its_stored_results(self):
+        stored = list(ARMS.glob("*/*.jsonl"))
+        stored.remove(ARMS / "test_time/stories.jsonl")
+        self.assertTrue(stored)
+        for results in stored:
+            table = results.with_name("plan.yaml") if results.stem == "results" else results.with_suffix(".yaml")
+            copy = shutil.copy(results, self.dir)
+            shown = subprocess.check_output(
+                [sys.executable, ARMS / "run.py", table, "--show", "--out", copy], text=True
+            )
+            self.assertIn(shown, results.with_name("README.md").read_text(), results)
+
 
 class Trials(InFolder):
     def play(self, path, arm, seed=1, position=0, **changes):

@@ -72,7 +72,7 @@ func TestReadmeCommands(t *testing.T) {
 
 func TestReadmeQuotesTheJobWithFolds(t *testing.T) {
 	for _, text := range readmeBlocks(t, "yaml") {
-		assert.Contains(t, checkedIn(t, "examples/train/folds/job.yaml"), text)
+		assert.Contains(t, checkedIn(t, "examples/train/arms/notes/job.yaml"), text)
 	}
 }
 

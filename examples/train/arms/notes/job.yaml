@@ -4,13 +4,8 @@ name: notes
 tasks: {count: 100000}
 env: {kind: notes, min_hops: 1, max_hops: 1, split: train}
 policy: tinylm
-context:
-  kind: summarize
-  instruction: Notes.    # the model has never seen this request
-  trigger: {kind: turns, every: 2}
-  max_interactions: 1
-  max_reply_tokens: 12
-  max_folds: 1
+# The model has never seen this instruction.
+context: {kind: summarize, instruction: Notes., trigger: {kind: turns, every: 2}, max_interactions: 1, max_reply_tokens: 12, max_folds: 1}
 search: {kind: group, size: 4}
 agent: {max_steps: 4, max_tokens: 32, final_answer: false}
 # The untrained model writes bad notes, and one hop allows only few different questions.
