@@ -104,6 +104,39 @@ func TestTheEndClosesEachObjectWhoseResetHasBegun(t *testing.T) {
 	}
 }
 
+// The close of a rollout that was given up waits in the thread of its tool, which the end of the job cannot wake.
+func TestTheEndClosesAnObjectWhoseCloseWaitsBehindATool(t *testing.T) {
+	slowtest.Mark(t)
+	dir := t.TempDir()
+	require.NoError(t, syscall.Mkfifo(filepath.Join(dir, "waiting"), 0o600))
+	h := newHost(t, 1, time.Hour)
+	w := h.Env(EnvConfig{Path: file(t, "rented.py", fmt.Sprintf(rented, dir, "tool", "", "time.sleep")), Threads: 4}, 1)
+	w.Whole = true
+	require.NoError(t, w.Abilities().Probe(t.Context()))
+	start, err := w.Reset(t.Context(), boxTask(0))
+	require.NoError(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	played := make(chan error, 1)
+	go func() {
+		_, _, err := w.Step(ctx, start.Session, calls("work", "{}"))
+		played <- err
+	}()
+	_, err = os.ReadFile(filepath.Join(dir, "waiting"))
+	require.NoError(t, err)
+	stop()
+	require.Error(t, <-played)
+	require.NoError(t, start.Session.Close())
+	// The worker reads its frames in order, so it has begun the close when it answers this one.
+	_, err = w.Reset(t.Context(), boxTask(0))
+	require.NoError(t, err)
+
+	require.NoError(t, h.Close())
+	leases, err := filepath.Glob(filepath.Join(dir, "lease*"))
+	require.NoError(t, err)
+	require.Empty(t, leases)
+}
+
 // playUntilItWaits tries the class, opens two sessions, and calls the tool of the second.
 func playUntilItWaits(ctx context.Context, w *World) error {
 	if err := w.Abilities().Probe(ctx); err != nil {

@@ -210,8 +210,11 @@ class Call:
 
         own, context = self.randomness, contextvars.copy_context()
         lane = own.lane = own.lane or Lane()
+        is_over = False
 
         def run() -> Any:
+            if is_over and not self.releases:  # its time has run out before its turn
+                return None
             LOCAL.refuse = lambda why: fatal(f"{why}. Remove `threads`, and raise python.workers")
             own.put()
             try:
@@ -226,9 +229,12 @@ class Call:
         try:
             return await self.wait(outcome())
         except Limit:
+            is_over = True
             own.lane = None
             if self.scope:  # the thread may still be in that context, and only one can be
                 self.scope.context = self.scope.context.copy()
+            # The thread may never come back from a blocking call, and the `close` of its rollout can wait behind that.
+            lane.hand_over()
             lane.interrupt(Limit)
             raise
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import functools
 import queue
@@ -45,6 +46,17 @@ class Lane:
     def interrupt(self, error: type[BaseException]) -> None:
         """Raises an error in the thread as soon as it runs Python code again. The lane cannot be used afterwards."""
         ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self.thread.ident or 0), ctypes.py_object(error))
+
+    def hand_over(self) -> None:
+        """Moves the work that waits here to a new thread, which ends after it."""
+        waiting = []
+        with contextlib.suppress(queue.Empty):
+            while True:
+                waiting.append(self.work.get_nowait())
+        if waiting:
+            successor = Lane()
+            for run in waiting:
+                successor.work.put(run)
 
 
 def serve(work: queue.SimpleQueue[Callable[[], None] | None]) -> None:
