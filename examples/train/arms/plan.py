@@ -111,7 +111,7 @@ def _check_number(value: object, wanted: object, where: str) -> None:
 
 def _read_yaml(path: pathlib.Path) -> Any:
     try:
-        return yaml.safe_load(path.read_text())
+        return yaml.safe_load(path.read_bytes())
     except (OSError, yaml.YAMLError) as error:
         raise PlanError(f"{path}: {error}") from None
 
