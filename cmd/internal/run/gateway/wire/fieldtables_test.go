@@ -184,7 +184,7 @@ var update = flag.Bool("update", false, "write the table of fields in the docs")
 func docsTable() string {
 	effects := map[effect]string{
 		isFollowed: "followed", isCounted: "counted", isCountedUntilFull: "counted; refused if the prompt is too long",
-		isPicture: "followed if the model [takes pictures](#pictures); otherwise as in the next row",
+		isPicture: "followed if the model [takes images](#images); otherwise as in the next line",
 		isMedia:   "counted if it comes from a tool; otherwise refused",
 	}
 	// rows has the names of each row, by the field that holds them.
