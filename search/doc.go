@@ -65,6 +65,11 @@
 // so with independent rollouts, and a loss that does not divide by their lengths, the
 // expected gradient of a task keeps the direction of ∇p. Nothing corrects its length.
 //
-// With [Rewind.UntilSolved], every second round begins further back while no branch gets further: 1, 3, 7 and more
-// turns before the mistake.
+// # Repeated rewinds
+//
+// With [Rewind.UntilSolved], the next round begins before the latest mistake of the last one. While no branch gets
+// further, every second round begins further back: 1, 3, 7 and more turns before the mistake.
+//
+// A named turn can be wrong. If most mistakes of a round lie before the node at which it began, its branches were
+// lost from their start. The search then goes back to that one of these mistakes which is named most often.
 package search
