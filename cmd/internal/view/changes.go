@@ -56,7 +56,7 @@ func changesOfTurn(s *dataset.Sample, k int) (all []changedFile, more int) {
 			}
 		}
 		if len(all) == first {
-			all = append(all, changedFile{Path: path, Missing: "the run has none; older versions of focus did not record diffs"})
+			all = append(all, changedFile{Path: path, Missing: "the run did not record one"})
 		}
 		if i >= len(files.Written) {
 			all[len(all)-1].Kind = "deleted"

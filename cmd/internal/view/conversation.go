@@ -69,6 +69,8 @@ type step struct {
 	Number int
 	Row    int32
 	Fold   *foldStep
+	// Label is that of [labelOf].
+	Label string
 	// Rewrites are the folds after this turn. Only the first turn can have RewritesBefore.
 	Rewrites, RewritesBefore []dataset.RewriteInfo
 	// GoesOn says that the turn is a segment, and the next one continues its reply.
@@ -102,7 +104,7 @@ type step struct {
 	AnswerBelow bool
 	Verdicts    []verdict
 	Info        dataset.TurnInfo
-	// Advantage and Weight are nil if there is no credit.
+	// Advantage and Weight are nil if no estimator ran.
 	Advantage, Weight *float32
 	// Logprob is the mean of the reply.
 	Logprob *float64
@@ -300,7 +302,7 @@ func (m message) looksLike(other message) bool {
 // step describes turn k of a row, without what was said around it.
 func (c *talk) step(s *dataset.Sample, k, mark int) step {
 	t := s.Info.Turns[k]
-	st := step{Row: s.Row, Agent: s.Agent, Info: t, Verdicts: verdicts(t), Class: (steps - 1) / 2, GoesOn: s.ReplyGoesOn(k), unused: s.Unused() && t.Fold == nil}
+	st := step{Row: s.Row, Agent: s.Agent, Label: labelOf(s, k), Info: t, Verdicts: verdicts(t), Class: (steps - 1) / 2, GoesOn: s.ReplyGoesOn(k), unused: s.Unused() && t.Fold == nil}
 	if k == 0 && replyBegun(s, k) {
 		st.Resumes, st.ResumesFrom = true, c.decoded(s, 0, t.At)
 	}
@@ -332,7 +334,7 @@ func (c *talk) step(s *dataset.Sample, k, mark int) step {
 		st.Owner = c.owners[turnPlace{t.Node, t.Turn}]
 		st.Untrained = c.why(s.Info.Invalid)
 		if s.Valid && s.Weights != nil && s.Weights[t.At] == 0 {
-			st.Untrained = dataset.InvalidMasked
+			st.Untrained = whyUntrained(dataset.InvalidMasked)
 		}
 	}
 	return st

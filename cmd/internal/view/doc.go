@@ -24,7 +24,8 @@
 //
 // code.go shows tool calls and fenced blocks as code, changes.go the diffs of files, prompts.go what a task is
 // called, and heldout.go the evaluations of a training run. values.go says which values a tree has measured, and
-// valuesteps.go colours a rollout by them.
+// valuesteps.go colours a rollout by them. names.go turns stored ids and reasons into the words of a job, or into
+// plain ones.
 //
 // R is the beginning of the id of the run.
 //
@@ -33,11 +34,14 @@
 //   - Curves over time need a run of 10 seconds and 5 points. That of the reward also needs 100 rollouts, and
 //     each of its points is the mean of at least 20.
 //   - A training has curves for up to 24 metrics, and for the six sets of tasks that were evaluated most often.
+//     One line of charts stands above its table, so that the table begins on the first screen. A click opens the others.
 //   - A task is shown by the last user message before the first turn, without a beginning of 40 bytes or more that
 //     all prompts of its source share. A cell keeps the first and the last 200 bytes of its text.
 //   - A reply is shown as code if it has a fenced block or a code argument. No other Markdown is interpreted.
 //   - The rows of untrained folds stand first in their rollout, but each is shown where it was asked.
 //   - A node with a single continuation has no value, so the turns around it share one change. No change is
 //     shown between an estimate and a mean of rewards, because their scales can differ.
+//   - A box of a tree shows the beginning of its replies, of its first notes, and of the replies after them. If its
+//     turns have different advantages, it shows their range, as focus inspect --tree does.
 //   - Each tenth of a tree's range of rewards, which includes 0, is one shade, up to five.
 package view

@@ -2,6 +2,8 @@ package view
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"focus/dataset"
 )
@@ -12,9 +14,11 @@ type edge struct {
 	*dataset.NodeView
 	First *dataset.NodeView
 	// Text is the start of what the model wrote.
-	Text              string
-	Tokens, Turns     int
-	Advantage, Weight *float32
+	Text excerpts
+	// These count for all nodes of the edge.
+	Tokens, Turns, Folds int
+	// Advantage and Weight are empty if no estimator ran.
+	Advantage, Weight byTurn
 	// Worth is the value after the edge. It and Change are nil if nothing has measured them.
 	Worth  *nodeValue
 	Change *valueChange
@@ -22,8 +26,6 @@ type edge struct {
 	Reason string
 	// Untrained says why the rollout that ends here is not trained.
 	Untrained string
-	// HasNotes says that the model has written notes on the edge.
-	HasNotes bool
 	// Current marks the edge whose text is open, and OnPath also those that lead to it.
 	Current, OnPath bool
 
@@ -33,6 +35,21 @@ type edge struct {
 	// height counts the edges on the longest way down, without this one.
 	height int
 	ends   leafCounts
+}
+
+// byTurn has a number for each turn of an edge.
+type byTurn []float32
+
+// Fixed writes the range of the numbers with two decimals, and Short with three digits as focus inspect does.
+func (b byTurn) Fixed() string { return b.write(func(x any) string { return fixed(2, x) }) }
+func (b byTurn) Short() string { return b.write(short) }
+
+func (b byTurn) write(format func(any) string) string {
+	text, most := format(slices.Min(b)), format(slices.Max(b))
+	if text != most {
+		text += " to " + most
+	}
+	return strings.ReplaceAll(" "+text, " -", " −")[1:]
 }
 
 // leafCounts counts the leaves below some edges.
@@ -105,10 +122,9 @@ func (b edgeBuilder) edgeFrom(first *dataset.NodeView) *edge {
 		e.nodes = append(e.nodes, n.Node)
 		e.Tokens += int(n.Tokens)
 		e.Turns += int(n.Turns)
-		e.HasNotes = e.HasNotes || b.texts.hasNotes(n)
-		if len(n.Advantages) > 0 && len(n.Weights) > 0 {
-			e.Advantage, e.Weight = &n.Advantages[len(n.Advantages)-1], &n.Weights[len(n.Weights)-1]
-		}
+		e.Folds += n.Folds
+		e.Advantage = append(e.Advantage, n.Advantages...)
+		e.Weight = append(e.Weight, n.Weights...)
 	}
 	e.Text = b.texts.start(e.nodes)
 	e.Worth = b.values.at[e.Node]

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -10,8 +11,12 @@ import (
 	"focus/rollout"
 )
 
-// startBytes is the length of the start of a text.
-const startBytes = 200
+const (
+	// startBytes is the length of the start of a text.
+	startBytes = 200
+	// maxExcerpts is enough for the replies before a fold, its notes, and the replies after it.
+	maxExcerpts = 3
+)
 
 // edgeTexts finds what the model wrote on the edges of a tree.
 type edgeTexts struct {
@@ -39,39 +44,76 @@ func edgeTextsOf(tok Tokenizer, nodes []*dataset.NodeView, rows []*dataset.Sampl
 	return out
 }
 
-// start returns the beginning of the replies that lead to some nodes, on one line. It stops at a turn whose text
-// is not known.
-func (e edgeTexts) start(nodes []int32) string {
-	text := ""
-	for _, node := range nodes {
-		n := e.nodes[node]
-		for turn := 0; n != nil && turn < int(n.Turns) && len(text) <= startBytes; turn++ {
-			more, known := e.reply(n, turn)
-			if !known {
-				return shortened(text)
-			}
-			if e.isNotes(node, turn) {
-				text += "[notes] "
-			}
-			text += more
-		}
-	}
-	return shortened(text)
+// excerpt is the beginning of consecutive turns that have the same label, on one line.
+type excerpt struct {
+	// Label is that of [labelOf].
+	Label, Text string
+	// unknown says that the text of a turn is not known, so the texts of later turns are left out too.
+	unknown bool
 }
 
-// isNotes is false for a turn that no row has.
-func (e edgeTexts) isNotes(node int32, turn int) bool {
+// excerpts has the replies of an edge apart from its notes, so that long replies do not hide the first fold.
+type excerpts []excerpt
+
+// String returns the excerpts as one text.
+func (all excerpts) String() string {
+	var texts []string
+	for _, one := range all {
+		if one.Label != "" {
+			texts = append(texts, "["+one.Label+"] "+one.Text)
+		} else {
+			texts = append(texts, one.Text)
+		}
+	}
+	return strings.Join(texts, replyEnd)
+}
+
+// start returns the beginning of what the model wrote on the way to some nodes.
+func (e edgeTexts) start(nodes []int32) (out excerpts) {
+	more := false
+	for n, turn := range e.turnsOf(nodes) {
+		label := e.label(n.Node, turn)
+		if len(out) == 0 || out[len(out)-1].Label != label {
+			if more = len(out) == maxExcerpts; more {
+				break
+			}
+			out = append(out, excerpt{Label: label})
+		}
+		if last := &out[len(out)-1]; !last.unknown && len(last.Text) <= startBytes {
+			text, known := e.reply(n, turn)
+			last.Text, last.unknown = last.Text+text, !known
+		}
+	}
+	for i := range out {
+		out[i].Text = shortened(out[i].Text)
+	}
+	if more && !strings.HasSuffix(out[maxExcerpts-1].Text, "…") {
+		out[maxExcerpts-1].Text += " …"
+	}
+	return slices.DeleteFunc(out, func(one excerpt) bool { return one.Label == "" && one.Text == "" })
+}
+
+// turnsOf walks the turns of some nodes.
+func (e edgeTexts) turnsOf(nodes []int32) iter.Seq2[*dataset.NodeView, int] {
+	return func(yield func(*dataset.NodeView, int) bool) {
+		for _, node := range nodes {
+			n := e.nodes[node]
+			for turn := 0; n != nil && turn < int(n.Turns); turn++ {
+				if !yield(n, turn) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// label is empty for a turn that no row has.
+func (e edgeTexts) label(node int32, turn int) string {
 	at, inRow := e.turns[turnPlace{node, turn}]
-	return inRow && at.row.Info.Turns[at.k].Fold != nil
-}
-
-func (e edgeTexts) hasNotes(n *dataset.NodeView) bool {
-	for turn := range int(n.Turns) {
-		if e.isNotes(n.Node, turn) {
-			return true
-		}
+	if !inRow {
+		return ""
 	}
-	return false
+	return labelOf(at.row, at.k)
 }
 
 // replyEnd stands between two replies.

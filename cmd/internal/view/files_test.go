@@ -21,7 +21,7 @@ func TestPageShowsChangedFilesAndTheReportAsText(t *testing.T) {
 	})}})
 	_, list := get(t, s, "/01234567/?show=rollouts")
 	_, page := get(t, s, "/01234567/"+regexp.MustCompile(`rollout/[\w-]+`).FindString(list))
-	require.Regexp(t, `<code>/app/&lt;b&gt;</code> .*older versions.*<code>/app/old</code> <span class="tag">deleted<.*and 3 more files`, page)
+	require.Regexp(t, `<code>/app/&lt;b&gt;</code> .*did not record.*<code>/app/old</code> <span class="tag">deleted<.*and 3 more files`, page)
 	require.Contains(t, page, "1 &lt;passed&gt;")
 }
 

@@ -20,7 +20,7 @@ type foldStep struct {
 	Unchanged bool
 	// SubAgent says that the row is that of a sub-agent, and has no notes.
 	SubAgent bool
-	// From and To are the messages that were replaced.
+	// From and To are the half-open range of the messages that were replaced.
 	From, To int
 	Record   []piece
 	// Retold says that the record is the request for the notes, and not the messages themselves.
@@ -29,6 +29,32 @@ type foldStep struct {
 	Gone, Lost int
 	// Left is the number of KB at the start of the record that are not shown.
 	Left int
+}
+
+// Replaced counts the messages that the notes have replaced.
+func (f *foldStep) Replaced() int { return f.To - f.From }
+
+// The labels of the turns that are no replies to the task.
+const (
+	labelNotes    = "notes"
+	labelRejected = "rejected notes"
+	labelEarlier  = "before the notes"
+	labelSubAgent = "sub-agent"
+)
+
+// labelOf says what the model wrote in turn k of a row. It is empty for a reply to the task.
+func labelOf(s *dataset.Sample, k int) string {
+	switch f := s.Info.Turns[k].Fold; {
+	case f == nil:
+		return ""
+	case s.Info.Volatile != nil && s.Info.Volatile.SubAgent:
+		return labelSubAgent
+	case f.Issue != "" && !f.Accepted:
+		return labelRejected
+	case k+1 < len(s.Info.Turns) && s.Info.Turns[k+1].Fold != nil && !s.ReplyGoesOn(k):
+		return labelEarlier // such as a call of a tool while the model prepares its notes
+	}
+	return labelNotes
 }
 
 // piece is a part of a record: plain text, a fact that the notes do not have, or a picture.

@@ -19,27 +19,23 @@ import (
 
 // functions are those of the templates.
 var functions = template.FuncMap{
-	"text":     func(s any) string { return visible(fmt.Sprint(s)) },
-	"count":    count,
-	"short":    short,
-	"label":    label,
-	"value":    value,
-	"fixed":    fixed,
-	"percent":  percent,
-	"plural":   plural,
-	"took":     took,
-	"id8":      func(id any) string { s := fmt.Sprint(id); return s[:min(8, len(s))] },
-	"stop":     func(r rollout.StopReason) string { return r.Sentence() },
-	"sign":     sign,
-	"epoch":    epoch,
-	"versions": versions,
-	"treeOf":   treeOf,
-	"curves": func(p *runPage, list []curve) any {
-		return struct {
-			P    *runPage
-			List []curve
-		}{p, list}
-	},
+	"text":      func(s any) string { return visible(fmt.Sprint(s)) },
+	"count":     count,
+	"short":     short,
+	"label":     label,
+	"value":     value,
+	"fixed":     fixed,
+	"percent":   percent,
+	"plural":    plural,
+	"took":      took,
+	"id8":       func(id any) string { s := fmt.Sprint(id); return s[:min(8, len(s))] },
+	"stop":      func(r rollout.StopReason) string { return r.Sentence() },
+	"sign":      sign,
+	"epoch":     epoch,
+	"versions":  versions,
+	"treeOf":    treeOf,
+	"dropped":   whyDropped,
+	"curves":    func(p *runPage, list []curve) charts { return charts{P: p, List: list} },
 	"mark":      mark,
 	"taskQuery": taskQuery,
 	"quoted":    dataset.Quoted,

@@ -23,7 +23,7 @@ func TestGivenTurnsAreMarked(t *testing.T) {
 	}})
 	s := serve(t, Config{Runs: []string{dir}})
 	_, page := get(t, s, "/0123/rollout/"+string(id))
-	require.Equal(t, 1, strings.Count(page, ">given turn 1</span>"))
+	require.Equal(t, 1, strings.Count(page, ">replayed turn 1</span>"))
 	require.Contains(t, page, `id="t2"`, "the first sampled turn is the second of the rollout")
 	require.NotContains(t, page, `id="t1"`)
 }

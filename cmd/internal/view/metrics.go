@@ -47,7 +47,7 @@ func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help
 	counter, gauge := prometheus.CounterValue, prometheus.GaugeValue
 	send(gauge, "elapsed_seconds", "Time of the run, also before it was resumed.", p.Elapsed)
 	send(gauge, "rollouts_expected", "Rollouts of the whole job; 0 if that is not known.", float64(p.Rollouts))
-	send(gauge, "rollouts_in_flight", "Rollouts that are played now.", float64(p.InFlight))
+	send(gauge, "rollouts_in_flight", "Rollouts that are being generated now.", float64(p.InFlight))
 	send(counter, "rollouts_failed_total", "Rollouts that ended with a failure of the infrastructure.", float64(p.Failed))
 	send(counter, "rollouts_scored_total", "Rollouts with a reward.", float64(p.Scored))
 	send(counter, "rollouts_solved_total", "Rollouts with a reward above 0.", float64(p.Solved))
@@ -59,7 +59,7 @@ func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help
 	send(counter, "generated_tokens_total", "Sampled tokens.", float64(p.Tokens))
 	send(counter, "prompt_tokens_total", "Tokens of the prompts that were sent.", float64(p.PromptTokens))
 	send(counter, "tool_calls_total", "Tool calls that ran.", float64(p.ToolCalls))
-	send(counter, "retries_total", "Rollouts that were played again after a failure.", float64(p.Retries))
+	send(counter, "retries_total", "Rollouts that were generated again after a failure.", float64(p.Retries))
 	send(counter, "folds_total", "Rewrites of the context, with or without notes.", float64(p.Folds.Count))
 	send(counter, "folds_measured_total", "Folds whose tokens are known.", float64(p.Folds.Measured))
 	send(counter, "folds_cut_total", "Folds whose notes were truncated; see context.max_reply_tokens.", float64(p.Folds.Cut))

@@ -18,12 +18,12 @@ import (
 // pictureFile sends a picture of the run. The store refuses a name that is no hash, and bytes with another hash.
 func (s *Server) pictureFile(w http.ResponseWriter, a *asked, sha256 string) {
 	if a.Run == nil {
-		s.refuse(w, a.Request, http.StatusNotFound, errors.New("the run has no rows yet"))
+		s.refuse(w, a.Request, http.StatusNotFound, errors.New("the run has no rollouts yet"))
 		return
 	}
 	data, err := picture.NewStore(a.Run.Dir).Read(sha256)
 	if errors.Is(err, fs.ErrNotExist) {
-		s.refuse(w, a.Request, http.StatusNotFound, fmt.Errorf("the run has no picture %.80q", sha256))
+		s.refuse(w, a.Request, http.StatusNotFound, fmt.Errorf("the run has no image %.80q", sha256))
 		return
 	}
 	if err != nil {
@@ -32,7 +32,7 @@ func (s *Server) pictureFile(w http.ResponseWriter, a *asked, sha256 string) {
 	}
 	// focus stores no other kind of file, but a run can come from anybody, and an SVG can have scripts.
 	if !slices.Contains([]string{"PNG", "JPEG", "GIF", "WebP"}, picture.Format(data)) {
-		s.refuse(w, a.Request, http.StatusInternalServerError, fmt.Errorf("picture %s is not a PNG, JPEG, GIF or WebP file", sha256))
+		s.refuse(w, a.Request, http.StatusInternalServerError, fmt.Errorf("image %s is not a PNG, JPEG, GIF or WebP file", sha256))
 		return
 	}
 	w.Header().Set("Content-Type", picture.MediaType(data))

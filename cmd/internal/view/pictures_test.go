@@ -99,7 +99,7 @@ func TestOnlyPicturesAreServed(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "pictures", name), svg, 0o600))
 	}
 	for name, says := range map[string]string{
-		ofSVG: "is not a PNG", p.SHA256: "is damaged", missing: "has no picture", "../run.json": "has no picture", "..%2Frun.json": "has no picture",
+		ofSVG: "is not a PNG", p.SHA256: "is damaged", missing: "has no image", "../run.json": "has no image", "..%2Frun.json": "has no image",
 	} {
 		code, page := get(t, s, "/0123/picture/"+name)
 		require.NotEqual(t, http.StatusOK, code, name)

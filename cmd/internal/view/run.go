@@ -322,13 +322,10 @@ func (s *snapshot) Scripted() bool { return s.Policy.Kind == "scripted" }
 
 // WhyUntrained explains the reason that a row gives for not being trained.
 func (s *snapshot) WhyUntrained(invalid string) string {
-	switch {
-	case invalid != dataset.InvalidInexact:
-		return invalid
-	case s.Scripted():
+	if invalid == dataset.InvalidInexact && s.Scripted() {
 		return "scripted replies"
 	}
-	return "inexact (the token ids may differ from those that the model sampled)"
+	return whyUntrained(invalid)
 }
 
 // place is a rollout of a snapshot.

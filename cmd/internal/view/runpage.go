@@ -39,6 +39,8 @@ type runPage struct {
 	// HeldOut leads the page of a training run. MoreHeldOut counts the sets that are left out.
 	HeldOut     []heldOut
 	MoreHeldOut int
+	// Leading and Further divide HeldOut and ByStep.
+	Leading, Further charts
 	// Find is the query, and Wrong says what is wrong with it. Anchor is where the rollouts open.
 	Find, Wrong, Anchor string
 	Show                string
@@ -113,6 +115,7 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	p.ByStep, p.Curves = byStep(a.Training), curves(history)
 	p.MetricCurves, p.MoreMetricCurves = metricsByStep(a.Training, a.Last.Rewards)
 	p.HeldOut, p.MoreHeldOut = heldOutOf(a.Evaluations)
+	p.divideCharts()
 	p.Alarms = a.alarms(history, time.Now())
 	after := form.Get("after")
 	switch p.Show {
@@ -344,6 +347,32 @@ func (p *runPage) LiveSuccesses() tally.Successes {
 		return last.Successes
 	}
 	return tally.Successes{Above: p.Summary.SolvedAbove, Scored: p.Summary.Scored, Count: p.Summary.Successes}
+}
+
+// maxLeading is the most sets of held-out tasks that stand above the table of a training.
+const maxLeading = 2
+
+// IsTraining reports whether a trainer drives the run. Its page has one line of charts above the table, and shows
+// the others after a click.
+func (p *runPage) IsTraining() bool {
+	return p.Run.Driven || len(p.Run.Training.Steps) > 0 || len(p.HeldOut) > 0
+}
+
+// charts are some charts of a training.
+type charts struct {
+	P       *runPage
+	HeldOut []heldOut
+	List    []curve
+}
+
+// divideCharts chooses the line of charts above the table: the evaluations beside the reward, or else all of ByStep.
+func (p *runPage) divideCharts() {
+	sets, steps := min(maxLeading, len(p.HeldOut)), len(p.ByStep)
+	if sets > 0 {
+		steps = min(1, steps)
+	}
+	p.Leading = charts{p, p.HeldOut[:sets], p.ByStep[:steps]}
+	p.Further = charts{p, p.HeldOut[sets:], p.ByStep[steps:]}
 }
 
 // Failed counts the rollouts that the infrastructure ended.

@@ -21,7 +21,7 @@ type series struct{ name, metric, weight, withoutDropped string }
 func byStep(t rundir.Training) []curve {
 	return drawSteps(t, []series{
 		{"Reward by step", "reward/mean_with_dropped", "rollouts", "reward/mean"},
-		{"Prefix turns by step", "start/given_turns/mean", "groups", ""},
+		{"Replayed turns by step", "start/given_turns/mean", "groups", ""},
 		{"Length by step", "length/mean", "rollouts", ""},
 		{"Staleness by step", "staleness/mean", "groups", ""},
 	})

@@ -18,9 +18,23 @@ type treePage struct {
 	// Drawing begins with the root.
 	Drawing trunk
 	Leaves  leafCounts
+	Legend  legend
 	// Open is the edge whose text is shown, and Beside one of its siblings.
 	Open, Beside *edgeText
 	Pairs        []stepPair
+}
+
+// legend says which terms the drawing has. The page explains only these.
+type legend struct{ Estimates, Unmeasured, Apart, Folds bool }
+
+func legendOf(edges map[int32]*edge) (out legend) {
+	for _, e := range edges {
+		out.Estimates = out.Estimates || e.Worth != nil && e.Worth.source == fromModel
+		out.Unmeasured = out.Unmeasured || e.Node != 0 && e.Change == nil
+		out.Apart = out.Apart || e.First.Apart
+		out.Folds = out.Folds || e.Folds > 0
+	}
+	return out
 }
 
 // edgeText is the text of an edge.
@@ -69,7 +83,7 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 		}
 	}
 	if root := edges[0]; root != nil {
-		p.Leaves = root.ends
+		p.Leaves, p.Legend = root.ends, legendOf(edges)
 		p.Drawing = layOut(root, 0, treeLines/float64(root.ends.All))
 	}
 	s.render(w, "tree", p)
@@ -113,6 +127,8 @@ func (e *edge) wholeText(a *asked, rows []*dataset.Sample, texts edgeTexts) *edg
 	mine := slices.DeleteFunc(slices.Clone(rows), func(s *dataset.Sample) bool { return s.RolloutID != out.Through })
 	c := &talk{why: a.WhyUntrained, tok: a.tok, colour: colourAdvantage, most: largest(rows), owners: ownersOf(rows), differs: tokenPlace{-1, -1}}
 	c.source = "../text/" + string(out.Through) + "?of="
-	out.Steps = slices.DeleteFunc(c.steps(mine), func(st step) bool { return !slices.Contains(e.nodes, st.Info.Node) })
+	all := c.steps(mine)
+	c.folds(all, mine)
+	out.Steps = slices.DeleteFunc(all, func(st step) bool { return !slices.Contains(e.nodes, st.Info.Node) })
 	return out
 }

@@ -63,12 +63,12 @@ func TestFoldsInsideAReplyAreShownInTheirOrder(t *testing.T) {
 	_, page := get(t, s, "/0123/rollout/"+string(part.Rollouts[0].ID))
 	require.Equal(t, []string{
 		"1 user QUESTION a logprob 0 the reply goes on",
-		"2 Fold changed nothing user ASIDE x logprob 0 not trained: untrained",
+		"2 Fold changed nothing user ASIDE x logprob 0 not trained: training is off for this reply",
 		"3 b logprob 0 the reply goes on",
 		"4 Fold changed nothing prompt ? y logprob 0",
-		"5 1 message as before The same reply goes on in a new row. what the model sees Qab c logprob 0 the reply goes on",
-		"6 Fold user ASIDE z logprob 0 not trained: untrained Context dropped, from 4 to 2 tokens",
-		"7 1 message as before The same reply goes on in a new row. what the model sees Qc d logprob 0",
+		"5 1 message as before The same reply goes on in a new training sequence. what the model sees Qab c logprob 0 the reply goes on",
+		"6 Fold user ASIDE z logprob 0 not trained: training is off for this reply Context dropped, from 4 to 2 tokens",
+		"7 1 message as before The same reply goes on in a new training sequence. what the model sees Qc d logprob 0",
 	}, shownIn(strings.ReplaceAll(page, " k5", ""), `<section class="step.*?</section>`))
 	require.Contains(t, page, "1 fold (dashed)")
 
@@ -77,7 +77,7 @@ func TestFoldsInsideAReplyAreShownInTheirOrder(t *testing.T) {
 	var text strings.Builder
 	require.NoError(t, dataset.Inspection{}.WriteText(&text, rows))
 	for words, want := range map[string]int{
-		"the reply goes on": 3, "begins inside a reply": 2, "fold changed nothing": 2, "asked after [1, 2) of row 2": 1, "asked after [3, 4) of row 4": 1,
+		"the reply goes on": 3, "begins inside a reply": 2, "fold changed nothing": 2, "asked after [1, 2) of sequence 2": 1, "asked after [3, 4) of sequence 4": 1,
 	} {
 		require.Equal(t, want, strings.Count(text.String(), words), "%q in\n%s", words, &text)
 	}

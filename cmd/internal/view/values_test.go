@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/view/viewtest"
+	"focus/dataset"
+	"focus/rollout"
 )
 
 // shownIn returns the text of each match in a page, with the colours in brackets.
@@ -74,12 +76,13 @@ func TestATreeKeepsEstimatesApartFromRewards(t *testing.T) {
 	_, page := get(t, s, "/0123/tree/task-0?at=5")
 	require.Equal(t, []string{
 		"the prompt value 0.50 #0",
-		"[c10] A. B. &#43;0.50 reward 1.00 answered #1–2",
-		"[c0] C. −0.50 reward 0.00 answered #3",
+		"[c10] A. B. reward 1.00 (&#43;0.50) answered #1–2",
+		"[c0] C. reward 0.00 (−0.50) answered #3",
 		"D. estimate 8.00 #4",
-		"[c3] &lt;e&gt; −2.00 estimate 6.00 open #5",
+		"[c3] &lt;e&gt; estimate 6.00 (−2.00) open #5",
 		"F. open #6",
 	}, shownIn(page, `<div id="n\d.*?</div>`))
+	require.Contains(t, page, "An <b>estimate</b> comes from")
 	require.Contains(t, page, "the estimate of the value model")
 	require.Contains(t, page, `"reply text">&lt;e&gt;`)
 }
@@ -93,12 +96,71 @@ func TestAnEdgeShowsItsMessagesWithoutATokenizer(t *testing.T) {
 	require.Contains(t, page, "<span>I add 0 and 0. add(1, x) ¶ It is 0.</span>")
 }
 
-func TestTheTreeMarksNotes(t *testing.T) {
-	for fold, marks := range map[bool]int{false: 0, true: 1} {
-		s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1, Fold: fold})}})
-		whole(t, s, 0)
-		_, page := get(t, s, "/0123/tree/task-0")
-		require.Equal(t, marks, strings.Count(page, ">notes</b>"))
-		require.Equal(t, fold, strings.Contains(page, "¶ [notes] notes ¶ It is"))
+func TestTheTreeMarksFoldsAndNotes(t *testing.T) {
+	long := strings.Repeat("x", 2*startBytes)
+	for _, c := range []struct {
+		name  string
+		fold  bool
+		issue string
+		// box is the end of the box, and turn what the open edge says above the notes.
+		box, turn string
+	}{
+		{name: "no fold", box: "x… reward 0.00 advantage −0.50 answered #1"},
+		{
+			name: "notes after a long reply", fold: true,
+			box: "x… notes notes &lt;last&gt; reward 0.00 advantage −0.50 1 fold answered #1", turn: "Fold the notes replace 2 messages",
+		},
+		{
+			name: "rejected notes", fold: true, issue: "<empty>",
+			box: "x… rejected notes notes &lt;last&gt; reward", turn: "Fold rejected: &lt;empty&gt;",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := serve(t, Config{Runs: []string{made(t, viewtest.Run{
+				ID: "0123456789", Tasks: 1, Size: 1, Fold: c.fold, Arguments: `{"a": "` + long + `"}`,
+				Text: func(int, int) [4]string { return [4]string{"Q", "A", "B", "<last>"} },
+				Edit: func(_ int, tree *dataset.Tree) {
+					for turn := range tree.Nodes[1].State.Turns() {
+						if turn.Tag == rollout.TagFold && c.issue != "" {
+							turn.Accepted, turn.Issue, turn.Replaced = false, c.issue, rollout.Span{}
+						}
+					}
+				},
+			})}})
+			_, page := get(t, s, "/0123/tree/task-0?at=1")
+			require.Contains(t, shownIn(page, `<div id="n1.*?</div>`)[0], c.box)
+			require.Contains(t, strings.Join(shownIn(page, `<p class="foldhead.*?</p>`), ""), c.turn)
+			for _, mark := range []string{`"excerpt-of-fold"`, `"reply notes`, "A <b>fold</b> rewrites"} {
+				require.Equal(t, c.fold, strings.Contains(page, mark), mark)
+			}
+		})
 	}
+}
+
+func TestAnEdgeHasTheAdvantagesAndFoldsOfInspect(t *testing.T) {
+	dir := made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1, Edit: func(_ int, tree *dataset.Tree) {
+		// One of its two folds has no notes.
+		tree.Nodes[1].State = managedRollout(tree.Task)
+		tree.Nodes[1].Advantages = []float64{0, 0, 0.25, -1, 0, 0}
+	}})
+	run, err := dataset.Read(dir)
+	require.NoError(t, err)
+	tree, err := run.Tree("task-0")
+	require.NoError(t, err)
+	var inspected strings.Builder
+	require.NoError(t, dataset.Drawing{}.WriteText(&inspected, tree))
+	require.Regexp(t, `-1 to 0.25 .* 2 folds`, inspected.String())
+	_, page := get(t, serve(t, Config{Runs: []string{dir}}), "/0123/tree/task-0?at=1")
+	require.Contains(t, shownIn(page, `<div id="n1.*?</div>`)[0], "advantage −1.00 to 0.25 2 folds")
+	require.Contains(t, page, "advantage −1 to 0.25, weight 1<")
+}
+
+func TestOnlyTheLastTurnOfAFoldIsCalledNotes(t *testing.T) {
+	turns := []dataset.TurnInfo{{}, {Fold: &dataset.FoldInfo{}}, {Fold: &dataset.FoldInfo{Issue: "empty"}}, {Fold: &dataset.FoldInfo{Accepted: true}}}
+	s := &dataset.Sample{Info: dataset.Info{Turns: turns}}
+	for k, want := range []string{"", "before the notes", "rejected notes", "notes"} {
+		require.Equal(t, want, labelOf(s, k))
+	}
+	s.Info.Volatile = &dataset.VolatileInfo{SubAgent: true}
+	require.Equal(t, "sub-agent", labelOf(s, 3))
 }

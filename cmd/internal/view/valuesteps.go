@@ -21,7 +21,7 @@ type valueTable struct {
 type stretch struct {
 	// First and Last are numbers of steps.
 	First, Last int
-	Text        string
+	Text        excerpts
 	// Value is that after the last turn. It and Change are nil if nothing has measured them.
 	Value  *nodeValue
 	Change *valueChange

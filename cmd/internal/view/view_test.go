@@ -72,7 +72,7 @@ func TestPagesShowTheNumbersOfInspect(t *testing.T) {
 	code, page := get(t, s, "/01234567/")
 	require.Equal(t, http.StatusOK, code)
 	for _, want := range []string{
-		percent(sum.Positive, sum.Scored) + "</a>", "8 of 20", ">" + count(sum.SampledTokens) + "<", "of 5 tasks", ">" + count(sum.Folds) + "</a>",
+		percent(sum.Positive, sum.Scored) + "</a>", "8 of 20", ">" + count(sum.SampledTokens) + "<", "for 5 tasks", ">" + count(sum.Folds) + "</a>",
 	} {
 		require.Contains(t, page, want)
 	}

@@ -63,11 +63,11 @@ search: {kind: group, size: 1}
 context: [{kind: segments, tokens: 3}, {path: asks.py, name: drop}, asks.py]`}
 	_, err := j.Run(t.Context(), "run")
 	require.NoError(t, err)
-	want := []string{"replaced task"}
+	want := []string{"replaced messages task"}
 	for turn := range 5 {
-		want = append(want, fmt.Sprintf("replaced notes%d reply result%d", turn, turn+1))
+		want = append(want, fmt.Sprintf("replaced messages notes%d reply result%d", turn, turn+1))
 	}
-	want = append(want, "request QUESTION") // no row has the context that the last fold has replaced
+	want = append(want, "request for the notes QUESTION") // no row has the context that the last fold has replaced
 	run, err := dataset.Read("run")
 	require.NoError(t, err)
 	row := samplesIn(t, "run")[0]

@@ -116,9 +116,11 @@ const changed = async (all) => {
 	const text = await answer.text();
 	// What is read below must not move.
 	const below = fresh.nextElementSibling, top = below.getBoundingClientRect().top;
-	const scrolled = $("#workers")?.scrollTop;
+	const opened = $("#more")?.open;
+	const scrolled = ["#workers", "#alarms"].map((id) => [id, $(id)?.scrollTop]);
 	fresh.innerHTML = text;
-	$("#workers")?.scrollTo({ top: scrolled, behavior: "instant" });
+	if (opened) $("#more").open = true;
+	for (const [id, offset] of scrolled) $(id)?.scrollTo({ top: offset, behavior: "instant" });
 	if (top < innerHeight / 2) scrollBy({ top: below.getBoundingClientRect().top - top, behavior: "instant" });
 	if (more <= 0 || (loading && !now.ready)) return;
 	let news = $("#news");

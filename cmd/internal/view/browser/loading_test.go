@@ -42,7 +42,7 @@ func TestAFinishedRunLoadsByItself(t *testing.T) {
 			page = w.Body.String()
 		}
 	}
-	await("of 2 tasks")
+	await("for 2 tasks")
 	stuck.Close()
 	require.NoError(t, os.WriteFile(path, whole, 0o600))
 	await("Reading the index")

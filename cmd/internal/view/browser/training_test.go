@@ -42,8 +42,8 @@ func TestADipOfTheCurveLeadsToItsRollouts(t *testing.T) {
 		return eval[[]string](t, ctx, `[...document.querySelectorAll("`+selector+`")].map((e) => e.innerText.replace(/\s+/g, " ").trim())`)
 	}
 	require.Equal(t, "Reward by step last 0.75", texts("figcaption")[0])
-	require.Equal(t, []string{"1", "0.5", "0"}, texts(".curves:first-of-type figure:first-child .axis.y span"))
-	require.Equal(t, []string{"1", "3", "5"}, texts(".curves:first-of-type figure:first-child .axis.x span"))
+	require.Equal(t, []string{"1", "0.5", "0"}, texts("#fresh > .curves figure:first-child .axis.y span"))
+	require.Equal(t, []string{"1", "3", "5"}, texts("#fresh > .curves figure:first-child .axis.x span"))
 	require.ElementsMatch(t, []string{"1", "2", "rolled back 3", "3", "4", "5", "dropped: stale 3", "none"}, texts(".step-of"))
 	require.NotRegexp(t, `137506062340|\d–-?\d`, texts("main")[0])
 	require.True(t, eval[bool](t, ctx, `document.documentElement.scrollWidth <= innerWidth`), "the labels fit the page")
@@ -63,4 +63,33 @@ func TestADipOfTheCurveLeadsToItsRollouts(t *testing.T) {
 	require.Equal(t, []string{"task-2", "task-2"}, texts(".rollouts .task small"))
 	click(t, ctx, "a.open")
 	until(t, ctx, `location.pathname.includes("rollout/") && document.querySelector(".facts")?.innerText.includes("rolled back")`)
+}
+
+func TestTheRolloutsOfATrainingAreOnItsFirstScreen(t *testing.T) {
+	dir := made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 8, Size: 4, Refuse: func(int, int) bool { return true }})
+	for step := range 3 {
+		metrics := map[string]float64{"reward/mean_with_dropped": 1, "length/mean": 1, "staleness/mean": 1}
+		for i := range 12 {
+			metrics[fmt.Sprint("env/metric", i)] = 1
+		}
+		version := rollout.PolicyVersion(fmt.Sprint(step))
+		require.NoError(t, rundir.Step{Updates: step, Version: version, Metrics: metrics}.AppendTo(dir, 0))
+		for _, set := range []string{"a", "b", "c", "d", "e"} {
+			tasks := "100 tasks of test.jsonl, rollouts of each: 4, seed: 1000001"
+			require.NoError(t, rundir.Evaluation{Updates: step, Version: version, Set: set, Tasks: tasks, Own: true, Success: new(0.5)}.AppendTo(dir, 0))
+		}
+	}
+	base, ctx := serve(t, dir), browser(t)
+	do(t, ctx, chromedp.EmulateViewport(1280, 800), chromedp.Navigate(base+"aaaa/"))
+	require.Len(t, shown(t, ctx, "figure, .bars"), 2+1, "two evaluations and the reward")
+	require.Len(t, shown(t, ctx, ".alarms li"), 1)
+	require.Less(t, eval[float64](t, ctx, `document.querySelector(".tasks tbody tr:nth-child(3) .marks").getBoundingClientRect().bottom`), 800.0)
+
+	t.Log("a click shows the other charts, and new numbers do not hide them")
+	click(t, ctx, "#more > summary")
+	require.NoError(t, viewtest.Measure(dir, rundir.Progress{Elapsed: 777}))
+	until(t, ctx, `document.querySelector("#fresh").textContent.includes("12 min 57 s")`)
+	require.Len(t, shown(t, ctx, "figure.held-out"), 5)
+	require.GreaterOrEqual(t, len(shown(t, ctx, "figure:not(.held-out)")), 3+12)
+	require.Len(t, shown(t, ctx, ".bars"), 1)
 }

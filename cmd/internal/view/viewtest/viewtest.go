@@ -1,4 +1,4 @@
-// Package viewtest writes runs for the tests of package view. It plays nothing: it makes up the turns, so
+// Package viewtest writes runs for the tests of package view. It samples nothing: it makes up the turns, so
 // that a run of 100,000 rollouts takes seconds.
 package viewtest
 
@@ -39,6 +39,8 @@ func (Letters) Special(id rollout.TokenID) bool { return id == Special }
 type Run struct {
 	ID   string
 	Name string
+	// Strategy and Estimator are the stored ids.
+	Strategy, Estimator string
 	// Tasks is the number of tasks, and Size that of the rollouts of each.
 	Tasks, Size int
 	// Text returns the question of a task, the first reply, the answer of the tool and the last reply.
@@ -96,7 +98,8 @@ func (r Run) Write(dir string) error {
 	if r.Reward == nil {
 		r.Reward = func(task, member int) float64 { return float64(min(task, 1) * (1 - member%2)) }
 	}
-	w, err := dataset.Create(dataset.Config{Dir: dir, ShardBytes: r.ShardBytes, Metadata: dataset.Metadata{RunID: rollout.RunID(r.ID), Model: "made", TokenizerSHA256: Hash}})
+	about := dataset.Metadata{RunID: rollout.RunID(r.ID), Model: "made", TokenizerSHA256: Hash, Strategy: r.Strategy, Estimator: r.Estimator}
+	w, err := dataset.Create(dataset.Config{Dir: dir, ShardBytes: r.ShardBytes, Metadata: about})
 	if err != nil {
 		return err
 	}
