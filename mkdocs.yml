@@ -9,33 +9,37 @@ exclude_docs: |
   *.py
 
 # Each entry is a pattern, and a page stands where it first matches. So a new page needs no entry.
-# pages.py adds the README as index.md, the changelog, and the READMEs of the examples and benchmarks.
+# pages.py adds the README as index.md, the changelog, the notebook, and the READMEs of the examples and benchmarks.
 nav:
   - Home: index.md
-  - Tutorial: tutorial.md
-  - Guides:
+  - Start here:
+      - concepts.md
+      - tutorial.md
       - guides/tasks.md
       - guides/rewards.md
       - guides/environments.md
-      - guides/models.md
-      - guides/inference.md
-      - guides/search.md
       - guides/context.md
+      - guides/search.md
+      - guides/inference.md
+      - guides/trainers.md
+      - guides/results.md
+  - More guides:
+      - guides/python.md
+      - guides/training.md
+      - guides/models.md
+      - guides/gpu.md
+      - guides/migration.md
       - guides/sandbox.md
       - guides/downloads.md
       - guides/programs.md
-      - guides/python.md
-      - guides/training.md
-      - guides/gpu.md
-      - guides/trainers.md
-      - guides/migration.md
       - guides/distillation.md
       - guides/pictures.md
-      - guides/results.md
       - guides/operation.md
       - guides/troubleshooting.md
       - guides/*
   - Examples:
+      - examples/methods/README.md
+      - A notebook: examples/notebook.ipynb.md
       - examples/gpu/README.md
       - examples/gpu/*
       - examples/*
@@ -45,6 +49,7 @@ nav:
       - reference/python.md
       - reference/go.md
       - reference/commands.md
+      - reference/warnings.md
       - reference/glossary.md
       - reference/limits.md
       - reference/formats.md
