@@ -1,32 +1,46 @@
-"""Runs the README's script for TRL with each of its two imports, and draws the rewards.
+"""Trains for short replies with TRL's GRPOTrainer and with FocusTrainer, and draws the rewards.
 
 Run it after `focus new quickstart`.
 """
 
 import argparse
-import json
 import pathlib
-import re
-import runpy
 import statistics
 import tempfile
+from typing import Any
 
+from datasets import Dataset
+from focus_rollouts.plugins.trl import FocusTrainer
 from matplotlib import rcParams
 from matplotlib.figure import Figure
+from trl import GRPOConfig, GRPOTrainer
 
-README = pathlib.Path(__file__).resolve().parents[2] / "README.md"
+STEPS = 20
 
 
-def rewards(script: str, seed: int) -> list[float]:
+def short(completion_ids: list[list[int]], **_: Any) -> list[float]:
+    return [-len(ids) / 32 for ids in completion_ids]
+
+
+def rewards(trainer_class: Any, seed: int) -> list[float]:
     """Returns the reward of each step, as the trainer has logged it."""
+    tasks = Dataset.from_list([{"prompt": [{"role": "user", "content": f"{n}+7"}]} for n in range(20)])
     with tempfile.TemporaryDirectory() as out:
-        file = pathlib.Path(out, "train.py")
-        file.write_text(script.replace('GRPOConfig("out",', f"GRPOConfig({out!r}, seed={seed}, disable_tqdm=True,"))
-        runpy.run_path(str(file))
-        (state,) = pathlib.Path(out).glob("checkpoint-*/trainer_state.json")
-        logged = json.loads(state.read_text())
-    by_step = {line["step"]: line["reward"] for line in logged["log_history"] if "reward" in line}
-    return [by_step[step] for step in range(1, logged["max_steps"] + 1)]
+        args = GRPOConfig(
+            out,
+            seed=seed,
+            disable_tqdm=True,
+            use_cpu=True,
+            bf16=False,
+            max_steps=STEPS,
+            logging_steps=1,
+            learning_rate=3e-4,
+            max_completion_length=32,
+        )
+        trainer = trainer_class("quickstart/tinylm", reward_funcs=short, args=args, train_dataset=tasks)
+        trainer.train()
+    by_step = {line["step"]: line["reward"] for line in trainer.state.log_history if "reward" in line}
+    return [by_step[step] for step in range(1, STEPS + 1)]
 
 
 def draw(curves: dict[str, list[list[float]]], path: pathlib.Path) -> None:
@@ -50,10 +64,10 @@ def main() -> None:
     parser.add_argument("chart", type=pathlib.Path)
     parser.add_argument("--seeds", type=int, default=4)
     args = parser.parse_args()
-    (script,) = re.findall(r"as `train.py`:\n\n```python\n(.*?)```", README.read_text(), re.DOTALL)
-    (new_import,) = re.findall(r".*# was: ", script)
-    scripts = {"GRPOTrainer": script.replace(new_import, ""), "FocusTrainer": script}
-    curves = {name: [rewards(text, seed) for seed in range(args.seeds)] for name, text in scripts.items()}
+    curves = {
+        trainer.__name__: [rewards(trainer, seed) for seed in range(args.seeds)]
+        for trainer in (GRPOTrainer, FocusTrainer)
+    }
     draw(curves, args.chart)
 
 

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Makes all pictures but performance.png: runs the tutorial's training and some examples, and photographs
-# their pages. It needs Chromium, a sandbox, and a `python` with examples/train/requirements.txt.
-# FOCUS names a program that is already built.
+# Makes the images of the manual, except performance.png: runs an example, and takes a screenshot of the viewer.
+#
+#   make.sh               all images
+#   make.sh fold search   only these; the others are rollout, tree, training and trl
+#
+# It needs Chromium, and a `python` with examples/train/requirements.txt. training and trl take a minute or more,
+# and rollout needs a sandbox. FOCUS names a program that is already built.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 trap 'kill "${server:-}" 2>/dev/null || true; rm -rf "$work"' EXIT
-browser=$(command -v chromium-headless-shell || command -v chromium)
-if [ -n "${FOCUS:-}" ]; then ln -s "$FOCUS" "$work/focus"; else go -C "$root" build -o "$work/focus" ./cmd/focus; fi
-export FOCUS=$work/focus PATH=$work:$PATH PYTHONPATH=$root/dataset/python
-cd "$work"
 
 show() { # show RUN starts the viewer, and sets page to the address of the run
 	kill "${server:-}" 2>/dev/null || true
@@ -21,36 +21,65 @@ show() { # show RUN starts the viewer, and sets page to the address of the run
 	while [[ $(curl -sf "$page") == *"Reading the index"* ]]; do sleep 0.1; done
 }
 
-picture() { # picture NAME WIDTH,HEIGHT PATH
+screenshot() { # screenshot NAME WIDTH,HEIGHT PATH
 	timeout 120 "$browser" --no-sandbox --hide-scrollbars --window-size="$2" --screenshot="$root/docs/pictures/$1.png" "$page$3" 2>/dev/null
 }
 
-save() { # save FILE PAGE writes the block that the page gives this name
-	awk -v start="as \`$1\`:" 'index($0, start) { found = 1 } found && /^```/ { if (inside) exit; inside = 1; next } inside' "$root/$2" >"$1"
+crop() { # crop NAME TOP BOTTOM
+	python -c 'import sys; from PIL import Image
+image = Image.open(sys.argv[1])
+image.crop((0, int(sys.argv[2]), image.width, int(sys.argv[3]))).save(sys.argv[1], optimize=True)' "$root/docs/pictures/$1.png" "$2" "$3"
 }
 
-for file in make_tasks.py score.py target.yaml train.py; do save $file docs/tutorial.md; done
-# The tutorial evaluates before and after the training. The picture also has every third step.
-sed -i 's/^\( *\)job.update_weights(.*/&\n\1if step % 3 == 0: job.evaluate("test.jsonl")/' train.py
-focus new quickstart
-python make_tasks.py
-python train.py
-show runs/train
-picture training 1000,572 ""
+python_of() { # python_of PAGE N prints the first N blocks of Python
+	awk -v n="$2" '/^```/ { inside = $0 == "```python" && ++seen <= n; next } inside' "$root/$1"
+}
 
-focus new code
-focus run code/job.yaml --quiet
-show runs/code
-picture rollout 1100,800 "rollout/$(focus inspect runs/code --reward 0 --task vowels | awk '/ task vowels,/ && !found++ { print $1 }')"
+run_readme() { [ -d runs/tree ] || { python_of README.md 3 >readme.py && python readme.py; }; }
 
-focus run "$root/examples/search/tree-grpo.yaml" --out tree-grpo --quiet
-show tree-grpo
-picture tree 1280,940 "tree/calculator-1-2?at=16&x=1"
+make_fold() {
+	run_readme
+	show runs/fold
+	screenshot fold 1200,1900 "rollout/$(focus inspect runs/fold --reward 0 | awk '/ task owl,/ { print $1 }' | sort | head -1)"
+	crop fold 944 1676 # the fold alone; Chromium draws nothing if it scrolls to an anchor
+}
 
-save retry.py README.md
-focus run quickstart/job.yaml --out runs/tree --set search=retry.py --set tasks.count=10 --quiet
-show runs/tree
-picture search 1000,660 tree/calculator-1-9
+make_search() {
+	run_readme
+	show runs/tree
+	screenshot search 1000,570 tree/owl
+}
 
-python "$root/docs/pictures/both_trainers.py" "$root/docs/pictures/trl.svg"
-ls -l "$root"/docs/pictures/*.png
+make_rollout() {
+	focus new code
+	focus run code/job.yaml --quiet
+	show runs/code
+	screenshot rollout 1100,800 "rollout/$(focus inspect runs/code --reward 0 --task vowels | awk '/ task vowels,/ && !found++ { print $1 }')"
+}
+
+make_tree() {
+	focus run "$root/examples/search/tree-grpo.yaml" --out tree-grpo --quiet
+	show tree-grpo
+	screenshot tree 1280,940 "tree/calculator-1-2?at=16&x=1"
+}
+
+make_training() {
+	# The tutorial evaluates before and after the training. The image also has every third step.
+	python_of docs/tutorial.md 3 | sed 's/^\( *\)job.update_weights(.*/&\n\1if step % 3 == 0: job.evaluate(test_tasks)/' >train.py
+	python train.py
+	show runs/train-game
+	screenshot training 1000,572 ""
+}
+
+make_trl() { python "$root/docs/pictures/both_trainers.py" "$root/docs/pictures/trl.svg"; }
+
+[ $# != 0 ] || set -- fold search rollout tree training trl
+for name; do
+	declare -F "make_$name" >/dev/null || { echo "there is no image $name" >&2; exit 2; }
+done
+browser=$(command -v chromium-headless-shell || command -v chromium)
+if [ -n "${FOCUS:-}" ]; then ln -s "$FOCUS" "$work/focus"; else go -C "$root" build -o "$work/focus" ./cmd/focus; fi
+export FOCUS=$work/focus PATH=$work:$PATH PYTHONPATH=$root/dataset/python
+cd "$work"
+focus new quickstart >/dev/null
+for name; do "make_$name"; done

@@ -38,23 +38,22 @@ func readmeBlocks(t *testing.T, language string) (blocks []string) {
 }
 
 // Commands that download something run in a stage of CI. The others run here, and must print what the
-// README shows.
+// README's comments quote. The stages pip and trl run its Python, with cmd/internal/e2e/trl/readme.py.
 func TestReadmeCommands(t *testing.T) {
 	slowtest.Mark(t)
-	slowtest.NeedPython(t)
 	commands := readmeBlocks(t, "sh")
-	shown := readmeBlocks(t, "text")
-	search := readmeBlocks(t, "python")[0]
 	stages := checkedIn(t, ".ci/stages/*")
 	examples, err := filepath.Abs(repository + "/examples")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink(examples, "examples"))
-	require.NoError(t, os.WriteFile("retry.py", []byte(search), 0o600))
 
-	var printed string
+	var quoted string // it also holds for later runs, which the README calls the same job
 	for line := range strings.Lines(strings.Join(commands, "")) {
-		line, _, _ = strings.Cut(line, "#")
+		line, comment, _ := strings.Cut(line, "#")
+		if _, text, found := strings.Cut(comment, "prints "); found {
+			quoted = strings.Trim(text, "\"\n")
+		}
 		line = strings.TrimSpace(line)
 		if line == "go test ./..." || !strings.HasPrefix(line, "focus ") && strings.Contains(stages, " readme '"+line+"'") {
 			continue
@@ -63,17 +62,9 @@ func TestReadmeCommands(t *testing.T) {
 		require.True(t, ours, "nothing runs %q: call it with readme in a stage of CI", line)
 		code, out, errs := focus(t, strings.Fields(args)...)
 		require.Equal(t, ExitDone, code, "%s: %s", line, errs)
-		printed += out
+		assert.Contains(t, out, quoted, line)
 	}
-	for part := range strings.SplitSeq(strings.Join(shown, "…\n"), "…\n") {
-		assert.Contains(t, printed, part)
-	}
-}
-
-func TestReadmeQuotesTheJobWithFolds(t *testing.T) {
-	for _, text := range readmeBlocks(t, "yaml") {
-		assert.Contains(t, checkedIn(t, "examples/train/arms/notes/job.yaml"), text)
-	}
+	require.NotEmpty(t, quoted, "the README shows no output")
 }
 
 func TestManualNamesEveryCommand(t *testing.T) {
