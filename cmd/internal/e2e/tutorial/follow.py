@@ -1,9 +1,11 @@
 """Follows a page of the manual in the working directory, as its reader would: follow.py PAGE
 
 - A block after the words "as `NAME`:" is saved as that file.
+- A block after the words "Add this to `NAME`:" is appended to that script. It runs at once like a cell of a notebook,
+  so the script's earlier parts do not run again.
 - Each command of an `sh` block is run. It must succeed, or end as its comment `# exit code N` says.
 - A command with the comment `# keeps running` is a server, and runs until the page ends.
-- A `text` block must be in what the last `sh` block printed. `…` stands for any text.
+- A `text` block must be in what the last `sh` block or cell printed. `…` stands for any text.
 - Other blocks are not run. `bash` and `console` are for commands and output that need a GPU, a cluster or the internet.
 
 Only the ports differ from the page: they are free ones.
@@ -11,6 +13,7 @@ Only the ports differ from the page: they are free ones.
 
 import argparse
 import contextlib
+import io
 import pathlib
 import random
 import re
@@ -19,8 +22,11 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from typing import Any
 
-BLOCK = re.compile(r"(?:as `([^`]+)`:\n\n)?^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+BLOCK = re.compile(
+    r"(?:as `([^`]+)`:\n\n|[Aa]dd this to `([^`]+)`:\n\n)?^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE
+)
 ADDRESS = re.compile(r"127\.0\.0\.1:(\d+)")
 EXIT_CODE = re.compile(r"# exit code (\d+)")
 SERVERS = ("focus serve", "focus view")
@@ -55,6 +61,20 @@ def run(command: str) -> str:
     return done.stdout
 
 
+def run_cell(script: pathlib.Path, cell: str, variables: dict[str, Any]) -> str:
+    before = script.read_text() if script.exists() else ""
+    script.write_text(f"{before}{cell}\n")
+    code = compile("\n" * before.count("\n") + cell, script, "exec")  # a traceback then has the lines of the script
+    output = io.StringIO()
+    try:
+        with contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
+            exec(code, variables)  # noqa: S102 - the code is that of our own manual
+    except BaseException:
+        print(output.getvalue(), file=sys.stderr)
+        raise
+    return output.getvalue()
+
+
 def serve(command: str, stack: contextlib.ExitStack) -> None:
     """Starts a server, and waits until it listens. The stack ends it."""
     address = ADDRESS.search(command)
@@ -83,12 +103,18 @@ def compare(shown: str, printed: str) -> None:
 
 def follow(page: str) -> str:
     """Returns what the commands printed."""
-    printed: list[str] = []  # one text for each `sh` block
+    printed: list[str] = []  # one text for each `sh` block and each cell
+    variables: dict[str, dict[str, Any]] = {}  # by script
     with contextlib.ExitStack() as stack:
-        for name, language, text in BLOCK.findall(with_free_ports(page)):
+        for name, script, language, text in BLOCK.findall(with_free_ports(page)):
             if name:
                 pathlib.Path(name).parent.mkdir(parents=True, exist_ok=True)
                 pathlib.Path(name).write_text(text)
+            elif script:
+                print(">>>", text.partition("\n")[0], file=sys.stderr)
+                printed.append(
+                    run_cell(pathlib.Path(script), text, variables.setdefault(script, {"__name__": "__main__"}))
+                )
             elif language == "sh":
                 printed.append("")
                 for command in text.replace("\\\n", "").splitlines():
