@@ -89,7 +89,7 @@ func TestReadmeIsShortAndListsEveryGuide(t *testing.T) {
 	assert.LessOrEqual(t, strings.Count(readme, "\n"), 130)
 	_, table, _ := strings.Cut(readme, "## The manual")
 	assert.Subset(t, links(table), files(t, "docs/guides/*.md"))
-	assert.Equal(t, "docs/tutorial.md", links(readme)[0])
+	assert.Equal(t, []string{"docs/concepts.md", "docs/tutorial.md"}, links(readme)[:2])
 }
 
 // written returns the pages that no program makes.
@@ -173,5 +173,17 @@ func TestTablesAreComplete(t *testing.T) {
 		}
 		require.NotEmpty(t, names, c.source)
 		assert.Subset(t, matches("`([\\w./-]+)`", read(t, c.page)), names, c.page)
+	}
+}
+
+// The glossary has the words to use. Released names keep these words, so code and the targets of links may have them.
+func TestPagesUseTheWordsOfTheField(t *testing.T) {
+	const replaced = `(?i)\b(pictures?|mend(?:s|ed|ing)?|cure[sd]?|retold|retell(?:s|ing)?|embedded\s+engines?|data\s+sets?)\b`
+	for _, page := range append(written(t), "README.md") {
+		if page == "docs/reference/glossary.md" {
+			continue
+		}
+		prose := without("(?s)```.*?```|`[^`\n]*`|\\]\\([^)\\s]+\\)", read(t, page))
+		assert.Empty(t, matches(replaced, prose), page)
 	}
 }
