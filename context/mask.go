@@ -20,8 +20,8 @@ type MaskConfig struct {
 	// Keep is how many of the last observations stay. Those that the model has not read always stay.
 	// Default: as many as fit the context, up to 3.
 	Keep *int `yaml:"keep"`
-	// Batch moves the border of the cleared observations only in steps of this size, as `polling` does in
-	// SWE-agent. Default (0) 1: the trigger clears all but the last `keep`.
+	// Batch clears old observations only in batches of this size, as `polling` does in SWE-agent. Default (0) 1: the
+	// trigger clears all but the last `keep`.
 	Batch int `yaml:"batch" default:"1"`
 }
 

@@ -21,12 +21,11 @@ type PrefixSummaryConfig struct {
 	// KeepRecentTokens is how much of the end of the conversation stays word for word,
 	// in tokens. Default: the lesser of 20,000 and 5/12 of what `reserve_tokens` leaves.
 	KeepRecentTokens int `yaml:"keep_recent_tokens"`
-	// InPlace asks for the summary at the end of the conversation itself, if there is room. Without
-	// `max_reply_tokens`, it may use half of `reserve_tokens`. Default false: a new request retells the older
-	// messages.
+	// InPlace asks for the summary at the end of the conversation itself, if there is room. Without `max_reply_tokens`,
+	// it may use half of `reserve_tokens`. Default false: a new prompt quotes the older messages.
 	InPlace bool `yaml:"in_place"`
-	// KeepResultEnd retells a long tool result by its first and its last 1,000 characters. Default false: by its
-	// first 2,000.
+	// KeepResultEnd quotes the first and the last 1,000 characters of a long tool result, in the prompt for the
+	// summary. Default false: its first 2,000 are quoted.
 	KeepResultEnd bool `yaml:"keep_result_end"`
 	// Window is the maximum number of tokens of prompt and reply together. Default 0:
 	// the model's context length.
@@ -34,8 +33,7 @@ type PrefixSummaryConfig struct {
 	// MaxReplyTokens is the maximum number of tokens of the summary. Default 0: only
 	// `reserve_tokens` limits it.
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
-	// Instructions tell the model what the summary should pay attention to. Default:
-	// none.
+	// Instructions is a text that tells the model what the summary should pay attention to. Default: none.
 	Instructions string `yaml:"instructions"`
 	// Sampling sets how the summary is sampled. Default: as all other replies.
 	Sampling *rollout.SamplingParams `yaml:"sampling"`

@@ -27,8 +27,8 @@ type SummarizeConfig struct {
 	// MaxReplyTokens is the maximum number of tokens of each reply during a fold.
 	// Default: the lesser of 2,048 and a quarter of the context length, or an eighth with `in_place` or `guided`.
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
-	// InPlace asks for the notes at the end of the conversation itself, if there is room. Default false: a new request
-	// retells the conversation.
+	// InPlace asks for the notes at the end of the conversation itself, if there is room. Default false: a new prompt
+	// quotes the conversation.
 	InPlace bool `yaml:"in_place"`
 	// Guided folds in a way that a pretrained model follows without training. It asks in place, gives the notes their
 	// first words, keeps the last turn, and shows the notes as the result of a tool. Default false.

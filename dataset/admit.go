@@ -29,7 +29,7 @@ func (w *Writer) admit(r Rows, pictures []rollout.Picture) ([][]byte, error) {
 		checkTree(t.nodes, t.samples, t.id, &found)
 	}
 	if w.cfg.format < since[picturesColumn] && len(pictures) > 0 && len(trees) > 0 {
-		ofTree(trees[0].id, &found)(ErrPicture, NoTurn, "the run has format %d, which cannot hold pictures: start a new run", w.cfg.format)
+		ofTree(trees[0].id, &found)(ErrPicture, NoTurn, "the run has format %d, which cannot hold images: start a new run", w.cfg.format)
 	}
 	infos := make([][]byte, 0, len(r.Samples))
 	for _, s := range r.Samples {

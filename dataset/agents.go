@@ -119,7 +119,7 @@ func writeRewards(b *strings.Builder, rows []*Sample) {
 }
 
 func writeReward(b *strings.Builder, indent string, s *Sample) {
-	fmt.Fprintf(b, "%sreward %s = outcome %s + steps %s; return %s\n",
+	fmt.Fprintf(b, "%sreward %s = outcome %s + turns %s; return %s\n",
 		indent, number(s.Reward), number(s.RewardOutcome), number(s.RewardStep), number(s.Return))
 	for _, r := range s.Info.Rewards {
 		fmt.Fprintf(b, "%s%s\n", indent, r.text())

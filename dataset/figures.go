@@ -107,6 +107,6 @@ func (n *NodeView) writeValue(l *line) {
 	}
 	l.number("V", n.Expected)
 	if n.Value != nil && short(*n.Value) != short(*n.Expected) {
-		l.put(dim, " (credit: %s)", short(*n.Value))
+		l.put(dim, " (estimator: %s)", short(*n.Value))
 	}
 }

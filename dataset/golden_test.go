@@ -55,7 +55,7 @@ func TestGoldenRunOfVersion4(t *testing.T) {
 	require.Equal(t, shardFiles(t, old), shardFiles(t, cfg.Dir))
 	w, err := Resume(config(t, cfg.Dir))
 	require.NoError(t, err)
-	require.ErrorContains(t, w.Write(build(t, withPictures(t, "h"))), "format 4, which cannot hold pictures")
+	require.ErrorContains(t, w.Write(build(t, withPictures(t, "h"))), "format 4, which cannot hold images")
 	require.NoError(t, w.Write(build(t, simple("i"))))
 	require.NoError(t, w.Close())
 	require.Equal(t, 4, proved(t, cfg.Dir).Format)

@@ -113,7 +113,7 @@ func whenAsked(fold TurnInfo, rows []*Sample) string {
 	for _, s := range rows {
 		for _, t := range s.Info.Turns {
 			if t.Fold == nil && (t.Node < fold.Node || t.Node == fold.Node && t.Turn < fold.Turn) {
-				when = fmt.Sprintf("after [%d, %d) of row %d", t.At, t.At+t.N, s.Row)
+				when = fmt.Sprintf("after [%d, %d) of sequence %d", t.At, t.At+t.N, s.Row)
 			}
 		}
 	}
@@ -124,7 +124,7 @@ func writeRewrites(b *strings.Builder, rewrites []RewriteInfo) {
 	for _, r := range rewrites {
 		when := ""
 		if r.Turn == NoTurn {
-			when = " before this row"
+			when = " before this sequence"
 		}
 		fmt.Fprintf(b, "  fold%s: %s\n", when, r)
 	}
@@ -135,13 +135,13 @@ func (in Inspection) row(b *strings.Builder, s *Sample) {
 	for i := range s.SampledMask {
 		sampled, loss = sampled+int(s.SampledMask[i]), loss+int(s.LossMask[i])
 	}
-	fmt.Fprintf(b, "\nrow %d, %s: %d tokens, %d sampled, %d with loss", s.Row, s.Kind, s.Len(), sampled, loss)
+	fmt.Fprintf(b, "\nsequence %d, %s: %d tokens, %d sampled, %d with loss", s.Row, s.Kind, s.Len(), sampled, loss)
 	if len(s.Pictures) > 0 {
 		inPictures := 0
 		for _, p := range s.Pictures {
 			inPictures += int(p.Length)
 		}
-		fmt.Fprintf(b, ", %d in pictures", inPictures)
+		fmt.Fprintf(b, ", %d in images", inPictures)
 	}
 	if v := s.Info.Volatile; v != nil && v.ReplyBegun {
 		b.WriteString(", begins inside a reply")
@@ -196,7 +196,7 @@ func (in Inspection) decode(s *Sample, from, to int) string {
 
 // pictureNote has enough of the hash to find the file.
 func pictureNote(p rollout.Picture) string {
-	return fmt.Sprintf("[picture %.12s, %d×%d]", p.SHA256, p.Width, p.Height)
+	return fmt.Sprintf("[image %.12s, %d×%d]", p.SHA256, p.Width, p.Height)
 }
 
 // describe summarises turn k of a row in one line.
@@ -289,7 +289,7 @@ func printable(r rune) rune {
 func (in Inspection) messages(b *strings.Builder, s *Sample) {
 	list, err := decodeMessages(s.Messages)
 	if err != nil {
-		b.WriteString("  (the conversation of this row is no longer known; give a tokenizer to read its tokens)\n")
+		b.WriteString("  (the conversation of this sequence is no longer known; give a tokenizer to read its tokens)\n")
 		return
 	}
 	for _, m := range list {

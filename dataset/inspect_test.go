@@ -63,9 +63,9 @@ func TestInspectRollout(t *testing.T) {
 	require.NoError(t, Inspection{Decode: spell, MaxText: 6}.WriteText(&b, rows))
 	require.Equal(t, `rollout a-a of task task-a, group group-a, tree a, branch [0 1 2], attempt 1
   answered: The policy gave its final answer.
-  reward 1 = outcome 1 + steps none; return 1
+  reward 1 = outcome 1 + turns none; return 1
 
-row 0, task: 11 tokens, 5 sampled, 5 with loss
+sequence 0, task: 11 tokens, 5 sampled, 5 with loss
   temperature 1, top_p 1, top_k 0, min_p 0, raw logprobs
   [0, 5) base, node 1
     | 10  … 8 characters …  14

@@ -195,7 +195,7 @@ func TestVerifyReadsEachPicture(t *testing.T) {
 	}
 	require.Len(t, details, 2)
 	const remedy = ": copy the run again with its folder pictures/, or build a new run from it with --reuse"
-	require.Equal(t, red+": a row names this picture, but the file is missing"+remedy, details[red])
+	require.Equal(t, red+": a training sequence names this image, but the file is missing"+remedy, details[red])
 	require.Equal(t, green+": the file is damaged, because its name is not its SHA-256"+remedy, details[green])
 }
 
@@ -220,14 +220,14 @@ func TestResumeDeletesOnlyUnfinishedPictures(t *testing.T) {
 
 func TestInspectionHasANoteForEachPicture(t *testing.T) {
 	rows := build(t, withPictures(t, "a")).Samples[:1]
-	red := "[picture " + colour(t, "red").SHA256[:12] + ", 4×3]"
-	green := "[picture " + colour(t, "green").SHA256[:12] + ", 4×3]"
+	red := "[image " + colour(t, "red").SHA256[:12] + ", 4×3]"
+	green := "[image " + colour(t, "green").SHA256[:12] + ", 4×3]"
 	var tokens, messages strings.Builder
 	decode := func(ids []rollout.TokenID) string { return fmt.Sprint(ids) }
 	require.NoError(t, Inspection{Decode: decode}.WriteText(&tokens, rows))
 	require.Contains(t, tokens.String(), "| [10 11]"+red+"[12]\n")
 	require.Contains(t, tokens.String(), "| [50]"+green+"[51]\n")
-	require.Contains(t, tokens.String(), ", 10 in pictures\n")
+	require.Contains(t, tokens.String(), ", 10 in images\n")
 	require.NoError(t, Inspection{}.WriteText(&messages, rows))
 	require.Contains(t, messages.String(), "| Süß: "+red+"what is this?\n")
 }

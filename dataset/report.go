@@ -113,15 +113,15 @@ func (r Report) WriteText(w io.Writer) error {
 		kinds = append(kinds, fmt.Sprintf("%s %d", k, n))
 	}
 	slices.Sort(kinds)
-	fmt.Fprintf(&b, "rows      %d samples (%s), %d nodes\n", r.Samples, strings.Join(kinds, ", "), r.Nodes)
+	fmt.Fprintf(&b, "sequences %d (%s); %d nodes\n", r.Samples, strings.Join(kinds, ", "), r.Nodes)
 	fmt.Fprintf(&b, "tokens    %d, sampled %d, with loss %d\n", r.Tokens, r.SampledTokens, r.LossTokens)
 	if r.Pictures > 0 {
-		fmt.Fprintf(&b, "pictures  %d files, %d bytes\n", r.Pictures, r.PictureBytes)
+		fmt.Fprintf(&b, "images    %d files, %d bytes\n", r.Pictures, r.PictureBytes)
 	}
 	fmt.Fprintf(&b, "ids       %s\ndigest    %s\n", r.IDsSHA256, r.Digest)
-	verdict := "verified: every row is whole, exact, and trains at most once"
+	verdict := "verified: every training sequence is whole, exact, and trains at most once"
 	if r.Inexact > 0 {
-		verdict = fmt.Sprintf("verified: every row is whole; %d of %d are not exact, and do not train", r.Inexact, r.Samples)
+		verdict = fmt.Sprintf("verified: every training sequence is whole; %d of %d are not exact, and do not train", r.Inexact, r.Samples)
 	}
 	if !r.OK() {
 		verdict = fmt.Sprintf("NOT verified, problems: %d", len(r.Problems)+r.More)

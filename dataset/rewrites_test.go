@@ -40,8 +40,8 @@ func withRewrite(s rollout.State, r rollout.Rewrite) rollout.State {
 func TestFoldsAreCountedWithAndWithoutStoredRewrites(t *testing.T) {
 	digests := map[any]bool{}
 	for says, tree := range map[string]Tree{
-		"fold: summarised, from 4 to 5 tokens; the notes were truncated; it freed nothing\n\nrow 4": maskedTree(withRewrite),
-		"fold: summarised\n\nrow 4": maskedTree(func(s rollout.State, _ rollout.Rewrite) rollout.State { return s }),
+		"fold: summarised, from 4 to 5 tokens; the notes were truncated; it freed nothing\n\nsequence 4": maskedTree(withRewrite),
+		"fold: summarised\n\nsequence 4": maskedTree(func(s rollout.State, _ rollout.Rewrite) rollout.State { return s }),
 	} {
 		dir := t.TempDir()
 		write(t, config(t, dir), tree)

@@ -232,7 +232,7 @@ func (s Summary) WriteText(w io.Writer) error {
 }
 
 func (l RolloutLine) text() string {
-	text := fmt.Sprintf("%s  task %s, %s, reward %s, %s", cmp.Or(l.ID, "(no row)"), taskName(l.Source, l.Task), counted(l.Turns, "turn"), number(l.Reward), l.Stop)
+	text := fmt.Sprintf("%s  task %s, %s, reward %s, %s", cmp.Or(l.ID, "(no sequence)"), taskName(l.Source, l.Task), counted(l.Turns, "turn"), number(l.Reward), l.Stop)
 	switch {
 	case l.Failure != "":
 		return text + ": " + oneLine(l.Failure)

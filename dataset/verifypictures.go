@@ -36,7 +36,7 @@ func (v *verifier) checkPictureFiles() error {
 		v.report.PictureBytes += int64(len(data))
 		switch file := picture.Folder + "/" + name; {
 		case errors.Is(err, fs.ErrNotExist):
-			v.problem(file, -1, checkFile, "a row names this picture, but the file is missing: %s", picture.Remedy)
+			v.problem(file, -1, checkFile, "a training sequence names this image, but the file is missing: %s", picture.Remedy)
 		case errors.Is(err, picture.ErrDamaged):
 			v.problem(file, -1, checkFile, "%v: %s", picture.ErrDamaged, picture.Remedy)
 		case err != nil:

@@ -22,7 +22,7 @@ var (
 	ErrWeightsKept = errors.New("the old weights stay")
 	// ErrNoPictures: a conversation has a picture, and the policy cannot prove that the model would see it.
 	// That is a fault of the job, so the run must stop.
-	ErrNoPictures = errors.New("the policy cannot take pictures")
+	ErrNoPictures = errors.New("the policy cannot take images")
 	// ErrNoServer is an error of [Abilities.Probe]: nothing answers at the server's address.
 	ErrNoServer = errors.New("no server answers")
 )

@@ -25,8 +25,7 @@ type BestFirst struct {
 	// Expansions limits the number of expansions, so that a search whose
 	// rollouts never end stops too. Default 256.
 	Expansions int `yaml:"expansions"`
-	// ToEnd runs each expansion to the end of the rollout. Default false: an expansion
-	// is one decision.
+	// ToEnd runs each expansion to the end of the rollout. Default false: an expansion is one turn or segment.
 	ToEnd bool `yaml:"to_end"`
 	// Rank says which node is the best. frontier: the one with the highest
 	// frontier score of DeepSearch. estimate: the highest estimate of a value model.

@@ -4,8 +4,7 @@ import "fmt"
 
 // Group plays independent rollouts of a task, as GRPO does (arXiv 2402.03300).
 type Group struct {
-	// Size is the number of rollouts of each task, at least 1. A job file's default is
-	// 8.
+	// Size is the number of rollouts of each task, at least 1. Default 8 in a job.
 	Size int `yaml:"size"`
 }
 

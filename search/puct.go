@@ -46,9 +46,8 @@ type PUCT struct {
 	// where N+O counts its finished and running visits. With 0 the limit never changes.
 	// Default 0.5.
 	Alpha float64 `yaml:"alpha"`
-	// Step is the number of decisions of a simulation. Default 0: it goes to the
-	// end of the rollout and makes a node at each branch point. Other numbers
-	// need a value model, because most simulations then have no return.
+	// Step is the number of turns or segments of a simulation. Default 0: it goes to the end of the rollout and makes a
+	// node at each branch point. A number above 0 needs a value model, because most simulations then have no return.
 	Step int `yaml:"step"`
 }
 

@@ -26,11 +26,11 @@ type ValueRefinement struct {
 	// end at it, because their advantages use its value. Default one.
 	Mass Mass `yaml:"mass"`
 	// ReplayTokens is the cost of repeating a tool call to rebuild the
-	// environment, in sampled tokens. Default 50. This is a guess: measure your
+	// environment, in sampled tokens. Default 50. The default is a guess: measure your
 	// tools.
 	ReplayTokens int `yaml:"replay_tokens"`
-	// Probes says that only the first Roots rollouts are trained. The others
-	// estimate values, and nothing continues from them. Default false.
+	// Probes says that only the first Roots rollouts are trained. The others only estimate values, and nothing
+	// continues from them. Default false.
 	Probes bool `yaml:"probes"`
 }
 

@@ -13,9 +13,8 @@ type SPOTree struct {
 	// Widths has the number of children of each node, by level from the root.
 	// Default 6, 6, 6: at most 216 rollouts on 258 edges.
 	Widths []int `yaml:"widths"`
-	// Segment is the number of decisions of an edge above the last level.
-	// Default 1: one turn, or one segment if the context manager splits replies.
-	// The paper's segments have 30 (GSM8K) or 600 (MATH) tokens.
+	// Segment is the number of turns or segments of an edge above the last level. Default 1: one turn, or one segment
+	// if the context manager splits replies. The paper's segments have 30 (GSM8K) or 600 (MATH) tokens.
 	Segment int `yaml:"segment"`
 }
 

@@ -16,8 +16,8 @@ type Spread struct {
 	// Pilot is the number of rollouts that are run first, at least 2. The rest of the group or tree
 	// is run only if their rewards differ. Default 0: no pilot.
 	Pilot int `yaml:"pilot,omitempty"`
-	// UntilSpread is the most independent rollouts of a hard task. While all have the same reward and
-	// do not solve the task, it gets as many more as it began with. Default 0: it gets no more.
+	// UntilSpread gives a hard task more independent rollouts, up to this number in all. While all have the same reward
+	// and do not solve the task, it gets as many more as it began with. Default 0: it gets no more.
 	UntilSpread int `yaml:"until_spread,omitempty"`
 	// SolvedAbove is the reward above which a task is solved. The summary counts such tasks, `until_spread`
 	// stops at them, and `rewind` and `credit: mistake` take other rollouts for failed ones. Default 0.5.

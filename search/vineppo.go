@@ -12,10 +12,11 @@ import "errors"
 type VinePPO struct {
 	// Chains is the number of trained rollouts. Default 8, as in the paper.
 	Chains int `yaml:"chains"`
-	// Probes is the number of probes from each step, K in the paper. Default 9.
+	// Probes is the number of probes from each node: untrained rollouts that estimate its value, K in the paper.
+	// Default 9.
 	Probes int `yaml:"probes"`
-	// Steps is the number of steps of a chain that get probes, from the first
-	// one. The steps after them are one edge. Default 25.
+	// Steps is the number of turns or segments of a trained rollout that get probes, from the first one. Those after
+	// them are one edge. Default 25.
 	Steps int `yaml:"steps"`
 }
 

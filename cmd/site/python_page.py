@@ -3,7 +3,7 @@
 `.ci/run site --update` writes the page. griffe reads the source without importing it, so no trainer is needed.
 
 A line of a docstring that begins with names and a colon, as in "url, key: The address…", becomes an item of a list.
-It is an error if a public name has no docstring, or if a docstring does not name a parameter. That also holds
+It is an error if a public name or field has no docstring, or if a docstring does not name a parameter. That also holds
 for the names that the page leaves to `help()`.
 """
 
@@ -18,17 +18,22 @@ import griffe
 ROOT = Path(__file__).resolve().parents[2]
 INTRO = """# Python reference
 
-The wheel has two packages. `focus_rollouts` runs jobs for a trainer, and reads their results. `focus_sandbox` runs code in a sandbox, from within your reward or environment.
-[The guide to training](../guides/training.md) and [the guide to trainers](../guides/trainers.md) show them in use. On this page, a *row* is one training sequence.
+The wheel has two packages. `focus_rollouts` runs jobs, and reads their results. `focus_sandbox` runs code in a sandbox, from within your reward or environment.
+[The guide to Python](../guides/python.md), [the guide to training](../guides/training.md) and [the guide to trainers](../guides/trainers.md) show them in use.
 
-This page is made from the docstrings, with `.ci/run site --update`. `help()` also explains internal helpers, and what only a trainer calls, such as [the plug-ins](../guides/trainers.md#plug-ins) for verl and slime.
-Import a name from `focus_rollouts`, unless its section names another module. In a job, the modules `context`, `search` and `scoring` can be imported without the package."""
+- Import a name from `focus_rollouts`, unless its section names another module. `Episode`, `Summarize`, `Segments`, `AppendOnly` and `ContextTools` can be imported from both.
+- Code that a job loads from a file can import the modules `context`, `search` and `scoring` even if the package is not installed.
+- `Row` is the type of a training sequence. An attribute `row`, as in `Episode.row`, is a row of your dataset.
+- `help()` also explains what only a trainer calls, such as [the plug-ins](../guides/trainers.md#plug-ins) for verl and slime.
+
+<!-- Made from the docstrings: .ci/run site --update -->"""
+KEYS = "[Job keys](keys.md) explains each key, with its type and default."
 
 # The names of `from focus_rollouts import …`. The names of MODULES come under their module.
 TOPICS = {
     "Jobs": ["play", "Job", "AsyncJob", "Batch", "Evaluation", "Rollout", "JobError", "NoTasksLeft"],
     "Runs": ["Run", "RunError"],
-    "Rows and groups": [
+    "Training sequences and groups": [
         "Row",
         "trainable",
         "info",
@@ -49,7 +54,7 @@ MODULES = [
     f"focus_rollouts.{name}"
     for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")
 ] + ["focus_sandbox"]
-TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method"]
+TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method", "plugins._workers.Workers"]
 # Only a trainer calls these, or they repeat a method of the class that they extend or wrap.
 LEFT_TO_HELP = {
     "AnyOf.fires",
@@ -82,11 +87,10 @@ class Page:
         self.paragraphs = [INTRO]
         self.problems: list[str] = []
         self.written: set[str] = set()
-        self.first_titles: dict[str, str] = {}  # where the item of each parameter was first written
 
     def add(self, thing: griffe.Object, title: str, level: int = 3) -> None:
         self.written.add(thing.path)
-        paragraphs = self.explanation(thing, title)
+        paragraphs = self.explanation(thing)
         if title not in LEFT_TO_HELP:
             self.paragraphs += [f"{'#' * level} `{title}`", *paragraphs]
         if isinstance(thing, griffe.Class):
@@ -94,7 +98,7 @@ class Page:
                 if not name.startswith("_") and not is_field(member):
                     self.add(member, f"{title}.{name}", level + 1)
 
-    def explanation(self, thing: griffe.Object, title: str) -> list[str]:
+    def explanation(self, thing: griffe.Object) -> list[str]:
         """Returns the paragraphs about one name, and notes what its docstring lacks."""
         if not thing.docstring:
             self.problems.append(f"{thing.path} has no docstring")
@@ -113,34 +117,18 @@ class Page:
         paragraphs = [] if code == f"class {thing.name}" else [f"```python\n{code}\n```"]
         paragraphs += prose(text)
         if thing.name == "Row":
-            paragraphs.append("Besides [the columns](formats.md#samples), a row has these keys:")
+            paragraphs.append("Besides [the columns](formats.md#samples), a `Row` has these keys:")
             fields = {name: fields[name] for name in NOT_COLUMNS}
-        paragraphs.append(
-            self.parameter_list({key: meaning for key, meaning in meanings.items() if key[0] in names}, title)
-        )
+        paragraphs.append("\n".join(item(quoted(key), meaning) for key, meaning in meanings.items() if key[0] in names))
         attributes = [item(quoted(key), meaning) for key, meaning in meanings.items() if key[0] not in names]
         if not names:
-            attributes += [field_item(field) for name, field in fields.items() if name not in described]
+            others = [field for name, field in fields.items() if name not in described]
+            self.problems += [f"{field.path} has no docstring" for field in others if not field_meaning(field)]
+            attributes += [field_item(field) for field in others]
         elif attributes:
             paragraphs.append("It has these attributes:")
         paragraphs.append("\n".join(attributes))
         return [paragraph for paragraph in paragraphs if paragraph]
-
-    def parameter_list(self, meanings: dict[tuple[str, ...], str], title: str) -> str:
-        """Explains parameters. Those that an earlier entry has explained in the same words point to it."""
-        if title in LEFT_TO_HELP:
-            return ""
-        items: list[str] = []
-        repeated: dict[str, tuple[str, ...]] = {}
-        for names, meaning in meanings.items():
-            line = item(quoted(names), meaning)
-            first = self.first_titles.setdefault(line, title)
-            if first == title:
-                items.append(line)
-            else:
-                repeated[first] = repeated.get(first, ()) + names
-        items += [item(quoted(names), f"As for `{first}`.") for first, names in repeated.items()]
-        return "\n".join(items)
 
     def rest_of(self, module: griffe.Module, prefix: str) -> None:
         """Adds the public names of a module that the page does not have yet."""
@@ -225,7 +213,8 @@ def prose(text: str) -> Iterator[str]:
         if paragraph.startswith("    "):
             yield f"```python\n{textwrap.dedent(paragraph)}\n```"
         elif paragraph:
-            yield re.sub(r"docs/(\S+/(\w+\.md))", r"[\2](../\1)", paragraph.replace("\n", " "))
+            text = re.sub(r"docs/(\S+/(\w+\.md))", r"[\2](../\1)", paragraph.replace("\n", " "))
+            yield re.sub(r"(keys? of )(`context: (\w+)`)", r"\1[\2](keys.md#context-\3)", text)
 
 
 def quoted(names: tuple[str, ...]) -> str:
@@ -233,14 +222,17 @@ def quoted(names: tuple[str, ...]) -> str:
 
 
 def item(names: str, meaning: str) -> str:
-    return f"- {names}: {meaning}" if meaning else f"- {names}"
+    return f"- {names}: {meaning}"
+
+
+def field_meaning(field: griffe.Attribute) -> str:
+    """Returns the docstring of a field, or else the comment at the end of its line."""
+    return str(field.docstring.value.replace("\n", " ") if field.docstring else field.lines[-1].partition("  # ")[2])
 
 
 def field_item(field: griffe.Attribute) -> str:
-    """Explains a field by its docstring, or else by the comment at the end of its line."""
-    meaning = field.docstring.value.replace("\n", " ") if field.docstring else field.lines[-1].partition("  # ")[2]
     default = f", default `{field.value}`" if isinstance(field.value, str) else ""  # griffe keeps only literals as text
-    return item(f"`{field.name}` (`{field.annotation}`{default})", meaning)
+    return item(f"`{field.name}` (`{field.annotation}`{default})", field_meaning(field))
 
 
 def public_modules(module: griffe.Module) -> Iterator[griffe.Module]:
@@ -266,9 +258,10 @@ def main() -> None:
             about = about[:1]
         page.paragraphs += [f"## `{path}`", *about]
         page.rest_of(module, f"{module.name}." if module.name in ("hf", "trainers") else "")
+    page.paragraphs += ["## `focus_rollouts.keys`", *prose(package["keys"].docstring.value), KEYS]
     page.paragraphs.append("## Types in the signatures")
     for name in TYPES:
-        page.add(package[name], f"focus_rollouts.{name}")
+        page.add(package[name], package[name].name if "._" in name else f"focus_rollouts.{name}")
     text = "\n\n".join(page.paragraphs)
     # The other public names are only checked.
     for module in public_modules(package):

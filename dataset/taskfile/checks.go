@@ -50,7 +50,7 @@ func (r *row) checkMedia(messages []rollout.Message) error {
 		// like media, as "a.mp4" does, or the prompt must point to it with a mark such as <video>.
 		pointedTo := marks != nil && m.value.Raw != "[]"
 		if pointedTo || mediaValue.MatchString(m.value.Raw) {
-			return r.bad(m.name+" has video, sound, or a picture in a form that focus cannot read", "remove the row, or play its text alone with tasks.ignore_media: true")
+			return r.bad(m.name+" has video, sound, or an image in a form that focus cannot read", "remove the row, or use its text alone with tasks.ignore_media: true")
 		}
 	}
 	if marks != nil && guessed {

@@ -10,10 +10,10 @@ import (
 // Columns names the columns that tasks are made from. A name can lead into an object, such as
 // extra_info.question. An empty name means that the usual names are tried.
 type Columns struct {
-	// Prompt is the column with what the model is asked: a text, or a list of messages. It can also be a
-	// text with columns in braces, such as "{question}\n{choices}"; see `focus help reference/tasks`.
-	// Default: the first that the row has of prompt, messages, responses_create_params.input, question,
-	// problem, instruction, input, query, conversations and conversation. An empty one is passed over.
+	// Prompt is the column with what the model is asked: a text, or a list of messages. It can also be a text with
+	// columns in braces, such as "{question}\n{choices}"; see `focus help reference/tasks`. Default: the first that the
+	// row has of prompt, messages, responses_create_params.input, question, problem, instruction, input, query,
+	// conversations and conversation, unless it is empty.
 	Prompt string `yaml:"prompt"`
 	// System is the column with the system message. Default: system_prompt, system or
 	// responses_create_params.instructions.
@@ -29,8 +29,8 @@ type Columns struct {
 	// ID is the column with the name of the task. Default: id or task_id; without them,
 	// focus makes a name from the row.
 	ID string `yaml:"id"`
-	// Pictures are the columns whose pictures the model sees, in their order, such as "left, right";
-	// `none` shows no column. Default: focus finds pictures by their content.
+	// Pictures are the columns whose images the model sees, in their order, such as "left, right"; `none` shows no
+	// column. Default: focus finds images by their content.
 	Pictures string `yaml:"pictures"`
 }
 

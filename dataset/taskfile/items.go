@@ -69,7 +69,7 @@ func (r *row) parseItem(kind string, item gjson.Result) (m rollout.Message, err 
 			m.Reasoning, err = r.parts(item.Get("summary"))
 		}
 		if strings.Contains(m.Reasoning, fence) {
-			return m, errors.New("the reasoning has a picture")
+			return m, errors.New("the reasoning has an image")
 		}
 	case kind == "function_call_output":
 		output := item.Get("output")

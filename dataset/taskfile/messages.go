@@ -87,13 +87,13 @@ func (r *row) parts(list gjson.Result) (string, error) {
 		isPicture := slices.Contains(pictureParts, kind.Str) || !kind.Exists() && find(members(p), "image").Exists()
 		switch {
 		case isPicture && r.config.textParts:
-			return "", fmt.Errorf("content has a part of type %q: taskfile.Read gives only texts, and taskfile.Open also pictures", kind.Str)
+			return "", fmt.Errorf("content has a part of type %q: taskfile.Read gives only texts, and taskfile.Open also images", kind.Str)
 		case isPicture:
 			b.WriteString(r.markOfPart(p))
 		case text.Type == gjson.String:
 			b.WriteString(text.Str)
 		default:
-			return "", fmt.Errorf("content has a part of type %q: focus can only ask texts and pictures", kind.Str)
+			return "", fmt.Errorf("content has a part of type %q: focus can only ask texts and images", kind.Str)
 		}
 	}
 	return b.String(), nil

@@ -95,7 +95,7 @@ func (r *row) likelyPictures(all []picturesOf, wanted int) []picturesOf {
 		switch {
 		case solutionWord.MatchString(c.path):
 			if c.has(r.showsItself) {
-				r.note(fmt.Sprintf("the model does not see the pictures in %s, which may tell the answer; tasks.columns.pictures names the columns that it sees", c.column))
+				r.note(fmt.Sprintf("the model does not see the images in %s, which may tell the answer; tasks.columns.pictures names the columns that it sees", c.column))
 			}
 		case c.has(r.showsItself):
 			likely = append(likely, c)
@@ -109,7 +109,7 @@ func (r *row) likelyPictures(all []picturesOf, wanted int) []picturesOf {
 	}
 	for _, c := range doubtful {
 		if likely == nil && c.has(r.mayBeMissed) {
-			r.note(fmt.Sprintf("the model does not see %s as a picture; tasks.columns.pictures: %[1]s shows it, and tasks.columns.pictures: none confirms this", c.column))
+			r.note(fmt.Sprintf("the model does not see %s as an image; tasks.columns.pictures: %[1]s shows it, and tasks.columns.pictures: none confirms this", c.column))
 		}
 	}
 	// MathVista has a picture's bytes in one column, and the name of its file in another.
@@ -180,7 +180,7 @@ func (r *row) guessPictures(likely []picturesOf, wanted int) ([]picturesOf, erro
 		})
 		stem, _ := likely[0].number()
 		r.learn(likely)
-		r.note(fmt.Sprintf("the model sees the pictures in the numbered columns %q, in their order; tasks.columns.pictures names the columns that it sees", stem))
+		r.note(fmt.Sprintf("the model sees the images in the numbered columns %q, in their order; tasks.columns.pictures names the columns that it sees", stem))
 		return likely, r.refuseResult(likely[0])
 	}
 	likely = withoutCopies(likely)
@@ -190,14 +190,14 @@ func (r *row) guessPictures(likely []picturesOf, wanted int) ([]picturesOf, erro
 		likely = likely[:1]
 	}
 	if len(likely) > 1 {
-		return nil, r.bad("the row has different pictures in "+namesOf(likely), fixPictureColumns)
+		return nil, r.bad("the row has different images in "+namesOf(likely), fixPictureColumns)
 	}
 	r.learn(likely)
 	if err := r.refuseResult(likely[0]); err != nil {
 		return nil, err
 	}
 	if !likely[0].isUsual() {
-		r.note(fmt.Sprintf("the model sees the pictures in %s; tasks.columns.pictures: %[1]s confirms this, and tasks.columns.pictures: none leaves them out", likely[0].column))
+		r.note(fmt.Sprintf("the model sees the images in %s; tasks.columns.pictures: %[1]s confirms this, and tasks.columns.pictures: none leaves them out", likely[0].column))
 	}
 	return likely, nil
 }
@@ -207,12 +207,12 @@ func (r *row) refuseResult(c picturesOf) error {
 	if !resultWord.MatchString(c.path) {
 		return nil
 	}
-	return r.bad("the pictures in "+c.column+" can belong to the question or to the answer", fixPictureColumns)
+	return r.bad("the images in "+c.column+" can belong to the question or to the answer", fixPictureColumns)
 }
 
 func (r *row) noteUnseenPictures(columns []picturesOf) {
 	for _, c := range columns {
-		r.note(fmt.Sprintf("the model does not see the pictures in %s, because the prompt has no place for them; tasks.columns.pictures names the columns that it sees", c.column))
+		r.note(fmt.Sprintf("the model does not see the images in %s, because the prompt has no place for them; tasks.columns.pictures names the columns that it sees", c.column))
 	}
 }
 

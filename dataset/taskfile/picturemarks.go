@@ -153,19 +153,19 @@ func (r *row) markColumns(messages []rollout.Message, from Columns, parts int) (
 }
 
 func (r *row) badCount(marks int, columns []picturesOf) error {
-	has := "the row has no picture"
+	has := "the row has no image"
 	if len(columns) > 0 {
-		has = fmt.Sprintf("the number of pictures in %s is %d", namesOf(columns), len(flattened(columns)))
+		has = fmt.Sprintf("the number of images in %s is %d", namesOf(columns), len(flattened(columns)))
 	}
 	return r.bad(fmt.Sprintf("the number of marks such as <image> in the prompt is %d, and %s", marks, has),
-		"write one mark for each picture, or name the columns with the pictures in tasks.columns.pictures")
+		"write one mark for each image, or name the columns with the images in tasks.columns.pictures")
 }
 
 // markBeforeQuestion puts pictures where TRL does: before the first text of the user.
 func (r *row) markBeforeQuestion(messages []rollout.Message, pictures []*rowPicture) error {
 	i := slices.IndexFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleUser })
 	if i < 0 {
-		return r.bad("the prompt has no message of the user for the pictures", "write <image> where each belongs")
+		return r.bad("the prompt has no message of the user for the images", "write <image> where each belongs")
 	}
 	messages[i].Content = r.mark(pictures...) + messages[i].Content
 	return nil
@@ -184,7 +184,7 @@ func (r *row) markNumbered(messages []rollout.Message, columns []picturesOf, mar
 			_, n := c.number()
 			byNumber[n] = c.pictures
 			if !used[n] {
-				r.note("the model sees only those pictures of numbered columns that a mark such as <image 1> names")
+				r.note("the model sees only those images of numbered columns that a mark such as <image 1> names")
 			}
 		}
 	} else {
@@ -207,7 +207,7 @@ func (r *row) markNumbered(messages []rollout.Message, columns []picturesOf, mar
 	}
 	for _, mark := range marks {
 		if byNumber[numberOf(mark)] == nil {
-			return r.bad(fmt.Sprintf("the prompt has the mark %s, and the row has no picture with this number", mark), "correct the mark, or add the picture")
+			return r.bad(fmt.Sprintf("the prompt has the mark %s, and the row has no image with this number", mark), "correct the mark, or add the image")
 		}
 	}
 	rewrite(messages, func(text string) string {

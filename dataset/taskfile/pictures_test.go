@@ -73,7 +73,7 @@ func openedFile(t *testing.T, name string, c Config) *Set {
 func TestPicturesInFilesThatDatasetsWrote(t *testing.T) {
 	for name, note := range map[string]string{
 		"geometry3k.parquet": "", "geometry3k.arrow": "", "geometry3k.csv": "", "verl.parquet": "", "trl.parquet": "",
-		"mmmu.parquet": "only those pictures", "paths.parquet": "pictures in figures;", "raw.parquet": "pictures in extra.shots;",
+		"mmmu.parquet": "only those images", "paths.parquet": "images in figures;", "raw.parquet": "images in extra.shots;",
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := openedFile(t, name, Config{})
@@ -119,12 +119,12 @@ func TestWhichPicturesTheModelSees(t *testing.T) {
 		{"Qwen", parts(`{"type": "image", "image": "red.png"}, `+q) + "}", Config{}, "[red]q", ""},
 		{"Ollama", `{"messages": [{"role": "user", "content": "q", "images": ["%red"]}]}`, Config{}, "[red]q", ""},
 		{"a part and its copy in a column", parts(`{"type": "image", "image": "$red"}, `+q) + `, "images": ["%red"]}`, Config{}, "[red]q", ""},
-		{"a part and another picture", parts(`{"type": "image", "image": "$red"}, `+q) + `, "depth": "$blue"}`, Config{}, "[red]q", "not see the pictures in depth"},
+		{"a part and another picture", parts(`{"type": "image", "image": "$red"}, `+q) + `, "depth": "$blue"}`, Config{}, "[red]q", "not see the images in depth"},
 		{"without marks", `{"prompt": [{"role": "system", "content": "s"}, {"role": "user", "content": "q"}, {"role": "user", "content": "r"}], "images": ["$blue", "red.png"]}`, Config{}, "s|[blue][red]q|r", ""},
 		{"marks in two messages", `{"prompt": [{"role": "system", "content": "s<image>"}, {"role": "user", "content": "é<image>"}], "images": [{"image": "$blue"}, {"image": "$red"}]}`, Config{}, "s[blue]|é[red]", ""},
 		{"any column", `{"prompt": "q", "x": "%green"}`, Config{}, "[green]q", "tasks.columns.pictures: x confirms"},
 		{"a file that is there", `{"prompt": "q", "file_name": "red.png"}`, Config{}, "[red]q", "tasks.columns.pictures: file_name confirms"},
-		{"a file that is not there", `{"prompt": "q", "file": "logo.png"}`, Config{}, "q", "does not see file as a picture; tasks.columns.pictures: file shows it, and tasks.columns.pictures: none confirms this"},
+		{"a file that is not there", `{"prompt": "q", "file": "logo.png"}`, Config{}, "q", "does not see file as an image; tasks.columns.pictures: file shows it, and tasks.columns.pictures: none confirms this"},
 		{"a list of files", `{"prompt": "q", "files": [{"path": "logo.png", "bytes": 7}]}`, Config{}, "q", ""},
 		{"a code task names a file", `{"prompt": "Open red.png", "file": "red.png", "figure": "red.png"}`, Config{Terminal: true}, "Open red.png", ""},
 		{"a code task has a file", `{"prompt": "q", "files": {"logo.png": "%red"}}`, Config{Terminal: true}, "q", ""},
@@ -133,8 +133,8 @@ func TestWhichPicturesTheModelSees(t *testing.T) {
 		{"the truth", `{"prompt": "q", "label": "$red"}`, Config{}, "q", ""},
 		{"the solution", `{"prompt": "q", "image": "$red", "solution_image": "$blue"}`, Config{}, "[red]q", "may tell the answer"},
 		{"one picture in two columns", `{"prompt": "q", "extra": {"zoom": "red.png"}, "image": "$red"}`, Config{}, "[red]q", ""},
-		{"the name beside the bytes", `{"prompt": "q", "image": "images/1.jpg", "decoded_image": "$red"}`, Config{}, "[red]q", "pictures in decoded_image"},
-		{"verl shows only images", `{"prompt": "<image>q", "depth": "$blue", "images": ["$red"]}`, Config{}, "[red]q", "not see the pictures in depth"},
+		{"the name beside the bytes", `{"prompt": "q", "image": "images/1.jpg", "decoded_image": "$red"}`, Config{}, "[red]q", "images in decoded_image"},
+		{"verl shows only images", `{"prompt": "<image>q", "depth": "$blue", "images": ["$red"]}`, Config{}, "[red]q", "not see the images in depth"},
 		{"a series", `{"prompt": "q", "image10": "$blue", "image2": "$red", "image1": "$red"}`, Config{}, "[red][red][blue]q", "numbered columns"},
 		{"numbers in a list", `{"prompt": "<image2>q<image1>", "images": ["$red", "$blue"]}`, Config{}, "[blue]q[red]", ""},
 		{"numbers from 0", `{"prompt": "<image_1>q<image_0>", "images": ["$red", "$blue"]}`, Config{}, "[blue]q[red]", ""},
@@ -143,8 +143,8 @@ func TestWhichPicturesTheModelSees(t *testing.T) {
 		{"a picture as the question", `{"question": {"bytes": "$red", "path": null}}`, Config{}, "[red]", ""},
 		{"named columns", `{"prompt": "q", "left": "$red", "right": "blue.png", "mask": "$green"}`, naming("right, left"), "[blue][red]q", ""},
 		{"no column", `{"prompt": "q", "image": "$red"}`, naming("none"), "q", ""},
-		{"a template", `{"q": "q", "a": "$red", "image": "blue.png", "file": "green.jpg"}`, templated("{a}{q}{image}"), "[red]q[blue]", "not see the pictures in file"},
-		{"a name in a template", `{"file": "green.jpg"}`, templated("Open {file}"), "Open green.jpg", "does not see file as a picture"},
+		{"a template", `{"q": "q", "a": "$red", "image": "blue.png", "file": "green.jpg"}`, templated("{a}{q}{image}"), "[red]q[blue]", "not see the images in file"},
+		{"a name in a template", `{"file": "green.jpg"}`, templated("Open {file}"), "Open green.jpg", "does not see file as an image"},
 		{"the environment writes the prompt", `{"prompt": [], "image": "$red"}`, Config{}, "", ""},
 		{"a reply that is cut off", `{"messages": [{"role": "user", "content": "q"}, {"role": "assistant", "content": [{"type": "image", "image": "$red"}]}]}`, Config{Prefill: new(false)}, "q", ""},
 		{"ignored parts", parts(`{"type": "image"}, `+q) + `, "image": "$red"}`, Config{IgnoreMedia: true}, "q", ""},
@@ -165,12 +165,12 @@ func TestBadPictureNamesItsRow(t *testing.T) {
 	// The head of a GIF of 65,535×65,535 pixels, without any of them.
 	huge := base64.StdEncoding.EncodeToString([]byte("GIF89a\xff\xff\xff\xff\x00\x00\x00........"))
 	for _, c := range []struct{ name, row, want string }{
-		{"a mark too many", `{"prompt": "<image><image>", "x": "$red"}`, "in the prompt is 2, and the number of pictures in x is 1"},
-		{"a picture too many", `{"prompt": "<image>", "images": ["$red", "$red"]}`, "in the prompt is 1, and the number of pictures in images is 2"},
-		{"a mark without a picture", `{"prompt": "<image>", "images": []}`, "the row has no picture"},
-		{"a part without a picture", `{"prompt": [{"role": "user", "content": [{"type": "image"}]}]}`, "the row has no picture"},
+		{"a mark too many", `{"prompt": "<image><image>", "x": "$red"}`, "in the prompt is 2, and the number of images in x is 1"},
+		{"a picture too many", `{"prompt": "<image>", "images": ["$red", "$red"]}`, "in the prompt is 1, and the number of images in images is 2"},
+		{"a mark without a picture", `{"prompt": "<image>", "images": []}`, "the row has no image"},
+		{"a part without a picture", `{"prompt": [{"role": "user", "content": [{"type": "image"}]}]}`, "the row has no image"},
 		{"a number without a picture", `{"prompt": "<image 2>", "image_1": "$red"}`, "the mark <image 2>"},
-		{"a picture without a number", `{"prompt": "<image 1>", "images": ["$red", "$blue"]}`, "pictures in images is 2"},
+		{"a picture without a number", `{"prompt": "<image 1>", "images": ["$red", "$blue"]}`, "images in images is 2"},
 		{"a missing file", `{"prompt": "q", "screenshot": "gone.png"}`, "screenshot: there is no file"},
 		{"a missing file where others are", `{"prompt": "q", "x": "gone"}`, "x: there is no file"},
 		{"a missing file at a mark", `{"prompt": "<image>", "file": "gone.png"}`, "file: there is no file"},
@@ -178,7 +178,7 @@ func TestBadPictureNamesItsRow(t *testing.T) {
 		{"SVG", `{"prompt": "q", "y": "data:image/svg+xml;base64,PHN2Zz48L3N2Zz4="}`, "in SVG"},
 		{"too many pixels", `{"prompt": "q", "y": "` + huge + `"}`, "65535×65535 pixels"},
 		{"too many pictures", `{"prompt": "q", "images": [` + strings.Repeat(`"gone.png", `, 500) + `"gone.png"]}`, "more than 500"},
-		{"two columns", `{"prompt": "q", "image": "$red", "depth": "$blue"}`, "different pictures in image, depth: name the columns"},
+		{"two columns", `{"prompt": "q", "image": "$red", "depth": "$blue"}`, "different images in image, depth: name the columns"},
 		{"question or answer", `{"prompt": "q", "target_image": "$red"}`, "to the question or to the answer"},
 		{"video", `{"prompt": "q", "image": "$red", "video": "a.mp4"}`, "video has video"},
 		{"only hashes", `{"prompt": [{"role": "user", "content": "q", "pictures": [{"sha256": "ab"}]}]}`, "only the hashes"},

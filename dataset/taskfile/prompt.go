@@ -187,7 +187,7 @@ func (r *row) dialogue(items []gjson.Result, from Columns) (out []rollout.Messag
 	case *prefill && (len(out[last].ToolCalls) > 0 || out[last].Reasoning != ""):
 		return nil, reply, r.bad("the last message has tool calls or reasoning_content, so the model cannot continue it", "write its beginning as content, or remove tasks.prefill")
 	case *prefill && strings.Contains(out[last].Content, fence):
-		return nil, reply, r.bad("the last message has a picture, so the model cannot continue it", "move the picture to a message of the user, or remove tasks.prefill")
+		return nil, reply, r.bad("the last message has an image, so the model cannot continue it", "move the image to a message of the user, or remove tasks.prefill")
 	case *prefill && last > 0: // a reply without any message before it is no prompt
 		return out, reply, nil
 	}

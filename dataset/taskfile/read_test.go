@@ -198,7 +198,7 @@ func TestBadFiles(t *testing.T) {
 		"Git LFS":    {"version https://git-lfs.github.com/spec/v1\n", "git lfs pull"},
 		"two lists":  {`[{"prompt": "a"}] [{"prompt": "b"}]`, "more follows the end of the list"},
 		"by columns": {`{"prompt": {"0": "a", "1": "b"}}`, `orient="records"`},
-		"binary":     {"SQLite format 3\x00", "no data set: tasks can come from JSONL"},
+		"binary":     {"SQLite format 3\x00", "no dataset: tasks can come from JSONL"},
 		"parquet":    {"PAR1 and no more", "sums.jsonl: "},
 		"Arrow":      {"ARROW1 and no more", "sums.jsonl: "},
 		"stream":     {"\xFF\xFF\xFF\xFF\x08\x00\x00\x00\x00", "sums.jsonl: "},

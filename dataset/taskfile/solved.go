@@ -68,7 +68,7 @@ func Messages(list []byte) ([]rollout.Message, error) {
 		return nil, fmt.Errorf("messages%w", err)
 	}
 	if count(messages, fence) > 0 {
-		return nil, errors.New("messages: a run writes no pictures as parts of the content")
+		return nil, errors.New("messages: a run writes no images as parts of the content")
 	}
 	return messages, nil
 }
@@ -79,7 +79,7 @@ func (r *row) storedPictures(v gjson.Result) (pictures []rollout.PlacedPicture, 
 	case r.verbatim:
 		err = json.Unmarshal([]byte(v.Raw), &pictures)
 	case v.Get("0.sha256").Exists() && !r.config.IgnoreMedia:
-		err = errors.New("pictures has only the hashes of pictures, and a row needs their bytes or paths")
+		err = errors.New("pictures has only the hashes of images, and a row needs their bytes or paths")
 	}
 	return pictures, err
 }

@@ -67,7 +67,7 @@ func checkTask(_ context.Context, task rollout.Task) error {
 func rowOf(task rollout.Task) (map[string]json.RawMessage, error) {
 	var row map[string]json.RawMessage
 	if err := json.Unmarshal(task.OriginalRow(), &row); err != nil || row["responses_create_params"] == nil {
-		return nil, errors.New("its row lacks \"responses_create_params\": take the tasks from a JSONL file of the NeMo-Gym data set")
+		return nil, errors.New("its row lacks \"responses_create_params\": take the tasks from a JSONL file of the NeMo-Gym dataset")
 	}
 	return row, nil
 }

@@ -10,8 +10,8 @@ import (
 // Config sets the difficulty. Size selects the defaults; any other field that is
 // not 0 replaces its default.
 type Config struct {
-	// Size is "short" (the default) or "long". The conversation of a long task
-	// does not fit into a context length of 2,048 tokens.
+	// Size is the size of a task: short or long. The conversation of a long task does not fit into a context length of
+	// 2,048 tokens. Default short.
 	Size string `yaml:"size"`
 	// MinHops is the minimum number of notes that the model must read to find an answer.
 	// The question Milo.food needs 1, and Milo.boss.food needs 2. Default 1; with size

@@ -81,7 +81,7 @@ func (p *protocol) readSchema(ctx context.Context) error {
 			return fmt.Errorf("action: the server's action has no field %q, only %s", p.cfg.Action, strings.Join(names, ", "))
 		}
 		if slices.ContainsFunc(required, func(name string) bool { return name != p.cfg.Action }) {
-			return fmt.Errorf("action: the server would refuse every step with only %q, because it requires %s: remove the key", p.cfg.Action, strings.Join(required, ", "))
+			return fmt.Errorf("action: the server would refuse every action with only %q, because it requires %s: remove the key", p.cfg.Action, strings.Join(required, ", "))
 		}
 		p.field = p.cfg.Action
 		return nil

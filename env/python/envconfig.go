@@ -45,7 +45,7 @@ type EnvConfig struct {
 	// Ignore is a regular expression for text that may differ when the same actions are replayed, such as
 	// paths and times. A branch fails if other text differs. Default: no text.
 	Ignore string `yaml:"ignore" resume:"free"`
-	// Limits bound the tool calls of a turn and of a rollout. The default of `call_time` is python.limit.
+	// Limits sets the limits for the tool calls of a turn and of a rollout. The default of `call_time` is python.limit.
 	Limits env.Limits `yaml:"limits"`
 }
 

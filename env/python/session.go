@@ -164,7 +164,7 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: said.Content}
 	case a.badPicture != "":
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseBadPicture, Detail: a.badPicture}
-		s.world.warn(notice.ToolError, "picture", "a tool returned a picture that cannot be shown, which the model reads as its own mistake. The first one: %s", a.badPicture)
+		s.world.warn(notice.ToolError, "picture", "a tool returned an image that cannot be shown, which the model reads as its own mistake. The first one: %s", a.badPicture)
 	}
 	s.over, s.blamed = s.over || a.Done, cmp.Or(s.blamed, scoring.MistakeTurn(a.MistakeTurn))
 	return env.Effect[*session]{State: s, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}.WithContentOf(said).WithMetrics(a.Metrics), nil

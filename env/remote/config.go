@@ -37,13 +37,12 @@ type Config struct {
 	// NotOutage is a regular expression for errors that the model caused, although they look like an
 	// outage or a missing package. Set it if the model chooses addresses. Default: none.
 	NotOutage string `yaml:"not_outage"`
-	// Exceptions says what becomes of an exception whose cause the server does not tell. With `fail`
-	// the rollout is run again and then has no reward. With `show` the model reads it as its own
-	// mistake. Default fail. If the step for a reply without a tool call reaches its time limit,
-	// the rollout is scored only with `show`.
+	// Exceptions says what becomes of an exception whose cause the server does not tell. With `fail` the rollout is run
+	// again and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the request for
+	// a reply without a tool call reaches its time limit, the rollout is scored only with `show`.
 	Exceptions string `yaml:"exceptions" default:"fail"`
-	// IgnoreMedia shows the model a short note in place of each picture that the server returns. Default false: a
-	// model that takes pictures sees them, and one that reads only text gets the note, with a warning.
+	// IgnoreMedia shows the model a short note in place of each image that the server returns. Default false: a model
+	// that takes images sees them, and one that reads only text gets the note, with a warning.
 	IgnoreMedia bool `yaml:"ignore_media"`
 	// Limits of the tool calls.
 	Limits env.Limits `yaml:"limits"`

@@ -76,12 +76,12 @@ func (e *Env) showsPictures(ctx context.Context) (bool, error) {
 		err = e.checkPictures(ctx)
 	}
 	if errors.Is(err, env.ErrTextOnly) {
-		e.warnings.WarnAbout(notice.PictureUnseen, e.protocol.Name, fmt.Sprintf("env %s: the server has returned a picture, and the model sees only a note: %v. "+
-			"`focus help pictures` says which models take pictures; env.ignore_media: true ends this warning", e.protocol.Name, err))
+		e.warnings.WarnAbout(notice.PictureUnseen, e.protocol.Name, fmt.Sprintf("env %s: the server has returned an image, and the model sees only a note: %v. "+
+			"`focus help pictures` says which models take images; env.ignore_media: true ends this warning", e.protocol.Name, err))
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("the server has answered with a picture: %w. To play with text only, set env.ignore_media: true", err)
+		return false, fmt.Errorf("the server has answered with an image: %w. To use only text, set env.ignore_media: true", err)
 	}
 	return true, nil
 }

@@ -29,8 +29,8 @@ type CommandConfig struct {
 	// Workers is how many copies of the program run at the same time. Default: the number of
 	// cores.
 	Workers int `yaml:"workers" resume:"free"`
-	// Pictures adds the file of each picture to the messages of a request, as a data URI. Default false: they
-	// have only its hash, its size and its place.
+	// Pictures adds the file of each image to the messages of a request, as a data URI. Default false: they have only
+	// its hash, its size and its place.
 	Pictures bool `yaml:"pictures"`
 	// Outage is a regular expression for more errors that mean that a service is down. Such a rollout gets
 	// no reward. Default: only the usual connection errors.

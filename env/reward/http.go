@@ -35,8 +35,8 @@ type HTTPConfig struct {
 	// Connections is the maximum number of requests that are open at the same time. Default
 	// 64.
 	Connections int `yaml:"connections"`
-	// Pictures adds the file of each picture to the messages of a request, as a data URI. Default false: they
-	// have only its hash, its size and its place.
+	// Pictures adds the file of each image to the messages of a request, as a data URI. Default false: they have only
+	// its hash, its size and its place.
 	Pictures bool `yaml:"pictures"`
 	// Outage is a regular expression for more errors that mean that a service is down. Such a rollout gets
 	// no reward. Default: only the usual connection errors.

@@ -38,8 +38,8 @@ type JudgeConfig struct {
 	Temperature float64 `yaml:"temperature"`
 	// MaxTokens limits the judge's answer, with its reasoning. Default 1024.
 	MaxTokens int `yaml:"max_tokens" default:"1024"`
-	// IgnoreMedia is for a judge that reads only text: it gets no pictures, and only their numbers stand in their
-	// places. Default false: it sees all pictures of the rollout.
+	// IgnoreMedia is for a judge that reads only text: it gets no images, and only their numbers stand in their places.
+	// Default false: it sees all images of the rollout.
 	IgnoreMedia bool `yaml:"ignore_media"`
 }
 

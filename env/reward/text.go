@@ -53,10 +53,9 @@ func (c ExactConfig) compare(s Sample, reply string) Score {
 
 // RegexConfig has the pattern of a right reply.
 type RegexConfig struct {
-	// Pattern is a regular expression in the syntax of Go and RE2, which has no look-around.
-	// Without a group, each reply in which it is found is right. With a group named answer,
-	// as in "Answer: (?<answer>.*)", the text of the group in the last match must be the
-	// truth. Required.
+	// Pattern is a regular expression in the syntax of Go and RE2, which has no look-around. Without a group, each
+	// reply in which it is found is right. With a group named answer, as in `Answer: (?<answer>.*)`, the text of the
+	// group in the last match must be the truth. Required.
 	Pattern string `yaml:"pattern"`
 }
 

@@ -20,7 +20,7 @@ type Config struct {
 	Image string `yaml:"image"`
 	// Edit adds the tool edit, which writes a file or replaces a text in it. Default false.
 	Edit bool `yaml:"edit"`
-	// View adds the tool view, which shows a picture file. The model must take pictures. Default false.
+	// View adds the tool view, which shows an image file. The model must take images. Default false.
 	View bool `yaml:"view"`
 	// Fenced says whether the model writes its commands in fenced blocks, and gets no tools. With false, only
 	// tool calls run. Default: it gets tools if its calls can be read, and blocks run until its first call.
@@ -39,7 +39,7 @@ type Config struct {
 	// core; but at most one for each 256 MB of its memory.
 	// With sandbox.harbor it is how many rollouts have a sandbox at once, by default 32.
 	Parallel int `yaml:"parallel" resume:"free"`
-	// Limits bound what the commands of a rollout take.
+	// Limits sets the limits for the commands of a rollout.
 	Limits Limits `yaml:"limits"`
 }
 

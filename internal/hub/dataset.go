@@ -38,7 +38,7 @@ func OpenDataset(ctx context.Context, address string, notice io.Writer) (*Datase
 		d.Path = m[2]
 	}
 	if !ok {
-		return nil, fmt.Errorf("%s is not the address of a data set: write hf://datasets/OWNER/NAME", address)
+		return nil, fmt.Errorf("%s is not the address of a dataset: write hf://datasets/OWNER/NAME", address)
 	}
 	var err error
 	d.client, err = fromEnvironment(notice)
@@ -78,7 +78,7 @@ func (d *Dataset) list(ctx context.Context) error {
 	case !cached:
 		return err
 	}
-	c.warnOfCache(d.name, "data set", err)
+	c.warnOfCache(d.name, "dataset", err)
 	d.Names = nil
 	return fs.WalkDir(os.DirFS(r.snapshot(d.commit)), ".", func(name string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {

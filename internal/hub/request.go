@@ -75,7 +75,7 @@ func (c *client) accept(n name, resp *http.Response) (*http.Response, error) {
 	case code == "RevisionNotFound":
 		return nil, fmt.Errorf("%s has no revision %s", n.repo, n.revision)
 	case n.dataset && (status == http.StatusUnauthorized || status == http.StatusNotFound):
-		return nil, &notFound{fmt.Errorf("%s has no data set %s that you can read; private data sets need HF_TOKEN", c.host, n.repo)}
+		return nil, &notFound{fmt.Errorf("%s has no dataset %s that you can read; private datasets need HF_TOKEN", c.host, n.repo)}
 	case status == http.StatusUnauthorized, status == http.StatusNotFound:
 		return nil, fmt.Errorf("%s has no model of this name that you can read; private models need HF_TOKEN", c.host)
 	case status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, status >= 500:

@@ -3,13 +3,13 @@ package notice
 // The codes of models, servers, sandboxes, workers and the files of a run.
 var (
 	ModelFolder = define("model-folder",
-		"The folder of the model lacks a chat template, has a wrong stop token, or has a slow tokenizer.",
-		"`focus doctor MODEL` shows what is read. Use the model's own files.")
+		"The model's folder lacks a chat template, has a wrong stop token, or has a slow tokenizer.",
+		"Use the model's own files. `focus doctor MODEL` shows which files focus reads.")
 	CacheUnchecked = define("cache-unchecked",
-		"The hub gave no list of files, so focus cannot know whether the cache has the whole model or data set.",
+		"The hub gave no list of files, so focus cannot know whether the cache has the whole model or dataset.",
 		"Run the job once where the hub can be reached, or name a folder on the disk.")
 	PolicyOwn = define("policy-warning",
-		"A policy that is no part of focus has given a warning.",
+		"A policy that was added to focus in Go has given its own warning.",
 		"Follow the text of the warning.")
 	ServerGone = define("server-gone",
 		"A server is down or overloaded, and the job waits for it.",
@@ -21,14 +21,14 @@ var (
 		"The servers work, but less well than they could.",
 		"Change the server, `policy.urls` or the limit as the warning says.")
 	WeightsUnproven = define("weights-unproven",
-		"focus cannot be sure which weights a server samples with, so rows may get a wrong version.",
+		"focus cannot be sure which weights a server samples with, so training sequences may get a wrong version.",
 		"Change the server as the warning says; see `focus help inference`.")
 	WeightsUpdate = define("weights-update",
 		"An update of the weights did not reach a server, or did not end.",
 		"Load the weights again.")
 	WeightsUnchecked = define("weights-unchecked",
 		"focus cannot check that an update of the weights fits a server, or that it has arrived.",
-		"Change the server as the warning says, or compare the trainer's logprobs with those of the rows.")
+		"Change the server as the warning says, or compare the trainer's logprobs with those of the training sequences.")
 	WeightsUnchanged = define("weights-unchanged",
 		"An update has changed no checksum of a server, so it may not have arrived.",
 		"Check the learning rate and the gradient, and look for the update in the server's log.")
@@ -37,12 +37,12 @@ var (
 		"Start all servers with the same flags, and load the weights again.")
 	WeightsMoved = define("weights-moved",
 		"An update has moved the logprobs much further than a training step does.",
-		"Check the learning rate, and that the server's quantisation fits the weights. After a jump of many steps, do nothing.")
+		"Check the learning rate, and that the server's quantisation fits the weights. If the new weights are many steps ahead of the old ones, ignore this warning.")
 	HostShortage = define("host-shortage",
 		"The machine ran out of memory, disk or processes, so some work runs again with fewer at once.",
 		"Lower `run.concurrency`, or use a larger machine.")
 	SandboxHost = define("sandbox-host",
-		"The machine cannot give or watch all that a sandbox may need, so a right rollout may get a low reward.",
+		"The machine cannot provide or monitor all that a sandbox may need, so a correct rollout may get a low reward.",
 		"`focus doctor` shows what is missing; see `focus help sandbox`.")
 	SandboxOnline = define("sandbox-online",
 		"The provider of rented sandboxes cannot close their network, so the code of replies can use it.",
@@ -57,7 +57,7 @@ var (
 		"The job has no worker, or its queue does not answer.",
 		"Start `focus work`, or the queue.")
 	WorkerFailed = define("worker-failed",
-		"A worker does not answer, or cannot play the job. Others take its tasks.",
+		"A worker does not answer, or cannot run the job. Other workers take its tasks.",
 		"Read the output of that worker.")
 	WorkerFiles = define("worker-files",
 		"Workers do not get some files that lie beside the program, and it may need them.",

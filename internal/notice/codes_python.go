@@ -6,7 +6,7 @@ var (
 		"The run that Python reads has not begun, or is not complete.",
 		"Wait for the job, or continue it with `focus run JOB.yaml --resume`.")
 	_ = define("rows-deleted",
-		"The job has deleted rows before Python could read them.",
+		"The job has deleted training sequences before Python could read them.",
 		"Raise `output.max_mib`, or read the run sooner.")
 	_ = define("groups-uneven",
 		"The groups have different sizes, and the trainer finds groups by position.",
@@ -19,7 +19,7 @@ var (
 		"Ask the servers for processed logprobs, or sample at temperature 1.")
 	_ = define("logprobs-differ",
 		"The trainer's logprobs differ grossly from the sampler's. The training goes on because of `check_logprobs=False`.",
-		"Check that the trainer has the same weights, pictures and temperature as the sampler.")
+		"Check that the trainer has the same weights, images and temperature as the sampler.")
 	_ = define("logprobs-unchecked",
 		"The trainer cannot judge whether its logprobs match the sampler's.",
 		"To get this check, change what the warning names.")
@@ -33,12 +33,12 @@ var (
 		"A prompt has other token ids than `GRPOTrainer` would give it.",
 		"See the differences in `focus help reference/trainers`.")
 	_ = define("packs-repeat",
-		"`FocusTrainer` packs its rows, and still computes many shared tokens more than once.",
+		"`FocusTrainer` packs its training sequences, and still computes many shared tokens more than once.",
 		"Raise `pack_tokens` if the warning advises it. Otherwise, see `focus help rows-repeat`.")
 	_ = define("sampler-blocked",
 		"The trainer's model cannot sample, because your code holds the thread that they share.",
 		"If that code waits for the model, use an asynchronous client, or put the code into a file.")
 	_ = define("rehearsal-skipped",
 		"The rehearsal could not open the job, so the training starts without it.",
-		"Mend the error above the warning. If only the trainer can read its tasks, do nothing.")
+		"Fix the error above the warning. If only the trainer can read its tasks, do nothing.")
 )

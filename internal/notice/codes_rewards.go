@@ -4,16 +4,16 @@ package notice
 var (
 	RewardBroke = define("reward-broke",
 		"A reward raised an error or gave no number, so a rollout has no reward.",
-		"Mend the first error that the warning shows. `focus help rewards` says what becomes of such a rollout.")
+		"Fix the first error that the warning shows. `focus help rewards` says what becomes of such a rollout.")
 	RewardErrors = define("reward-errors",
-		"A reward breaks with errors of several types. One of them may be an outage.",
-		"Mend the reward, or name the type of an outage in `outages`.")
+		"A reward raises errors of several types. One of them may mean that a service is down.",
+		"Fix the reward, or name the type of an outage in `outages`.")
 	ErrorScoredZero = define("error-scored-zero",
 		"A reward or an environment broke, and `on_error: zero` has scored the rollout 0.",
-		"Mend the error, unless only a wrong reply can cause it.")
+		"Fix the error, unless only a wrong reply can cause it.")
 	RewardConstant = define("reward-constant",
 		"A reward gave the same value to all of the first rollouts.",
-		"If the warning names another cause, mend that. Otherwise check that the reward gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
+		"If the warning names another cause, fix that. Otherwise check that the reward gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
 	RewardForm = define("reward-form",
 		"What a reward gets depends on how its code is written, or does not fit its type hint or its code.",
 		"Write the type hint, the attribute, the parameter or the key that the warning names.")
@@ -25,10 +25,10 @@ var (
 		"Pass `max_steps` to `Job`, name each version by its step, or give the values in `reward.args`.")
 	NoReward = define("no-reward",
 		"More than a tenth of the rollouts ended without a reward.",
-		"Let the environment give a reward for such an end, or raise the limit that causes it.")
+		"Make your reward or environment return a number for every way in which a rollout can end. If a limit ended these rollouts, you can also raise it.")
 	ToolError = define("tool-error",
 		"A tool or its server reported an error, which the model reads as its own mistake.",
-		"If the error means that a service is down, name it in `outages`. If it is a bug, mend the tool.").atMost(12) // the model can cause any number of kinds of errors
+		"If the error means that a service is down, name it in `outages`. If it is a bug, fix the tool.").atMost(12) // the model can cause any number of kinds of errors
 	ToolUntyped = define("tool-untyped",
 		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model.",
 		"Install pydantic 2, and give the tool or its class the attribute `typed_arguments`.")
@@ -40,7 +40,7 @@ var (
 		"If it is only slow, raise the limit that the warning names, or lower `run.concurrency`.")
 	EnvBroke = define("env-broke",
 		"A method of the environment, such as `step`, raised an error or ran out of time. So a rollout has no reward.",
-		"Mend the first error that the warning shows. `focus help environments` says what becomes of such a rollout.")
+		"Fix the first error that the warning shows. `focus help environments` says what becomes of such a rollout.")
 	EnvConvention = define("env-convention",
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
 		"Set `env.convention`, or change the class as the warning says.")
@@ -52,39 +52,39 @@ var (
 		"To add both, write `reward: [env, score.py]`. To record it without counting it, list `{kind: env, weight: 0}`.")
 	EnvClose = define("env-close",
 		"The method `close` of an environment failed, so a container or a file may be left.",
-		"Mend `close`.")
+		"Fix `close`.")
 	EnvReplay = define("env-replay",
 		"The state of an environment cannot be copied or is lost, so its actions run again.",
 		"Make the state copyable. If actions give the same results each time, this only costs time.")
 	EnvWrapper = define("env-wrapper",
-		"An agent program plays in the sandbox itself, so it calls no method of the environment that wraps it.",
+		"An agent program runs in the sandbox itself, so it calls no method of the environment that wraps it.",
 		"Move that work into the task or into a reward.")
 	EnvOwn = define("env-warning",
-		"An environment that is no part of focus has given a warning.",
+		"An environment that was added to focus in Go has given its own warning.",
 		"Follow the text of the warning.")
 	PythonBlocked = define("python-blocked",
 		"Python code waits without using the CPU, and other calls wait for it.",
 		"Use `async def` with asynchronous clients, or raise `python.workers`.")
 	PythonObject = define("python-object",
-		"The job has Python objects, and a setting that helps only code in files.",
+		"The job gets its code as Python objects, but has a setting that works only for code in files.",
 		"Put the code into a file, or remove the setting.")
 	ObjectWaits = define("object-waits",
 		"A call of a Python object has waited for a minute.",
 		"Look at the line that the warning names. To end such calls, set `python.limit`.")
 	TaskValues = define("task-values",
-		"Your code gets a column of tasks from Python in another form than the script gave.",
+		"Your script has passed tasks as Python values, and your code gets one of their columns with another type.",
 		"Convert the column in your script, or check that your code expects this form.")
 	ObjectVariables = define("object-variables",
 		"A Python object reads variables that had other values when the run began.",
-		"If the earlier rows must get the new values too, start a new run.")
+		"If the earlier rollouts must get the new values too, start a new run.")
 	CreditBroke = define("credit-broke",
-		"A credit in Python has raised an error, taken too long or returned no usable numbers. That group is not trained.",
-		"Let the code cope with any group, also with one rollout or equal rewards. Then run the job again with --reuse.")
+		"An advantage estimator in Python has raised an error, taken too long or returned no usable numbers. That group is not trained.",
+		"Let the code cope with any group, also with one rollout or equal rewards. Then run the job again with `--reuse`.")
 	ValueBatch = define("value-batch",
 		"A value model in Python fails on large batches, or its values depend on the other nodes of a batch.",
-		"Lower value.batch. With 1, no row depends on timing.")
+		"Lower `value.batch`. With 1, no result depends on timing.")
 	RehearsalFailed = define("rehearsal-failed",
-		"A method in Python has raised an error on made-up input before the run. A rollout in which that happens gets no reward.",
+		"In the check at the start, your Python code has raised an error on made-up input. If that happens in the run, the rollout or its group is not trained.",
 		"Let the code cope with any reply of the model. If only the made-up input can cause the error, do nothing.")
 	PythonOverloaded = define("python-overloaded",
 		"Several calls reached their time limit together, or a worker ended. They run again with fewer at once.",
@@ -94,19 +94,19 @@ var (
 		"Run where namespaces are allowed. `focus doctor` says how.")
 	NoVerdict = define("no-verdict",
 		"The verifier of a terminal task gave no reward, so the rollout got 0.",
-		"Read the report in the row. If the verifier is only slow, raise its time limit.")
+		"Read the report on the rollout's page in `focus view`. If the verifier is only slow, raise its time limit.")
 	TestRunner = define("test-runner",
 		"The model can change the test runner, or has changed it.",
-		"Read the report in the row. Give `sandbox.command` the same release of focus as the job.")
+		"Read the report on the rollout's page in `focus view`. Give `sandbox.command` the same release of focus as the job.")
 	ProgramAnswer = define("program-answer",
 		"The text that a reward got may not be the answer of the agent program.",
 		"Print the answer last and logs to the standard error, or choose the text as the warning says.")
 	ProgramReward = define("program-reward",
-		"The function returned a text with a number, which counts as its reward.",
+		"The function of the agent program returned a text with a number, which counts as its reward.",
 		"Return a number for a reward. If the text is the answer, give the job a `reward`.")
 	ProgramFailed = define("program-failed",
 		"The agent program failed after a reply, which counts as a mistake of the model.",
-		"Mend the program, unless only a wrong reply makes it fail.")
+		"Fix the program, unless only a wrong reply makes it fail.")
 	ProgramCache = define("program-cache",
 		"The agent program has a cache of replies, or it asked the policy nothing and so may have one.",
 		"Switch off the cache of the program.")

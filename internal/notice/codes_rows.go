@@ -15,7 +15,7 @@ var (
 		"The job has what looks like a password or a key, and the run has a mask in its place.",
 		"Pass secrets in variables of the environment, or give them again with `--set` where the run is used.")
 	Irreproducible = define("irreproducible",
-		"A budget of wall time makes the trees depend on the speed of the machine.",
+		"A budget of wall time makes the search trees depend on the speed of the machine.",
 		"Use a budget of tokens or rollouts.")
 	TaskGuess = define("task-guess",
 		"focus has guessed how to read the task file, or a row looks wrong.",
@@ -24,32 +24,32 @@ var (
 		"A terminal task has a key that is ignored, or needs what the job does not allow.",
 		"Change the task or the job as the warning says.")
 	TaskSkipped = define("task-skipped",
-		"A row cannot be read or its task cannot be solved, so it is left out.",
-		"`focus tasks --check` names all such rows. Mend or remove them.")
+		"A row of the dataset cannot be read or its task cannot be solved, so it is left out.",
+		"`focus tasks --check` names all such rows. Fix or remove them.")
 	TaskUnchecked = define("task-unchecked",
 		"Nothing shows that some tasks can be solved.",
 		"Give them a reference solution, and run `focus tasks --check` where a sandbox works.")
 	MixShares = define("mix-shares",
-		"The sources of a mixture cannot keep their shares, or some tasks are never played.",
+		"The sources of a mixture cannot keep their shares, or some tasks are never run.",
 		"Change the weights, or give the sources more tasks or epochs.")
 	StartAtRoot = define("start-at-root",
-		"A task has no solved conversation, or the environment does not reproduce it. So it starts at the root.",
+		"A task has no solved conversation, or the environment does not reproduce it. So its rollouts start at the beginning of the task.",
 		"Check the column of `tasks.start`. `tasks.start.ignore` lets times and the like differ.")
 	RolloutFailed = define("rollout-failed",
 		"A rollout failed for a cause that is not the model's, so it has no reward.",
-		"Mend the first error that the warning shows; see `focus help operation`.")
+		"Fix the first error that the warning shows; see `focus help operation`.")
 	ReplyCut = define("reply-cut",
 		"A limit truncated a reply in more than a tenth of the rollouts.",
 		"Raise the limit that the warning names, which is mostly `agent.max_tokens`.")
 	FoldBad = define("fold-bad",
 		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts.",
-		"Read the notes of a rollout, which `focus inspect` and the rehearsal print, and change `context` as the warning says.")
+		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says.")
 	FoldCut = define("fold-cut",
 		"A limit ended a rollout while its context was compacted.",
 		"Raise `context.max_reply_tokens`, or keep less after a fold.")
 	RowsRepeat = define("rows-repeat",
-		"The history is rewritten so often that at least two thirds of the rows' tokens repeat the row before, and over 4,096 in an average rollout. A trainer without packing computes them all.",
-		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new rows, but the model then sees its old reasoning.")
+		"The history is rewritten so often that at least two thirds of all tokens repeat the previous training sequence. In an average rollout, these are over 4,096 tokens. A trainer without packing computes them all.",
+		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new sequences, but the model then sees its old reasoning.")
 	CallsUnread = define("calls-unread",
 		"The parser cannot read many of the model's tool calls.",
 		"If the calls are malformed, show one in the prompt, or use `parser.accept`. If another parser reads them, remove `parser` from the job, or set the one that `focus doctor MODEL` names.")
@@ -60,13 +60,13 @@ var (
 		"`top_p`, `top_k` or `min_p` leave out tokens, which biases a trainer's importance ratios.",
 		"Remove them, or set `arrays: [sampling_mask]`.")
 	NotTrainable = define("not-trainable",
-		"The policy gives no exact token ids, so the rows cannot be trained.",
+		"The policy gives no exact token ids, so its rollouts cannot be trained on.",
 		"To train, use `policy: {kind: server}`.")
 	MistakeUnknown = define("mistake-unknown",
 		"Nobody has named the turn of the mistake in a failed rollout.",
 		"Let the environment or the reward name the turn, or give the job a judge; see `focus help search`.")
 	TreeUnbranched = define("tree-unbranched",
-		"No rollout of a tree search had a place to branch, so the search has played only independent rollouts.",
+		"No rollout of a tree search had a place to branch, so the search has generated only independent rollouts.",
 		"Add `segments` to `context`, so that a tree can branch inside a reply.")
 	SearchCut = define("search-cut",
 		"The default budget has ended a search in Python before it returned. The tree so far is written.",
@@ -75,20 +75,20 @@ var (
 		"A branch of an agent program did not reproduce its parent, so it is dropped.",
 		"Make the program send the same requests after the same replies.")
 	PictureUnseen = define("picture-unseen",
-		"The model does not see a picture of a task or a tool.",
-		"Use a model that takes pictures, and send them in a form that `focus help pictures` lists.")
+		"The model does not see an image that a task or a tool has given.",
+		"Use a model that takes images, and send them in a form that `focus help pictures` lists.")
 	PictureSize = define("picture-size",
-		"A picture fills the model's window.",
-		"Make the picture smaller, or let the server scale it down.")
+		"An image fills the model's context length.",
+		"Make the image smaller, or let the server scale it down.")
 	PictureToken = define("picture-token",
-		"The model sampled a token that only a picture may have. Such a rollout is not trained.",
+		"The model sampled a token that only an image may have. Such a rollout is not trained.",
 		"If it happens often, check the weights and lower the temperature.")
 	TeacherFormat = define("teacher-format",
 		"The teacher has another chat template or end token than the policy.",
 		"Use a teacher of the same family of models.")
 	TeacherWindow = define("teacher-window",
-		"Some rollouts do not fit into the teacher's window, and are not trained.",
-		"Give the teacher a larger window, or lower the limits of the rollouts.")
+		"Some rollouts do not fit into the teacher's context length, and are not trained.",
+		"Give the teacher a larger context length, or lower the limits of the rollouts.")
 	TeacherWeights = define("teacher-weights",
 		"A server of the teacher may have got other weights during the job.",
 		"Give the teacher servers of its own that get no updates, and list each in `urls`.")
@@ -96,9 +96,9 @@ var (
 		"The policy's logprobs have another temperature than the teacher's.",
 		"Set `sampling.temperature` to 1.")
 	EvalTasks = define("eval-tasks",
-		"An evaluation plays only a part of the tasks, repeated problems, or tasks that may be trained.",
-		"Evaluate on other tasks with `--set tasks=FILE`, and choose their number with `--count`.")
+		"An evaluation runs only a part of the tasks, repeats problems, or uses tasks that the model may be trained on.",
+		"Evaluate on other tasks with `job.evaluate(tasks)` or `--set tasks=FILE`. Choose their number with `count` or `--count`.")
 	EvalBiased = define("eval-biased",
 		"The result of an evaluation leaves out rollouts or problems, or a search has chosen them.",
-		"Mend the cause that the warning names before you compare results.")
+		"Fix the cause that the warning names before you compare results.")
 )

@@ -27,7 +27,7 @@ func (e *UnavailableError) Error() string {
 	if len(e.Causes) > 0 {
 		text += "\nIn the way:" + item + strings.Join(e.Causes, item)
 	}
-	return text + "\nCures:" + item + strings.Join(e.Cures, item)
+	return text + "\nFixes:" + item + strings.Join(e.Cures, item)
 }
 
 // FirstError returns the text of Err in one line.

@@ -26,7 +26,7 @@ func fillPictures(messages []rollout.Message, prompt rollout.Tokens) error {
 	}
 	spans := prompt.Pictures(0)
 	if len(spans) != len(places) {
-		return fmt.Errorf("%w: the prompt has the ids of %d pictures, but came with %d", policy.ErrNoPictures, len(places), len(spans))
+		return fmt.Errorf("%w: the prompt has the ids of %d images, but came with %d", policy.ErrNoPictures, len(places), len(spans))
 	}
 	for i, place := range places {
 		place.Picture = spans[i].Picture

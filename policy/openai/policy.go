@@ -60,7 +60,7 @@ func (p *Policy) Version() rollout.PolicyVersion { return rollout.PolicyVersion(
 
 func (p *Policy) window() int { return cmp.Or(p.config.Window, p.client.Window) }
 
-const notTrainable = "a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"
+const notTrainable = "a chat API does not show its token ids, so the training sequences are not exact and not trainable. To train, use `kind: server`"
 
 // Abilities implements [policy.Policy].
 func (p *Policy) Abilities() policy.Abilities {

@@ -36,10 +36,9 @@ type Options struct {
 	// as user messages, for chat templates without tools. prompt: the prompts of the
 	// tasks describe them. Default template.
 	Tools Tools `yaml:"tools" default:"template"`
-	// History says what happens when the chat template changes earlier messages, for
-	// example when it drops old reasoning. fork: follow the template and start a new
-	// training row. keep: send the ids as they were sampled. fail: end the rollout.
-	// Default fork.
+	// History says what happens when the chat template changes earlier messages, for example when it drops old
+	// reasoning. fork: follow the template and start a new training sequence. keep: send the ids as they were sampled.
+	// fail: end the rollout. Default fork.
 	History History `yaml:"history" default:"fork"`
 }
 

@@ -109,7 +109,7 @@ func (c *Chat) PictureMark() (mark, reserved []rollout.TokenID, err error) {
 		return nil, nil, fmt.Errorf("%w: that needs the model's own chat template; give policy.tokenizer the folder of a vision-language model, and leave policy.template at auto", policy.ErrNoPictures)
 	}
 	if t.pictures.mark == nil {
-		return nil, nil, fmt.Errorf("%w: the model's chat template writes no token for a picture; use a vision-language model, and see `focus help pictures`", policy.ErrNoPictures)
+		return nil, nil, fmt.Errorf("%w: the model's chat template writes no token for an image; use a vision-language model, and see `focus help pictures`", policy.ErrNoPictures)
 	}
 	return slices.Clone(t.pictures.mark), slices.Clone(t.pictures.reserved), nil
 }

@@ -45,9 +45,9 @@ type Config struct {
 	// TrustWeights leaves out the checksums and the comparison of logprobs at an update of the weights. A
 	// server that quantises them can fail that comparison. Default false.
 	TrustWeights bool `yaml:"trust_weights" resume:"free"`
-	// TrustSamples lets a job go on although the server returns tokens that its own logprobs rule out. Set it
-	// if the server forces tokens on purpose. A rehearsal then reports a wrong sampler, and does not fail.
-	// Default false.
+	// TrustSamples lets a job go on although the server returns tokens that its own logprobs rule out. Set it if the
+	// server forces tokens on purpose. `focus doctor JOB` then reports a wrong sampler, and does not fail. Default
+	// false.
 	TrustSamples bool `yaml:"trust_samples,omitempty" resume:"free"`
 	// OmitSeeds leaves the seeds out of requests, so that a GPU can use its faster sampler. `focus doctor JOB`
 	// measures the gain. `--resume` and `--reuse` still work. Default false.

@@ -94,7 +94,7 @@ func explainKeptPictures(r *replica, err error) error {
 	if status := statusOf(err); status < http.StatusBadRequest || status >= http.StatusInternalServerError {
 		return err
 	}
-	return blame.Mark(blame.Job, fmt.Errorf("server %s may keep pictures that older weights have encoded, and refuses /flush_cache (%s): "+
+	return blame.Mark(blame.Job, fmt.Errorf("server %s may keep images that older weights have encoded, and refuses /flush_cache (%s): "+
 		"the server must be idle at an update, and its admin key must be in policy.admin_key_env", r.conn.Name, err.Error()))
 }
 

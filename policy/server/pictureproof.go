@@ -36,7 +36,7 @@ func (p *Policy) checkPictures(ctx context.Context) error {
 		case first == nil:
 			first, want = r, got
 		case !slices.Equal(got, want):
-			return noPictures("the servers %s and %s make other ids of the same pictures; start them with the same settings for pictures", first.conn.Name, r.conn.Name)
+			return noPictures("the servers %s and %s make other ids of the same images; start them with the same settings for images", first.conn.Name, r.conn.Name)
 		}
 	}
 	if first != nil {
@@ -65,7 +65,7 @@ func (p *Policy) expanderOf(r *replica) expander {
 // proveOnce makes the proof with any replica, unless there is one.
 func (p *Policy) proveOnce(ctx context.Context) error {
 	if !p.watching.Load() {
-		return noPictures("only the server knows the tokens of a picture, and it was not reached; start it, and run the job with it")
+		return noPictures("only the server knows the tokens of an image, and it was not reached; start it, and run the job with it")
 	}
 	_, err, _ := p.pictures.asking.Do("proof", func() (any, error) {
 		if p.pictures.proven.Load() {
@@ -88,7 +88,7 @@ func (p *Policy) prove(ctx context.Context, server string, ask expander) ([]roll
 	kind := kindOf(err)
 	isAnswer := kind == policy.KindRefused || kind == policy.KindBadReply || kind == policy.KindServer
 	if v := blame.Of(err); isAnswer && v != blame.Job && v != blame.Gone {
-		return nil, noPictures("a request with a plain picture fails; serve a vision-language model, and list the workers of a router in policy.urls: %w", err)
+		return nil, noPictures("a request with a plain image fails; serve a vision-language model, and list the workers of a router in policy.urls: %w", err)
 	}
 	return all, err
 }
@@ -116,7 +116,7 @@ func (p *Policy) splices(ctx context.Context, server string, ask expander) (all 
 			return nil, err
 		}
 		if slices.Equal(ids, mark) {
-			return nil, noPictures("server %s ignores a picture; serve a vision-language model, and list the workers of a router in policy.urls", server)
+			return nil, noPictures("server %s ignores an image; serve a vision-language model, and list the workers of a router in policy.urls", server)
 		}
 		all = append(all, ids...)
 		sent = sent.AppendPicture(plain, mark, mark).Append(newline...)
@@ -129,7 +129,7 @@ func (p *Policy) splices(ctx context.Context, server string, ask expander) (all 
 			return nil, err
 		}
 		if !slices.Equal(got, want) {
-			return nil, noPictures("on server %s the tokens of a picture depend on the text beside it, as with Gemma 3; use a family such as Qwen3-VL or SmolVLM", server)
+			return nil, noPictures("on server %s the tokens of an image depend on the text beside it, as with Gemma 3; use a family such as Qwen3-VL or SmolVLM", server)
 		}
 	}
 	return all, nil
@@ -150,9 +150,9 @@ func (p *Policy) checkPictureRoute(r *replica, s *probeResult) error {
 	case d.TakesPictures() && s.Echo:
 		return nil
 	case d.TakesPictures():
-		return noPictures("server %s does not return its prompt, which is the proof for a picture; use a newer %s, and list the workers of a router in policy.urls", name, d.Engine)
+		return noPictures("server %s does not return its prompt, which is the proof for an image; use a newer %s, and list the workers of a router in policy.urls", name, d.Engine)
 	case d.Engine != "vLLM":
-		return noPictures("server %s is a %s, which takes no pictures beside token ids; use vLLM or SGLang", name, d.Engine)
+		return noPictures("server %s is a %s, which takes no images beside token ids; use vLLM or SGLang", name, d.Engine)
 	case p.cfg.Dialect != "":
 		return noPictures("the route of dialect vllm ignores them; use kind: server without policy.dialect, and start vLLM with --enable-scale-out")
 	}

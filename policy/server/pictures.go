@@ -125,7 +125,7 @@ func (p *Policy) fillWindow(picture rollout.Picture) ([]rollout.TokenID, error) 
 	if window == 0 {
 		return nil, p.refusal(nil, "it "+advice)
 	}
-	p.warnings.Warn(notice.PictureSize, fmt.Sprintf("a picture of %d×%d pixels %s. It counts as %d tokens", picture.Width, picture.Height, advice, window))
+	p.warnings.Warn(notice.PictureSize, fmt.Sprintf("an image of %d×%d pixels %s. It counts as %d tokens", picture.Width, picture.Height, advice, window))
 	return slices.Repeat(p.pictures.mark[:1], window), nil
 }
 
@@ -226,7 +226,7 @@ func explainPictures(o *dialect.Request, err error) error {
 	case !ok || !o.Prompt.HasPictures():
 		return err
 	case errors.Is(err, policy.ErrEcho):
-		return fmt.Errorf("%w; the prompt has pictures, so start all servers with the same settings for them, and see `focus help pictures`", err)
+		return fmt.Errorf("%w; the prompt has images, so start all servers with the same settings for them, and see `focus help pictures`", err)
 	case e.Kind != policy.KindRefused:
 		return err
 	case tooManyPictures.MatchString(e.Detail):
@@ -234,7 +234,7 @@ func explainPictures(o *dialect.Request, err error) error {
 		return blame.Mark(blame.Job, fmt.Errorf("%w: a prompt has %d of them; raise --limit-mm-per-prompt of vLLM or --limit-mm-data-per-request of SGLang: %w",
 			errTooManyPictures, len(o.Prompt.Pictures(0)), err))
 	case textOnly.MatchString(e.Detail):
-		return noPictures("serve a vision-language model with its encoder for pictures: %w", err)
+		return noPictures("serve a vision-language model with its encoder for images: %w", err)
 	case o.Expand && picture.IsSliver(o.Prompt.Pictures(0)[0].Picture):
 		// vLLM does not pass on the reason of the processor.
 		return fmt.Errorf("one side is over %d times as long as the other, which Qwen's models refuse: pad or crop the picture: %w", picture.MaxRatio, err)
@@ -242,7 +242,7 @@ func explainPictures(o *dialect.Request, err error) error {
 	return err
 }
 
-var errTooManyPictures = errors.New("the server takes too few pictures")
+var errTooManyPictures = errors.New("the server takes too few images")
 
 // noPictures returns an error that stops the job.
 func noPictures(format string, args ...any) error {

@@ -343,8 +343,8 @@ func TestServersThatCannotProvePicturesAreRefused(t *testing.T) {
 		"no generate route":      {want: "start vLLM with --enable-scale-out"},
 		"the other route":        {engine: "vLLM", dialect: "vllm", want: "without policy.dialect"},
 		"a text model on vLLM":   {engine: "vLLM", server: func(c *fake.Config) { c.Pictures.Pad = 0 }, want: "serve a vision-language model"},
-		"a text model on SGLang": {engine: "SGLang", server: func(c *fake.Config) { c.Pictures.Pad = 0 }, want: "ignores a picture"},
-		"a router that drops them": {engine: "vLLM", want: "ignores a picture", proxy: func(_ string, body map[string]any) {
+		"a text model on SGLang": {engine: "SGLang", server: func(c *fake.Config) { c.Pictures.Pad = 0 }, want: "ignores an image"},
+		"a router that drops them": {engine: "vLLM", want: "ignores an image", proxy: func(_ string, body map[string]any) {
 			delete(body, "content_parts")
 		}},
 		"a router that drops the second": {engine: "vLLM", want: "depend on the text beside it", proxy: func(_ string, body map[string]any) {

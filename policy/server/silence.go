@@ -37,7 +37,7 @@ func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
 		return
 	}
 	if time.Since(s.since) >= maxSilence {
-		p.warnOfTeacher(notice.ServerUnused, r, "has scored no row for a minute, although it answers short requests. A request is sent again after generate_timeout")
+		p.warnOfTeacher(notice.ServerUnused, r, "has scored no sequence for a minute, although it answers short requests. A request is sent again after generate_timeout")
 	}
 	limit := max(maxSilence-quietAfter, 2*time.Duration(p.slowest.Load())) << min(s.ejections, maxTimeouts)
 	p.mu.Lock()

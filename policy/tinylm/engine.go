@@ -13,17 +13,16 @@ import (
 
 // Options sets the sizes of an Engine. With 0, a field has its default.
 type Options struct {
-	// Workers is the number of goroutines that compute. Default: one for each core.
+	// Workers is the number of threads that compute. Default: one for each core.
 	Workers int `yaml:"workers"`
 	// Batch is the number of sequences that one worker computes together. More is not
 	// faster, and each reply takes longer. Default 32.
 	Batch int `yaml:"batch" default:"32"`
-	// CacheBytes is about the maximum size of the prefix cache, in bytes. By default it
-	// grows with the model, up to a quarter of the memory of the machine or container.
-	// A negative number turns the cache off.
+	// CacheBytes is about the maximum size of the prefix cache, in bytes. A negative number turns the cache off.
+	// Default: it grows with the model, up to a quarter of the memory of the machine or container.
 	CacheBytes int `yaml:"cache_bytes"`
-	// Chunk is the maximum number of prompt tokens that one worker computes in one step.
-	// With more, other replies wait longer. It is at least 16. Default 128.
+	// Chunk is the maximum number of prompt tokens that one worker computes in one forward pass. With more, other
+	// replies wait longer. It is at least 16. Default 128.
 	Chunk int `yaml:"chunk" default:"128"`
 }
 

@@ -24,7 +24,7 @@ func (s *sampler) kept(drawn int32) []int32 {
 func checkArrays(_ context.Context, sp rollout.SamplingParams) error {
 	for _, name := range sp.Arrays {
 		if name != rollout.ArraySamplingMask {
-			return fmt.Errorf("the embedded engine gives only %s, not %s", rollout.ArraySamplingMask, name)
+			return fmt.Errorf("the local engine gives only %s, not %s", rollout.ArraySamplingMask, name)
 		}
 	}
 	return nil

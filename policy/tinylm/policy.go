@@ -36,8 +36,7 @@ type PolicyConfig struct {
 	Logprobs rollout.LogprobMode `yaml:"logprobs" default:"processed"`
 	// Render says how messages become token ids.
 	Render render.Options `yaml:",inline"`
-	// Engine sets how the embedded engine uses cores and memory. It does not change
-	// results.
+	// Engine sets how the local engine uses cores and memory. It does not change results.
 	Engine Options `yaml:"engine"`
 	// Window is the context length in tokens, if it should be less than the model's own.
 	// Default: the model's own.

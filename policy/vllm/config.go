@@ -29,9 +29,9 @@ type Config struct {
 	// APIKeyEnv is the environment variable that has the server's key. Default:
 	// no key is sent.
 	APIKeyEnv string `yaml:"api_key_env" resume:"free"`
-	// TrustSamples lets a job go on although the server returns tokens that its own logprobs rule out. Set it
-	// if the server forces tokens on purpose. A rehearsal then reports a wrong sampler, and does not fail.
-	// Default false.
+	// TrustSamples lets a job go on although the server returns tokens that its own logprobs rule out. Set it if the
+	// server forces tokens on purpose. `focus doctor JOB` then reports a wrong sampler, and does not fail. Default
+	// false.
 	TrustSamples bool `yaml:"trust_samples,omitempty" resume:"free"`
 	// LogprobMode is the kind of the server's logprobs: raw or processed. Default: it is
 	// measured. If it is set, a server with the other kind is refused.

@@ -7,9 +7,9 @@ import "fmt"
 // from here minus V(p). The ω-mean over the rollouts through an edge is td for
 // every λ, if all rollouts that count in V are trained.
 type GAE struct {
-	// Lambda of GAE, from 0 to 1. It changes the advantages only in a tree whose values also count
-	// untrained rollouts, such as the probes of vineppo. Otherwise the later steps cancel out, and gae
-	// equals td with the form plain. Default 0.95.
+	// Lambda of GAE, from 0 to 1. It changes the advantages only in a tree whose values also count untrained rollouts,
+	// such as the probes of vineppo. Otherwise the later edges cancel out, and gae equals td with the form plain.
+	// Default 0.95.
 	Lambda float64 `yaml:"lambda"`
 }
 

@@ -38,8 +38,8 @@ type Options struct {
 	// reward. zero: 0. raw: its reward, as verl does. drop: none, so it is not trained.
 	// Default zero.
 	Singleton Singleton `yaml:"singleton" json:"singleton"`
-	// DropZeroSpread leaves out the rows of a task if all its rollouts got the same
-	// reward (dynamic sampling of DAPO, arXiv 2503.14476). Default false.
+	// DropZeroSpread leaves out the training sequences of a task if all its rollouts got the same reward (dynamic
+	// sampling of DAPO, arXiv 2503.14476). Default false.
 	DropZeroSpread bool `yaml:"drop_zero_spread" json:"drop_zero_spread"`
 	// DropBy names the value that `drop_zero_spread` compares: one reward, a key that a
 	// reward returns beside its score, such as acc, or `return` for the reward with all

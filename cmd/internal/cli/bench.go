@@ -40,8 +40,8 @@ func benchCommand() *cobra.Command {
 		Use:   "bench",
 		Short: "Measure the speed of focus on this machine",
 		Long: `Bench first measures the time of a batch on simulated GPUs, over a bound that no client can beat.
-Beside focus plays a plain loop that starts everything at once, also through vllm-router if that is
-installed. The loop also plays behind a semaphore, with up to seven limits side by side, and the
+Beside focus runs a plain loop that starts everything at once, also through vllm-router if that is
+installed. The loop also runs behind a semaphore, with up to seven limits side by side, and the
 fastest is shown. focus gets no limit: it must find one by itself. At --scale 1 the parts are:
 
   gpu-agent      256 rollouts of about 30 turns with a slow tool, on 2 GPUs
@@ -49,7 +49,7 @@ fastest is shown. focus gets no limit: it must find one by itself. At --scale 1 
   gpu-tree       256 trees of up to 8 such replies, on 4 GPUs
   gpu-folds      the agent job, folded at 8,192 tokens
 
-It then plays whole jobs against a fake vLLM server, and reports generated tokens per CPU second,
+It then runs whole jobs against a fake vLLM server, and reports generated tokens per CPU second,
 peak memory and bytes a token. Python workers are included:
 
   reasoning  4,096 replies of about 4,000 tokens, scored in Python
@@ -64,7 +64,7 @@ peak memory and bytes a token. Python workers are included:
              it uses the embedded tokenizer, and 3.4 GB in TMPDIR
 
 Peers take turns with focus. The raw client only sends requests and reads bytes, so it is the
-limit. A plain Python loop and verifiers play the first two jobs, if they are installed.
+limit. A plain Python loop and verifiers run the first two jobs, if they are installed.
 
 Rates depend on the machine. Ratios can be compared between machines.`,
 		Example: "  focus bench\n  focus bench --only gpu-agent --scale 1 --python venv/router/bin/python\n  focus bench --only agent --scale 1 --python venv/loop/bin/python\n  focus bench --only in-flight,tasks --scale 1",
@@ -79,8 +79,8 @@ Rates depend on the machine. Ratios can be compared between machines.`,
 	f.StringArrayVar(&o.Pythons, "python", nil, "an `interpreter` that has the packages of a peer; can be repeated")
 	f.Float64Var(&o.Scale, "scale", 0.25, "multiplies the tasks of each job, and the caches of simulated GPUs")
 	f.Float64Var(&o.speed, "speed", 10, "simulated seconds of a GPU in a real one")
-	f.Float64Var(&o.VerifiersShare, "verifiers-share", 0.0625, "the share of these tasks that verifiers plays")
-	f.IntVar(&o.Repeats, "repeats", 0, "how often each whole job is played (default a third of --rounds)")
+	f.Float64Var(&o.VerifiersShare, "verifiers-share", 0.0625, "the share of these tasks that verifiers runs")
+	f.IntVar(&o.Repeats, "repeats", 0, "how often each whole job is run (default a third of --rounds)")
 	f.DurationVar(&o.Latency, "latency", 100*time.Millisecond, "how long the server takes for a reply of a job")
 	f.StringArrayVar(&o.Set, "set", nil, "override a key of the jobs of focus, `a.b=value`; can be repeated")
 	f.IntVar(&o.rounds, "rounds", 9, "how often short turns are measured")

@@ -35,7 +35,7 @@ func benchTinylmCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "tinylm",
 		Short: "Compare the speed of the embedded model with another build of focus",
-		Long: `Tinylm plays the same job by turns with this program and with another build of focus, or
+		Long: `Tinylm runs the same job alternately with this program and with another build of focus, or
 with this program without AVX2 instructions. It prints how many times as many tokens a
 second this program generates.
 

@@ -41,7 +41,7 @@ func benchTreesCommand() *cobra.Command {
 		Use:   "trees",
 		Short: "Compare search strategies with independent rollouts at equal tokens",
 		Long: `Trees compares search strategies with independent rollouts that cost the same number of
-generated tokens. It plays every job file of a folder in the environments calculator and
+generated tokens. It runs every job file of a folder in the environments calculator and
 countdown, with the embedded model.
 
 It prints a Markdown table. Each entry is the result of the tree / that of the independent

@@ -47,7 +47,7 @@ Exit codes: 0 it can be used; 2 the folder cannot be read, or the server does no
 ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.
 
 With a job file, it rehearses the job on its servers. It tests each sampler, and measures the
-noise of the logprobs and the speed with and without seeds. Then it plays four tasks, and shows
+noise of the logprobs and the speed with and without seeds. Then it runs four tasks, and shows
 one whole rollout. If the job can fold, that rollout has a fold, which is forced if no trigger
 fires. The rehearsal keeps no run, and changes weights only with --checkpoint. The
 output of --json has no secrets. Exit codes: 0 nothing has failed; 2 the job cannot start;
@@ -143,14 +143,14 @@ func writeReport(w io.Writer, dir string, r doctor.Report) error {
 		}
 	}
 	line("folder", dir)
-	line("verdict", strings.ReplaceAll(r.Verdict(), "`", ""))
+	line("verdict", strings.ReplaceAll(r.Result(), "`", ""))
 	line("problem", r.Problem)
 	line("family", cmp.Or(r.Family, "unknown: the folder has no config.json with a model_type"))
 	line("template", cmp.Or(r.Template, "none in the folder, so the built-in ChatML is used"))
 	line("parser", r.Dialect)
 	line("reasoning", r.Reasoning)
 	for _, rw := range r.Rewrites {
-		line("history", "The chat template changes earlier messages after "+rw.When()+". Each time a new training row starts.")
+		line("history", "The chat template changes earlier messages after "+rw.When()+". Each time a new training sequence starts.")
 	}
 	var stops []string
 	for _, s := range r.Stops {
@@ -162,7 +162,7 @@ func writeReport(w io.Writer, dir string, r doctor.Report) error {
 		line("warning", w)
 	}
 	if len(r.Games) > 0 {
-		b.WriteString("\nplayed\n")
+		b.WriteString("\nchecked\n")
 	}
 	for _, g := range r.Games {
 		mark := "ok"

@@ -15,11 +15,11 @@ func TestDoctor(t *testing.T) {
 		code int
 		want string
 	}{
-		"the default":                  {nil, ExitDone, "verdict     plays\n"},
-		"auto is the default":          {[]string{"--parser", "auto"}, ExitDone, "verdict     plays\n"},
-		"the parser that fits":         {[]string{"--parser", "hermes"}, ExitDone, "verdict     plays\n"},
+		"the default":                  {nil, ExitDone, "verdict     works\n"},
+		"auto is the default":          {[]string{"--parser", "auto"}, ExitDone, "verdict     works\n"},
+		"the parser that fits":         {[]string{"--parser", "hermes"}, ExitDone, "verdict     works\n"},
 		"another parser that fits":     {[]string{"--parser", "granite4"}, ExitDone, "needs\n  parser: {kind: granite4}\n"},
-		"a parser that does not fit":   {[]string{"--parser", "glm"}, ExitProblems, "verdict     does not play\n"},
+		"a parser that does not fit":   {[]string{"--parser", "glm"}, ExitProblems, "verdict     does not work\n"},
 		"no parser of that name":       {[]string{"--parser", "hermez"}, ExitRefused, `did you mean "hermes"?`},
 		"a setting that was asked for": {[]string{"--tools", "text"}, ExitDone, "needs\n  policy:\n    tools: text\n"},
 	} {

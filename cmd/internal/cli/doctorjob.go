@@ -128,7 +128,7 @@ func RehearsalText(r doctor.Rehearsal) string {
 		verdict.Value += ", but what follows is not proven"
 	}
 	if !r.Passed {
-		verdict.Value = "FAILED; mend what follows, and run this command again"
+		verdict.Value = "FAILED; fix what follows, and run this command again"
 	}
 	blocks := []string{findingsText(passed), example, findingsText(warnings), findingsText(slices.Concat([]doctor.Finding{verdict}, unproven, failed))}
 	return strings.Join(slices.DeleteFunc(blocks, func(block string) bool { return block == "" }), "\n")

@@ -115,7 +115,7 @@ func (r sandboxReport) writeText(w io.Writer) error {
 		line("problem", problem)
 	}
 	for _, cure := range r.Cures {
-		line("cure", cure)
+		line("fix", cure)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -56,22 +56,22 @@ It also prints how often the majority vote is right. With --keep-search and a va
 it prints the same for the answer with the highest estimate, and for the node that a search returns.
 
 The last lines count the solved tasks and the generated tokens. With --keep-search, the tasks are
-played with the search of the job, so that these lines compare strategies for collecting data.`,
+run with the search of the job, so that these lines compare strategies for collecting data.`,
 		Example: "  focus eval quickstart/job.yaml\n  focus eval job.yaml --model out/round-1 --model out/round-2\n  focus eval job.yaml --json > base.json\n  focus eval job.yaml --against base.json",
 		Args:    exactly(1, "one job file, for example: focus eval quickstart/job.yaml"),
 		RunE:    func(c *cobra.Command, args []string) error { return runEval(c, r, args[0], o) },
 	}
 	f := c.Flags()
-	f.StringArrayVar(&o.models, "model", nil, "play with the checkpoint in this `folder`; can be repeated")
+	f.StringArrayVar(&o.models, "model", nil, "evaluate the checkpoint in this `folder`; can be repeated")
 	f.StringArrayVar(&o.set, "set", nil, "override a key of the job file, `a.b=value`; can be repeated")
 	if err := c.RegisterFlagCompletionFunc("set", completeSet(r)); err != nil {
 		panic(err) // the flag is made above
 	}
 	f.IntVar(&o.count, "count", 200, "the `number` of tasks of each source; fewer if there are fewer")
 	f.IntVar(&o.rollouts, "rollouts", 4, "the `number` of rollouts of each task")
-	f.BoolVar(&o.keepSearch, "keep-search", false, "play with the search of the job, in place of independent rollouts")
+	f.BoolVar(&o.keepSearch, "keep-search", false, "use the search of the job, in place of independent rollouts")
 	f.Float64Var(&o.above, "above", 0, aboveUsage)
-	f.StringVar(&o.by, "by", "", "the `column` of the data set with the difficulty")
+	f.StringVar(&o.by, "by", "", "the `column` of the dataset with the difficulty")
 	f.StringVar(&o.against, "against", "", "compare with an earlier result: a `file` that --json made")
 	f.StringVarP(&o.out, "out", "o", "", "keep the rollouts in this `folder`, for focus inspect and for --resume")
 	f.BoolVar(&o.resume, "resume", false, "continue the evaluation in the folder of --out, or start it if there is none")

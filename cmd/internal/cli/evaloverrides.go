@@ -23,14 +23,14 @@ func (e *evaluation) checkOverrides(r *job.Registry, file string, o evalOptions)
 		return err
 	}
 	if running.Kind != asked.Kind || !bytes.Equal(runningKeys, askedKeys) {
-		return errors.New("set: policy cannot change, because evaluate plays with the policy of the running job. " +
+		return errors.New("set: policy cannot change, because evaluate uses the policy of the running job. " +
 			"Load another checkpoint with update_weights, or start another Job")
 	}
 	for _, assignment := range o.set {
 		key, _, _ := strings.Cut(assignment, "=")
 		section, _, _ := strings.Cut(key, ".")
 		if slices.Contains([]string{"search", "credit", "value", "teacher"}, section) && !strings.Contains(assignment, "solved_above") {
-			e.warnf(notice.KeyUnused, "set: %s has no effect, because evaluate plays independent rollouts and trains nothing. `rollouts` sets their number", key)
+			e.warnf(notice.KeyUnused, "set: %s has no effect, because evaluate generates independent rollouts and trains nothing. `rollouts` sets their number", key)
 		}
 	}
 	return nil

@@ -88,7 +88,7 @@ func (o evalOptions) plan(r *job.Registry, file, model string) (*evaluation, err
 	c := plan.Config
 	e := &evaluation{model: model}
 	if i := slices.IndexFunc(c.Mix, func(m job.Mixed) bool { return m.Tasks.Keys.Path != nil }); i >= 0 && j.user.Overridden("tasks.path") {
-		return nil, fmt.Errorf("--set tasks: the source %s has a data set of its own: name one for each source, as in --set mix.%d.tasks=test.parquet", c.Mix[i].Name, i)
+		return nil, fmt.Errorf("--set tasks: the source %s has a dataset of its own: name one for each source, as in --set mix.%d.tasks=test.parquet", c.Mix[i].Name, i)
 	}
 	if !o.keepSearch {
 		j.add("search={kind: group, size: %d}", o.rollouts)

@@ -52,10 +52,10 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 		case path != "":
 			all, err := s.Plan.Available(ctx)
 			if err != nil {
-				e.warnf(notice.EvalTasks, "only the first %d rows of %s are played, and the others cannot be counted: %v", n, path, err)
+				e.warnf(notice.EvalTasks, "only the first %d rows of %s are evaluated, and the others cannot be counted: %v", n, path, err)
 			}
 			if all > n {
-				e.warnf(notice.EvalTasks, "the last %d of the %d rows of %s are left out; --count %[2]d plays all", all-n, all, path)
+				e.warnf(notice.EvalTasks, "the last %d of the %d rows of %s are left out; --count %[2]d evaluates all", all-n, all, path)
 				tasks = fmt.Sprintf("the first %d of %d tasks", n, all)
 			}
 		case listed:
@@ -64,9 +64,9 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 		parts = append(parts, tasks+" of "+cmp.Or(s.Plan.Source, path, c.Env.Kind))
 		e.hasOwnTasks = e.hasOwnTasks || chosen.shared || !chosen.given && (path != "" || listed)
 		if path != "" && !chosen.given && o.inTraining {
-			e.warnf(notice.EvalTasks, "these are tasks of the job's own data set. If you train on them, pass others: job.evaluate(tasks)")
+			e.warnf(notice.EvalTasks, "these are tasks of the job's own dataset. If you train on them, pass others: job.evaluate(tasks)")
 		} else if path != "" && !chosen.given {
-			e.warnf(notice.EvalTasks, "these are tasks of the job's own data set, %s. If you train on them, evaluate on others: --set %s=OTHER_FILE", path, key)
+			e.warnf(notice.EvalTasks, "these are tasks of the job's own dataset, %s. If you train on them, evaluate on others: --set %s=OTHER_FILE", path, key)
 		}
 		if path == "" && !chosen.given && listed {
 			e.warnf(notice.EvalTasks, "the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set %s.offset=1000", key)

@@ -30,7 +30,7 @@ func exportCommand(r *job.Registry) *cobra.Command {
 	var o exportOptions
 	c := &cobra.Command{
 		Use:   "export RUN",
-		Short: "Write rollouts as conversations, step labels or preference pairs",
+		Short: "Write rollouts as conversations, process-reward labels or preference pairs",
 		Long: `Export writes the conversations of a run with their tools, as JSONL or Parquet. TRL's SFTTrainer
 reads both. A rollout gives one conversation for each agent, and one more after each fold.
 If agents have their own scores, --reward and --per-task choose each agent by its own.
@@ -41,9 +41,9 @@ prompt and completion, and only the completion is to be trained.
 Rollouts that failed or did not end are left out. So are truncated ones, because a trainer would
 teach the model to stop in the middle, and those whose agent program crashed.
 
---steps writes a label and a value for each step of a tree, to train a process reward model.
---pairs writes a better and a worse step from the same prompt, for TRL's DPOTrainer. In a plain
-group, a step is a whole rollout.`,
+--steps writes a label and a value for each edge of a tree, to train a process reward model.
+--pairs writes a better and a worse edge from the same prompt, for TRL's DPOTrainer. In a plain
+group, an edge is a whole rollout.`,
 		Example: "  focus export runs/quickstart --reward '>0.5' --per-task 1 --out sft.jsonl\n  focus export runs/quickstart --pairs --out dpo.jsonl",
 		Args:    exactly(1, "one run folder"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -72,10 +72,10 @@ group, a step is a whole rollout.`,
 	f.IntVar(&o.PerTask, "per-task", 0, "take at most this many rollouts of a task, those with the highest reward; 0 takes all")
 	f.BoolVar(&o.Truncated, "keep-truncated", false, "also take rollouts that a limit ended, or that have a truncated reply")
 	f.BoolVar(&o.Crashed, "keep-crashed", false, "also take rollouts whose agent program ended with an error")
-	f.BoolVar(&o.Notes, "notes", false, "also write the request and the reply of each accepted fold, to train note-taking; with --steps, add the notes to the steps")
+	f.BoolVar(&o.Notes, "notes", false, "also write the request and the reply of each accepted fold, to train note-taking; with --steps, add the notes to the completions")
 	f.BoolVar(&o.Columns, "keep-columns", false, "also write the ground truth, as answer, and the other columns of each task")
 	f.StringVar(&o.tools, "tools", "", "a JSON `file` with the list of tools, for a run of format 1 or 2; default: those of the run's environment")
-	f.BoolVar(&o.steps, "steps", false, "write step labels: prompt, completions, labels and values")
+	f.BoolVar(&o.steps, "steps", false, "write labels for a process reward model: prompt, completions, labels and values")
 	f.BoolVar(&o.pairs, "pairs", false, "write pairs of siblings: prompt, chosen and rejected")
 	f.StringVar(&o.model, "tokenizer", "", "with --steps, for a run with segments: its `model`, as a folder or a name")
 	return c
@@ -116,7 +116,7 @@ func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*e
 		return nil, fmt.Errorf("no rollout is chosen; of those that match, %d failed or did not end, and %d are truncated (see --keep-truncated)%s. focus inspect %s shows the run", chosen.Unfinished, chosen.Truncated, crashesOf(chosen), dir)
 	}
 	if chosen.Rows == 0 && chosen.Rewritten {
-		return nil, errors.New("no reply can be a target, because the context was rewritten inside each: train on the rows of the run, which have each piece with its prompt")
+		return nil, errors.New("no reply can be a target, because the context was rewritten inside each: use the training sequences of the run, which have each piece with its prompt")
 	}
 	chosen.Tools, err = o.missingTools(c.Context(), r, run)
 	return chosen, err
@@ -137,7 +137,7 @@ func (o exportOptions) remarks(chosen *export.Chosen) (text string) {
 		text += "train on the columns prompt and completion, as TRL does: messages also has replies that are only context\n"
 	}
 	if chosen.Split && chosen.Pictures {
-		text += "with pictures, TRL needs dataset.remove_columns(\"messages\") for that\n"
+		text += "with images, TRL needs dataset.remove_columns(\"messages\") for that\n"
 	}
 	return text
 }

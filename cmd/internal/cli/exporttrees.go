@@ -74,10 +74,10 @@ func (o exportOptions) stepTokenizer(c *cobra.Command, run *dataset.Run) (export
 // treeCounts says what a file of steps or pairs has.
 func (o exportOptions) treeCounts(chosen *export.Chosen) string {
 	rows := counted(chosen.Rows, "pair")
-	unfit := counted(chosen.Unfit, "step") + " without a whole reply of the main agent"
+	unfit := counted(chosen.Unfit, "edge") + " without a whole reply of the main agent"
 	if o.steps {
 		rows = counted(chosen.Rows, "path")
-		unfit = counted(chosen.Unfit, "path") + " with pictures, or without one whole conversation"
+		unfit = counted(chosen.Unfit, "path") + " with images, or without one whole conversation"
 	}
 	text := rows + " of " + counted(chosen.Trees, "tree")
 	if chosen.Unfit > 0 {

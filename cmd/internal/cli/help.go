@@ -20,7 +20,7 @@ func helpCommand() *cobra.Command {
 		Use:   "help [TOPIC | COMMAND | CODE]",
 		Short: "Print a guide, or the help of a command; without a name, list the guides",
 		Long: `Help prints a page of the manual, which is part of the program. If a guide and a command have the
-same name, it prints both. For the code of a warning, it prints the cause and the cure.`,
+same name, it prints both. For the code of a warning, it prints the cause and the fix.`,
 		Example:           "  focus help tutorial\n  focus help rewards | less\n  focus help reference/keys\n  focus help run\n  focus help reply-cut",
 		ValidArgsFunction: completeHelp,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -82,7 +82,7 @@ func showHelp(root *cobra.Command, pages manual.Manual, args []string) error {
 }
 
 func explainWarning(out io.Writer, e notice.Entry) error {
-	const form = "warning  %s\ncause    %s\ncure     %s\n\nIn a job, `warnings: {%[1]s: ignore}` silences it, and `warnings: {%[1]s: error}` stops the job at it.\n"
+	const form = "warning  %s\ncause    %s\nfix      %s\n\nIn a job, `warnings: {%[1]s: ignore}` silences it, and `warnings: {%[1]s: error}` stops the job at it.\n"
 	if _, err := fmt.Fprintf(out, form, e.Code, e.Cause, e.Cure); err != nil {
 		return &exit{ExitBroke, err}
 	}

@@ -29,14 +29,15 @@ func TestHelp(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"list", []string{"help"}, ExitDone, []string{`\nRun:\n`, `\n  tutorial +Tutorial\n`, `\n  rewards +Rewards\n`, `\n  reference/keys +\w`}},
+		{"list", []string{"help"}, ExitDone, []string{`\nRun:\n`, `\n  concepts +Concepts\n  tutorial +Tutorial\n`, `\n  rewards +Rewards\n`, `\n  reference/keys +\w`}},
+		{"concepts", []string{"help", "concepts"}, ExitDone, []string{`^# Concepts\n`, "`focus help tutorial`"}},
 		{"guide", []string{"help", "rewards"}, ExitDone, []string{`^# Rewards\n`, "`focus help reference/rewards`"}},
 		{"reference", []string{"help", "reference/formats"}, ExitDone, []string{`^# Formats\n`}},
 		{"reference without its folder", []string{"help", "formats"}, ExitDone, []string{`^# Formats\n`}},
 		{"path of a page", []string{"help", "docs/guides/rewards.md"}, ExitDone, []string{`^# Rewards\n`}},
-		{"pictures as image", []string{"help", "image"}, ExitDone, []string{`^# Pictures`}},
-		{"pictures as images", []string{"help", "images"}, ExitDone, []string{`^# Pictures`, `container image \(.focus help sandbox`}},
-		{"pictures as multimodal", []string{"help", "multimodal"}, ExitDone, []string{`^# Pictures`}},
+		{"pictures as image", []string{"help", "image"}, ExitDone, []string{`^# Images for multimodal`}},
+		{"pictures as images", []string{"help", "images"}, ExitDone, []string{`^# Images for multimodal`, `container image \(.focus help sandbox`}},
+		{"pictures as multimodal", []string{"help", "multimodal"}, ExitDone, []string{`^# Images for multimodal`}},
 		{"command", []string{"help", "run"}, ExitDone, []string{`^Run generates`, `--resume`, `--help`}},
 		{"subcommand", []string{"help", "new", "code"}, ExitDone, []string{`focus new code \[DIR\]`}},
 		{"guide and command", []string{"help", "tasks"}, ExitDone, []string{`^# Tasks\n`, `\nUsage:\n  focus tasks`}},
@@ -71,10 +72,13 @@ func TestLinksInATerminal(t *testing.T) {
 		{"same page", "[above](#a)", `above (section "A")`, 0},
 		{"repository", "[it](../../examples/x.py)", "it (examples/x.py in the repository)", 0},
 		{"web", "[it](https://example.com/b.md)", "it (https://example.com/b.md)", 0},
-		{"picture", "![a tree](../pictures/t.png)", "(picture: a tree)", 0},
+		{"picture", "![a tree](../pictures/t.png)", "(image: a tree)", 0},
 		{"code span", "`f[0](x)`", "`f[0](x)`", 0},
 		{"code block", "```py\nf[0](x) + g[1](y)\n```", "```py\nf[0](x) + g[1](y)\n```", 8},
 		{"long line", "one two three\n| one | two |", "one two \nthree\n| one | two |", 8},
+		{"narrow table", "| a | b |\n|---|---|\n| 1 | 2 |", "| a | b |\n|---|---|\n| 1 | 2 |", 9},
+		{"wide table", "| a | b | c |\n|---|---|---|\n| 1 | | x\\|y one two |", "- 1\n    c: x|y \n    one two", 12},
+		{"wide table in a pipe", "| a | b |\n|---|---|\n| 1 | one two |", "| a | b |\n|---|---|\n| 1 | one two |", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			pages, err := manual.Read(fstest.MapFS{

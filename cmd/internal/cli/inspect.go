@@ -33,7 +33,7 @@ characters of a tree_id. Each line is an edge:
 
   #3…5 2 turns, 54 tokens    its nodes, turns and sampled tokens
   answered, reward 1         how the rollout ended, or the number of visits if none ended here
-  V                          the reward to expect at the last node, and the credit's value if that differs
+  V                          the reward to expect at the last node, and the advantage estimator's value if that differs
   estimate                   the value model's estimate, where no reward has measured the node
   A, w                       the advantage and the weight of the tokens
   P                          the prior probability that the strategy gave the edge

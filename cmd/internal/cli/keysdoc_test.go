@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -18,6 +19,10 @@ type property struct {
 	Properties  map[string]property `json:"properties"`
 	AnyOf       []property          `json:"anyOf"`
 	Items       *property           `json:"items"`
+	// Type is one name, or a list of them.
+	Type any `json:"type"`
+	// Examples is set only for a duration.
+	Examples []string `json:"examples"`
 	// Additional is false, or the schema of each value of a mapping with free names.
 	Additional json.RawMessage `json:"additionalProperties"`
 }
@@ -71,18 +76,64 @@ func (p property) kinds() map[string]property {
 	return kinds
 }
 
+// typeName returns the forms of a value, in the words of Python.
+func (p property) typeName() string {
+	if p.AnyOf != nil {
+		return "section"
+	}
+	if p.Examples != nil {
+		return "duration"
+	}
+	names := map[any]string{"string": "str", "integer": "int", "number": "float", "boolean": "bool", "array": "list", "object": "dict"}
+	forms, several := p.Type.([]any)
+	if !several {
+		return names[p.Type]
+	}
+	var all []string
+	for _, form := range forms {
+		all = append(all, names[form])
+	}
+	return strings.Join(all, " or ")
+}
+
+// goesOnWithDefault matches a sentence that belongs to the default before it.
+var goesOnWithDefault = regexp.MustCompile(`^(Without|Otherwise|Neither|Under the default|With .context: segments., the default)\b`)
+
+// meaningAndDefault takes the sentences about the default out of a description.
+func (p property) meaningAndDefault() (meaning, byDefault string) {
+	inDefault := false
+	for sentence := range strings.SplitAfterSeq(p.Description, ". ") {
+		value, isDefault := strings.CutPrefix(sentence, "Default")
+		switch {
+		case isDefault:
+			byDefault, inDefault = strings.TrimLeft(strings.TrimPrefix(value, " (0)"), ": "), true
+		case strings.HasPrefix(sentence, "Required"):
+			byDefault = "r" + sentence[1:]
+		case inDefault && goesOnWithDefault.MatchString(sentence):
+			byDefault += sentence
+		default:
+			meaning, inDefault = meaning+sentence, false
+		}
+	}
+	return strings.TrimSpace(meaning), strings.TrimSuffix(strings.TrimSpace(byDefault), ".")
+}
+
 const keysIntro = `# Job keys
 
-This page lists every key of a [job file](jobs.md), with its default.
-Few jobs need a key or kind that is marked *Advanced*. [The glossary](glossary.md) explains the terms.
+This page lists every key of a job. The keys are the same in Python and in a [job file](jobs.md).
+For example, ` + "`agent.max_tokens` is `agent={\"max_tokens\": 64}` in `play` and `Job`, and `agent: {max_tokens: 64}` in a file." + `
 
-The page is made from the comments in the source, with ` + "`go test ./cmd/internal/cli -run TestKeys -update`." + `
+- A section such as ` + "`env` has *kinds*. Its key `kind` chooses one, and each kind has its own keys." + `
+- A *duration* is a text with a unit, such as ` + "`250ms`, `30s`, `10m` or `1h`." + `
+- Few jobs need a key or kind that is marked *Advanced*.
+- [The glossary](glossary.md) explains the terms.
+
+<!-- Made from the doc comments of the keys: go test ./cmd/internal/cli -run TestKeys -update -->
 
 ## The keys of an ordinary job
-
 `
 
-// ordinaryKeys open the page. Each is explained under its heading.
+// ordinaryKeys open the page. Each has a row under its heading too, or is a whole section.
 var ordinaryKeys = []struct{ key, heading string }{
 	{"tasks.path", "tasks"},
 	{"tasks.columns.prompt", "tasks"},
@@ -93,7 +144,7 @@ var ordinaryKeys = []struct{ key, heading string }{
 	{"tasks.shuffle", "tasks"},
 	{"reward", "reward"},
 	{"env", "env"},
-	{"policy.kind", "policy"},
+	{"policy", "policy"},
 	{"policy.url", "policy: `server`"},
 	{"policy.tokenizer", "policy: `server`"},
 	{"search.size", "search: `group`"},
@@ -125,7 +176,7 @@ var advancedKeys = []string{
 
 // keysNotes follow the description of a section.
 var keysNotes = map[string]string{
-	"search":  "The advanced strategies make trees. [No tree has shown a gain](../measurements.md#experiments) over `group` in the small experiments so far.",
+	"search":  "The advanced strategies make trees. [None of them has shown a gain](../measurements.md#experiments) over `group` in the small experiments so far.",
 	"teacher": "Each kind but `self` also has the keys of [the policy](#policy) of that kind.",
 }
 
@@ -138,27 +189,15 @@ var kindTexts = map[string]string{
 	"teacher: `vllm`":   "an older form of `server`",
 }
 
-// comparedKinds has, for a section, the kinds that another page compares. They share one item, which points there.
-var comparedKinds = map[string]struct{ kinds, page string }{
-	"search": {
-		"arpo beam best-first puct spo-tree tree-grpo treepo treerl value-refinement vineppo",
-		"[the tree strategies](search.md#tree-strategies)",
-	},
-	"credit": {
-		"broadcast gae grpo mistake redistribute rloo shrunk subgroup td tree-grpo treerl",
-		"[the formulas](search.md#estimators)",
-	},
-	"context": {
-		"append_only context_tools keep_recent mask_observations prefix_summary python segments summarize workspace",
-		"[which manager to choose](../guides/context.md#which-manager)",
-	},
+// kindNotes follow the kinds of a section.
+var kindNotes = map[string]string{
+	"search":  "[The tree strategies](search.md#tree-strategies) compares the advanced kinds.",
+	"credit":  "[The estimators](search.md#estimators) has the formula of each kind.",
+	"context": "The guide says [which manager to choose](../guides/context.md#which-manager).",
 }
 
-// A list points to an earlier one for this many equal keys, or for equal keys with this many words. Less is quicker to read again.
-const (
-	minRepeated      = 3
-	minRepeatedWords = 15
-)
+// wholeSections are the keys that repeat a whole section, which is too long to list again.
+var wholeSections = map[string]string{"mix[].agent": "agent", "mix[].tasks": "tasks"}
 
 // dialectText begins the description of a parser, which goes on with only its name.
 const dialectText = "replies of the dialect "
@@ -205,11 +244,7 @@ func kindHeading(section, kind string) string { return fmt.Sprintf("%s: `%s`", s
 
 // keysDoc returns docs/reference/keys.md.
 func keysDoc(job property) string {
-	d := keysWriter{pending: map[string]property{}}
-	d.WriteString(keysIntro)
-	for _, k := range ordinaryKeys {
-		fmt.Fprintf(&d, "- [`%s`](#%s)\n", k.key, headingAnchor(k.heading))
-	}
+	d := keysWriter{pending: map[string]property{}, listed: map[string]property{}}
 	plain := map[string]property{}
 	for name, p := range job.Properties {
 		if _, keys := p.fields(); keys != nil || p.AnyOf != nil {
@@ -219,17 +254,30 @@ func keysDoc(job property) string {
 		}
 	}
 	d.WriteString("\n## Keys outside a section\n")
-	d.list(keyGroup{keys: plain})
+	d.table(keyGroup{keys: plain})
 	for len(d.pending) > 0 {
 		name := inOrder(d.pending, func(name string) string { return name })[0]
 		d.section(name, d.pending[name])
 		d.done = append(d.done, name)
 		delete(d.pending, name)
 	}
-	return d.String()
+	var first keysWriter
+	first.WriteString(keysIntro + keysHeader)
+	for _, k := range ordinaryKeys {
+		section, own, _ := strings.Cut(k.key, ".")
+		p := job.Properties[section]
+		if k.heading != section {
+			p = d.listed[k.heading+"/"+own]
+		} else if own != "" {
+			p = d.listed[k.heading+"/"+k.key]
+		}
+		meaning, byDefault := p.meaningAndDefault()
+		first.row(fmt.Sprintf("[`%s`](#%s)", k.key, headingAnchor(k.heading)), p.typeName(), byDefault, meaning)
+	}
+	return first.String() + d.String()
 }
 
-// keyGroup has the keys that begin with prefix in the list under a heading.
+// keyGroup has the keys that begin with prefix in the table under a heading.
 type keyGroup struct {
 	heading, prefix string
 	keys            map[string]property
@@ -240,14 +288,14 @@ type keysWriter struct {
 	// pending has the sections that are not written yet, and done names the others.
 	pending map[string]property
 	done    []string
-	// explained has the keys that have an item of their own, so that other lists can point to them.
-	explained []keyGroup
+	// listed has the keys that are written, as HEADING/KEY.
+	listed map[string]property
 }
 
 func (d *keysWriter) section(name string, s property) {
 	fmt.Fprintf(d, "\n## %s\n\n%s\n", name, strings.TrimSpace(s.Description+" "+keysNotes[name]))
 	if joint, keys := s.fields(); keys != nil {
-		d.list(keyGroup{name, name + joint, keys})
+		d.table(keyGroup{name, name + joint, keys})
 		return
 	}
 	kinds := s.kinds()
@@ -256,20 +304,22 @@ func (d *keysWriter) section(name string, s property) {
 	if len(names) > 1 {
 		shared = maps.Clone(kinds[names[0]].Properties)
 	}
-	d.kindList(name, names, kinds)
 	for _, kind := range names {
 		maps.DeleteFunc(shared, func(key string, p property) bool { return !reflect.DeepEqual(p, kinds[kind].Properties[key]) })
 	}
+	for _, kind := range names {
+		maps.DeleteFunc(kinds[kind].Properties, func(key string, _ property) bool {
+			// The section policy has the keys of a teacher's kinds.
+			return name == "teacher" || shared[key].Description != ""
+		})
+	}
+	d.kindTable(name, names, kinds)
 	if len(shared) > 0 {
 		d.WriteString("\nEvery kind has these keys:\n")
-		d.list(keyGroup{heading: name, keys: shared})
-	}
-	if name == "teacher" {
-		return // the section policy has the keys of its kinds
+		d.table(keyGroup{heading: name, keys: shared})
 	}
 	for _, kind := range names {
 		own := kinds[kind].Properties
-		maps.DeleteFunc(own, func(key string, _ property) bool { return shared[key].Description != "" })
 		if len(own) == 0 {
 			continue
 		}
@@ -278,101 +328,71 @@ func (d *keysWriter) section(name string, s property) {
 		if isAdvanced(heading) {
 			fmt.Fprintf(d, "\n%s\n", strings.TrimSpace(advancedMark))
 		}
-		d.list(keyGroup{heading: heading, keys: own})
+		d.table(keyGroup{heading: heading, keys: own})
 	}
 }
 
-func (d *keysWriter) kindList(section string, names []string, kinds map[string]property) {
-	d.WriteString("\n`kind` is one of:\n\n")
-	var dialects, compared []string
+func (d *keysWriter) kindTable(section string, names []string, kinds map[string]property) {
+	d.WriteString("\n| kind | meaning |\n|---|---|\n")
+	var dialects []string
 	for _, kind := range names {
 		heading := kindHeading(section, kind)
 		text, replaced := kindTexts[heading]
 		if !replaced {
 			text = kinds[kind].Description
 		}
+		name := "`" + kind + "`"
+		if len(kinds[kind].Properties) > 0 {
+			name = fmt.Sprintf("[%s](#%s)", name, headingAnchor(heading))
+		}
 		switch {
 		case text == dialectText+kind:
-			dialects = append(dialects, kind)
-		case slices.Contains(strings.Fields(comparedKinds[section].kinds), kind):
-			compared = append(compared, kind)
+			dialects = append(dialects, name)
 		case text != "":
-			d.item("`"+kind+"`", mark(heading)+text)
+			d.row(name, mark(heading)+text)
 		}
 	}
-	if compared != nil {
-		d.item(quotedKeys("", compared), mark(kindHeading(section, compared[0]))+"See "+comparedKinds[section].page+".")
-	}
 	if dialects != nil {
-		d.item(quotedKeys("", dialects), "the parser for the replies of that dialect")
+		d.row(strings.Join(dialects, ", "), "the parser for the replies of that dialect")
+	}
+	if note := kindNotes[section]; note != "" {
+		fmt.Fprintf(d, "\n%s\n", note)
 	}
 }
 
-func quotedKeys(prefix string, keys []string) string {
-	return "`" + prefix + strings.Join(keys, "`, `"+prefix) + "`"
+const keysHeader = "\n| key | type | default | meaning |\n|---|---|---|---|\n"
+
+func (d *keysWriter) table(g keyGroup) {
+	d.WriteString(keysHeader)
+	d.rows(g)
 }
 
-// list writes no table, because `focus help` cannot wrap the rows of one.
-func (d *keysWriter) list(g keyGroup) {
-	d.WriteString("\n")
-	d.items(g)
-}
-
-func (d *keysWriter) item(keys, meaning string) {
-	fmt.Fprintf(d, "- %s: %s\n", keys, meaning)
-}
-
-// items writes the keys of g at any depth. Keys that another list explains share one item, which points there.
-func (d *keysWriter) items(g keyGroup) {
-	other, same := d.mostAlike(g)
-	if g.prefix != "" && len(same) == len(g.keys) && len(same) == len(other.keys) && other.prefix != "" {
-		d.item("`"+g.prefix+"*`", fmt.Sprintf("The same keys as `%s*` in %s.", other.prefix, headingLink(other.heading)))
-		return
+func (d *keysWriter) row(cells ...string) {
+	for _, cell := range cells {
+		fmt.Fprintf(d, "| %s ", strings.ReplaceAll(cell, "|", `\|`))
 	}
-	g.keys = maps.Clone(g.keys)
-	type pointer struct{ keys, heading string }
-	var pointers []pointer
-	for g.worthPointer(same) {
-		pointers = append(pointers, pointer{quotedKeys(g.prefix, same), other.heading})
-		maps.DeleteFunc(g.keys, func(key string, _ property) bool { return slices.Contains(same, key) })
-		other, same = d.mostAlike(g)
-	}
+	d.WriteString("|\n")
+}
+
+// rows writes the keys of g at any depth.
+func (d *keysWriter) rows(g keyGroup) {
 	for _, key := range inOrder(g.keys, func(key string) string { return g.heading + "/" + g.prefix + key }) {
 		p, name := g.keys[key], g.prefix+key
-		text := mark(g.heading+"/"+name) + p.Description
+		d.listed[g.heading+"/"+name] = p
+		meaning, byDefault := p.meaningAndDefault()
 		if p.AnyOf != nil {
-			text += fmt.Sprintf(" See %s.", headingLink(key))
+			meaning += fmt.Sprintf(" It has the kinds of %s.", headingLink(key))
 			if _, known := d.pending[key]; !known && !slices.Contains(d.done, key) {
 				d.pending[key] = p
 			}
 		}
-		d.item("`"+name+"`", text)
-		if joint, keys := p.fields(); keys != nil {
-			d.items(keyGroup{g.heading, name + joint, keys})
+		section, isWhole := wholeSections[name]
+		if isWhole {
+			meaning += fmt.Sprintf(" It has the keys of %s.", headingLink(section))
+		}
+		d.row("`"+name+"`", p.typeName(), byDefault, mark(g.heading+"/"+name)+meaning)
+		if joint, keys := p.fields(); keys != nil && !isWhole {
+			d.rows(keyGroup{g.heading, name + joint, keys})
 		}
 	}
-	for _, p := range pointers {
-		d.item(p.keys, fmt.Sprintf("The same as in %s.", headingLink(p.heading)))
-	}
-	d.explained = append(d.explained, g)
-}
-
-// worthPointer reports whether these keys of g are too many or too long to explain again.
-func (g keyGroup) worthPointer(keys []string) bool {
-	words := 0
-	for _, key := range keys {
-		words += len(strings.Fields(g.keys[key].Description))
-	}
-	return len(keys) >= minRepeated || words >= minRepeatedWords
-}
-
-// mostAlike returns the group under another heading that explains most keys of g, and the names of those keys.
-func (d *keysWriter) mostAlike(g keyGroup) (best keyGroup, same []string) {
-	for _, other := range d.explained {
-		equal := slices.DeleteFunc(slices.Sorted(maps.Keys(g.keys)), func(key string) bool { return !reflect.DeepEqual(g.keys[key], other.keys[key]) })
-		if other.heading != g.heading && len(equal) > len(same) {
-			best, same = other, equal
-		}
-	}
-	return best, same
 }

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"cmp"
 	"encoding/json"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -14,13 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// keysPage is docs/reference/keys.md as a reader sees it: for each heading, the meaning of each key or kind.
+// keysPage is docs/reference/keys.md as a reader sees it: for each heading, the other cells of each key or kind.
 type keysPage map[string]map[string]string
 
 var (
 	keysHeading = regexp.MustCompile(`^#+ (.*)`)
-	keysRow     = regexp.MustCompile("^- `(.*?)`: (.*)$")
-	keysPointer = regexp.MustCompile("^(?:The same keys as `(.*)\\*`|The same as) in \\[(.*)\\]\\(#")
+	keysRow     = regexp.MustCompile("^\\| \\[?`(.*?)`(?:\\]\\(#[^)]*\\))? \\| (.*) \\|$")
+	keysWord    = regexp.MustCompile(`\w+`)
 )
 
 func readKeysPage(t *testing.T) (keysPage, property) {
@@ -44,24 +42,21 @@ func readKeysPage(t *testing.T) (keysPage, property) {
 	return page, job
 }
 
-// meaning looks a key up under a heading, and follows the rows that point to other lists.
-func (p keysPage) meaning(heading, key string) string {
-	// The row is that of the key, or else of the nearest key above it, such as `limits` for `limits.grace`.
-	for end := len(key); end > 0; end = strings.LastIndex(key[:end], ".") {
-		above, below := key[:end], key[end:]
-		if m := keysPointer.FindStringSubmatch(p[heading][above+".*"]); m != nil && below != "" {
-			return p.meaning(m[2], m[1]+below[1:])
-		}
-		text := p[heading][above]
-		if m := keysPointer.FindStringSubmatch(text); m != nil {
-			name := key[strings.LastIndex(above, ".")+1:]
-			return cmp.Or(p.meaning(m[2], key), p.meaning(m[2], name), p.meaning(m[2], m[2]+"."+name))
-		}
-		if text != "" && below == "" {
-			return text
+// cells looks a key up under a heading. The keys of a whole section, such as mix[].tasks, are in that section.
+func (p keysPage) cells(heading, key string) string {
+	for name, section := range wholeSections {
+		if below, ok := strings.CutPrefix(key, name+"."); ok {
+			return p[section][section+"."+below]
 		}
 	}
-	return ""
+	return p[heading][key]
+}
+
+// hasWords reports whether the cells of a row have all words of a description. Its default is in another cell.
+func hasWords(cells, description string) bool {
+	has := append(keysWord.FindAllString(strings.ToLower(cells), -1), "default")
+	wanted := keysWord.FindAllString(strings.ToLower(strings.ReplaceAll(description, "Default (0)", "")), -1)
+	return cells != "" && !slices.ContainsFunc(wanted, func(word string) bool { return !slices.Contains(has, word) })
 }
 
 // everyKey calls visit for each key below p, with the headings under which a reader looks for it.
@@ -94,7 +89,7 @@ func TestKeysPageExplainsEveryKey(t *testing.T) {
 	found := 0
 	visit := func(headings []string, key string, p property) {
 		found++
-		explains := func(heading string) bool { return strings.Contains(page.meaning(heading, key), p.Description) }
+		explains := func(heading string) bool { return hasWords(page.cells(heading, key), p.Description) }
 		assert.True(t, slices.ContainsFunc(headings, explains), "%s is not explained under %q", key, headings)
 	}
 	for name, section := range job.Properties {
@@ -112,19 +107,21 @@ func TestKeysPageExplainsEveryKey(t *testing.T) {
 	assert.Greater(t, found, 500)
 }
 
-func TestKeysPageRepeatsNoList(t *testing.T) {
+func TestKeysPageHasTheDefaultInItsOwnCell(t *testing.T) {
+	for _, c := range []struct{ description, meaning, byDefault string }{
+		{"A limit. Default 0.5.", "A limit.", "0.5"},
+		{"A limit. Default 8. A negative number means never.", "A limit. A negative number means never.", "8"},
+		{"A column. Default: answer. Without it, the last message.", "A column.", "answer. Without it, the last message"},
+		{"A pattern. Without a group, it is found. Required.", "A pattern. Without a group, it is found.", "required"},
+		{"Passed to the class.", "Passed to the class.", ""},
+	} {
+		meaning, byDefault := property{Description: c.description}.meaningAndDefault()
+		assert.Equal(t, []string{c.meaning, c.byDefault}, []string{meaning, byDefault}, c.description)
+	}
 	page, _ := readKeysPage(t)
-	headings := slices.Sorted(maps.Keys(page))
-	for i, a := range headings {
-		for _, b := range headings[:i] {
-			theirs := slices.Collect(maps.Values(page[b]))
-			var repeated []string
-			for key, text := range page[a] {
-				if !keysPointer.MatchString(text) && slices.Contains(theirs, text) {
-					repeated = append(repeated, key)
-				}
-			}
-			assert.Less(t, len(repeated), minRepeated, "%s repeats %v of %s", a, repeated, b)
+	for heading, rows := range page {
+		for key, cells := range rows {
+			assert.NotContains(t, cells, "Default", "%s/%s", heading, key)
 		}
 	}
 }
@@ -148,7 +145,7 @@ func TestKeysPageNamesOnlyKeysThatExist(t *testing.T) {
 	}
 	for _, k := range ordinaryKeys {
 		section, own, _ := strings.Cut(k.key, ".")
-		isSection := section == k.heading && (own == "" || own == "kind") && page[section] != nil
-		assert.True(t, isSection || page.meaning(k.heading, k.key)+page.meaning(k.heading, own) != "", k.key)
+		isSection := section == k.heading && own == "" && page[section] != nil
+		assert.True(t, isSection || page.cells(k.heading, k.key)+page.cells(k.heading, own) != "", k.key)
 	}
 }

@@ -31,7 +31,7 @@ func newCommand() *cobra.Command {
 		Use:   "env DIR",
 		Short: "Write an environment in Python, with a reward, tasks and a job",
 		Long: `Env writes a folder with an environment in Python that works at once: two tools, a reward, three
-tasks and a job that runs them with the embedded model. Change the files step by step.`,
+tasks and a job that runs them with the embedded model. Change the files one at a time.`,
 		Example: "  focus new env sums\n  focus run sums/job.yaml",
 		Args:    exactly(1, "one folder, for example: focus new env sums"),
 		RunE: func(c *cobra.Command, args []string) error {

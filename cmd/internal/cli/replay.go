@@ -20,7 +20,7 @@ func replayCommand(r *job.Registry) *cobra.Command {
 	var set []string
 	c := &cobra.Command{
 		Use:   "replay RUN ROLLOUT",
-		Short: "Replay a trajectory from its recorded replies and show each step",
+		Short: "Replay a trajectory from its recorded replies and show each turn",
 		Long: `Replay runs a rollout again with the replies that the model gave in the run, and prints each
 prompt, each reply and what the environment answers. The model is not needed, but the environment
 and the rewards run again. Use it to find out why a rollout went wrong, and for bug reports.

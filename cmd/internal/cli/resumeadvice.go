@@ -69,12 +69,12 @@ func adviceForRun(sum job.Summary, dir string) string {
 	case blame.ResumeHelps:
 		return "When the cause has passed, the same command with --resume continues the run"
 	case blame.ResumeAfterFix:
-		return "--resume helps only after you mend the cause. If it refuses your changes, " + newRun
+		return "--resume helps only after you fix the cause. If it refuses your changes, " + newRun
 	case blame.ResumeCannotHelp:
 		if !sum.Stopped {
-			return "--resume cannot help, because all tasks are played"
+			return "--resume cannot help, because all tasks have been run"
 		}
-		return "--resume cannot help, because it runs the same code. Mend the code, and " + newRun
+		return "--resume cannot help, because it runs the same code. Fix the code, and " + newRun
 	case blame.ResumeUnknown:
 		return "focus cannot tell whether --resume helps: it does only if the cause can pass. If you change your code, " + newRun
 	}
@@ -91,9 +91,9 @@ func adviceForTraining(sum job.Summary) string {
 	case blame.ResumeHelps:
 		return "When the cause has passed, start the training again to resume it"
 	case blame.ResumeAfterFix:
-		return "A resume helps only after you mend the cause. If it refuses your changes, use a new output folder"
+		return "A resume helps only after you fix the cause. If it refuses your changes, use a new output folder"
 	case blame.ResumeCannotHelp:
-		return "A resume cannot help, because it runs the same code. Mend the code, and use a new output folder"
+		return "A resume cannot help, because it runs the same code. Fix the code, and use a new output folder"
 	case blame.ResumeUnknown:
 		return "focus cannot tell whether a resume helps: it does only if the cause can pass. If you change your code, use a new output folder"
 	}

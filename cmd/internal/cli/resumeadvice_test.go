@@ -129,7 +129,7 @@ func TestEachEndOfARunHasAnAnswer(t *testing.T) {
 		{"complete", job.Summary{Dir: "runs/a"}, nil, "", ""},
 		{"refused at the start", job.Summary{}, job.Refused(io.EOF), "", ""},
 		{"a signal", stopped, nil, blame.ResumeHelps, ""},
-		{"files that are not valid", job.Summary{Dir: "runs/a"}, io.EOF, blame.ResumeCannotHelp, "all tasks are played"},
+		{"files that are not valid", job.Summary{Dir: "runs/a"}, io.EOF, blame.ResumeCannotHelp, "all tasks have been run"},
 		{"refused in the middle", stopped, job.Refused(io.EOF), blame.ResumeAfterFix, "--resume helps only after"},
 		{"a full disk", stopped, syscall.ENOSPC, blame.ResumeAfterFix, "when the disk can be written to again"},
 		{"a bad row", stopped, job.ErrBadRow, blame.ResumeAfterFix, "--resume --set tasks.skip_bad_rows"},

@@ -65,7 +65,7 @@ number of machines.`,
 	c.Flags().StringVar(&o.Reuse, "reuse", "", "take replies from the run in this `folder`")
 	c.Flags().BoolVar(&o.asJSON, "json", false, "print the summary as JSON")
 	c.Flags().BoolVar(&o.quiet, "quiet", false, "do not show progress")
-	c.Flags().StringVar(&o.watch, "view", "", "show the run in a browser while it is played, and its metrics to Prometheus, at this `host:port`")
+	c.Flags().StringVar(&o.watch, "view", "", "show the run in a browser while the job runs, and its metrics to Prometheus, at this `host:port`")
 	c.Flags().Lookup("view").NoOptDefVal = viewAddress
 	c.Flags().BoolVar(&forPython, "python", false, "talk to the function play of the Python package")
 	c.Flags().Lookup("python").Hidden = true
@@ -189,7 +189,7 @@ func signals(ctx context.Context, w io.Writer, drain time.Duration) (<-chan stru
 		case <-ctx.Done():
 			return
 		}
-		fmt.Fprintf(w, "\nstopping: tasks that have begun get %s to finish, and --resume plays the others; press Ctrl-C again to stop at once\n", drain)
+		fmt.Fprintf(w, "\nstopping: tasks that have begun get %s to finish, and --resume runs the others; press Ctrl-C again to stop at once\n", drain)
 		close(stop)
 		// `timeout` and some schedulers signal the process and then its whole group, so the same
 		// signal can come twice at once.

@@ -199,7 +199,7 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("no start", "%s began at the root; unreproduced.jsonl in the run says where their conversations differ", counted(n, "group"))
 	}
 	if s.Rested > 0 {
-		line("memory", "%d of %d tasks rested, because they had zero variance in an earlier epoch", s.Rested, s.Tasks)
+		line("memory", "%d of %d tasks were skipped, because they had zero variance in an earlier epoch", s.Rested, s.Tasks)
 	}
 	if s.PilotStopped > 0 {
 		line("pilot", "%s ended after a pilot with zero variance", counted(s.PilotStopped, "group"))
@@ -277,7 +277,7 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	if turns, all := s.OfGateway(tally.GroupTurns); all > 0 {
 		tokens, _ := s.OfGateway(tally.GroupTokens)
-		line("program", "%s; %s; turns: %s", counted(tally.CountRows.In(s.Gateway), "row"), counted(tally.CountRetries.In(s.Gateway), "repeated request"), gatewayText(turns))
+		line("program", "%s; %s; turns: %s", counted(tally.CountRows.In(s.Gateway), "sequence"), counted(tally.CountRetries.In(s.Gateway), "repeated request"), gatewayText(turns))
 		line("sampled", "tokens: %s", gatewayText(tokens))
 	} else if n := tally.CountAfterStop.In(s.Gateway); n > 0 {
 		line("dropped", "%s sampled after a stop string", counted(n, "token"))
@@ -319,7 +319,7 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("failures", "%s; %d retries", causes(s.Failures), s.Retries)
 	}
 	if asked := s.Valued + s.Unvalued; asked > 0 {
-		line("values", "%d of %d checkpoints have one", s.Valued, asked)
+		line("values", "%d of %d nodes have one", s.Valued, asked)
 	}
 	if len(s.ValueFailures) > 0 {
 		line("no value", "%s", causes(s.ValueFailures))
@@ -328,14 +328,14 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("rewrites", "%d prompts where the chat template changed earlier messages", s.Rewrites)
 	}
 	if s.RowTokens.Costly() {
-		line("rows", "%s", s.RowTokens.Describe())
+		line("sequences", "%s", s.RowTokens.Describe())
 	}
 	if len(s.Notices) > 0 {
 		line("warnings", "%s", warningsText(s.Notices))
 	}
 	line("run", "%s in %.1f s", s.RunID, s.Elapsed)
 	if v.RunID != "" {
-		line("files", "%s: %s, %d bytes, %d samples, %d nodes", s.Dir, counted(v.Shards, "shard"), v.Bytes, v.Samples, v.Nodes)
+		line("files", "%s: %s, %d bytes, %d sequences, %d nodes", s.Dir, counted(v.Shards, "shard"), v.Bytes, v.Samples, v.Nodes)
 		line("trainable", "%d tokens of %d", s.Trainable, v.Tokens)
 	} else {
 		line("files", "%s: not verified; focus verify does it", s.Dir)

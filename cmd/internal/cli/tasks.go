@@ -38,7 +38,7 @@ Of code and terminal tasks, the reference solution must get 1 and doing nothing 
 counted by cause. The exit code is 2 if the job does not skip them. With --jsonl too, it prints
 the rows that pass.
 
-With --check --hacks, it also plays known reward hacks and an empty solution against code and
+With --check --hacks, it also tries known reward hacks and an empty solution against code and
 terminal tasks. A row is bad if one of them gets a reward.
 
 With --jsonl, it prints every task of the job as a row that tasks.path reads. A job with this
@@ -279,7 +279,7 @@ func (v tasksView) write(w io.Writer) error {
 	return b.Flush()
 }
 
-func sizeNote(p rollout.Picture) string { return fmt.Sprintf("[picture %d×%d]", p.Width, p.Height) }
+func sizeNote(p rollout.Picture) string { return fmt.Sprintf("[image %d×%d]", p.Width, p.Height) }
 
 // shortened returns the beginning of a text on one line.
 func shortened(s string, most int) string {

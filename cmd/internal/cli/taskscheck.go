@@ -52,7 +52,7 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, checks job.RowChecks, good 
 	var unchecked error
 	for _, source := range plan.Sources() {
 		if good != nil && source.Config.Tasks.Path == nil {
-			return refused(errors.New("--check with --jsonl needs a data set in tasks.path"))
+			return refused(errors.New("--check with --jsonl needs a dataset in tasks.path"))
 		}
 		before := all.Bad
 		rows, err := source.CheckRows(c.Context(), checks, all.add, func(row []byte) (err error) {

@@ -14,11 +14,11 @@ func verifyCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "verify RUN",
-		Short: "Check the files of a finished run and print the digest of its rows",
+		Short: "Check the files of a finished run and print the digest of its training sequences",
 		Long: `Verify reads every shard that the manifest names. It checks hashes, counts and masks, and
-that no sampled token is trained twice. It also reads each picture that a row names.
+that no sampled token is trained twice. It also reads each image that a training sequence names.
 
-It prints a digest of the rows. The digest does not depend on the order of rows, on times, on
+It prints a digest of the sequences. The digest does not depend on their order, on times, on
 retries or on servers. With the embedded model, the same job with the same seed always has
 the same digest, at any concurrency.`,
 		Args: exactly(1, "one run folder"),

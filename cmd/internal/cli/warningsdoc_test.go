@@ -26,9 +26,9 @@ func endsWith(t *testing.T, page, mark, end string) {
 func TestKeysOfWarningsAreInTheManual(t *testing.T) {
 	var list strings.Builder
 	for _, e := range notice.Catalogue() {
-		fmt.Fprintf(&list, "- `%s`\n", e.Code)
+		fmt.Fprintf(&list, "\n### `%s`\n\n**Cause:** %s\n\n**Fix:** %s\n", e.Code, e.Cause, e.Cure)
 	}
-	endsWith(t, repository+"/docs/reference/warnings.md", "-update`.\n\n", list.String())
+	endsWith(t, repository+"/docs/reference/warnings.md", "-update -->\n", list.String())
 }
 
 func TestHelpExplainsEachCode(t *testing.T) {
@@ -36,7 +36,7 @@ func TestHelpExplainsEachCode(t *testing.T) {
 	for _, e := range notice.Catalogue() {
 		code, out, _ := focus(t, "help", e.Code.String())
 		assert.Equal(t, ExitDone, code)
-		assert.Contains(t, out, e.Cause+"\ncure     "+e.Cure)
+		assert.Contains(t, out, e.Cause+"\nfix      "+e.Cure)
 		assert.NotRegexp(t, fmt.Sprintf(`(?m)^  (reference/)?%s `, e.Code), topics, "the code would hide a page or a command")
 	}
 	code, _, errs := focus(t, "help", "reply-cot")

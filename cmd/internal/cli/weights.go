@@ -60,7 +60,7 @@ Exit codes: 0 every replica has the weights; 1 some do not; 2 refused, and nothi
 			return err
 		},
 	}
-	c.Flags().StringVar((*string)(&w.Version), "version", "", "the `name` of the new weights, which the rows record")
+	c.Flags().StringVar((*string)(&w.Version), "version", "", "the `name` of the new weights, which the training sequences record")
 	c.Flags().StringVarP(&out, "out", "o", "", "for the embedded policy: the `folder` of the running job, instead of output.dir")
 	c.Flags().StringArrayVar(&set, "set", nil, "change a key of the job, `key.path=value`; can be repeated")
 	return c

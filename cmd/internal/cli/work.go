@@ -26,7 +26,7 @@ func workCommand(r *job.Registry) *cobra.Command {
 		Use:   "work URL",
 		Short: "Generate rollouts as a worker of a run on another machine",
 		Long: `Work joins a run that was started with --listen or --queue, and runs its tasks until it is
-complete. It gets the job, the tokenizer and your Python files from the owner of the run, and runs
+complete. It gets the job, the tokenizer and your Python files from the coordinator of the run, and runs
 that code. The token of the queue comes from ` + queue.TokenVariable + `.
 
 Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.`,
@@ -42,10 +42,10 @@ Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.
 		},
 	}
 	f := c.Flags()
-	f.StringArrayVar(&o.Set, "set", nil, "override a key that does not change the rows, `a.b=value`; can be repeated")
-	f.StringVar(&o.Dir, "dir", "", "keep replies and the owner's files in this `folder`, instead of one in the user's cache")
+	f.StringArrayVar(&o.Set, "set", nil, "override a key that does not change the training sequences, `a.b=value`; can be repeated")
+	f.StringVar(&o.Dir, "dir", "", "keep replies and the coordinator's files in this `folder`, instead of one in the user's cache")
 	f.StringVar(&o.Name, "name", "", "the `name` of this worker in reports, instead of that of the machine")
-	f.DurationVar(&o.Wait, "wait", job.DefaultOutageWait, "how long to wait for an owner that does not answer")
+	f.DurationVar(&o.Wait, "wait", job.DefaultOutageWait, "how long to wait for a coordinator that does not answer")
 	accessFlags(c, &o.Access)
 	return withProfile(c)
 }
@@ -108,8 +108,8 @@ func queueToken(c *cobra.Command) string {
 
 // ownerFlags adds the flags with which workers play a job.
 func ownerFlags(c *cobra.Command, o *cluster.Config) {
-	c.Flags().StringVar(&o.Listen, "listen", "", "let workers play the job, and start their queue at this `host:port`")
-	c.Flags().StringVar(&o.URL, "queue", "", "let workers play the job, over the NATS server at this `url`")
+	c.Flags().StringVar(&o.Listen, "listen", "", "let workers run the job, and start their queue at this `host:port`")
+	c.Flags().StringVar(&o.URL, "queue", "", "let workers run the job, over the NATS server at this `url`")
 	notTogether(c, "listen", "queue")
 	accessFlags(c, &o.Access)
 }

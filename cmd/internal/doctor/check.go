@@ -290,7 +290,7 @@ func (g *game) writeRows() error {
 	}
 	report, err := dataset.Verify(dir)
 	if err == nil && !report.OK() {
-		err = fmt.Errorf("the rows are not valid: %s", report.Problems[0])
+		err = fmt.Errorf("the training sequences are not valid: %s", report.Problems[0])
 	}
 	return err
 }

@@ -21,7 +21,7 @@ func (r *Rehearsal) examineFolds(ctx context.Context, l *job.Live, sum job.Summa
 	if l.Compactors() == 0 || anyFailed(r.Findings) {
 		return
 	}
-	o.Step("playing a task with a forced fold")
+	o.Step("running a task with a forced fold")
 	forced, can, err := playForcedFold(ctx, dir, o)
 	if err != nil {
 		r.fail("folds", "with a forced fold: "+err.Error(), "")

@@ -120,10 +120,10 @@ func tables(reports map[string]doctor.Report) string {
 		if len(r.Rewrites) > 0 {
 			rewritten = "yes"
 		}
-		result := fmt.Sprintf("`%s` | %s | %s", r.Dialect, r.Verdict(), rewritten)
+		result := fmt.Sprintf("`%s` | %s | %s", r.Dialect, r.Result(), rewritten)
 		plays[result] = append(plays[result], name)
 	}
-	return fmt.Sprintf("%d of %d templates play.\n\n| templates | parser | verdict | rewrites the history |\n|---|---|---|---|\n%s\nThese templates do not play, and `focus doctor` says why: %s.\n",
+	return fmt.Sprintf("%d of %d templates work.\n\n| templates | parser | verdict | rewrites the history |\n|---|---|---|---|\n%s\nThese templates do not work, and `focus doctor` says why: %s.\n",
 		n, len(reports), tableRows(plays), strings.Join(fails, ", "))
 }
 

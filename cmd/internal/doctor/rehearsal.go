@@ -128,7 +128,7 @@ func (r *Rehearsal) examinePolicy(ctx context.Context, l *job.Live, o RehearsalO
 	if anyFailed(r.Findings) || ctx.Err() != nil {
 		return errSkipTasks
 	}
-	o.Step("playing the first tasks")
+	o.Step("running the first tasks")
 	return nil
 }
 
@@ -173,7 +173,7 @@ func (r *Rehearsal) checkReplicas(can policy.Abilities) {
 	}
 	for _, s := range can.Servers() {
 		if s.State != policy.ServerUp && s.State != policy.ServerLeft {
-			r.fail("replica", fmt.Sprintf("%s is %s: %s", s.URL, s.State, s.Reason), "mend it, or take it out of the job")
+			r.fail("replica", fmt.Sprintf("%s is %s: %s", s.URL, s.State, s.Reason), "fix it, or take it out of the job")
 		}
 	}
 }

@@ -113,6 +113,10 @@ func (r Report) FirstProblem() string {
 	return ""
 }
 
+// Result is the verdict for a person: "works", "works with" and the settings that are needed, or "does not work".
+// The JSON of a report has the words of [Report.Verdict], because scripts compare them.
+func (r Report) Result() string { return strings.Replace(r.Verdict(), "play", "work", 1) }
+
 // Verdict returns "plays", "plays with" and the settings that are needed, or "does not play".
 func (r Report) Verdict() string {
 	if !r.Plays() {

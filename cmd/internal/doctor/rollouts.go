@@ -35,7 +35,7 @@ func (r *Rehearsal) describeRollouts(ctx context.Context, sum job.Summary, can p
 		sum.Finished, sum.Elapsed, sum.Failed, sum.RewardBroke, sum.Cut)
 	// One bad row among the first tasks must not keep a recipe from ever starting.
 	if broken*rehearsedTasks > sum.Finished {
-		r.fail("rollouts", counts, "mend the first errors, which the warnings show")
+		r.fail("rollouts", counts, "fix the first errors, which the warnings show")
 	} else {
 		r.add("rollouts", counts, "")
 	}

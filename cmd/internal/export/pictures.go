@@ -35,7 +35,7 @@ func (c *Chosen) conversationOf(e example) (out conversation, err error) {
 	}
 	folder := filepath.Join(c.run.Dir, picture.Folder)
 	if _, err := os.Stat(folder); err != nil && len(e.AllPictures()) > 0 {
-		return out, fmt.Errorf("rollout %s has pictures, but %s is missing: copy the whole folder of the run", e.RolloutID, folder)
+		return out, fmt.Errorf("rollout %s has images, but %s is missing: copy the whole folder of the run", e.RolloutID, folder)
 	}
 	for i, stored := range out.messages {
 		m := map[string]any{}

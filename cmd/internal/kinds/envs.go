@@ -21,7 +21,7 @@ import (
 func registerEnvs(r *job.Registry) {
 	nothing := &job.Needs{}
 	job.Register(&r.Envs, job.Kind{
-		Name: calculator.Name, Doc: "arithmetic in several steps, with a calculator tool and a submit tool",
+		Name: calculator.Name, Doc: "arithmetic in several turns, with a calculator tool and a submit tool",
 		Needs: nothing,
 	}, func(_ job.Deps, c calculator.Config) (env.Env, error) { return calculator.New(c) })
 
@@ -43,7 +43,7 @@ func registerEnvs(r *job.Registry) {
 	job.Register(&r.Envs, job.Kind{
 		Name: "python", Doc: "an environment that is written in Python: your own class, or one of a package such as textarena",
 		Needs: nothing, Faster: fasterPython("env"), InPython: true, PathIsFile: true,
-		UnscoredHint: "focus takes the methods of the class for tools and finds no get_reward; if `step` plays a game in text, set env.convention to gymnasium",
+		UnscoredHint: "focus takes the methods of the class for tools and finds no get_reward; if `step` takes the model's reply as text, set env.convention to gymnasium",
 	}, func(d job.Deps, c python.EnvConfig) (env.Env, error) {
 		w := d.Python.Env(c, d.Seed)
 		w.Whole = !d.Branches

@@ -77,7 +77,7 @@ func adviseKinds(r *job.Registry) {
 	} {
 		job.AdviseKinds(r, section, func(g config.KindGuess) string {
 			if g.Text == GoKind {
-				return "it stands for a value in a Go program, so only that program can play this job (focus help go)"
+				return "it stands for a value in a Go program, so only that program can run this job (focus help go)"
 			}
 			return advise(g)
 		})
@@ -117,7 +117,7 @@ func adviseAlgorithm(r *job.Registry, g config.KindGuess) string {
 	case estimator != "":
 		return fmt.Sprintf("that is an advantage estimator: write `search: group` and `credit: %s`", estimator)
 	case strategy != "":
-		return fmt.Sprintf("that is a search strategy: write `search: %s`, and leave credit out to get its usual advantage estimator", strategy)
+		return fmt.Sprintf("that is a search strategy: write `search: %s`, and leave `credit` out to get its usual advantage estimator", strategy)
 	case advice != "":
 		return advice
 	}

@@ -30,13 +30,13 @@ func registerPolicies(r *job.Registry) {
 	}, vllm.Defaults(), openVLLM)
 
 	job.RegisterPolicy(r, job.Kind{
-		Name: "openai", Doc: "any OpenAI-compatible chat API, for evaluation; its rows are not trainable",
+		Name: "openai", Doc: "any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on",
 		Faster: tally.Change("raise", "policy.connections", " if the API allows it"),
 	}, openai.Config{}, withoutDeps(openChat))
 
 	// A script cannot score tokens, so it is no kind of teacher.
 	job.Register(&r.Policies, job.Kind{
-		Name: "scripted", Doc: "replies from a file, to try a job without a model; its rows are not trainable",
+		Name: "scripted", Doc: "replies from a file, to try a job without a model; its rollouts cannot be trained on",
 	}, withoutDeps(openScripted))
 }
 

@@ -87,8 +87,8 @@ func readingOutput(kind job.Kind, r reward.Reward, d job.Deps) reward.Reward {
 // rewardConfig has the keys of one kind of reward and those of every reward.
 type rewardConfig[C any] struct {
 	Own C `yaml:",inline"`
-	// As is the name of this reward in the rows and in the summary. Default: the name of the
-	// function, or the kind.
+	// As is the name of this reward in the files of the run and in the summary. Default: the name of the function, or
+	// the kind.
 	As string `yaml:"as"`
 	// Weight is multiplied with the value before the rewards of a job are added up. Default 1.
 	Weight float64 `yaml:"weight"`

@@ -20,7 +20,7 @@ func registerSearch(r *job.Registry) {
 		})
 	registerTree(r, "tree-grpo", "independent rollouts, then new ones from turns drawn at random (Tree-GRPO)", search.DefaultTreeGRPO())
 	registerTree(r, "spo-tree", "a tree where every node of a level has the same number of children (SPO-tree)", search.DefaultSPOTree())
-	registerTree(r, "vineppo", "independent rollouts, and untrained ones that estimate the value of each step (VinePPO)", search.DefaultVinePPO())
+	registerTree(r, "vineppo", "independent rollouts, and untrained ones that estimate the value of each node (VinePPO)", search.DefaultVinePPO())
 	registerTree(r, "puct", "Monte Carlo tree search (PUCT, UCT, WU-UCT)", search.DefaultPUCT())
 	registerTree(r, "value-refinement", "starts each new rollout where it improves the estimated values most for its cost", search.DefaultValueRefinement())
 	registerScored(r, "treepo", "branches replies after every segment (TreePO)", search.DefaultTreePO(),
@@ -50,7 +50,7 @@ func registerSearch(r *job.Registry) {
 func pythonStrategy(d job.Deps, c treeConfig[method.Config]) (s search.Strategy, err error) {
 	switch {
 	case c.Order == search.Arrival:
-		return s, errors.New("order: a search in Python plays whole rounds, so arrival would save no time: remove the key")
+		return s, errors.New("order: a search in Python runs whole rounds, so arrival would save no time: remove the key")
 	case c.Gate.Width > 0:
 		return s, errors.New("gate.width: a search in Python decides itself how many children a node gets: remove the key")
 	}
@@ -101,10 +101,9 @@ func registerTree[S strategist](r *job.Registry, kind, doc string, defaults S) {
 
 // scoreKeys say how the uncertainty of the policy is measured; see [search.UncertaintyOf].
 type scoreKeys struct {
-	// Score says how the uncertainty of the policy is computed from the negative
-	// logprobs of its tokens. sum: their sum. mean: their mean. max: the highest. first: the mean of the
-	// first tokens. window: the highest mean of consecutive tokens. The default depends
-	// on the strategy.
+	// Score says how the uncertainty of the policy is computed from the negative logprobs of its tokens. sum: their
+	// sum. mean: their mean. max: the highest. first: the mean of the first tokens. window: the highest mean of
+	// consecutive tokens. Default: it depends on the strategy.
 	Score string `yaml:"score"`
 	// ScoreTokens is the number of tokens that the scores first and window use. Default
 	// (0) 20 for first and 3 for window.

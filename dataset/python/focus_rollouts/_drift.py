@@ -21,7 +21,7 @@ _MOST_OF_A_TOKEN = 4.0
 _SPARE_OUTLIERS = 2
 _SPARE_TOKENS = 30
 
-PICTURES = "the trainer's model does not get the pictures, or gets other pixels"
+PICTURES = "the trainer's model does not get the images, or gets other pixels"
 WEIGHTS = "the sampler has other weights, or lacks the adapter or the last update"
 TRUNCATION = "top-p, top-k or min-p may hide wrong logprobs: pass set={'arrays': ['sampling_mask']}"
 SETTINGS = "the sampler changes the logits, as with a repetition penalty, or has another RoPE scaling"

@@ -72,10 +72,10 @@ def has_hash(content: bytes, sha256: str) -> bool:
 
 
 def pictures(row: Row) -> list[Image]:
-    """Returns the pictures that the model saw in a row, as PIL images in RGB: one for each entry of `row["pictures"]`. It needs Pillow.
+    """Returns the images that the model saw in a training sequence, as PIL images in RGB: one for each entry of `row["pictures"]`. It needs Pillow.
 
     The bytes come from the folder of the run or from the job, and are checked against their hash.
-    A pickle of a row, a `Batch` or a `Pack` has the bytes, so it can go to another machine.
+    A pickle of a `Row`, a `Batch` or a `Pack` has the bytes, so it can go to another machine.
     """
     return decoded(row.get("pictures") or ())
 
@@ -87,12 +87,12 @@ def decoded(entries: Entries) -> list[Image]:
 def _decoded(entry: dict[str, Any]) -> Image:
     if not isinstance(entry, _Entry):
         raise ValueError(  # noqa: TRY004
-            f"the row does not know where picture {entry['sha256']} is: pass it through Run(folder).with_pictures(row)"
+            f"the training sequence does not say where image {entry['sha256']} is: pass it through Run(folder).with_pictures(row)"
         )
     try:
         import PIL.Image
     except ImportError as error:
-        raise ImportError("the row has pictures, which need Pillow: pip install pillow") from error
+        raise ImportError("the training sequence has images, which need Pillow: pip install pillow") from error
     return PIL.Image.open(io.BytesIO(entry.file.read())).convert("RGB")
 
 
@@ -107,5 +107,5 @@ def refuse_pictures(
     """Raises an error for a trainer that would get the ids of a picture without its pixels."""
     if row.get("pictures"):
         raise ValueError(
-            f"rollout {row['rollout_id']} has pictures, and {trainer} would train without them: {advice} (`focus help pictures`)"
+            f"rollout {row['rollout_id']} has images, and {trainer} would train without them: {advice} (`focus help pictures`)"
         )

@@ -52,7 +52,7 @@ def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] |
             "there is no processor" if processor is None else f"a {type(processor).__name__} cannot make their pixels"
         )
         raise ValueError(
-            f"the rows have pictures, and {given}: pass processor=AutoProcessor.from_pretrained(model) (`focus help pictures`)"
+            f"the training sequences have images, and {given}: pass processor=AutoProcessor.from_pretrained(model) (`focus help pictures`)"
         )
     for row in rows:
         _refuse_stray_tokens(processor, row)
@@ -68,7 +68,7 @@ def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] |
     ids, attended = made.pop("input_ids"), made.pop("attention_mask").bool()
     if unknown := made.keys() - {*FOR_EACH_TOKEN, *FOR_PICTURES}:
         raise ValueError(
-            f"{type(processor).__name__} makes {', '.join(sorted(unknown))}, which focus cannot rebuild from a row: use pictures(row) with your own code"
+            f"{type(processor).__name__} makes {', '.join(sorted(unknown))}, which focus cannot rebuild from a training sequence: use pictures(row) with your own code"
         )
 
     types = {name: [ids.new_zeros(len(row.ids)) for row in rows] for name in FOR_EACH_TOKEN if name in made}
@@ -97,7 +97,7 @@ def for_skyrl(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any]
     # With empty tensors, a micro-batch of such rows would crash the vision tower.
     if not all(row.pictures for row in rows):
         raise ValueError(
-            "only some rows of the batch have pictures, and SkyRL takes them for all rows or for none: give each prompt a picture, or train with TRL or verl"
+            "only some training sequences of the batch have images, and SkyRL takes them for all sequences or for none: give each prompt an image, or train with TRL or verl"
         )
     made = [pixels(processor, row, settings) for row in rows]
     if made[0].keys() != {"pixel_values", "image_grid_thw"}:
@@ -134,8 +134,8 @@ def _mismatch(processor: Any, settings: Mapping[str, Any], own: list[int], row: 
     has = {name: known[name] for name in _SIZE_SETTINGS if known.get(name) is not None} | dict(settings)
     token = _picture_token(processor)
     return (
-        f"the server and the processor expand picture {entry['sha256'][:12]} of {entry['width']}x{entry['height']} pixels to different ids: "
-        f"the server to {span(row, entry).count(token)} picture tokens, and {type(processor).__name__} to {own.count(token)}. "
+        f"the server and the processor expand image {entry['sha256'][:12]} of {entry['width']}x{entry['height']} pixels to different ids: "
+        f"the server to {span(row, entry).count(token)} image tokens, and {type(processor).__name__} to {own.count(token)}. "
         f"The processor has {', '.join(f'{name}={value}' for name, value in has.items())}. "
         "Give the server the same with --mm-processor-kwargs (vLLM) or --mm-process-config (SGLang), "
         "or pass the server's settings to AutoProcessor.from_pretrained (`focus help pictures`)"
@@ -153,5 +153,5 @@ def _refuse_stray_tokens(processor: Any, row: Shown) -> None:
         stray[entry["start"] : entry["start"] + entry["length"]] = False
     if stray.any():
         raise ValueError(
-            f"token {stray.argmax()} of a row is {processor.image_token}, and belongs to no picture: leave out rows that are not trainable()"
+            f"token {stray.argmax()} of a training sequence is {processor.image_token}, and belongs to no image: leave out sequences that are not trainable()"
         )

@@ -48,20 +48,20 @@ def play(
     program: Path | None = None,
     **keys: Unpack[JobKeys],
 ) -> Run:
-    """Plays a job to its end as `focus run` does, and returns the run. If the job is refused or gives up, it raises `JobError`.
+    """Runs a job to its end as `focus run` does, and returns the run. If the job is refused or gives up, it raises `JobError`.
 
         run = play(tasks=[{"prompt": "3+5?", "answer": 8}], reward=correct, policy="tinylm")
 
-    After Ctrl-C, the same call goes on with the replies that the model has given.
+    After Ctrl-C, the same call continues the run, and reuses the replies that the model has given.
 
     job: A job file, or a dict with its keys.
-    out: The folder of the run. Default: `runs/run`, `runs/run-2` and so on. `focus help python` says when a run is continued.
-    set: Overrides single keys, such as `{"search.size": 4}`.
+    out: The folder of the run. Default: `runs/run`, `runs/run-2` and so on. If `out` has an unfinished run of the same job, that run is continued. A complete one is returned with a warning, and a run of another job raises `JobError`.
+    set: Overrides single keys, such as `{"search.size": 4}`. The other keys of their section stay.
     replace: Starts a new run in any case. With `out`, it deletes the run there.
     reuse: The folder of a run whose replies are used again, for example with another reward.
     quiet: Shows only warnings, and no progress.
     program: The path of your own build of focus. Default: the variable `FOCUS`, or else the installed `focus`.
-    keys: Top-level keys of the job, which can have Python objects. They are laid over `job`.
+    keys: Top-level keys of the job, which can have Python objects. Each replaces the whole section with that name in `job`.
     """
     _program.refuse_in_worker()
     if _caller.is_in_object():

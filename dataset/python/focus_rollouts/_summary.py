@@ -31,7 +31,10 @@ def as_html(path: pathlib.Path, manifest: Mapping[str, Any]) -> str:
     if manifest.get("counts"):  # the first formats have none
         lines += _lines(manifest["counts"])
     lines.append(
-        ("rows", str(sum(shard["rows"] for shard in manifest["shards"] if shard["name"].startswith("shards/samples-"))))
+        (
+            "sequences",
+            str(sum(shard["rows"] for shard in manifest["shards"] if shard["name"].startswith("shards/samples-"))),
+        )
     )
     lines += _warnings(path)
     left = 'style="text-align: left"'

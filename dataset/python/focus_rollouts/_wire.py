@@ -70,7 +70,7 @@ def plain(value: object) -> Any:
     if isinstance(value, os.PathLike):
         return os.fspath(value)
     raise TypeError(
-        f"a {type(value).__name__} cannot be sent to the job: use texts, numbers, lists, dictionaries and pictures"
+        f"a {type(value).__name__} cannot be sent to the job: use texts, numbers, lists, dictionaries and images"
     )
 
 

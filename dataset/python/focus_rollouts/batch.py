@@ -20,12 +20,12 @@ from .scoring import Episode
 class Batch(Sequence[list[Row]]):
     """A sequence of groups, as `Job.batch` and `Job.play` return it. Each group is a list of `Row`.
 
-    The rows of a group become Python objects when you first read that group. `table` and `arrays` copy nothing.
+    The training sequences of a group become Python objects when you first read that group. `table` and `arrays` copy nothing.
 
     stream: The Arrow IPC stream that the job has sent.
     metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.
     version: The name of the newest weights.
-    table: All rows as an Arrow table, with one chunk for each group.
+    table: All training sequences as an Arrow table, with one chunk for each group.
     """
 
     def __init__(self, stream: pa.Buffer) -> None:
@@ -63,7 +63,7 @@ class Batch(Sequence[list[Row]]):
         return self._groups[at]
 
     def rows(self) -> list[Row]:
-        """Returns the rows of all groups."""
+        """Returns the training sequences of all groups."""
         return [row for group in self for row in group]
 
     def episodes(self) -> Iterator[Episode]:
@@ -71,7 +71,7 @@ class Batch(Sequence[list[Row]]):
         return episodes_of(self._records)
 
     def arrays(self, column: str) -> list[Any]:
-        """Returns one read-only NumPy array for each row, or None where a row has no value.
+        """Returns one read-only NumPy array for each training sequence, or None where a sequence has no value.
 
         column: A column such as `token_ids`, or a named array such as `routed_experts`. For `sampling_mask`, each entry is a `Sets`.
         """
@@ -80,7 +80,7 @@ class Batch(Sequence[list[Row]]):
         found = [_array(cell.values, column) for cell in self.table["arrays"]]
         if all(array is None for array in found) and any(len(cell) for cell in self.table["token_ids"]):
             raise KeyError(
-                f"{column} is no column, and no row of the batch has such an array: see the keys arrays and teacher.top_k of the job"
+                f"{column} is no column, and no training sequence of the batch has such an array: see the keys arrays and teacher.top_k of the job"
             )
         return found
 

@@ -31,7 +31,7 @@ def optimised_reward(row: Row) -> float:
     reward = row["reward"] if row["row"] == 0 and row["is_last_row"] else row["return"]
     if reward is None:
         raise ValueError(
-            f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out rows that are not trainable()"
+            f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out sequences that are not trainable()"
         )
     return reward
 
@@ -41,12 +41,12 @@ def checked_reward(row: Row) -> float:
     refuse_agent_scores(row)
     if "method" in row and "distill" in row["method"]["estimator"]:
         raise ValueError(
-            "the run has the credit distill, whose advantages differ by token, and this trainer gets only rewards: "
+            "the run has `credit: distill`, whose advantages differ by token, and this trainer gets only rewards: "
             "use the plug-in for TRL, verl or SkyRL (`focus help trainers`), or prime-rl or Tinker"
         )
     if "method" in row and "python{" in row["method"]["estimator"]:
         raise ValueError(
-            "the run has a credit in Python, and this trainer gets only rewards: use the plug-in for TRL, verl or SkyRL (`focus help trainers`), or prime-rl or Tinker"
+            "the run has an advantage estimator in Python, and this trainer gets only rewards: use the plug-in for TRL, verl or SkyRL (`focus help trainers`), or prime-rl or Tinker"
         )
     reward = optimised_reward(row)
     if _branched(row) or row["anchor_logprobs"]:
@@ -56,7 +56,7 @@ def checked_reward(row: Row) -> float:
         )
     if not row["valid"] and row["kind"] != "filler":
         raise ValueError(
-            f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out rows that are not trainable()"
+            f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out sequences that are not trainable()"
         )
     if lost := _lost(row):
         warn(
@@ -89,7 +89,7 @@ def _lost(row: Row) -> str:
         return ""
     run, lost = row["method"], []
     if run["estimator"] != "chain.grpo":
-        lost.append(f"the credit {run['estimator'].removeprefix('chain.')}")
+        lost.append(f"the advantage estimator {run['estimator'].removeprefix('chain.')}")
     if run["overlong"] == "soft":
         lost.append("credit.overlong: soft")
     return " and ".join(lost)

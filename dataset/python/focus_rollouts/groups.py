@@ -12,13 +12,13 @@ from .row import Row, info
 
 
 def rollouts(group: Sequence[Row]) -> list[list[Row]]:
-    """Returns the rows of each rollout of one group, in their order.
+    """Returns the training sequences of each rollout of one group, in their order.
 
-    Replies that an agent program did not use, and those of an untrained model name, are left out. The other rows are
-    numbered as if these had never been there, so that a trainer that takes one row for each rollout can take them.
+    Replies that an agent program did not use, and those of an untrained model name, are left out. The other sequences are
+    numbered as if these had never been there, so that a trainer that takes one sequence for each rollout can take them.
     """
     if len({row["group_id"] for row in group}) != 1:
-        raise ValueError("these are not the rows of one group: pass one entry of Run.groups()")
+        raise ValueError("these are not the training sequences of one group: pass one entry of Run.groups()")
     found: dict[str, list[Row]] = {}
     shortened = set()
     for row in group:
@@ -47,11 +47,11 @@ def complete(group: Sequence[Row], size: int) -> bool:
 
 
 def filled(group: Sequence[Row], size: int) -> list[Row]:
-    """Returns the rows of exactly `size` rollouts, with a filler for each rollout that is missing, failed or was left out.
+    """Returns the training sequences of exactly `size` rollouts, with a filler for each rollout that is missing, failed or was left out.
 
-    A filler is one row without trained tokens. It has the mean reward of the other rollouts, so it does not move their mean.
+    A filler is one sequence without trained tokens. It has the mean reward of the other rollouts, so it does not move their mean.
 
-    group: The rows of one group.
+    group: The training sequences of one group.
     size: The group size that the trainer expects.
     """
     found = rollouts(group)

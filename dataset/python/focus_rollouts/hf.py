@@ -57,12 +57,12 @@ def _rope_problem(config: Any) -> str:
 
 
 def inputs(processor: Any, row: Row | Pack) -> dict[str, torch.Tensor]:
-    """Returns `input_ids` of shape [1, T], and the tensors that the processor makes for the pictures among them, such as `pixel_values`.
+    """Returns `input_ids` of shape [1, T], and the tensors that the processor makes for the images among them, such as `pixel_values`.
 
-    It raises `ValueError` unless the processor expands each picture to the ids that the server has used.
+    It raises `ValueError` unless the processor expands each image to the ids that the server has used.
 
     processor: The model's `AutoProcessor`, with the same settings as the server.
-    row: A row, or a pack. A pack with branches also needs a mask and positions, as in `logprobs`.
+    row: A training sequence, or a pack. A pack with branches also needs a mask and positions, as in `logprobs`.
     """
     shown = _pixels.Shown(row.ids.tolist(), row.pictures) if isinstance(row, Pack) else _pixels.shown(row)
     made = _pixels.tensors(processor, [shown])
@@ -77,8 +77,8 @@ def distributions(
 
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
     packed: One of the packs that `pack` returned.
-    temperature: Divides the logits. None takes that of each term's `old_logprobs`: the row's temperature, or 1 if the server returns raw logprobs.
-    processor: The model's `AutoProcessor`. A pack with pictures needs it.
+    temperature: Divides the logits. None takes that of each term's `old_logprobs`: the temperature of its sequence, or 1 if the server returns raw logprobs.
+    processor: The model's `AutoProcessor`. A pack with images needs it.
     """
     inner = _unwrapped(model)
     keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
@@ -96,8 +96,8 @@ def logprobs(model: Any, packed: Pack, temperature: float | None = None, process
 
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
     packed: One of the packs that `pack` returned.
-    temperature: Divides the logits. None takes that of each term's `old_logprobs`: the row's temperature, or 1 if the server returns raw logprobs.
-    processor: The model's `AutoProcessor`. A pack with pictures needs it.
+    temperature: Divides the logits. None takes that of each term's `old_logprobs`: the temperature of its sequence, or 1 if the server returns raw logprobs.
+    processor: The model's `AutoProcessor`. A pack with images needs it.
     """
     inner = _unwrapped(model)
     keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
@@ -136,7 +136,7 @@ def _temperatures(packed: Pack, given: float | None) -> torch.Tensor:
     own = packed._parameters()["temperature"]
     if (own[first][at] != own).any():
         raise ValueError(
-            "rows of this pack go on from one prefix at different temperatures: give each temperature its own call of pack"
+            "sequences of this pack go on from one prefix at different temperatures: give each temperature its own call of pack"
         )
     return torch.as_tensor(own[first], dtype=torch.float32)
 
@@ -206,7 +206,7 @@ def _positioned(model: Any, packed: Pack, processor: Any) -> dict[str, torch.Ten
         return {"input_ids": torch.as_tensor(packed.ids)[None]} | flat
     if getattr(model.config, "vision_config", None) is None:  # it would take pixel_values, and ignore them
         raise ValueError(
-            f"the pack has pictures, and the model type {model.config.model_type} reads only text: load the model with AutoModelForImageTextToText"
+            f"the pack has images, and the model type {model.config.model_type} reads only text: load the model with AutoModelForImageTextToText"
         )
     given = inputs(processor, packed)
     if not _has_branches(packed):  # every model knows the positions of one sequence

@@ -50,12 +50,12 @@ class Job:
     The job runs in a process of its own, `focus job`. That process ends with `close()`, with the `with` block, or with your process.
 
     path: The job file, or a dict with its keys.
-    keys: Keys of the job, which replace those of `path`. Tasks can be rows, and code can be objects: `tasks=rows, reward=score, tools=[search]`.
-    out: The folder of the run. If it has a run of the same job, that run is continued. A `Job` of this process that still has it is closed first. Default: the job's `output.dir`, or a new folder in `runs` for a job without a file.
+    keys: Top-level keys of the job. Each replaces the whole section with that name in `path`. Tasks can be dataset rows, and code can be objects: `tasks=rows, reward=score, tools=[search]`.
+    out: The folder of the run. If it has a run of the same job, the new groups are added to that run. Without `state`, the job then starts again at its first task. A `Job` of this process that still uses the folder is closed first. Default: the job's `output.dir`, or a new folder in `runs` for a job without a file.
     max_staleness: The most weight updates between the start of a group and its delivery. With 0, training is on-policy.
     version: The name of the weights at the start. Rewards get the number in a version, such as 120 or "step-120", as `trainer_state.global_step`.
     max_steps: The number of steps of the whole training, which rewards get as `trainer_state.max_steps`. The limit of turns in a rollout is `agent={"max_steps": 8}`.
-    set: Overrides keys of the job file, such as `{"search.size": 4}`.
+    set: Overrides single keys, such as `{"search.size": 4}`. The other keys of their section stay.
     state: The result of an earlier `state_dict()`, to continue from a checkpoint.
     replace: Deletes the run in `out`, and starts a new one.
     addr: Where the job listens, as HOST:PORT. Port 0 is a free port. Change the host to `connect` from other machines.
@@ -224,7 +224,7 @@ class Job:
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
         """Generates a group for each of your dataset rows with the current weights, and returns the groups in the same order.
 
-        rows: Dicts with the same columns as a file of tasks, or any other rows that `tasks=` takes. A picture can also be a PIL image or bytes.
+        rows: Dicts with the same columns as a file of tasks, or any other rows that `tasks=` takes. An image can also be a PIL image or bytes.
         source: In a mixture, the name of the source whose environment and reward the rows get.
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
@@ -241,16 +241,16 @@ class Job:
         above: float | None = None,
         set: Settings = (),
     ) -> Evaluation:
-        """Plays tasks with the job's current weights, and returns their success, metrics and rollouts.
+        """Runs tasks with the job's current weights, and returns their success, metrics and rollouts.
 
         The rollouts are a run of their own, and never reach a batch.
 
         tasks: A file of tasks, or dataset rows. Default: the held-out tasks of a built-in environment, or else the job's own.
         source: Evaluates only this source of a mixture. `tasks` are then read and scored as tasks of that source.
-        count: The most tasks. With 0, it is all rows that you pass, or else 200.
+        count: The maximum number of tasks. With 0, it is all rows that you pass, or else 200.
         rollouts: The number of rollouts for each task.
         above: A rollout has solved its task if its reward is above this number. Default: `search.solved_above` of the job, or 0.5.
-        set: Overrides keys of the job file for this evaluation, except those of `policy`.
+        set: Overrides keys of the job file for this evaluation. A change of `policy` raises `JobError`. Keys of `search`, `credit`, `value` and `teacher` have no effect and give a warning, except `search.solved_above`.
         """
         body: dict[str, Any] = {
             "count": count,
@@ -329,7 +329,7 @@ class Job:
         return self._json("GET /v1/state")
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
-        """Continues from a checkpoint. Each task that was not delivered before the checkpoint comes, with new samples.
+        """Continues from a checkpoint. The job then delivers each task that it had not delivered before the checkpoint, with new samples.
 
         state: The result of `state_dict()` at that checkpoint.
         """
@@ -384,7 +384,7 @@ class Job:
 
     def _played(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
         if _pausing.get() is self:
-            raise JobError("nothing is played inside `paused`: ask after it")
+            raise JobError("nothing is generated inside `paused`: ask after it")
         if self._objects_are_elsewhere:
             raise JobError(
                 "this job has objects, which run only while the `Job` that has started it waits: ask that one, or put the code into files"
@@ -430,7 +430,7 @@ class Job:
 def _fetch_picture(url: str, key: str, sha256: str) -> bytes:
     content: bytes = _wire.request(url, key, f"GET /v1/pictures/{sha256}").to_pybytes()
     if not has_hash(content, sha256):
-        raise JobError(f"picture {sha256} of the job at {url} is damaged: its bytes have another SHA-256")
+        raise JobError(f"image {sha256} of the job at {url} is damaged: its bytes have another SHA-256")
     return content
 
 

@@ -38,7 +38,7 @@ class Sets:
         return Sets(self.ids[np.repeat(self.offsets[:-1][at] - offsets[:-1], sizes) + np.arange(offsets[-1])], offsets)
 
     def padded(self) -> NDArray[np.int32]:
-        """Returns one row for each set, as wide as the largest and padded with -1."""
+        """Returns a matrix with one row for each set. It is as wide as the largest set, and padded with -1."""
         sizes = np.diff(self.offsets)
         out = np.full((len(self), sizes.max(initial=0)), -1, np.int32)
         out[np.arange(out.shape[1]) < sizes[:, None]] = self.ids
@@ -46,7 +46,7 @@ class Sets:
 
 
 def arrays(row: Row) -> dict[str, Any]:
-    """Returns the named arrays of a row, each as a NumPy array or as `Sets`. Entry i is about token i.
+    """Returns the named arrays of a training sequence, each as a NumPy array or as `Sets`. Entry i is about token i.
 
     Where nothing was sampled, an entry has zeros or an empty set. Only `routed_experts` also covers the prompt and the observations. It lacks the last token.
     """

@@ -1,4 +1,4 @@
-"""A rollout that your own program plays."""
+"""A rollout that your own program runs."""
 
 from __future__ import annotations
 

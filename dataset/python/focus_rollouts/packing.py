@@ -1,4 +1,4 @@
-"""Rows as a prefix tree, so that a trainer computes the tokens that they share once."""
+"""Training sequences as a prefix tree, so that a trainer computes the tokens that they share once."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ from .row import Row, old_logprobs, trainable
 class Pack:
     """Training sequences as a prefix tree: N input tokens in depth-first order, and M terms of the loss.
 
-    Each trained token of each row is a term. Terms of equal tokens are not merged, because clipping is not linear.
+    Each trained token of each sequence is a term. Terms of equal tokens are not merged, because clipping is not linear.
 
     ids: N token ids.
-    positions: N positions, each that of the token within its own rows.
+    positions: N positions, each that of the token within its own sequences.
     ends: N indices. Token i is seen by the tokens i to `ends[i] - 1`.
     predictors: M indices into `ids`, each of the token whose logits predict the term.
     targets: M token ids that were sampled.
-    old_logprobs: M logprobs, as `old_logprobs` gives them for a row.
+    old_logprobs: M logprobs, as `old_logprobs` gives them for a sequence.
     advantages: M advantages.
     weights: M weights. If the job has a `proposal`, they include the importance ratio.
-    rows: M indices, each of the term's row in the argument of `pack`.
-    arrays: The named arrays, with M entries each, or N for `routed_experts`. A row without the array has NaN, -1 or empty sets.
-    pictures: The pictures among `ids`, in order, as in a row. Each `start` is an index into `ids`.
+    rows: M indices, each of the term's sequence in the argument of `pack`.
+    arrays: The named arrays, with M entries each, or N for `routed_experts`. A sequence without the array has NaN, -1 or empty sets.
+    pictures: The images among `ids`, in order, in the same form as in a `Row`. Each `start` is an index into `ids`.
     """
 
     ids: NDArray[np.int64]
@@ -102,18 +102,20 @@ class _Path(NamedTuple):
 
 
 def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
-    """Joins the trainable rows into packs, so that a trainer computes each shared token once. Without trainable rows, the list is empty.
+    """Joins the trainable sequences into packs, so that a trainer computes each shared token once. Without trainable sequences, the list is empty.
 
-    Rows share the ids of a picture only if it is the same picture, and then all of them.
+    Sequences share the ids of an image only if it is the same image. They then share all its ids.
 
-    group: The rows of one group, or of several groups in one flat list.
-    max_tokens: The most input tokens of a pack. A longer row is never truncated, but gets a pack without branches. None gives one pack.
+    group: The training sequences of one group, or of several groups in one flat list.
+    max_tokens: The most input tokens of a pack. A longer sequence is never truncated, but gets a pack without branches. None gives one pack.
     """
     if max_tokens is not None and max_tokens < 1:
         raise ValueError(f"max_tokens is {max_tokens}: it must be at least 1, or None for no limit")
     rows = list(group)
     if rows and isinstance(rows[0], list):
-        raise TypeError("pack takes rows, not groups: pass one group, or [row for group in batch for row in group]")
+        raise TypeError(
+            "pack takes training sequences, not groups: pass one group, or [row for group in batch for row in group]"
+        )
     known: dict[tuple[str, bytes], int] = {}
     paths = [_path(number, row, known) for number, row in enumerate(rows) if trainable(row)]
     parts: list[list[tuple[_Path, int]]] = []
@@ -133,7 +135,9 @@ def _path(number: int, row: Row, known: dict[tuple[str, bytes], int]) -> _Path:
     """known has the keys of the pictures of earlier rows, and gets those of this one."""
     trained = np.flatnonzero(row["loss_mask"])
     if trained[0] == 0:
-        raise ValueError(f"row {number} trains its first token, which no token predicts: pass rows with their prompts")
+        raise ValueError(
+            f"sequence {number} trains its first token, which no token predicts: pass sequences with their prompts"
+        )
     ids = np.array(row["token_ids"][: trained[-1]], np.int64)
     pictures = [entry for entry in row.get("pictures") or () if entry["start"] <= len(ids)]
     keys = ids.copy() if pictures else ids
@@ -141,7 +145,7 @@ def _path(number: int, row: Row, known: dict[tuple[str, bytes], int]) -> _Path:
         start, end = entry["start"], entry["start"] + entry["length"]
         if any(row["loss_mask"][start:end]):
             raise ValueError(
-                f"row {number} trains a token of picture {entry['sha256']}: if you change the ids of a row, move the start of its pictures too"
+                f"sequence {number} trains a token of image {entry['sha256']}: if you change the ids of a sequence, move the start of its images too"
             )
         keys[start] = known.setdefault((entry["sha256"], ids[start:end].tobytes()), -1 - len(known))
     return _Path(number, row, ids, trained, arrays(row), pictures, keys)

@@ -1,4 +1,4 @@
-"""The row of a run, and what can be computed from one row."""
+"""A training sequence of a run, and what can be computed from one."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ _Return = TypedDict("_Return", {"return": float | None})
 class Method(TypedDict):
     """How a run chose its rollouts and computed their advantages."""
 
-    search: str  # search.kind
-    size: int | None  # search.size
-    estimator: str  # such as chain.grpo
-    overlong: str  # credit.overlong
+    search: str  # The kind of the search strategy, such as `group`.
+    size: int | None  # The job's `search.size`, if the strategy has that key.
+    estimator: str  # The stored name of the advantage estimator, such as `chain.grpo` for `credit: grpo`.
+    overlong: str  # The job's `credit.overlong`.
 
 
 class _Added(TypedDict, total=False):
     """Keys that are no columns of the files."""
 
-    method: Method  # set by Run, like the next two
-    source: str  # name of the source in a mixture; empty without one
-    draw: int  # the epoch; from 2**26 on, a number that a Job chose to get new samples
+    method: Method  # How the run chose its rollouts and computed their advantages. `Run` sets this key and the next two.
+    source: str  # The name of the source in a mixture. It is empty without a mixture.
+    draw: int  # The epoch. A number from 2**26 on is one that a `Job` chose to get new samples.
 
 
 class _SinceFormat4(TypedDict, total=False):
@@ -44,9 +44,9 @@ class _SinceFormat5(TypedDict, total=False):
 
 
 class Row(_Return, _Added, _SinceFormat4, _SinceFormat5):
-    """One row of the table `samples`: one training sequence of T tokens. None means "not computed", never 0.
+    """One training sequence of T tokens, which is a row of the table `samples`. None means "not computed", never 0.
 
-    The lists of T entries cover the whole sequence, with the prompt. A row is a dict, and also has the key `return`.
+    The lists of T entries cover the whole sequence, with the prompt. A `Row` is a dict, and also has the key `return`.
     `focus help reference/formats` explains each column.
     """
 
@@ -94,16 +94,16 @@ class Row(_Return, _Added, _SinceFormat4, _SinceFormat5):
 
 
 def info(row: Row) -> dict[str, Any]:
-    """Returns the column `info` as a dictionary: the task, each turn, and why a row is not valid."""
+    """Returns the column `info` as a dictionary: the task, each turn, and why a sequence is not valid."""
     found: dict[str, Any] = json.loads(row["info"])
     return found
 
 
 def trainable(row: Row) -> bool:
-    """Says whether a trainer can learn from the row.
+    """Says whether a trainer can learn from the training sequence.
 
-    False if the rollout failed or only estimated a value, if all tokens of the row are trained in other rows, and if
-    there are no advantages, because nobody gave a reward.
+    It is False if the rollout failed or only estimated a value. It is also False if all its tokens are trained in other
+    sequences, or if it has no advantages because nobody gave a reward.
     """
     return bool(row["valid"]) and row["advantages"] is not None and any(row["loss_mask"])
 
@@ -111,11 +111,11 @@ def trainable(row: Row) -> bool:
 def weighted(row: Row) -> list[float]:
     """Returns what multiplies ∇log π of each token: T numbers, for a trainer that takes only advantages.
 
-    They are advantage · weight · importance · loss_mask. Their sum over the rows of a task is its gradient, also if
-    rollouts share tokens.
+    They are advantage · weight · importance · loss_mask. The sum of these products over all sequences of a task
+    is its gradient, also if rollouts share tokens.
     """
     if row["advantages"] is None or row["weights"] is None:
-        raise ValueError(f"rollout {row['rollout_id']} has no advantages, which is not the same as 0: leave out rows that are not trainable()")
+        raise ValueError(f"rollout {row['rollout_id']} has no advantages, which is not the same as 0: leave out sequences that are not trainable()")
     return [a * w * i * m for a, w, i, m in zip(row["advantages"], row["weights"], importance(row), row["loss_mask"])]
 
 
@@ -134,9 +134,9 @@ def importance(row: Row) -> list[float]:
 
 
 def whitened(rows: list[Row], eps: float = 1e-6) -> list[Row]:
-    """Returns the rows with advantages of mean 0 and standard deviation 1 over the trained tokens of all of them.
+    """Returns the training sequences with advantages of mean 0 and standard deviation 1 over the trained tokens of all of them.
 
-    Each token counts with its weight. Rows without advantages, and those of tasks whose rollouts all have the same
+    Each token counts with its weight. Sequences without advantages, and those of tasks whose rollouts all have the same
     return, are returned as they are and do not count.
 
     eps: Is added to the standard deviation, to avoid a division by 0.

@@ -44,12 +44,12 @@ class RunError(Exception):
 
 
 class Run:
-    """The rows of a run. Only files that `manifest.json` lists are read: others may be incomplete.
+    """Reads the rollouts and training sequences of a run. It reads only the files that `manifest.json` lists, because others may be incomplete.
 
-    path: the folder of the run.
-    follow: wait for new rows until the job has ended. Each row comes once, also if you start before the job.
-    timeout: with follow, the seconds without a new file after which TimeoutError is raised. None waits without a limit.
-    verify: compare the SHA-256 of each file before it is read.
+    path: The folder of the run.
+    follow: Waits for new sequences until the job has ended. Each sequence comes once, also if you start before the job.
+    timeout: With `follow`, the seconds without a new file after which `TimeoutError` is raised. None waits without a limit.
+    verify: Compares the SHA-256 of each file before it is read.
     """
 
     def __init__(self, path: str | os.PathLike[str], *, follow: bool = False, timeout: float | None = None, verify: bool = False) -> None:
@@ -96,27 +96,27 @@ class Run:
             yield from self._read(shard, columns)
 
     def rows(self) -> Iterator[Row]:
-        """Yields each row of `samples`. Train on those that are `trainable`."""
+        """Yields each training sequence. Train on those that are `trainable`."""
         for shard in self._shards("samples"):
             yield from self._rows(shard)
 
     def groups(self) -> Iterator[list[Row]]:
-        """Yields the rows of each task, as soon as the task is in the files."""
+        """Yields the training sequences of each task, as soon as the task is in the files."""
         for shard in self._shards("samples"):
             for _, rows in itertools.groupby(self._rows(shard), key=lambda row: row["group_id"]):
                 yield list(rows)
 
     def episodes(self) -> Iterator[Episode]:
-        """Yields the `Episode` of each rollout that has rows, one at a time. It leaves out those that only estimate a value."""
+        """Yields the `Episode` of each rollout that has training sequences, one at a time. It leaves out those that only estimate a value."""
         for shard in self._shards("samples"):
             yield from episodes_of(self._read(shard))
 
     def to_pandas(self, table: Table = "samples", columns: list[str] | None = None, *, by: Literal["row", "rollout"] = "row") -> Any:
-        """Returns all rows of a table as a `pandas.DataFrame`. A rollout with folds has several rows, and `is_last_row` is 1 in one of them.
+        """Returns all rows of a table as a `pandas.DataFrame`. In `samples`, each row is a training sequence. A rollout with folds has several, and `is_last_row` is 1 in the last of them.
 
         table: `samples` or `nodes`.
         columns: The columns to read. None reads all.
-        by: `rollout` gives a line for each episode instead, with `prompt`, `answer`, `reward`, `reward/NAME`, `stop_reason`, `folds` and the task's columns. A task's column whose name is taken begins with `row/`. `tokens` counts as the metric `length/mean` does: unlike `Episode.tokens`, without untrained questions and with a program's unused replies.
+        by: With `rollout`, the frame has one row for each rollout instead, with `prompt`, `answer`, `reward`, `reward/NAME`, `stop_reason`, `folds` and the task's columns. A task's column whose name is taken begins with `row/`. `tokens` counts as the metric `length/mean` does. Unlike `Episode.tokens`, it leaves out untrained replies to a context manager, and counts the replies that an agent program did not use.
         """
         pandas = _imported("pandas")
         if by == "row":
@@ -172,8 +172,17 @@ class Run:
         """Writes conversations as `focus export` does, prints their counts, and returns the file.
 
         out: The file, which ends with `.jsonl` or `.parquet`.
-        reward, task, source, per_task: Choose the rollouts, as in `reward=">0.5", per_task=1`.
-        steps, pairs, notes, keep_columns, keep_truncated, keep_crashed, tokenizer: The flags with these names.
+        reward: Takes only rollouts with this reward: a number, or a text such as `">0.5"`.
+        task: Takes only rollouts of the task with this id. `*` stands for any text.
+        source: Takes only rollouts of this source of a mixture.
+        per_task: Takes at most this many rollouts of a task, those with the highest reward. 0 takes all.
+        steps: Writes labels for a process reward model, with `prompt`, `completions`, `labels` and `values`.
+        pairs: Writes preference pairs, with `prompt`, `chosen` and `rejected`.
+        notes: Also writes the request and the reply of each accepted fold, to train note-taking. With `steps`, it adds the notes to the completions.
+        keep_columns: Also writes the ground truth, as `answer`, and the other columns of each task.
+        keep_truncated: Also takes rollouts that a limit ended, or that have a truncated reply.
+        keep_crashed: Also takes rollouts whose agent program ended with an error.
+        tokenizer: The model of the run, as a folder or a name. Only `steps` needs it, and only for a run with segments.
         """
         file = pathlib.Path(out)
         flags: dict[str, object] = {"out": file, "reward": reward, "task": task, "source": source, "per-task": per_task or None}
@@ -196,7 +205,7 @@ class Run:
         return _commands.call(name, self.path, flags)
 
     def with_pictures(self, row: Row) -> Row:
-        """Returns a row that finds its pictures in this run. Only a row that was read in another way needs it, such as from JSON or with `datasets`."""
+        """Returns a `Row` that finds its images in this run. You need it only for a sequence that you have read in another way, such as from JSON or with `datasets`."""
         return with_files(row, self._picture)
 
     def _table(self, table: Table, columns: list[str] | None) -> pa.Table:
@@ -275,10 +284,10 @@ class Run:
         if not found:
             raise RunError(f"{self.path} has no {table}: its state is {manifest['state']}. See what happened with focus inspect {self.path}")
         if manifest["state"] != "complete":
-            warn("run-incomplete", f"{self.path} is not complete, its state is {manifest['state']}: these were the rows until now", stacklevel=3)
+            warn("run-incomplete", f"{self.path} is not complete, its state is {manifest['state']}: these were the training sequences until now", stacklevel=3)
 
     def _warn_of_gap(self) -> None:
-        warn("rows-deleted", f"rows of {self.path} are left out: the job has deleted their files to stay below output.max_mib", stacklevel=4)
+        warn("rows-deleted", f"training sequences of {self.path} are left out: the job has deleted their files to stay below output.max_mib", stacklevel=4)
 
     def _wait_for_start(self) -> None:
         since = time.monotonic()
@@ -320,7 +329,7 @@ def _imported(package: str) -> Any:
 
 def _read_picture(run: pathlib.Path, sha256: str) -> bytes:
     if not is_hash(sha256):
-        raise RunError(f"a row of {run} names the picture {sha256!r}, which is no SHA-256: look at the run with focus verify")
+        raise RunError(f"a training sequence of {run} names the image {sha256!r}, which is no SHA-256: look at the run with focus verify")
     path = run / "pictures" / sha256
     try:
         content = path.read_bytes()

@@ -1,4 +1,4 @@
-"""The types of an episode, a credit and a value model; see `focus help reference/search`.
+"""The types that rewards, advantage estimators and value models get; see `focus help reference/search`.
 
     from focus_rollouts.scoring import Node, Rollout
 
@@ -56,11 +56,11 @@ class TreeNode:
     """The estimate of the value model. It is None at the root, and without such a model. A stored episode has it
     only at its last node."""
     begin: str = ""
-    """The text that `t.expand` has given to the edge into this node. Only a credit gets it, and `say`."""
+    """The text that `t.expand` has given to the edge into this node. Only an advantage estimator gets it."""
     say: list[dict[str, Any]] = field(default_factory=list)
-    """The messages that it has given to that edge."""
+    """The messages that `t.expand` has given to that edge. Only an advantage estimator gets them."""
     hinted: bool = False
-    """Says that this edge or an earlier one was given either."""
+    """Says that this edge or an earlier one has `begin` or `say`."""
 
 
 @dataclass(eq=False)
@@ -92,14 +92,14 @@ class Turn:
     """A whole reply of the policy."""
 
     kind: str = "task"
-    """`task`. A credit also gets `fold`, for a reply to a context manager that the environment does not get."""
+    """`task` for an ordinary turn. An advantage estimator also gets `fold`, for a reply that only a context manager reads."""
     text: str = ""
     """What the policy has sampled, with reasoning and tool calls, and without special tokens."""
     observation: str = ""
     """What the model was told after this reply. Several messages are joined by line breaks."""
     reward: float = 0.0
-    """The environment's reward for this step. In a credit, it is the turn's share of the rollout's `reward`, and the
-    last task turn also has that of the end."""
+    """The environment's reward for this turn. In an advantage estimator, it is the turn's share of the rollout's
+    `reward`, so the last task turn also has the reward that came at the end."""
     tokens: int = 0
     """The number of sampled tokens."""
     node: TreeNode = field(default_factory=lambda: TreeNode(0, None, None))
@@ -127,21 +127,22 @@ class Episode:
     """
 
     reward: float | None = None
-    """None while a reward reads the episode, and if the rollout has got none. For a credit, see `Rollout`."""
+    """None while a reward reads the episode, and if the rollout has got none. An advantage estimator gets a `Rollout` instead."""
     turns: list[Turn] = field(default_factory=list, repr=False)
-    """The replies of all agents in the order of time, with given ones and without folds."""
+    """The replies of all agents in the order of time, without those of folds. It includes the replies that the rollout
+    began with and that were not sampled, as with `tasks.start`."""
     rewards: dict[str, float | None] = field(default_factory=dict)
     """The value of each reward of the job by its name, without its weight."""
     prompt: list[dict[str, Any]] = field(default_factory=list, repr=False)
-    """The messages before the first sampled reply, with any given turns."""
+    """The messages before the first sampled reply. With `tasks.start`, they include the turns that were replayed."""
     messages: list[dict[str, Any]] = field(default_factory=list, repr=False)
-    """The whole episode with the prompt, as in OpenAI's chat API. Of a program, it is the main conversation."""
+    """The whole episode with the prompt, as in OpenAI's chat API. For an agent program, it is the main conversation."""
     row: dict[str, Any] = field(default_factory=dict)
     """The columns of the task. A stored episode has them as JSON."""
     truncated: bool = False
     """Says that a limit has ended the rollout or cut one of its replies."""
     probe: bool = False
-    """Says that the rollout only estimates a value. Its advantages are not used. A reward is not told."""
+    """Says that the rollout only estimates a value. Its advantages are not used. A reward always sees False."""
     answer: str = ""
     """The last reply, without its reasoning and its calls."""
     notes: list[str] = field(default_factory=list, repr=False)
@@ -155,26 +156,26 @@ class Episode:
     folds: int = 0
     """How often the context was compacted."""
     tokens: int = 0
-    """All sampled tokens, with notes and questions, which `turns` can lack. It leaves out a program's untrained agents
-    and unused replies."""
+    """The number of sampled tokens, with those of notes and other replies to a context manager, which `turns` can lack.
+    It leaves out the untrained agents and unused replies of an agent program."""
     question_tokens: list[list[int]] = field(default_factory=list, repr=False)
-    """The sampled tokens of each question of a manager, with all its turns. Questions share a list if the main agent
-    has sampled nothing between them. Each reply to a built-in manager is one question."""
+    """For each question that a context manager has asked the policy, the number of tokens sampled in all its turns.
+    Questions share an inner list if the main agent has sampled nothing between them. Each reply to a built-in manager is one question."""
     env: Any = field(default=None, repr=False)
-    """The object of an environment in Python. It is None without such an environment, in a credit and in a stored
+    """The object of an environment in Python. It is None without such an environment, in an estimator and in a stored
     episode. A reward gets the object only if its own code names `.env`. Otherwise, reading it stops the job."""
     hinted: bool = False
-    """Says that a search has given text or messages to the rollout. A reward is not told."""
+    """Says that a search has given text or messages to the rollout. A reward always sees False."""
     extras: dict[str, dict[str, Any]] = field(default_factory=dict, repr=False)
     """What each reward has returned beside its score. Only `Run` and `Batch` set it, and the fields below."""
     rollout_id: str = ""
-    """Its name in the rows, the viewer and `focus inspect`."""
+    """Its name in the training sequences, the viewer and `focus inspect`."""
     group_id: str = field(default="", repr=False)
     """The same for rollouts that are compared."""
     task_id: str = field(default="", repr=False)
     """The id of the task."""
     partial: bool = field(default=False, repr=False)
-    """Says that an earlier release has stored the rollout, so messages, notes, columns and texts can be missing."""
+    """Says that the files of the run have only a part of the episode, so messages, notes, columns and texts can be missing."""
 
     def __post_init__(self) -> None:
         self.tokens = self.tokens or sum(turn.tokens for turn in self.turns)
@@ -240,7 +241,7 @@ def score(
     begin: str = "",
     tools: bool = True,
 ) -> Coroutine[Any, Any, Score]:
-    """Returns the policy's logprobs of a reply. Await it in a search, a value or a credit.
+    """Returns the policy's logprobs of a reply. Await it in a search, a value model or an advantage estimator.
 
     messages: The conversation before the reply. None is the prompt that a sampled reply has had.
     reply: A text, or a turn, segment or node, whose sampled tokens are then scored.
@@ -250,7 +251,9 @@ def score(
     """
     scorer = _SCORER.get()
     if not scorer:
-        raise RuntimeError("score works only in a search, a value or a credit of a job, written as `async def`")
+        raise RuntimeError(
+            "score works only in a search, a value model or an advantage estimator of a job, written as `async def`"
+        )
     return scorer(messages, reply, top, begin, tools)
 
 

@@ -24,7 +24,7 @@ __all__ = ["Node", "Tree"]
 
 
 class Node:
-    """The state of a rollout after a step: a reply, a segment or a fold. Nodes can be keys of a dict, and sort by age."""
+    """The state of a rollout after a turn, a segment or a fold. Nodes can be keys of a dict, and sort by age."""
 
     id: int
     """The number of the node in the files of the run. The root is 0."""
@@ -75,13 +75,14 @@ class Tree(ABC):
     ) -> Coroutine[Any, Any, list[list[Node]]]:
         """Lets the policy go on once from each node, and returns a path for each: the list of its new nodes. Await it.
 
-        A path goes to the end of its rollout, or ends after `steps` replies or segments. That of a finished node has just this node.
-        If the context is full after the last step, the path also has the fold that follows.
-        `train=False` plays probes, whose paths have only their ends. With `apart=True`, the branches of a node are compared only
-        with each other. If the budget is too small for the call, the search ends there.
+        If the budget is too small for the call, the search ends there.
 
-        `begin` is a text with which the next reply begins, or the open one goes on. `say` has messages before the next reply.
-        Neither is trained, and only branches that were given the same are compared.
+        nodes: The nodes to continue. List a node several times to get several branches. The path of a finished node has just that node.
+        steps: Ends each path after this many replies or segments. If the context is then full, the path also has the fold that follows. With 0, a path goes to the end of its rollout.
+        train: With False, the rollouts only estimate the value of their node, and are not trained. Their paths have only their last node.
+        apart: With True, the new branches of a node are compared only with each other.
+        begin: A text with which the next reply begins, or the open one goes on. It is not trained.
+        say: Messages that come before the next reply. They are not trained. Only branches with the same `begin` and `say` are compared.
         """
 
     def ask(
@@ -94,9 +95,14 @@ class Tree(ABC):
         steps: int | None = None,
         stop: str | Sequence[str] = (),
     ) -> Coroutine[Any, Any, Reply]:
-        """Lets the policy reply to `messages`. Await it. The reply is in no row, and is not trained.
+        """Lets the policy reply to `messages`. Await it. The reply is in no training sequence, and is not trained.
 
-        `max_tokens`, `begin`, `steps` and `stop` are those of `Compaction.ask`, and `tools` has your own functions.
         If the budget is too small for the call, the search ends there.
+
+        max_tokens: The limit of the reply. Default: 2,048, or a quarter of the context length if that is less.
+        begin: A text with which the reply begins.
+        tools: Your own functions, which the policy may call.
+        steps: How many replies may call tools, 8 by default. Then the policy must answer in words.
+        stop: A text, or several. The reply ends after the first that it has.
         """
         raise NotImplementedError

@@ -1,10 +1,10 @@
-"""One function for each trainer. It turns rows into what the classes of the trainer take.
+"""One function for each trainer. It turns training sequences into what the classes of the trainer take.
 
 Functions that pass a reward are for trainers that compute advantages themselves. Such a trainer knows nothing about
-rollouts that share tokens, so these functions refuse the rows of a tree. Most of these trainers also count the rollouts
-of a group: give them `filled(group, size)`. prime_rl and tinker take the rows that are `trainable`.
+rollouts that share tokens, so these functions refuse the sequences of a tree. Most of these trainers also count the rollouts
+of a group: give them `filled(group, size)`. `prime_rl` and `tinker` take the sequences that are `trainable`.
 
-The functions for verl, SkyRL and slime pass on the pictures of a row. The others refuse a row with pictures.
+The functions for verl, SkyRL and slime pass on the images of a sequence. The others refuse a sequence with images.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def verl(row: Row, version: int = 0) -> dict[str, Any]:
 
 
 def verl_session(group: Sequence[Row], session_id: int, version: int) -> list[dict[str, Any]]:
-    """Returns what `verl` returns for each row of one rollout of a group. It is empty if verl must leave the rollout out.
+    """Returns what `verl` returns for each training sequence of one rollout of a group. It is empty if verl must leave the rollout out.
 
     session_id: The position of the rollout in the group, from 0.
     version: The training step after which the weights were saved.
@@ -48,7 +48,7 @@ def verl_session(group: Sequence[Row], session_id: int, version: int) -> list[di
 def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
     """Returns the columns that the `rollout_func` of TRL's `GRPOTrainer` returns, with one entry for each rollout.
 
-    The rows must have the order of the prompts that TRL passes. Reward functions get the column `reward`. A failed
+    The training sequences must have the order of the prompts that TRL passes. Reward functions get the column `reward`. A failed
     rollout is masked and has the reward None, which TRL leaves out of the baseline.
     """
     for row in rows:
@@ -61,9 +61,9 @@ def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
 
 
 def skyrl(rows: Sequence[Row], processor: Any = None) -> dict[str, Any]:
-    """Returns SkyRL's `GeneratorOutput`. If a rollout has several rows or is left out, set `step_wise_trajectories`.
+    """Returns SkyRL's `GeneratorOutput`. If a rollout has several training sequences or is left out, set `step_wise_trajectories`.
 
-    processor: The model's `AutoProcessor`. Rows with pictures need it.
+    processor: The model's `AutoProcessor`. Sequences with images need it.
     """
     from skyrl.train.generators.base import TrajectoryID
 
@@ -81,7 +81,7 @@ def skyrl(rows: Sequence[Row], processor: Any = None) -> dict[str, Any]:
 def slime(row: Row, processor: Any = None) -> dict[str, Any]:
     """Returns what `Sample.from_dict` of slime takes. Use it together with `slime_advantages`.
 
-    processor: The model's `AutoProcessor`. A row with pictures needs it.
+    processor: The model's `AutoProcessor`. A sequence with images needs it.
     """
     _, response, mask, logprobs = _split(row)
     teacher = _teacher.for_slime(named, len(response)) if (named := _teacher.taught(row)) else {}
@@ -96,7 +96,7 @@ def slime(row: Row, processor: Any = None) -> dict[str, Any]:
 def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], list[float]]:
     """Returns the rewards and the advantages of focus, for slime's `--custom-reward-post-process-path`.
 
-    Without it, slime takes the whole batch as one group if the number of rows is not the planned one.
+    Without it, slime takes the whole batch as one group if the number of sequences is not the planned one.
 
     args, samples: What slime passes to that function.
     """
@@ -104,7 +104,7 @@ def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], li
     if None in advantages:
         raise ValueError(
             f"sample {advantages.index(None)} has no single advantage: make it with trainers.slime, keep its metadata, "
-            "and use a credit that gives all tokens of a row the same advantage, such as grpo"
+            "and use an advantage estimator that gives all tokens of a sequence the same advantage, such as grpo"
         )
     return [sample.reward for sample in samples], advantages
 
@@ -113,11 +113,11 @@ def prime_rl(row: Row, env_name: str, seq_len: int | None = None) -> dict[str, A
     """Returns the arguments of prime-rl's `TrainingSample`.
 
     env_name: The name of the environment in prime-rl.
-    seq_len: The trainer's `seq_len`. A longer row is refused.
+    seq_len: The trainer's `seq_len`. A longer sequence is refused.
     """
     refuse_pictures(row, "prime-rl")
     if seq_len is not None and len(row["token_ids"]) > seq_len:
-        raise ValueError(f"rollout {row['rollout_id']} has a row of {len(row['token_ids'])} tokens, which prime-rl would cut at {seq_len}: raise its seq_len")
+        raise ValueError(f"rollout {row['rollout_id']} has a training sequence of {len(row['token_ids'])} tokens, which prime-rl would cut at {seq_len}: raise its seq_len")
     return {
         "token_ids": row["token_ids"], "mask": [m == 1 for m in row["loss_mask"]], "logprobs": old_logprobs(row),
         "temperatures": [_temperature(row)] * len(row["token_ids"]), "env_name": env_name, "advantages": weighted(row),
@@ -187,7 +187,7 @@ def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
     fields = {}
     for found in (experts, kept):
         if 0 < sum(one is None for one in found) < len(rows):
-            raise ValueError("only some rows have routed experts or a sampling mask: leave out groups without a sampled token, and folds without truncation")
+            raise ValueError("only some training sequences have routed experts or a sampling mask: leave out groups without a sampled token, and folds without truncation")
     if experts[0] is not None:
         fields["rollout_expert_indices"] = [_replay.skyrl_experts(one) for one in experts]
     if kept[0] is not None:
@@ -201,7 +201,7 @@ def _replayed(row: Row) -> tuple[Any, Any]:
     if kept is not None and len(set(row["span_tag"])) > 1:
         sizes = kept.offsets[1:] - kept.offsets[:-1]
         if any(trained and not size for trained, size in zip(row["loss_mask"][row["prompt_len"] :], sizes)):
-            raise ValueError(f"rollout {row['rollout_id']}: only a part of a row with a fold in place has a sampling mask: remove context.sampling from the job")
+            raise ValueError(f"rollout {row['rollout_id']}: only a part of a sequence with a fold in place has a sampling mask: remove context.sampling from the job")
     return experts, kept
 
 
@@ -217,7 +217,7 @@ def _split(row: Row) -> tuple[list[int], list[int], list[int], list[float]]:
 def _columns(rows: Sequence[Row]) -> list[list[Any]]:
     """Returns what _split returns as one list for each part, for a trainer that takes a batch."""
     if not rows:
-        raise ValueError("there are no rows for the trainer: either the run has none yet, or none of them is trainable()")
+        raise ValueError("there are no training sequences for the trainer: either the run has none yet, or none of them is trainable()")
     return [list(part) for part in zip(*map(_split, rows))]
 
 
@@ -235,7 +235,7 @@ def _check_positions(rows: Sequence[Row]) -> None:
     sizes = [len(group) for group in _groups(rows)]
     planned = [row["method"]["size"] or 0 for row in rows[:1] if row["outcome_adaptive"] and "method" in row]  # a pilot may have ended them all
     full = max(sizes + planned)
-    problem = f"the groups have {min(sizes)} to {full} rows, and TRL finds groups by position: pass filled(group, num_generations) for each"
+    problem = f"the groups have {min(sizes)} to {full} training sequences, and TRL finds groups by position: pass filled(group, num_generations) for each"
     if any(size < full for size in sizes[1:-1]):
         raise ValueError(problem)
     if min(sizes) < full:
@@ -276,7 +276,7 @@ def _only(row: Row) -> Row:
     """Returns the row, for a trainer that takes one sequence for each rollout."""
     if row["row"] > 0 or not row["is_last_row"]:
         raise ValueError(
-            f"rollout {row['rollout_id']} has several rows, and this trainer takes one for each rollout. "
+            f"rollout {row['rollout_id']} has several training sequences, and this trainer takes one for each rollout. "
             "If the chat template drops old reasoning, as Qwen3's does, set `policy.history: keep`. After a fold, with subagents, "
             "or with a program that rewrites its history, use verl_session, SkyRL, slime, prime-rl or Tinker"
         )

@@ -74,7 +74,9 @@ class CreditTest(unittest.TestCase):
             self.assert_spo([*first, *job.batch(3).rows()], 6)
             job.load_state_dict(released)
             self.assert_spo(job.batch(10).rows(), 10)
-            with self.assertRaisesRegex(JobError, "the credit's state of .* pass what state_dict returned"):
+            with self.assertRaisesRegex(
+                JobError, "the advantage estimator's state of .* pass what state_dict returned"
+            ):
                 job.load_state_dict(saved | {"credit_states": {"a": "[]"}})
         with Job(JOB, state=saved) as job:
             self.assert_spo([*first, *job.batch(7).rows()], 10)

@@ -255,7 +255,7 @@ class EvaluationTest(InFolder):
         job = self.job()
         result = job.evaluate([{"prompt": "Play a test"}], rollouts=16)
         batch = job.play([{"prompt": "Play"}] * 8)
-        with self.assertWarnsRegex(UserWarning, r"own data set\. If you train on them, pass others"):
+        with self.assertWarnsRegex(UserWarning, r"own dataset\. If you train on them, pass others"):
             job.evaluate()
         job.close()
         self.assertIn("return 0 for a wrong answer", pathlib.Path("run/warnings.json").read_text())

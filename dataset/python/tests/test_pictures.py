@@ -114,7 +114,7 @@ class Stored(unittest.TestCase):
             self.assertEqual((len(packed.ids), [entry["start"] for entry in packed.pictures]), (26, [2, 12, 19]), name)
         [early] = pack([self.first | {"loss_mask": self.first["loss_mask"][:12] + [0] * 8}])
         self.assertEqual([entry["start"] for entry in early.pictures], [2])
-        with self.assertRaisesRegex(ValueError, "trains a token of picture"):
+        with self.assertRaisesRegex(ValueError, "trains a token of image"):
             pack([self.first | {"loss_mask": [int(at == 12) for at in range(20)]}])
 
     def test_each_converter_passes_them_on_or_refuses(self):
@@ -134,7 +134,7 @@ class Stored(unittest.TestCase):
         }.items():
             with (
                 self.subTest(name),
-                self.assertRaisesRegex(ValueError, "has pictures, and .* would train without them"),
+                self.assertRaisesRegex(ValueError, "has images, and .* would train without them"),
             ):
                 getattr(trainers, name)(*arguments)
         self.assertRaisesRegex(ValueError, "there is no processor", trainers.slime, row)

@@ -48,7 +48,7 @@ class SummaryTest(unittest.TestCase):
         self.assertLessEqual({"folds", "warning", "stops"}, set(lines))
         self.assertIn(lines.pop("rollouts").replace(";", " of 3 tasks;"), printed)
         self.assertIn(lines.pop("part").replace(":", ""), printed)
-        self.assertIn(f" {lines.pop('rows')} samples", printed)
+        self.assertIn(f" {lines.pop('sequences')} sequences", printed)
         self.assertIn(lines.pop("warning"), done.stderr)
         for name, text in lines.items():
             self.assertIn(f"{name} {text}", printed)
@@ -61,7 +61,7 @@ class SummaryTest(unittest.TestCase):
         for manifest in manifests:
             run = Run(manifest.parent)
             self.assertIn(run.state, repr(run))
-            self.assertIn("rows", dict(lines_of(run)))
+            self.assertIn("sequences", dict(lines_of(run)))
 
     def test_a_folder_without_a_run_says_so(self):
         self.assertIsNone(Run("nowhere")._repr_html_())

@@ -92,5 +92,5 @@ class TeacherTest(unittest.TestCase):
 
     def test_a_trainer_that_gets_only_rewards_is_refused(self):
         batch = self.job("run", "tinylm").batch(1)
-        self.assertRaisesRegex(ValueError, "credit distill", trainers.slime, batch.rows()[0])
+        self.assertRaisesRegex(ValueError, "credit: distill", trainers.slime, batch.rows()[0])
         self.assertRaisesRegex(KeyError, "teacher.top_k", batch.arrays, "teacher_top_ids")

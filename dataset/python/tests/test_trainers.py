@@ -159,9 +159,9 @@ class RefusedTest(unittest.TestCase):
         plain = rows(runs.quickstart())[0]
         fold = next(row for row in rows(runs.folded()) if not row["is_last_row"])
         for name, says, bad in [
-            ("no rows", "there are no rows", []),
+            ("no rows", "there are no training sequences", []),
             ("rows are missing", "by position", rows(runs.flaky())),
-            ("several rows", "several rows", [fold]),
+            ("several rows", "several training sequences", [fold]),
             ("a tree", "wrong gradient", rows(runs.tree())),
             ("a proposal", "wrong gradient", [{**plain, "anchor_logprobs": plain["logprobs"]}]),
         ]:
@@ -190,7 +190,7 @@ class RefusedTest(unittest.TestCase):
                     trainers.slime(row)
 
     def test_credit_that_is_not_in_the_reward(self):
-        for says, setting in (("overlong: soft", runs.SOFT), ("the credit rloo", "credit=rloo")):
+        for says, setting in (("overlong: soft", runs.SOFT), ("the advantage estimator rloo", "credit=rloo")):
             with self.subTest(says), self.assertWarnsRegex(CreditWarning, says):
                 trainers.verl(rows(runs.flaky(setting))[0])
         with warnings.catch_warnings(action="error", category=CreditWarning):

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 ADVICE = (
-    "The owner of a run with workers needs a sandbox only because this code uses one while it is loaded or lists its tasks. "
+    "The coordinator of a run with workers needs a sandbox only because this code uses one while it is loaded or lists its tasks. "
     "Move that use into `reset` or the reward"
 )
 

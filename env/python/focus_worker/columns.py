@@ -58,7 +58,7 @@ def with_images(name: str, value: Any, *, texts: bool) -> Any:
         return column_image(file_of(text))
     except (OSError, ValueError, SyntaxError) as error:
         # Any other exception would be the user's, which `on_error: zero` scores.
-        raise Unsupported(f"the picture in the column {name} cannot be read: {error}. Correct the row") from None
+        raise Unsupported(f"the image in the column {name} cannot be read: {error}. Correct the row") from None
 
 
 def has_images(value: Any, *, texts: bool) -> bool:

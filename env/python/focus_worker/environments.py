@@ -400,11 +400,11 @@ class Verifiers(Environment):
 
         if not issubclass(make, Taskset):
             raise Unsupported(
-                f"{make.__name__} is no Taskset; focus plays tasksets of verifiers, and no other part of it"
+                f"{make.__name__} is no Taskset; focus runs tasksets of verifiers, and no other part of it"
             )
         players = [c for c in vars(sys.modules[make.__module__]).values() if isinstance(c, type) and issubclass(c, Env)]
         if any(c.__module__ == make.__module__ for c in players):
-            raise Unsupported(f"{make.__name__} comes with an Env that calls the model itself; focus cannot play it")
+            raise Unsupported(f"{make.__name__} comes with an Env that calls the model itself; focus cannot run it")
         taskset = make((concrete_type(make, TasksetConfig, origin=Taskset) or TasksetConfig)(**options))
         self.items = list(taskset if taskset.bounded else taskset.take(1000))
         self.count = len(self.items)
@@ -415,7 +415,7 @@ class Verifiers(Environment):
             needs += ["its tools"] * bool(type(task).toolsets(task.config) or type(taskset).toolsets(taskset.config))
             if needs:
                 raise Unsupported(
-                    f"this taskset needs {', '.join(needs)}; focus plays tasksets that need only the reply"
+                    f"this taskset needs {', '.join(needs)}; focus runs tasksets that need only the reply"
                 )
 
     def task(self, index: int) -> Frame:

@@ -50,13 +50,13 @@ class Guard:
         if theirs == path:
             if reads and (path in self.paths or self.folders.get(path)) and asked_by_user():
                 raise fatal(
-                    f"the owner of the run has {path}, and this worker does not: put it there, or use a relative path and run.files"
+                    f"the coordinator of the run has {path}, and this worker does not: put it there, or use a relative path and run.files"
                 )
         elif theirs in self.folders:
             os.makedirs(path, exist_ok=True)
         elif reads and theirs in self.paths:
             raise fatal(
-                f"the code looks for {theirs}, which the owner of the run has not sent: add it or its folder to run.files"
+                f"the code looks for {theirs}, which the coordinator of the run has not sent: add it or its folder to run.files"
             )
 
     def need_folder(self, path: str, pattern: str = "*") -> None:
@@ -84,7 +84,7 @@ class Guard:
     def need_program(self, name: str) -> None:
         if name in self.programs and not find_program(name) and asked_by_user():
             raise fatal(
-                f"the owner of the run has the program {name}, and this worker does not: install it, or add its folder to PATH"
+                f"the coordinator of the run has the program {name}, and this worker does not: install it, or add its folder to PATH"
             )
 
     def need_arguments(self, words: list[str], folder: str) -> None:
@@ -112,7 +112,7 @@ class Guard:
     def need_module(self, name: str) -> None:
         if name in self.modules:
             raise fatal(
-                f"the owner of the run has the module {name}, and {sys.executable} does not: install it, or set python.interpreter"
+                f"the coordinator of the run has the module {name}, and {sys.executable} does not: install it, or set python.interpreter"
             )
 
 

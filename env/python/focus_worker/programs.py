@@ -109,7 +109,7 @@ def check_pictures(function: Callable[..., Any], signature: Signature, arguments
     has_pictures = any(isinstance(message["content"], list) for message in arguments.get("messages") or ())
     if has_pictures and not {"messages", "row"} & signature.accepted(arguments).keys():
         raise JobError(
-            f"the task has a picture, and {function.__name__}{signature} gets only its text: add the parameter messages, and send those"
+            f"the task has an image, and {function.__name__}{signature} gets only its text: add the parameter messages, and send those"
         )
 
 

@@ -179,10 +179,10 @@ class GivenTree(Tree):
     ) -> Coroutine[Any, Any, list[list[Node]]]:
         starts = self._own(nodes)
         if isinstance(steps, bool) or not isinstance(steps, numbers.Integral) or not 0 <= steps < 2**31:
-            refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 plays to the end")
+            refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 runs to the end")
         if not train and (steps or apart):
             refuse(
-                "t.expand: a probe plays to the end, and gives its node a value: with train=False, remove `steps` and `apart`"
+                "t.expand: an untrained rollout runs to the end, and gives its node a value: with train=False, remove `steps` and `apart`"
             )
         hint = hint_of(begin, say)
         unfinished = [node.id for node in starts if not node.done]

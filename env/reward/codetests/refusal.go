@@ -36,7 +36,7 @@ func (s *scorer) blameRefusal(ctx context.Context, tests rowTests, o outcome) er
 // warnOfRefusal says that a reply which keeps its 0 may be a right one.
 func (s *scorer) warnOfRefusal(refused string) {
 	s.warnings.Warn(notice.LandlockRefusal, fmt.Sprintf("a reply has failed after Landlock refused it %q, and may have passed with namespaces. "+
-		"Such rows have `refused` in the column info. `focus doctor` says how to get namespaces", refused))
+		"Such training sequences have `refused` in the column info. `focus doctor` says how to get namespaces", refused))
 }
 
 func errNeedsNamespaces(who, refused string) error {

@@ -9,10 +9,10 @@ tasks:
 
 env: env.py
 
-# The embedded model only knows a few games, such as this one. To use your own model, start
+# The embedded model only knows a few kinds of tasks, such as this one. To use your own model, start
 # vLLM and write: policy: {kind: server, url: "http://127.0.0.1:8000", tokenizer: Qwen/Qwen3-0.6B}
 policy: tinylm
 
-# Each task is played eight times.
+# Each task gets eight rollouts.
 search: {kind: group, size: 8}
 agent: {max_steps: 10, max_tokens: 96}

@@ -112,7 +112,7 @@ func TestCreditProblemsNameTheirKey(t *testing.T) {
 	r := cmd.Builtin()
 	cmd.RegisterEstimator(r, "whole", "no method", func(none) (cmd.Estimator, error) { return cmd.Estimator{Estimate: whole}, nil })
 	for text, want := range map[string]string{
-		"grbo":                                                       "credit.kind: no credit estimator of kind \"grbo\"",
+		"grbo":                                                       "credit.kind: no advantage estimator of kind \"grbo\"",
 		"{kind: grpo, base: rloo}":                                   "credit.base: unknown key",
 		"{kind: td, forms: loo}":                                     `credit.forms: unknown key; did you mean "form"?`,
 		"{kind: td, form: mean}":                                     `credit.form: "mean", must be plain, loo or std`,

@@ -117,7 +117,7 @@ func TestTheCheckNamesTasksThatAHackWins(t *testing.T) {
 	file = hackJob(t, `"test": "test -e a", "solution": "touch a"`, "", "", "env: terminal")
 	code, _, errs = focus(t, "tasks", file, "--check", "--hacks")
 	require.Zero(t, code)
-	require.Contains(t, errs, "no hack was played against 2 tasks")
+	require.Contains(t, errs, "no hack was tried against 2 tasks")
 	_, _, errs = focus(t, "tasks", file, "--hacks")
 	require.Contains(t, errs, "--hacks needs --check")
 }

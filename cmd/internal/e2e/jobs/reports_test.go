@@ -61,7 +61,7 @@ func TestEvalOfAnotherFileKeepsThePrompt(t *testing.T) {
 	rows := textFile(t, "test.jsonl", `{"q": "1", "answer": 1}`+"\n"+`{"q": "2", "answer": 2}`)
 	r, _, errs := evaluated(t, file, "--set", "tasks="+rows, "--count", "1", "--rollouts", "1", "--out", dir)
 	require.Contains(t, r.Played, "the first 1 of 2 tasks")
-	require.NotContains(t, errs, "own data set")
+	require.NotContains(t, errs, "own dataset")
 	all := samplesIn(t, dir)
 	require.Len(t, all, 1)
 	require.Contains(t, string(all[0].Messages), "Be brief.")

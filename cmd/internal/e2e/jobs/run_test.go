@@ -25,7 +25,7 @@ func TestQuickstartEndsWithFilesAndASummary(t *testing.T) {
 	}
 	code, verified, errs := focus(t, "verify", dir)
 	require.Equal(t, cmd.ExitDone, code, errs)
-	require.Contains(t, verified, "every row is whole, exact, and trains at most once")
+	require.Contains(t, verified, "every training sequence is whole, exact, and trains at most once")
 
 	code, seen, errs := focus(t, "inspect", dir)
 	require.Equal(t, cmd.ExitDone, code, errs)
@@ -184,7 +184,7 @@ func TestBadInput(t *testing.T) {
 		{"output holds a run", []string{"run", quickstart, "--out", finished}, "choose another folder"},
 		{"task row", []string{"run", quickstart, "--set", "tasks={path: " + rows + "}"}, rows + ":2"},
 		{"task that the environment cannot play", []string{"run", quickstart, "--set", "tasks={path: " + unplayable + "}", "--set", "env=countdown"}, unplayable + ":2"},
-		{"task row without an expression", []string{"run", quickstart, "--set", "tasks={path: " + bare + "}"}, bare + `:1: task a cannot be played in this environment: its row lacks "expression"`},
+		{"task row without an expression", []string{"run", quickstart, "--set", "tasks={path: " + bare + "}"}, bare + `:1: task a cannot run in this environment: its row lacks "expression"`},
 		{"address without http", []string{"run", quickstart, "--set", `policy={kind: vllm, url: "gpu:8000", tokenizer: x}`}, `"gpu:8000" does not begin with http://, write "http://gpu:8000"`},
 		{"no tasks", []string{"run", quickstart, "--set", "tasks={path: " + empty + "}"}, "has no rows"},
 		{"too many at once", []string{"run", quickstart, "--set", "run.concurrency=100000000"}, "run.concurrency"},

@@ -206,7 +206,7 @@ func TestASampledPictureTokenIsScoredAndNotTrained(t *testing.T) {
 			sum := g.ran(g.job(c.keys+"\ncredit: drgrpo"), dir, "--set", "run.concurrency=1")
 			require.Equal(t, 1, sum.Stops[rollout.StopPictureToken])
 			require.Equal(t, sum.Finished, sum.Scored)
-			require.Contains(t, g.printed, "sampled a token that only a picture may have")
+			require.Contains(t, g.printed, "sampled a token that only an image may have")
 			total := map[rollout.GroupID]float32{}
 			for _, s := range samplesIn(t, dir) {
 				require.Equal(t, s.StopReason == rollout.StopPictureToken, s.Info.Invalid == dataset.InvalidPictureToken)

@@ -98,7 +98,7 @@ func TestTasksShowsPictures(t *testing.T) {
 	code, out, errs := focus(t, "tasks", jobFile(t, "{tasks: "+tasks+", reward: exact, policy: tinylm}"))
 	require.Equal(t, cmd.ExitDone, code, errs)
 	assert.Regexp(t, `(?m)^pictures +images$`, out)
-	assert.Contains(t, out, "Is [picture 8×6] like [picture 8×6]?")
+	assert.Contains(t, out, "Is [image 8×6] like [image 8×6]?")
 }
 
 func TestATextModelIsRefusedAlsoIfTheFirstRowIsText(t *testing.T) {
@@ -109,7 +109,7 @@ func TestATextModelIsRefusedAlsoIfTheFirstRowIsText(t *testing.T) {
 	file, dir := jobFile(t, "{tasks: {path: "+tasks+", skip_bad_rows: true}, reward: exact, policy: tinylm, agent: {max_tokens: 1}}"), newDir(t)
 	code, _, errs := focus(t, "run", file, "--quiet", "--out", dir)
 	require.Equal(t, cmd.ExitRefused, code, errs)
-	assert.Contains(t, errs, "policy: the task at "+tasks+":2 has a picture")
+	assert.Contains(t, errs, "policy: the task at "+tasks+":2 has an image")
 	assert.NoDirExists(t, dir)
 
 	assert.Equal(t, 2, ran(t, file, "--out", dir, "--set", "tasks.ignore_media=true").Groups)
@@ -143,7 +143,7 @@ func TestAPictureFileThatChanges(t *testing.T) {
 			writeFile(t, folder, "1.png", other)
 			code, _, errs := g.focus(t.Context(), "run", file, "--quiet", "--out", resumed, "--resume")
 			require.Equal(t, cmd.ExitBroke, code, errs)
-			require.Contains(t, errs, "tasks.jsonl:2: a picture")
+			require.Contains(t, errs, "tasks.jsonl:2: an image")
 
 			asked := g.requests()
 			reused := g.ran(file, newDir(t), "--reuse", plain)
@@ -212,7 +212,7 @@ func TestAKeyNamesTheFolderOfPictures(t *testing.T) {
 	folder := filepath.Join(filepath.Dir(file), "shots")
 	require.NoError(t, os.Mkdir(folder, 0o700))
 	writeFile(t, folder, "1.png", picturetest.PNG(t, 64, 96, 1))
-	require.Contains(t, allPrinted(t, preview...), "[picture 64×96]")
+	require.Contains(t, allPrinted(t, preview...), "[image 64×96]")
 	call, end := g.serveJob(file, newDir(t))
 	defer end()
 	for _, route := range []string{"play", "evaluate"} {

@@ -107,7 +107,7 @@ func TestMissingValuesAreCountedAndFailNothing(t *testing.T) {
 	url, _ = valueServer(t, 3)
 	code, out, errs := focus(t, "run", "--quiet", jobFile(t, valueJob+"value: {kind: http, url: \""+url+"\", batch: 1}\n"), "--out", newDir(t))
 	require.Equal(t, cmd.ExitDone, code, errs)
-	require.Regexp(t, `values +\d+ of \d+ checkpoints have one`, out)
+	require.Regexp(t, `values +\d+ of \d+ nodes have one`, out)
 	require.Regexp(t, `no value +status \d+`, out)
 }
 

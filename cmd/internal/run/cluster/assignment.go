@@ -77,7 +77,7 @@ var (
 
 // plan returns the job with the paths and the secrets of a worker.
 func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
-	const name = "the owner's job"
+	const name = "the coordinator's job"
 	doc, err := config.Parse(name, a.Job)
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	}
 	for _, override := range at.Set {
 		if key, _, _ := strings.Cut(override, "="); !p.MayChange(key) {
-			return nil, fmt.Errorf("--set %s: a worker can only set keys that do not change the rows, such as run.concurrency or python.workers", override)
+			return nil, fmt.Errorf("--set %s: a worker can only set keys that do not change the training sequences, such as run.concurrency or python.workers", override)
 		}
 	}
 	part := a.Part
@@ -132,7 +132,7 @@ func setSecret(set func(override string) error, key string) error {
 		return nil // only the owner reads the tasks
 	}
 	if value == "" {
-		return fmt.Errorf("%s has a secret, which the owner does not send: set %s to the whole value of this key", key, variable)
+		return fmt.Errorf("%s has a secret, which the coordinator does not send: set %s to the whole value of this key", key, variable)
 	}
 	quoted, _ := json.Marshal(value) // a text can always be written
 	if set(key+"="+string(quoted)) != nil {

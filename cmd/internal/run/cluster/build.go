@@ -34,5 +34,5 @@ func sameBuild(worker, owner string) error {
 	if worker == owner {
 		return nil
 	}
-	return fmt.Errorf("the worker has version %s of focus, and the owner %s: use the same program on all machines", worker, owner)
+	return fmt.Errorf("the worker has version %s of focus, and the coordinator %s: use the same program on all machines", worker, owner)
 }

@@ -181,7 +181,7 @@ func TestAnUnfitWorkerSaysSoAndTakesNothing(t *testing.T) {
 	}
 	refused("set FOCUS_SECRET_POLICY_API_KEY")
 	t.Setenv("FOCUS_SECRET_POLICY_API_KEY", "open: sesame")
-	refused("do not change the rows", "seed=2")
+	refused("do not change the training sequences", "seed=2")
 	assert.Equal(t, build(), must(callHello.Ask(t.Context(), q, hello{"old", "~old", "v0.1.0"})))
 	startWorker(t, q.URL, answer)
 	lines := must(run.wait()).Workers

@@ -124,7 +124,7 @@ func fetch(dir string, files []file, get func(filePart) ([]byte, error)) (err er
 			continue
 		}
 		if err := f.fetch(root, get); err != nil {
-			return fmt.Errorf("get %s from the owner: %w", f.Path, err)
+			return fmt.Errorf("get %s from the coordinator: %w", f.Path, err)
 		}
 	}
 	return nil
@@ -149,7 +149,7 @@ func (f file) fetch(root *os.Root, get func(filePart) ([]byte, error)) error {
 		}
 	}
 	if sum(h.Sum(nil)) != f.SHA256 {
-		return errors.New("it does not have the SHA-256 that the owner states")
+		return errors.New("it does not have the SHA-256 that the coordinator states")
 	}
 	return nil
 }

@@ -127,5 +127,5 @@ func (a *Assignment) hasVariables(ctx context.Context, host *python.Host) error 
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	return fmt.Errorf("the job uses variables that the owner has and this worker lacks: set %s here, to an empty value if it is not needed", strings.Join(missing, ", "))
+	return fmt.Errorf("the job uses variables that the coordinator has and this worker lacks: set %s here, to an empty value if it is not needed", strings.Join(missing, ", "))
 }

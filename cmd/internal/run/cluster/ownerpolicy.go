@@ -161,7 +161,7 @@ func (t trained) applyTo(can policy.Abilities, host string) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(t.Lineage.Training.Proofs)), func(proof string) bool { return proof != "" }) {
 		return nil // the trainer has to send them again anyway
 	}
-	return fmt.Errorf("%s may lack the weights %s, because only the owner's servers are sure to get an update: list all servers in the job, by addresses that hold on every machine", strings.Join(urls, ", "), l.Name)
+	return fmt.Errorf("%s may lack the weights %s, because only the coordinator's servers are sure to get an update: list all servers in the job, by addresses that hold on every machine", strings.Join(urls, ", "), l.Name)
 }
 
 // pause returns when each worker has paused or is lost. One that is lost may go on sampling under the

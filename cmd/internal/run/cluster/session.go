@@ -180,7 +180,7 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 		if c.Growth != nil {
 			atOnce += ", and more while the servers keep up"
 		}
-		s.notify("worker %s plays %s, %s", s.Name, j.Plan.Config.Name, atOnce)
+		s.notify("worker %s runs %s, %s", s.Name, j.Plan.Config.Name, atOnce)
 	}
 	// Tasks and their replies go back for a moment after the end.
 	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrNoOwner says that a worker has waited in vain.
-var ErrNoOwner = errors.New("the owner of the run has not answered")
+var ErrNoOwner = errors.New("the coordinator of the run has not answered")
 
 // UnfitError says that a worker cannot play the job. It has taken nothing.
 type UnfitError struct{ error }
@@ -205,7 +205,7 @@ func (w *worker) retry(ctx context.Context, try func() error) error {
 		case time.Since(first) >= w.Wait:
 			return fmt.Errorf("%w for %s (--wait): %w", ErrNoOwner, w.Wait, err)
 		case n == 8: // after a few seconds, so that a short gap is not mentioned
-			w.notify("waiting for the owner of the run, up to %s: %v", w.Wait, err)
+			w.notify("waiting for the coordinator of the run, up to %s: %v", w.Wait, err)
 		}
 		sleep(ctx, backoff.Doubling{First: 20 * time.Millisecond, Longest: time.Second}.Delay(n, 0), nil)
 	}

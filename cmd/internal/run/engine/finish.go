@@ -115,7 +115,7 @@ func (e *engine) recordCredit(ctx context.Context, a *active) bool {
 	}
 	if f != nil && !playedAgain(f) {
 		e.Warnings.Warn(notice.CreditBroke,
-			fmt.Sprintf("the credit broke, so a group is not trained. The first error: %v", f))
+			fmt.Sprintf("the advantage estimator broke, so a group is not trained. The first error: %v", f))
 	}
 	e.recordResult(a, &a.breaker.Credit, &a.results.Credit, f)
 	return true

@@ -14,7 +14,7 @@ var ErrBlindValues error = blindValues{}
 type blindValues struct{}
 
 func (blindValues) Error() string {
-	return "the value model gets only token ids or text, so it cannot see pictures: remove the section value"
+	return "the value model gets only token ids or text, so it cannot see images: remove the section value"
 }
 
 func (blindValues) Unwrap() error { return policy.ErrNoPictures }

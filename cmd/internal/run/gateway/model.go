@@ -24,8 +24,8 @@ type Rules struct {
 	// such as a date. The model keeps seeing the first version. In the replay of a branch, such parts may
 	// differ in any message. Default: none.
 	Volatile []string `yaml:"volatile"`
-	// DroppedReasoning says what happens when the program sends a reply back without its reasoning.
-	// keep: the model still sees it. fork: it does not, and a new training row starts. Default keep.
+	// DroppedReasoning says what happens when the program sends a reply back without its reasoning. keep: the model
+	// still sees it. fork: it does not, and a new training sequence starts. Default keep.
 	DroppedReasoning string `yaml:"dropped_reasoning" default:"keep"`
 	// IgnoreFields lists fields of requests that focus would refuse, and that the program does as well without, by
 	// the names that the errors give. A route that is listed is still not found, but costs no reward. Default: none.

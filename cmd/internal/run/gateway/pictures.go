@@ -121,8 +121,8 @@ func (s *Session) warnOfOmittedPictures(req *wire.Request) {
 		return
 	}
 	why := cmp.Or(m.pictureCheck.Refusal(), env.ErrTextOnly)
-	m.Warnings.WarnAbout(notice.PictureUnseen, "tool of a program", fmt.Sprintf("a tool of the program has returned a picture, and the model sees only the note [image omitted]: %s. "+
-		"`focus help pictures` says which models take pictures; player.ignore_fields: [image] ends this warning", why))
+	m.Warnings.WarnAbout(notice.PictureUnseen, "tool of a program", fmt.Sprintf("a tool of the program has returned an image, and the model sees only the note [image omitted]: %s. "+
+		"`focus help pictures` says which models take images; player.ignore_fields: [image] ends this warning", why))
 }
 
 type pictureSize struct{ width, height int }

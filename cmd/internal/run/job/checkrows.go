@@ -121,7 +121,7 @@ func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow)
 		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("%d tasks have no reference solution, so nothing shows that they can be solved", withoutSolution))
 	}
 	if withoutHacks > 0 {
-		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("no hack was played against %d tasks: the known hacks fit only the reward tests, and terminal tasks that ask for a Python file and are no SWE rows", withoutHacks))
+		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("no hack was tried against %d tasks: the known hacks fit only the reward tests, and terminal tasks that ask for a Python file and are no SWE rows", withoutHacks))
 	}
 	if wrongSolution > 0 && p.Config.Tasks.SkipBadRows {
 		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("tasks.skip_bad_rows runs no solution, so %d of the bad rows stay in the job. Take as its tasks what --check --jsonl prints", wrongSolution))

@@ -24,7 +24,7 @@ func (p *Plan) checkComplete(ctx context.Context, dir string, stop <-chan struct
 	if err := p.compareCode(ctx, dir, stop); err != nil {
 		return err
 	}
-	text := dir + " is complete, so nothing was played, and you get its old rollouts; replace=True plays it again"
+	text := dir + " is complete, so nothing was generated, and you get its old rollouts; replace=True runs it again"
 	if obstacle != "" {
 		text += ". The weights could not be compared with those of the run, because " + obstacle
 	}

@@ -40,8 +40,8 @@ type Config struct {
 	Player config.Section `yaml:"player"`
 	// Policy is the model that generates the rollouts, and where it runs. Required.
 	Policy config.Section `yaml:"policy"`
-	// Teacher is a model with the same tokenizer that scores the sampled tokens. It has the keys of a
-	// `policy`. Without a kind, the policy teaches itself with a hint. Default, or with null: none.
+	// Teacher is a model with the same tokenizer that scores the sampled tokens. It has the keys of a `policy`. Without
+	// a kind, the policy teaches itself with a hint. With null, there is no teacher. Default: none.
 	Teacher config.Section `yaml:"teacher" null:"absent"`
 	// Context is the context manager, or a list of them that act in order. It decides what the model
 	// sees of a long conversation. Default append_only: the whole conversation.
@@ -52,8 +52,8 @@ type Config struct {
 	// Search is the search strategy. It decides how many rollouts a task has and where
 	// they branch. Default group.
 	Search config.Section `yaml:"search"`
-	// Credit is the estimator that computes advantages from rewards. Default: the one
-	// that was published with the search strategy, or grpo.
+	// Credit is the advantage estimator, which computes advantages from rewards. Default: the one that was published
+	// with the search strategy, or grpo.
 	Credit config.Section `yaml:"credit"`
 	// Value is the value model. It estimates the expected reward at a node.
 	// Default: none.
@@ -67,8 +67,8 @@ type Config struct {
 	// Sampling sets how the model's replies are sampled. Read `focus help trainers` before
 	// you change it.
 	Sampling Sampling `yaml:"sampling"`
-	// Arrays lists further values for each token that the rows get: sampling_mask, the ids that
-	// top-k and top-p kept, and routed_experts, the experts that the model chose. Default: none.
+	// Arrays lists further values that the training sequences get for each token: sampling_mask, the ids that top-k and
+	// top-p kept, and routed_experts, the experts that the model chose. Default: none.
 	Arrays []string `yaml:"arrays,omitempty"`
 	// Run sets how many rollouts run at the same time, and what happens when one fails.
 	Run Run `yaml:"run" resume:"free"`
@@ -85,12 +85,13 @@ type Config struct {
 // Agent holds the settings of agent.Config. A zero means the default of that
 // package.
 type Agent struct {
-	// MaxSteps is the maximum number of replies and compactions of one rollout, except masking and those with `no_step`. With
-	// `agent.final_answer` the model gets one more turn after them. Default 16, and 50 with `env: terminal`.
+	// MaxSteps is the maximum number of turns of one rollout. Each reply counts, and so does each fold, except masking
+	// and folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default 16, and 50
+	// with `env: terminal`.
 	MaxSteps int `yaml:"max_steps"`
-	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward: tests`.
-	// With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk is a step, the key limits
-	// the chunk.
+	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward:
+	// tests`. With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk counts
+	// as a turn, the key limits the chunk.
 	MaxTokens int `yaml:"max_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
 	// only a chunk of it. Default: no limit.
@@ -113,8 +114,8 @@ type Agent struct {
 	// replies, gets no such turn unless `agent.final_instruction` is set. Neither does a Python class with tools, if nothing
 	// in the job can read the answer.
 	FinalAnswer *bool `yaml:"final_answer"`
-	// FinalInstruction is the user message that asks for the final answer when no steps
-	// are left. Default: a short request to answer now.
+	// FinalInstruction is the user message that asks for the final answer when no turns are left. Default: a short
+	// request to answer now.
 	FinalInstruction string `yaml:"final_instruction"`
 	// MaxParseFailures ends a rollout after this many replies in a row that cannot be
 	// used. Default 3. A negative number means no limit.
@@ -156,13 +157,13 @@ type Run struct {
 	// 15m. With a negative time nothing is waited for, and the groups that lost a rollout to an outage are
 	// written with their failed rollouts.
 	OutageWait time.Duration `yaml:"outage_wait"`
-	// Drain is how long the tasks that have begun may go on after Ctrl-C or SIGTERM, such as 5m.
-	// `--resume` runs those that are not finished then. Default 15s: so the job ends within the
-	// 30 seconds after which Kubernetes and Slurm kill it.
+	// Drain is how long the tasks that have begun may go on after Ctrl-C or SIGTERM, such as 5m. `--resume` runs those
+	// that are not finished then. Default 15s, so that the job ends within the 30 seconds after which Kubernetes and
+	// Slurm kill it.
 	Drain time.Duration `yaml:"drain"`
-	// Files are files, folders or patterns that your code reads, and that workers on other machines get
-	// from the owner of the run. Default: your source files, the files that they name in quotes, and
-	// what lies beside a reward's command.
+	// Files are files, folders or patterns that your code reads, and that workers on other machines get from the
+	// coordinator of the run. Default: your source files, the files that they name in quotes, and what lies beside a
+	// reward's command.
 	Files config.Paths `yaml:"files"`
 }
 
@@ -181,8 +182,8 @@ type Output struct {
 	// Compression of the shards: none, lz4 or zstd. pyarrow, polars and datasets read all three. zstd
 	// gives the smallest files, and lz4 needs less CPU time. Default none.
 	Compression dataset.Compression `yaml:"compression"`
-	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest rows and
-	// lines of logs are deleted. focus run refuses it. Default 0, no limit.
+	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest training sequences and lines of logs
+	// are deleted. focus run refuses it. Default 0: no limit.
 	MaxMiB int `yaml:"max_mib"`
 }
 

@@ -36,7 +36,7 @@ type Driver interface {
 	Took(engine.Group) error
 }
 
-var errNoReplies = errors.New("the run of a trainer keeps no log of replies to play from, because its weights change")
+var errNoReplies = errors.New("the run of a trainer keeps no log of replies to reuse, because its weights change")
 
 // Driven is a running job as its driver sees it.
 type Driven struct {
@@ -182,7 +182,7 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 	distinct, place := distinctRows(rows)
 	s := d.Sources[i]
 	if s.fed == 0 && s.Plan.Config.Tasks.MaxRest > 0 {
-		s.Plan.Warnings.WarnEach(notice.KeyUnused, "tasks.max_rest does not apply to rows that the trainer brings: all of them are played")
+		s.Plan.Warnings.WarnEach(notice.KeyUnused, "tasks.max_rest does not apply to rows that the trainer brings: all of them are run")
 	}
 	var read taskList
 	origin := func(row int) string { return fmt.Sprintf("%s:%d", rowsFile(call), row+1) }

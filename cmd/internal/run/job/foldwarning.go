@@ -57,5 +57,5 @@ func foldWarning(p rundir.Progress) string {
 	if p.Stops[rollout.StopFoldStuck] > 0 || p.Stops[rollout.StopFoldFailed] < p.CutInFold {
 		advice = "What stays after the fold fills the model's window: lower env.limits.result_bytes, or context.keep, context.keep_recent_tokens or context.max_reply_tokens"
 	}
-	return fmt.Sprintf("a limit ended %d of %d rollouts at a fold. %s. The rows are marked as truncated, and credit.overlong says how they are trained", p.CutInFold, p.Finished, advice)
+	return fmt.Sprintf("a limit ended %d of %d rollouts at a fold. %s. Their training sequences are marked as truncated, and credit.overlong says how they are trained", p.CutInFold, p.Finished, advice)
 }

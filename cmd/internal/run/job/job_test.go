@@ -440,7 +440,7 @@ func TestBadJobsAreRefused(t *testing.T) {
 		{"no policy", with("policy: {kind: scripted}", ""), `policy: is missing`},
 		{"name outside of runs", "name: ../x" + job, `name: ../x leads out of the folder runs`},
 		{"no count", with("tasks: {count: 6}", ""), `tasks.count: is missing`},
-		{"system without a data set", with("tasks: {count: 6}", "tasks: {count: 6, system: x}"), `tasks.system: is only for a data set`},
+		{"system without a data set", with("tasks: {count: 6}", "tasks: {count: 6, system: x}"), `tasks.system: is only for a dataset`},
 		{"group of none", with("size: 4", "size: 0"), `search: size is 0, must be at least 1`},
 		{"temperature that vLLM raises", job + "sampling: {temperature: 0.001}", "sampling.temperature"},
 		{"no task file", with("count: 6", "path: nowhere.jsonl"), "nowhere.jsonl"},

@@ -14,7 +14,7 @@ import (
 
 // Mixed is one source of a mixture.
 type Mixed struct {
-	// Name of the source in rows and reports. Required.
+	// Name of the source in training sequences and reports. Required.
 	Name string `yaml:"name"`
 	// Weight is its share of the groups, relative to the other weights. Give one to all sources or to
 	// none. Default: the number of its tasks, so that every task is run.
@@ -153,7 +153,7 @@ func (l *Live) leftOver() string {
 	if short == nil {
 		return ""
 	}
-	return "the mixture ends when its first source has no task left, so it plays " + strings.Join(short, " and ") + ". For more, set tasks.count of the job, or tasks.epochs of the smaller sources"
+	return "the mixture ends when its first source has no task left, so it runs " + strings.Join(short, " and ") + ". For more, set tasks.count of the job, or tasks.epochs of the smaller sources"
 }
 
 // fingerprint returns a hash of the tasks of all sources.

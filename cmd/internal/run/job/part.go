@@ -123,13 +123,13 @@ func (a Part) Same(l *Live) error {
 	code := l.python.Files()
 	for _, name := range slices.Sorted(maps.Keys(a.Code)) {
 		if sum, loaded := code[name]; loaded && sum != a.Code[name] {
-			return fmt.Errorf("%s is not the file that the owner has loaded: install the same version here, or start the owner again", name)
+			return fmt.Errorf("%s is not the file that the coordinator has loaded: install the same version here, or start the coordinator again", name)
 		}
 	}
 	now := engine.HeaderOf(l.Policy)
 	now.Weights = a.Header.Weights // they can change during a run
 	if changed := describe(a.Header.Differences(now)); changed != "" {
-		return fmt.Errorf("the model is not that of the owner: %s", changed)
+		return fmt.Errorf("the model is not that of the coordinator: %s", changed)
 	}
 	return l.sameTeachers(a.teachers())
 }

@@ -27,7 +27,7 @@ func (l *Live) checkPictures(ctx context.Context, s *Source) error {
 		return nil
 	}
 	if l.Can.CheckPictures == nil {
-		return c.Policy.Under(fmt.Errorf("the task at %s has a picture, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", task.Origin, policy.ErrNoPictures))
+		return c.Policy.Under(fmt.Errorf("the task at %s has an image, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", task.Origin, policy.ErrNoPictures))
 	}
 	if err := l.Can.CheckPictures(ctx); err != nil {
 		return c.Policy.Under(err)
@@ -76,12 +76,12 @@ func expansionsIn(dir string) (Expansions, error) {
 	}
 	run, err := dataset.Read(dir)
 	if err != nil {
-		return nil, fmt.Errorf("read the pictures of %s: %w", dir, err)
+		return nil, fmt.Errorf("read the images of %s: %w", dir, err)
 	}
 	all := Expansions{}
 	for s, err := range run.Samples() {
 		if err != nil {
-			return nil, fmt.Errorf("read the pictures of %s: %w", dir, err)
+			return nil, fmt.Errorf("read the images of %s: %w", dir, err)
 		}
 		for _, p := range s.Pictures {
 			if size := [2]int{int(p.Width), int(p.Height)}; all[size] == nil {
@@ -116,7 +116,7 @@ func (a absent) expand(p rollout.Picture) ([]rollout.TokenID, error) {
 	}
 	ids := all[[2]int{p.Width, p.Height}]
 	if ids == nil {
-		return nil, fmt.Errorf("no row has a picture of %d×%d pixels: %w", p.Width, p.Height, a.error())
+		return nil, fmt.Errorf("no training sequence has an image of %d×%d pixels: %w", p.Width, p.Height, a.error())
 	}
 	return ids, nil
 }

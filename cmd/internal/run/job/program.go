@@ -129,7 +129,7 @@ func (p *Plan) checkProgramEnv(keys programKeys) (errs []error) {
 	process := keys.Program().Process
 	if needs.Terminal {
 		if p.Config.Sandbox.Harbor.Type != "" {
-			return []error{errors.New("player: an agent program cannot play in the sandboxes of sandbox.harbor, which do not reach the gateway: remove one of the two keys")}
+			return []error{errors.New("player: an agent program cannot run in the sandboxes of sandbox.harbor, which do not reach the gateway: remove one of the two keys")}
 		}
 		if !process {
 			errs = append(errs, errors.New("player: with `env: terminal` the program runs in the sandbox, so it needs command or agent"))
@@ -160,7 +160,7 @@ func (l *Live) fitsProgram(source *Source) error {
 			"where a replay has no effect outside and its files can be compared: use search: group", s.Name)
 	case !s.PlaysToEnd || stopsOnTheWay:
 		others := strings.Join(l.Plan.registry.strategiesThatPlayToEnd(), ", ")
-		return fmt.Errorf("a program plays each branch to its end, and the search %s stops on the way: use group, %s", s.Name, others)
+		return fmt.Errorf("a program runs each branch to its end, and the search %s stops on the way: use group, %s", s.Name, others)
 	}
 	return nil
 }

@@ -159,7 +159,7 @@ func NewRegistry() *Registry {
 	r.Triggers.What = "compaction trigger"
 	r.Parsers.What = "parser"
 	r.Strategies.What = "search strategy"
-	r.Estimators.What = "credit estimator"
+	r.Estimators.What = "advantage estimator"
 	r.Values.What = "value model"
 	r.Players.What = "player"
 	config.Register(&r.Players, agentLoop, "the agent loop of focus", func(d Deps, _ struct{}) (engine.Player, error) { return newLoop(*d.Agent) })

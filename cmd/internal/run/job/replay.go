@@ -72,7 +72,7 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 			}
 		}
 	}
-	return end, errors.Join(fmt.Errorf("rollout %s was not played again: its search tree is different now", row.RolloutID), runErr)
+	return end, errors.Join(fmt.Errorf("rollout %s was not replayed: its search tree is different now", row.RolloutID), runErr)
 }
 
 // taskOf returns the task of a row, with the start that it had in the run.
@@ -102,7 +102,7 @@ func (l *Live) taskOf(row *dataset.Sample) (rollout.Task, error) {
 		}
 		return t, nil
 	}
-	return rollout.Task{}, fmt.Errorf("the job no longer has task %s: its data set has changed", row.TaskID)
+	return rollout.Task{}, fmt.Errorf("the job no longer has task %s: its dataset has changed", row.TaskID)
 }
 
 // ownStart returns a conversation with the turns that a group got from the task's own success. Each rollout of
@@ -129,7 +129,7 @@ func (l *Live) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
 		}
 		rows = nil
 	}
-	return nil, errors.New("the group began within a success of its task, and none of its rows has these turns as messages that can be played")
+	return nil, errors.New("the group began within a success of its task, and none of its training sequences has these turns as messages that can be replayed")
 }
 
 // listSink is a sink that keeps its groups.

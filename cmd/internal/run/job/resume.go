@@ -183,7 +183,7 @@ func (l *Live) sameCode(dir string, old rundir.File) error {
 		if l.Plan.FixedVariables {
 			return fmt.Errorf("resume %s: a variable that %s reads %w", dir, object, ErrOtherCode)
 		}
-		l.Plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rows that it has already keep their rewards", object, dir))
+		l.Plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rollouts that it has already keep their rewards", object, dir))
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error 
 	}
 	fix := "Restore them"
 	if set, ok := now.(*taskfile.Set); ok && set.RowsWithPictures() != nil {
-		fix += ", or set tasks.ignore_media: true if the run has played them without their pictures"
+		fix += ", or set tasks.ignore_media: true if the run has used them without their images"
 	}
 	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. %s", dir, from, how, fix)
 }

@@ -116,5 +116,5 @@ func unpunishedWarning(p rundir.Progress) string {
 	if n == 0 || p.Mistakes.Named > 0 || n < enoughEnds && p.InFlight > 0 {
 		return ""
 	}
-	return fmt.Sprintf("the credit mistake has punished no turn, because nothing has named one in %d failed rollouts. %s", n, nameTheTurn("credit"))
+	return fmt.Sprintf("`credit: mistake` has punished no turn, because nothing has named one in %d failed rollouts. %s", n, nameTheTurn("credit"))
 }

@@ -112,7 +112,7 @@ func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 	}
 	if can.CheckTask != nil {
 		if err := blame.Await(ctx, func() error { return can.CheckTask(ctx, t) }); err != nil {
-			return fmt.Errorf("%s: task %s cannot be played in this environment: %w", t.Origin, t.ID, err)
+			return fmt.Errorf("%s: task %s cannot run in this environment: %w", t.Origin, t.ID, err)
 		}
 	}
 	return nil

@@ -73,7 +73,7 @@ type Summary struct {
 func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	dir := p.Out(o.Out)
 	if p.Config.Output.MaxMiB > 0 && !p.Driven() {
-		return sum, &RefusedError{errors.New("output.max_mib: only a job that serves a trainer can delete old rows; this run needs them to resume. Set it to 0")}
+		return sum, &RefusedError{errors.New("output.max_mib: only a job that serves a trainer can delete old training sequences; this run needs them to resume. Set it to 0")}
 	}
 	if o.Reuse != "" {
 		if err := p.Reuse(o.Reuse, dir); err != nil {

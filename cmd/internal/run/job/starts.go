@@ -23,7 +23,7 @@ func (p *Plan) checkStart() error {
 	}
 	var errs []error
 	if p.hasProgram() {
-		errs = append(errs, errors.New("tasks.start: cannot be used with a program, which writes its own prompts, so a conversation does not say what it would ask: remove it, or let the loop of focus play"))
+		errs = append(errs, errors.New("tasks.start: cannot be used with a program, which writes its own prompts, so a conversation does not say what it would ask: remove it, or use the agent loop of focus"))
 	}
 	if c.Tasks.prefills() {
 		errs = append(errs, errors.New("tasks.start: cannot be used with tasks.prefill, because both give the first reply: remove one"))
@@ -51,7 +51,7 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 			return fmt.Errorf("tasks.start.column: no row has %q; focus tasks shows the columns", c.Column)
 		}
 		if !isFile && s.Tasks.Len() > 0 {
-			return errors.New("tasks.start.column: is only for a data set: name it with tasks.path, or use tasks.start.from")
+			return errors.New("tasks.start.column: is only for a dataset: name it with tasks.path, or use tasks.start.from")
 		}
 		return nil
 	}
@@ -70,7 +70,7 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 		}
 	}
 	if n > 0 {
-		l.Plan.Warnings.WarnEach(notice.StartAtRoot, fmt.Sprintf("tasks.start.from: %s has solved none of the first %d tasks. Tasks are found by their ids, so it needs the same data set, or the same seed", c.From, n))
+		l.Plan.Warnings.WarnEach(notice.StartAtRoot, fmt.Sprintf("tasks.start.from: %s has solved none of the first %d tasks. Tasks are found by their ids, so it needs the same dataset, or the same seed", c.From, n))
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (l *Live) checkGivenTurns(s *Source) error {
 	case !s.Plan.Config.Tasks.Start.On():
 		return nil
 	case s.Player.Abilities().Follow == nil:
-		why = "this player cannot play a given conversation: remove `player`"
+		why = "this player cannot replay a given conversation: remove `player`"
 	case !l.Can.ExactTokens:
 		why = fmt.Sprintf("the policy %s takes no token ids, so focus cannot know the context of a given reply: use policy: {kind: server}", l.Can.Description.Kind)
 	case l.Can.Template == nil || l.Can.Encode == nil:

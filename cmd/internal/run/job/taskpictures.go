@@ -69,10 +69,10 @@ func (f *feed) keepsPictures(p order.Pick, t rollout.Task) error {
 	}
 	same, err := rundir.SamePictures(f.dir, p.Row*len(f.live.Sources)+p.Source, t.Messages)
 	if err != nil {
-		return fmt.Errorf("keep the hash of the pictures of %s: %w", t.Origin, err)
+		return fmt.Errorf("keep the hash of the images of %s: %w", t.Origin, err)
 	}
 	if !same {
-		return fmt.Errorf("%s: a picture from a file or an address is not the one that this task had earlier in the run: restore it, or begin a new run", t.Origin)
+		return fmt.Errorf("%s: an image from a file or an address is not the one that this task had earlier in the run: restore it, or begin a new run", t.Origin)
 	}
 	return nil
 }

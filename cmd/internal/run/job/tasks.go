@@ -22,10 +22,10 @@ import (
 
 // Tasks says which tasks are played.
 type Tasks struct {
-	// Path of the dataset: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern such as
-	// data/*.parquet, hf://datasets/OWNER/NAME, or a list of these. With `env: terminal`, also a task
-	// folder of Harbor or Terminal-Bench, or a folder of them. `tasks: train.parquet` is short for `tasks:
-	// {path: train.parquet}`. Default: the environment makes the tasks, as the bundled environments can.
+	// Path of the dataset: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern such as data/*.parquet,
+	// hf://datasets/OWNER/NAME, or a list of these. With `env: terminal`, also a task folder of Harbor or
+	// Terminal-Bench, or a folder of them. `tasks: train.parquet` is short for `tasks: {path: train.parquet}`. Default:
+	// the environment makes the tasks, as calculator, countdown and notes can.
 	Path config.Paths `yaml:"path,short" resume:"free"`
 	// Subset of a folder or of a dataset on the hub, such as main. Default: its default subset.
 	Subset string `yaml:"subset" resume:"free"`
@@ -42,10 +42,11 @@ type Tasks struct {
 	Shuffle bool `yaml:"shuffle"`
 	// Epochs is how often each task is run. A task that comes again gets new samples. Default 1.
 	Epochs int `yaml:"epochs"`
-	// MaxRest switches on the memory of tasks: one whose rollouts all had the same reward is left out of
-	// the next epochs, at most of this many in a row. Try 8. Default 0: each epoch has every task.
+	// MaxRest skips tasks with zero variance. A task whose rollouts all had the same reward is left out of the next
+	// epochs, for at most this many epochs in a row. Try 8. Default 0: each epoch has every task.
 	MaxRest int `yaml:"max_rest"`
-	// Start lets rollouts begin within a solved conversation of their task. Default: they begin at the root.
+	// Start lets rollouts begin within a solved conversation of their task. Default: they begin at the start of the
+	// task.
 	Start starts.Config `yaml:"start"`
 	// SkipBadRows leaves out rows that cannot be read, run or scored, or whose prompt fills the
 	// model's context length. The run lists them in skipped.jsonl. Default false: such a row stops the job.
@@ -79,14 +80,14 @@ type Tasks struct {
 	// Prefill lets the model continue a message of the assistant at the end of the prompt. Its
 	// tokens are not trained. With false the message is cut off. Default: false, with a warning.
 	Prefill *bool `yaml:"prefill"`
-	// IgnoreMedia runs only the text of rows with pictures, video or sound. Default false: the model
-	// sees the pictures, and rows with video or sound are bad rows.
+	// IgnoreMedia runs only the text of rows with images, video or sound. Default false: the model sees the images, and
+	// rows with video or sound are bad rows.
 	IgnoreMedia bool `yaml:"ignore_media" resume:"free"`
-	// DownloadPictures fetches the pictures that rows give as http or https addresses, when their turn
-	// comes. Default false: such rows are bad rows.
+	// DownloadPictures fetches the images that rows give as http or https addresses, just before their task runs.
+	// Default false: such rows are bad rows.
 	DownloadPictures bool `yaml:"download_pictures"`
-	// PictureFolder is where the relative paths of pictures begin. Default: the folder of the row's file, and the
-	// working directory for rows from a trainer.
+	// PictureFolder is where the relative paths of images begin. Default: the folder of the row's file, and the working
+	// directory for rows from a trainer.
 	PictureFolder string `yaml:"picture_folder,omitempty" resume:"free"`
 }
 
@@ -168,7 +169,7 @@ func (l taskList) HasTools() bool {
 func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
 	t := p.Config.Tasks
 	if keys := t.misplaced(); keys != nil {
-		return nil, fmt.Errorf("tasks.%s: is only for a data set: name it with tasks.path", strings.Join(keys, ", tasks."))
+		return nil, fmt.Errorf("tasks.%s: is only for a dataset: name it with tasks.path", strings.Join(keys, ", tasks."))
 	}
 	if t.Path == nil {
 		can := environment.Abilities()

@@ -102,7 +102,7 @@ func (l *Live) openTeachers(ctx context.Context, d Deps) error {
 	return nil
 }
 
-var errNoTeacher = errors.New("teacher: is missing, and the credit distill needs one, for example `teacher: {kind: server, url: \"http://127.0.0.1:8001\"}`")
+var errNoTeacher = errors.New("teacher: is missing, and `credit: distill` needs one, for example `teacher: {kind: server, url: \"http://127.0.0.1:8001\"}`")
 
 func (l *Live) openTeacher(ctx context.Context, d Deps, p *Plan) (*teacher.Teacher, error) {
 	key := p.Config.Teacher.Path()

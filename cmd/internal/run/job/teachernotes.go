@@ -23,7 +23,7 @@ func (l *Live) warnOfTeacher(s *Source) {
 		l.Plan.Warnings.WarnEach(notice.TeacherWindow, fmt.Sprintf("rollouts that do not fit into the teacher's window of %d tokens are not trained: %s", t.Window, advice))
 	}
 	if first := l.teachers[section.Path()].Version; !self && t.Version() != first {
-		l.Plan.Warnings.WarnEach(notice.TeacherWeights, fmt.Sprintf("%s no longer has the weights %s. The rows do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
+		l.Plan.Warnings.WarnEach(notice.TeacherWeights, fmt.Sprintf("%s no longer has the weights %s. The training sequences do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
 	}
 }
 
@@ -32,7 +32,7 @@ func (l *Live) distillsTempered() string {
 	c := l.Plan.Config
 	raw := l.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask)
 	if temperature := c.Sampling.params().Temperature; l.Estimate.distill.Weight != 0 && temperature != 1 && !raw {
-		return fmt.Sprintf("the credit distill compares the teacher's logprobs at temperature 1 with the policy's at %v, so even a teacher with the same weights would change the policy. Set sampling.temperature to 1", temperature)
+		return fmt.Sprintf("`credit: distill` compares the teacher's logprobs at temperature 1 with the policy's at %v, so even a teacher with the same weights would change the policy. Set sampling.temperature to 1", temperature)
 	}
 	return ""
 }

@@ -24,7 +24,7 @@ func (l *Live) warnOfUnbranched(p rundir.Progress, enough int) {
 			continue
 		}
 		l.Plan.Warnings.WarnAbout(notice.TreeUnbranched, s.Plan.Source, fmt.Sprintf(
-			"no tree%s had a place to branch, so search %q has played only independent rollouts. %s; see `focus help search`",
+			"no tree%s had a place to branch, so search %q has generated only independent rollouts. %s; see `focus help search`",
 			of, l.Strategy.Name, l.branchAdvice(s)))
 	}
 }

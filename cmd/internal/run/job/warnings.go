@@ -62,7 +62,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 		}
 	}
 	if 2*(p.Unscored[rollout.StopFoldFailed]+p.Unscored[rollout.StopFoldStuck]) > missing {
-		advice = "Most of them ended at a fold, so mend that first"
+		advice = "Most of them ended at a fold, so fix that first"
 	}
 	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them. %s; see \"Rollouts without a reward\" in `focus help trainers`",
 		missing, ended, strings.Join(why, ", "), advice)
@@ -140,7 +140,7 @@ func (l *Live) cannotTeach() string {
 		}
 	}
 	if size == 1 && l.comparesRollouts() {
-		return fmt.Sprintf("each task has one rollout, and credit %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw", l.Plan.Config.Credit.Kind)
+		return fmt.Sprintf("each task has one rollout, and the advantage estimator %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw", l.Plan.Config.Credit.Kind)
 	}
 	return ""
 }
@@ -243,7 +243,7 @@ func (r *running) cutWarning(p rundir.Progress) string {
 		if p.InFlight > 0 {
 			of += " so far" // the run keeps this text, and its counts do not grow
 		}
-		return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how their rows are trained", t.Cut, t.Finished, of, advice)
+		return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
 	}
 	return ""
 }
@@ -285,7 +285,7 @@ func pictureTokenWarning(p rundir.Progress) string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only a picture may have. They are scored, but not trained; see `focus help pictures`", n, p.Finished)
+	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help pictures`", n, p.Finished)
 }
 
 // lateWarning says that time limits have shaped rollouts, because not every kind of load can be told

@@ -20,7 +20,7 @@ func (s Server) sendPicture(w http.ResponseWriter, r *http.Request) {
 	}
 	data, err := store.Read(hash)
 	if errors.Is(err, os.ErrNotExist) {
-		refuse(w, r, http.StatusNotFound, fmt.Errorf("the run has no picture %.80q", hash))
+		refuse(w, r, http.StatusNotFound, fmt.Errorf("the run has no image %.80q", hash))
 		return
 	}
 	if err != nil {

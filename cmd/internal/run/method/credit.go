@@ -34,7 +34,7 @@ func (j *Job) NewCredit(ctx context.Context, c Config) (_ credit.Method, err err
 	e := &estimator{}
 	e.Name = fmt.Sprintf("python{%s}", filepath.Base(c.Path))
 	e.Advantages = func([]credit.Leaf, []credit.Node) ([][]*float64, error) {
-		return nil, errors.New("a credit in Python needs the texts of its group")
+		return nil, errors.New("an advantage estimator in Python needs the texts of its group")
 	}
 	if j != nil {
 		e.function, err = j.load(ctx, "credit", c, &e.about)

@@ -48,6 +48,6 @@ def compact(c):
         from focus_rollouts import Run
     except ImportError:
         pass`))
-	require.ErrorContains(t, err, "the owner of the run has the module focus_rollouts")
+	require.ErrorContains(t, err, "the coordinator of the run has the module focus_rollouts")
 	require.Equal(t, blame.Job, blame.Of(err))
 }

@@ -50,7 +50,7 @@ func (m *manager) Rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 			"the context manager has failed on made-up turns, with %.300q. A rollout in which that happens gets no reward", err))
 		return nil
 	}
-	return fmt.Errorf("in a rehearsal with made-up turns: %w", err)
+	return fmt.Errorf("in the check at the start, with made-up turns: %w", err)
 }
 
 func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Agent) error {

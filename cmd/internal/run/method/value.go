@@ -173,7 +173,7 @@ func (v *Value) Rehearse(ctx context.Context, prompt []rollout.Message) error {
 		alone, err = v.call(ctx, valueInput{nodes[1:], true})
 		if err == nil && alone[0] != nil && together[1] != nil && *alone[0] != *together[1] {
 			notice.To(v.job.Notice).WarnAbout(notice.ValueBatch, "differs", fmt.Sprintf(
-				"%s gives a node the value %v in a batch, and %v alone. Batches depend on timing, so the same job can give other rows next time. To avoid that, set value.batch to 1",
+				"%s gives a node the value %v in a batch, and %v alone. Batches depend on timing, so the same job can give other training sequences next time. To avoid that, set value.batch to 1",
 				v.path, *together[1], *alone[0]))
 		}
 	}

@@ -28,7 +28,7 @@ type Config struct {
 	Agent string `yaml:"agent"`
 	// Path is a Python file with an async function, which is called for each rollout and may return its reward.
 	Path string `yaml:"path"`
-	// Name is that function. Default: play, or the only async function of the file.
+	// Name is the function of `path` that is called. Default: play, or the only async function of the file.
 	Name string `yaml:"name"`
 	// Variables lists the names of environment variables that a command gets from yours. Those that focus sets for
 	// each rollout, such as OPENAI_API_KEY, are refused. Default: none.

@@ -68,7 +68,7 @@ func (p *Player) checkPictures(ctx context.Context, t rollout.Task) error {
 		return err
 	}
 	if err := p.CheckTakesPictures(ctx); err != nil {
-		return fmt.Errorf("task %s has a picture: %w", t.ID, err)
+		return fmt.Errorf("task %s has an image: %w", t.ID, err)
 	}
 	return nil
 }
@@ -78,8 +78,8 @@ func (p *Player) checkAgent(t rollout.Task) error {
 	if !presets[p.config.Agent].OnlyText || !hasPictures(t) {
 		return nil
 	}
-	return blame.Mark(blame.Job, fmt.Errorf("task %s has a picture, and player.agent %s cannot show one to the model: "+
-		"choose another agent, or play only the texts with tasks.ignore_media: true", t.ID, p.config.Agent))
+	return blame.Mark(blame.Job, fmt.Errorf("task %s has an image, and player.agent %s cannot show one to the model: "+
+		"choose another agent, or use only the texts with tasks.ignore_media: true", t.ID, p.config.Agent))
 }
 
 // storePictures gives the run each picture that the log names for a rollout. A prompt need not have them all.
@@ -103,6 +103,6 @@ func (p *Player) noteUnsentPictures(s rollout.State) {
 		}
 	}
 	tally.GroupIgnored.Of("task_pictures").Set(s.Counts, 1)
-	p.job.Warnings.WarnAbout(notice.PictureUnseen, "task of a program", fmt.Sprintf("task %s has a picture, and the program has sent none to the policy. Send the task's `messages`, which have "+
-		"the pictures, or give the model a tool that shows picture files; see `focus help pictures`", s.Task.ID))
+	p.job.Warnings.WarnAbout(notice.PictureUnseen, "task of a program", fmt.Sprintf("task %s has an image, and the program has sent none to the policy. Send the task's `messages`, which have "+
+		"the images, or give the model a tool that shows image files; see `focus help pictures`", s.Task.ID))
 }

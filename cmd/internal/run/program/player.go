@@ -123,7 +123,7 @@ func terminalOf(job Job) (*sandbox.TaskOpener, error) {
 		return nil, errors.New("a program needs the sandbox of `env: terminal`, and the ability Terminal of this environment does not come from it: wrap what terminal.New returns")
 	}
 	if opener.Env != any(job.Agent.Env) {
-		job.warn(notice.EnvWrapper, "the program plays in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. Only the task's tests and the job's rewards score it")
+		job.warn(notice.EnvWrapper, "the program runs in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. Only the task's tests and the job's rewards score it")
 	}
 	return opener, nil
 }

@@ -30,7 +30,7 @@ func (j *Judge) probePictures(ctx context.Context) error {
 type textOnly struct{ refusal error }
 
 func (e textOnly) Error() string {
-	return fmt.Sprintf("the rollout has pictures, so use a judge that sees them: %v", e.refusal)
+	return fmt.Sprintf("the rollout has images, so use a judge that sees them: %v", e.refusal)
 }
 
 func (textOnly) Unwrap() error { return policy.ErrNoPictures }

@@ -38,7 +38,7 @@ func candidateOf(row gjson.Result) (candidate, error) {
 		return candidate{messages: []byte(list.Raw)}, nil
 	}
 	if len(r.images) > 0 {
-		return candidate{}, errors.New(`the column images has more pictures than the messages have parts {"type": "image"}`)
+		return candidate{}, errors.New(`the column images has more entries than the messages have parts {"type": "image"}`)
 	}
 	var text bytes.Buffer
 	enc := json.NewEncoder(&text)
@@ -91,7 +91,7 @@ func (r *pictureReader) picture(part gjson.Result) (rollout.Picture, error) {
 	url := part.Get("image").Str
 	if url == "" {
 		if len(r.images) == 0 {
-			return rollout.Picture{}, errors.New(`the column images has no picture for a part {"type": "image"}`)
+			return rollout.Picture{}, errors.New(`the column images has no entry for a part {"type": "image"}`)
 		}
 		url = cmp.Or(r.images[0].Str, r.images[0].Get("bytes").Str)
 		r.images = r.images[1:]

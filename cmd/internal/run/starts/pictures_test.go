@@ -64,7 +64,7 @@ func TestAConversationOfAnExportKeepsItsPictures(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEqual(t, e.Hash(), swapped.Hash())
 
-	for want, images := range map[string][]string{"has no picture for a part": {one}, "has more pictures": {one, two, one}, "not a picture": {one, "AAAA"}} {
+	for want, images := range map[string][]string{"has no entry for a part": {one}, "has more entries": {one, two, one}, "not a picture": {one, "AAAA"}} {
 		_, err := exportWith(t, images...)
 		require.ErrorContains(t, err, want)
 		require.ErrorContains(t, err, "row 1 of ")

@@ -47,5 +47,5 @@ func (t Tally) Misfit() string {
 	if causes == nil {
 		return ""
 	}
-	return strings.Join(causes, "; ") + ". The rows are exact, but each such turn starts a new one; see \"Frameworks\" in `focus help reference/programs`"
+	return strings.Join(causes, "; ") + ". The training sequences are exact, but each such turn starts a new one; see \"Frameworks\" in `focus help reference/programs`"
 }

@@ -35,7 +35,7 @@ func (r RowTokens) Costly() bool {
 // Describe compares the tokens with and without the repeated ones.
 func (r RowTokens) Describe() string {
 	once := r.All - r.Repeated
-	return fmt.Sprintf("%d tokens, %.1f times the %d that remain if the rows of a rollout share their prefixes", r.All, float64(r.All)/float64(once), once)
+	return fmt.Sprintf("%d tokens, %.1f times the %d that remain if the sequences of a rollout share their prefixes", r.All, float64(r.All)/float64(once), once)
 }
 
 // Warning names the cost and its remedies. It is empty unless the rows are costly.
@@ -43,7 +43,7 @@ func (r RowTokens) Warning() string {
 	if !r.Costly() {
 		return ""
 	}
-	return fmt.Sprintf("the rows of %d rollouts have %s. Each rewrite of the history starts a new row. "+
+	return fmt.Sprintf("the training sequences of %d rollouts have %s. Each rewrite of the history starts a new sequence. "+
 		"Use packing in the trainer, or policy.history: keep if it is the chat template that rewrites; see `focus help reference/training`", r.Rollouts, r.Describe())
 }
 

@@ -23,7 +23,7 @@ type Model struct {
 func OtherFormat(student, teacher Model) (warnings []string) {
 	if ours, theirs := otherEnd(student, teacher); ours != "" {
 		warnings = append(warnings, fmt.Sprintf("its end token is %s, and the policy's is %s. If it finds that one unlikely, "+
-			"the credit distill teaches the policy not to stop: use a teacher with the policy's end token", theirs, ours))
+			"`credit: distill` teaches the policy not to stop: use a teacher with the policy's end token", theirs, ours))
 	}
 	for _, c := range examples() {
 		ours, err := student.Prepare(c.messages, c.tools)

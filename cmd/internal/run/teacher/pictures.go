@@ -28,7 +28,7 @@ func (t *Teacher) CheckPictures(input rollout.Tokens) error {
 			return fmt.Errorf("%w: the teacher's prompt leaves them out; use a vision-language model as the teacher", policy.ErrNoPictures)
 		}
 		if want, got := idsOf(input, span), idsOf(own.Tokens, theirs[0]); !slices.Equal(want, got) || !slices.Equal(span.Mark, theirs[0].Mark) {
-			return fmt.Errorf("%w: the teacher makes other ids of a picture of %d×%d pixels than the policy (%d and %d ids); use a model of the same family, and start both servers with the same settings for pictures",
+			return fmt.Errorf("%w: the teacher makes other ids of an image of %d×%d pixels than the policy (%d and %d ids); use a model of the same family, and start both servers with the same settings for images",
 				policy.ErrNoPictures, span.Width, span.Height, len(got), len(want))
 		}
 		t.sameSizes.Store(size, true)

@@ -106,7 +106,7 @@ func (s *Session) fill(from *schedule, n int, began time.Time) (*Batch, error) {
 	case from != s.schedule:
 		return nil, errors.New("a state was loaded while the batch was being filled")
 	case from.planned == 0:
-		return nil, errors.New("the job has no tasks of its own: give it the key `tasks`, or let it play your rows")
+		return nil, errors.New("the job has no tasks of its own: give it the key `tasks`, or pass your dataset rows to job.play")
 	case len(places) < n:
 		return nil, s.tooFew(len(places), n, from.order.Due(served))
 	case !s.weights.usable():

@@ -42,7 +42,7 @@ func (c *creditStates) load(saved map[string]string) error {
 	for name, text := range saved {
 		var parts map[string]map[string]json.RawMessage
 		if json.Unmarshal([]byte(text), &parts) != nil || parts == nil {
-			return fmt.Errorf("the credit's state of %q is %.40q: pass what state_dict returned", name, text)
+			return fmt.Errorf("the advantage estimator's state of %q is %.40q: pass what state_dict returned", name, text)
 		}
 	}
 	maps.Copy(c.settled, saved)

@@ -144,7 +144,7 @@ func (s *Session) Done(key rollout.TaskID, err error) {
 		if g.tries%maxTries != 0 {
 			err = nil
 		} else {
-			err = fmt.Errorf("a task was played %d times: %w", g.tries, err)
+			err = fmt.Errorf("a task was run %d times: %w", g.tries, err)
 		}
 		switch {
 		case g.call != nil && err != nil:

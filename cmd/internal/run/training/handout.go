@@ -18,7 +18,7 @@ func (s *Session) HandOut(ctx context.Context, queue *program.RolloutQueue) (map
 		return nil, err
 	}
 	if !handsOut {
-		return nil, errors.New("the job plays its rollouts itself. To hand them out, write `player: program` without command, agent and path")
+		return nil, errors.New("the job generates its rollouts itself. To hand them out, write `player: program` without command, agent and path")
 	}
 	var watcher sync.WaitGroup
 	defer watcher.Wait()

@@ -135,5 +135,5 @@ func (d *dropCounts) addUntrainable(r *result, size int) error {
 	if r.source != "" {
 		last += ", of the source " + r.source
 	}
-	return fmt.Errorf("the batch cannot be filled: %d groups in a row have no row to train on (the last: %s). Look at them with focus view; if their rewards are all the same, use other tasks or switch off credit.drop_zero_spread", d.inARow, last)
+	return fmt.Errorf("the batch cannot be filled: %d groups in a row have no sequence to train on (the last: %s). Look at them with focus view; if their rewards are all the same, use other tasks or switch off credit.drop_zero_spread", d.inARow, last)
 }

@@ -150,7 +150,7 @@ func (s *Session) scheduleAt(st State) (*schedule, error) {
 	}
 	for _, e := range st.Memory {
 		if at.memory != nil && !at.memory.known.Load(e) {
-			return nil, fmt.Errorf("its memory has row %d of source %d in epoch %d, which the job has not played", e[1], e[0], e[2])
+			return nil, fmt.Errorf("its memory has row %d of source %d in epoch %d, which the job has not run", e[1], e[0], e[2])
 		}
 	}
 	for _, p := range st.Pending {

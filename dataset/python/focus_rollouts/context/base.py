@@ -44,7 +44,7 @@ class Reply(str):
     truncated: bool
     """Says that a limit of tokens has ended the reply."""
     calls: list[Call]
-    """The calls of all turns of the question, in order. One in its last turn has not run, and has no result."""
+    """The tool calls of all replies to this `ask`, in order. A call in the last reply has not run, and has no result."""
 
 
 class _Subscriptable:
@@ -75,7 +75,7 @@ class Agent:
     """What Python can use of the agent."""
 
     ask: Callable[..., Coroutine[Any, Any, Reply]]
-    """Is `Compaction.ask`."""
+    """The same function as `Compaction.ask`."""
 
 
 class Compaction(_Subscriptable, ABC):
@@ -102,9 +102,9 @@ class Compaction(_Subscriptable, ABC):
     workspace: Workspace
     """The texts that the model stores and recalls. The job's `context` must list `workspace`."""
     agent: Agent
-    """What a hook gets as `agent`."""
+    """The object that methods such as `initialize` and `operation` get as `agent`."""
     checkpoint: Compaction
-    """What a hook gets as `rs`, which is this object."""
+    """This object itself, which methods such as `initialize` and `operation` get as `rs`."""
 
     def _fires(self, trigger: Trigger | None, prompt: Sequence[int]) -> bool:
         """focus overrides this, because only it can ask `Turns` and `StateCounter`."""
@@ -137,11 +137,13 @@ class Compaction(_Subscriptable, ABC):
     ) -> Coroutine[Any, Any, Reply]:
         """Lets the policy reply to `messages`, in a fold turn. Await it.
 
-        `max_tokens` is 2,048 by default, or a quarter of the context length if that is less. With `train=False` the turn
-        is stored, and not trained. `model` names one of the job's `context.models`, which answers in place of the policy.
-        The reply begins with `begin`, which is not trained, and ends after a text of `stop`.
-        `tools` is True for those of the task, or a list of their names, True, and your own functions. The calls of
-        `steps` replies run, 8 by default. Then the policy must answer in words.
+        max_tokens: The limit of the reply. Default: 2,048, or a quarter of the context length if that is less.
+        train: With False, the turn is stored, but not trained.
+        model: The name of one of the job's `context.models`, which answers in place of the policy.
+        begin: A text with which the reply begins. It is not trained.
+        tools: The tools that the policy may call. True stands for all tools of the task. A list can have True, names of the task's tools, and your own functions.
+        steps: How many replies may call tools, 8 by default. Then the policy must answer in words.
+        stop: A text, or several. The reply ends after the first that it has.
         """
 
 
@@ -150,7 +152,9 @@ class CompactionResult(_Subscriptable):
     """The new conversation and the new state. `compact` can also return the messages alone."""
 
     messages: Sequence[Message]
+    """The conversation with which the rollout goes on."""
     state: Any
+    """The new value of `Compaction.state`."""
     turns: Sequence[Reply] = ()
     """Replies of `Compaction.ask`. focus stores each one, whether it is here or not."""
 
@@ -160,7 +164,9 @@ class Applied:
     """The result of `apply`, which only a manager in Go can have."""
 
     rollout: Compaction
+    """The state of the rollout after the call."""
     transition: Any = None
+    """What the call has answered to the model's action."""
 
 
 class BranchPoints:
@@ -169,12 +175,12 @@ class BranchPoints:
 
 @dataclass(frozen=True)
 class EveryDecision(BranchPoints):
-    """After each reply or segment."""
+    """Lets a search continue after each reply or segment."""
 
 
 @dataclass(frozen=True)
 class SparseCheckpoints(BranchPoints):
-    """At the root, and after each change of the context."""
+    """Lets a search continue at the root, and after each change of the context."""
 
 
 class Trigger(_Subscriptable, ABC):
@@ -201,6 +207,7 @@ class PromptTokens(Trigger):
     """Fires if the prompt is longer than a number of tokens, as the job's `prompt_tokens` does."""
 
     max_prompt_tokens: int = 8192
+    """The longest prompt at which the trigger does not fire, in tokens."""
 
     def fires(self, prompt: Sequence[int], state: Any) -> bool:
         """Says whether `prompt` is too long, whatever `state` is."""
@@ -221,7 +228,9 @@ class StateCounter(_OfRollout):
     """Fires if a counter of the environment has reached 0, and fills it again, as the job's `state_counter` does."""
 
     remaining: str = "calls_remaining"
+    """The name of the counter that makes the trigger fire when it reaches 0."""
     maximum: str = "calls_max"
+    """The name of the counter whose value `remaining` gets after the trigger has fired."""
 
 
 @dataclass
@@ -229,6 +238,7 @@ class Turns(_OfRollout):
     """Fires after a number of replies since the last change, as the job's `turns` does."""
 
     every: int = 1
+    """The number of replies from one fold to the next."""
 
 
 class AnyOf(Trigger):
@@ -261,7 +271,7 @@ class AnyOf(Trigger):
 class ContextManager(_Subscriptable):
     """An optional base of a manager. Each other public method with a docstring is a tool for the model.
 
-    One object serves all rollouts, so the data of a rollout belongs into `Compaction.state`.
+    One object serves all rollouts, so the data of a rollout belongs in `Compaction.state`.
     """
 
     trigger: Trigger | None = None

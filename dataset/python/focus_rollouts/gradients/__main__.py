@@ -61,7 +61,7 @@ def arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         "--max-tokens",
         type=int,
         default=2048,
-        help="tokens of one forward pass, unless a row is longer (default: 2048)",
+        help="tokens of one forward pass, unless a training sequence is longer (default: 2048)",
     )
     p.add_argument("--device", help="the device of torch (default: cuda if there is one, else cpu)")
     p.add_argument(

@@ -33,7 +33,7 @@ def tasks_of(run: Run) -> list[tuple[str, str]]:
     """Returns the source and the id of each task."""
     tasks = sorted({(row["source"], row["task_id"]) for row in run.rows()})
     if len(tasks) < MIN_TASKS:
-        raise ValueError(f"the job played {len(tasks)} tasks, and an interval needs at least {MIN_TASKS}")
+        raise ValueError(f"the job ran {len(tasks)} tasks, and an interval needs at least {MIN_TASKS}")
     return tasks
 
 

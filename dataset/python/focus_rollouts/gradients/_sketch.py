@@ -72,7 +72,9 @@ class Sketcher:
         try:
             return AutoProcessor.from_pretrained(self._name)
         except ImportError as error:
-            raise ValueError(f"the rows have pictures: run pip install pillow torchvision ({error})") from error
+            raise ValueError(
+                f"the training sequences have images: run pip install pillow torchvision ({error})"
+            ) from error
 
     def _add(self, seed: int, parameter: torch.Tensor) -> None:
         assert parameter.grad is not None

@@ -66,7 +66,7 @@ class Source(TypedDict, total=False):
     env: Env | None
     """The environment of this source. Default: that of the job."""
     name: _forms.Text
-    """Name of the source in rows and reports. Required."""
+    """Name of the source in training sequences and reports. Required."""
     player: Player
     """Runs the rollouts of this source. Default: that of the job."""
     reward: Reward
@@ -88,14 +88,14 @@ class JobKeys(TypedDict, total=False):
     agent: Agent
     """Limits each rollout."""
     arrays: Sequence[_forms.Text]
-    """Lists further values for each token that the rows get: sampling_mask, the ids that top-k and top-p kept, and
-    routed_experts, the experts that the model chose. Default: none."""
+    """Lists further values that the training sequences get for each token: sampling_mask, the ids that top-k and
+    top-p kept, and routed_experts, the experts that the model chose. Default: none."""
     context: Context
     """The context manager, or a list of them that act in order. It decides what the model sees of a long
     conversation. Default append_only: the whole conversation."""
     credit: Credit
-    """The estimator that computes advantages from rewards. Default: the one that was published with the search
-    strategy, or grpo."""
+    """The advantage estimator, which computes advantages from rewards. Default: the one that was published with
+    the search strategy, or grpo."""
     env: Env | None
     """The environment: the code that answers the model's actions. Default: none, so that each rollout is one
     reply, which `reward` scores."""
@@ -137,7 +137,7 @@ class JobKeys(TypedDict, total=False):
     """Says which tasks are run: those of a file, or those that the environment makes."""
     teacher: Teacher | None
     """A model with the same tokenizer that scores the sampled tokens. It has the keys of a `policy`. Without a
-    kind, the policy teaches itself with a hint. Default, or with null: none."""
+    kind, the policy teaches itself with a hint. With null, there is no teacher. Default: none."""
     value: Value | None
     """The value model. It estimates the expected reward at a node. Default: none."""
     warnings: Mapping[str, _forms.Text]

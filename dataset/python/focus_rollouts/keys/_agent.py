@@ -15,7 +15,7 @@ class Agent(TypedDict, total=False):
     unless `agent.final_instruction` is set. Neither does a Python class with tools, if nothing in the job can
     read the answer."""
     final_instruction: _forms.Text
-    """The user message that asks for the final answer when no steps are left. Default: a short request to answer
+    """The user message that asks for the final answer when no turns are left. Default: a short request to answer
     now."""
     generate_timeout: _forms.Text
     """The time limit of one reply, with all retries of its request, such as 10m. A group that reaches it is left
@@ -36,12 +36,13 @@ class Agent(TypedDict, total=False):
     max_rollout_tokens: int
     """The maximum number of tokens that the model may sample in one rollout. Default: no limit."""
     max_steps: int
-    """The maximum number of replies and compactions of one rollout, except masking and those with `no_step`. With
-    `agent.final_answer` the model gets one more turn after them. Default 16, and 50 with `env: terminal`."""
+    """The maximum number of turns of one rollout. Each reply counts, and so does each fold, except masking and
+    folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default 16, and 50
+    with `env: terminal`."""
     max_tokens: int
     """The maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward: tests`.
-    With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk is a step,
-    the key limits the chunk."""
+    With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk counts as a
+    turn, the key limits the chunk."""
     stop: Sequence[_forms.Text]
     """Lists strings that end a reply, such as `</search>`, except in its reasoning. Folds and judges do not use
     them. Default: none."""

@@ -97,8 +97,8 @@ class ContextMaskObservations(TypedDict, total=False):
     """puts a placeholder in the place of old observations"""
 
     batch: int
-    """Moves the border of the cleared observations only in steps of this size, as `polling` does in SWE-agent.
-    Default 1: the trigger clears all but the last `keep`."""
+    """Clears old observations only in batches of this size, as `polling` does in SWE-agent. Default 1: the trigger
+    clears all but the last `keep`."""
     keep: int | None
     """How many of the last observations stay. Those that the model has not read always stay. Default: as many as
     fit the context, up to 3."""
@@ -140,14 +140,15 @@ class ContextPrefixSummary(TypedDict, total=False):
 
     in_place: bool
     """Asks for the summary at the end of the conversation itself, if there is room. Without `max_reply_tokens`, it
-    may use half of `reserve_tokens`. Default false: a new request retells the older messages."""
+    may use half of `reserve_tokens`. Default false: a new prompt quotes the older messages."""
     instructions: _forms.Text
-    """Instructions tell the model what the summary should pay attention to. Default: none."""
+    """A text that tells the model what the summary should pay attention to. Default: none."""
     keep_recent_tokens: int
     """How much of the end of the conversation stays word for word, in tokens. Default: the lesser of 20,000 and
     5/12 of what `reserve_tokens` leaves."""
     keep_result_end: bool
-    """Retells a long tool result by its first and its last 1,000 characters. Default false: by its first 2,000."""
+    """Quotes the first and the last 1,000 characters of a long tool result, in the prompt for the summary. Default
+    false: its first 2,000 are quoted."""
     kind: Required[Literal["prefix_summary"]]
     """replaces the older part of the conversation by a summary and keeps the recent part word for word"""
     max_reply_tokens: int
@@ -234,8 +235,8 @@ class ContextSummarize(TypedDict, total=False):
     """Folds in a way that a pretrained model follows without training. It asks in place, gives the notes their
     first words, keeps the last turn, and shows the notes as the result of a tool. Default false."""
     in_place: bool
-    """Asks for the notes at the end of the conversation itself, if there is room. Default false: a new request
-    retells the conversation."""
+    """Asks for the notes at the end of the conversation itself, if there is room. Default false: a new prompt
+    quotes the conversation."""
     include_folded_guidance: bool | None
     """Puts an explanation before the notes, which tells the model what they are. Default true."""
     instruction: _forms.Text

@@ -26,8 +26,8 @@ class CreditKeys(TypedDict, total=False):
     such as acc, or `return` for the reward with all penalties. Default: the reward before the penalties for
     length and folds."""
     drop_zero_spread: bool
-    """Leaves out the rows of a task if all its rollouts got the same reward (dynamic sampling of DAPO, arXiv
-    2503.14476). Default false."""
+    """Leaves out the training sequences of a task if all its rollouts got the same reward (dynamic sampling of
+    DAPO, arXiv 2503.14476). Default false."""
     eps: float
     """The small number that is added to a standard deviation before dividing by it. Default 1e-6."""
     gamma: float
@@ -121,7 +121,7 @@ class CreditGae(CreditKeys, _CreditGae, total=False):
     """generalised advantage estimation along each rollout
 
     lambda: Lambda of GAE, from 0 to 1. It changes the advantages only in a tree whose values also count
-    untrained rollouts, such as the probes of vineppo. Otherwise the later steps cancel out, and gae equals td
+    untrained rollouts, such as the probes of vineppo. Otherwise the later edges cancel out, and gae equals td
     with the form plain. Default 0.95."""
 
     kind: Literal["gae"]
@@ -302,5 +302,5 @@ Credit: TypeAlias = (
     | _forms.Code
     | _forms.Credits
 )
-"""The estimator that computes advantages from rewards. Default: the one that was published with the search
-strategy, or grpo."""
+"""The advantage estimator, which computes advantages from rewards. Default: the one that was published with
+the search strategy, or grpo."""

@@ -29,10 +29,10 @@ class EnvCalculatorLimits(TypedDict, total=False):
 
 
 class EnvCalculator(TypedDict, total=False):
-    """arithmetic in several steps, with a calculator tool and a submit tool"""
+    """arithmetic in several turns, with a calculator tool and a submit tool"""
 
     kind: Required[Literal["calculator"]]
-    """arithmetic in several steps, with a calculator tool and a submit tool"""
+    """arithmetic in several turns, with a calculator tool and a submit tool"""
     limits: EnvCalculatorLimits
     """Limits of the tool calls."""
     max_number: int
@@ -78,8 +78,8 @@ class EnvMcp(TypedDict, total=False):
     rollouts. Default: none."""
     exceptions: _forms.Text
     """Says what becomes of an exception whose cause the server does not tell. With `fail` the rollout is run again
-    and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the step for a
-    reply without a tool call reaches its time limit, the rollout is scored only with `show`."""
+    and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the request for
+    a reply without a tool call reaches its time limit, the rollout is scored only with `show`."""
     final_tools: Sequence[_forms.Text]
     """Lists the tools with which the model gives its answer, such as submit. A call of one ends the rollout,
     unless the tool reports an error. Default: none; the rollout ends with a reply without a call."""
@@ -87,8 +87,8 @@ class EnvMcp(TypedDict, total=False):
     """A regular expression for text that may differ between two sessions with the same actions, such as ids and
     times. Default: no text."""
     ignore_media: bool
-    """Shows the model a short note in place of each picture that the server returns. Default false: a model that
-    takes pictures sees them, and one that reads only text gets the note, with a warning."""
+    """Shows the model a short note in place of each image that the server returns. Default false: a model that
+    takes images sees them, and one that reads only text gets the note, with a warning."""
     kind: Required[Literal["mcp"]]
     """the tools of an MCP server; `reward` scores the rollouts"""
     limits: EnvCalculatorLimits
@@ -118,14 +118,14 @@ class EnvNemogym(TypedDict, total=False):
     """The environment variable that has the key of the server. The key is sent as a bearer token. Default: no key."""
     exceptions: _forms.Text
     """Says what becomes of an exception whose cause the server does not tell. With `fail` the rollout is run again
-    and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the step for a
-    reply without a tool call reaches its time limit, the rollout is scored only with `show`."""
+    and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the request for
+    a reply without a tool call reaches its time limit, the rollout is scored only with `show`."""
     ignore: _forms.Text
     """A regular expression for text that may differ between two sessions with the same actions, such as ids and
     times. Default: no text."""
     ignore_media: bool
-    """Shows the model a short note in place of each picture that the server returns. Default false: a model that
-    takes pictures sees them, and one that reads only text gets the note, with a warning."""
+    """Shows the model a short note in place of each image that the server returns. Default false: a model that
+    takes images sees them, and one that reads only text gets the note, with a warning."""
     kind: Required[Literal["nemogym"]]
     """a resources server of NeMo-Gym"""
     limits: EnvCalculatorLimits
@@ -168,8 +168,8 @@ class EnvNotes(TypedDict, total=False):
     people: int
     """The number of notes: there is one about each person. Default 8; with size long: 24. At most 60."""
     size: _forms.Text
-    """"short" (the default) or "long". The conversation of a long task does not fit into a context length of 2,048
-    tokens."""
+    """The size of a task: short or long. The conversation of a long task does not fit into a context length of
+    2,048 tokens. Default short."""
     split: _forms.Text
     """Says which tasks are run. train: those that the embedded model was trained on. heldout: the others. Default:
     both."""
@@ -185,14 +185,14 @@ class EnvOpenenv(TypedDict, total=False):
     """The environment variable that has the key of the server. The key is sent as a bearer token. Default: no key."""
     exceptions: _forms.Text
     """Says what becomes of an exception whose cause the server does not tell. With `fail` the rollout is run again
-    and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the step for a
-    reply without a tool call reaches its time limit, the rollout is scored only with `show`."""
+    and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the request for
+    a reply without a tool call reaches its time limit, the rollout is scored only with `show`."""
     ignore: _forms.Text
     """A regular expression for text that may differ between two sessions with the same actions, such as ids and
     times. Default: no text."""
     ignore_media: bool
-    """Shows the model a short note in place of each picture that the server returns. Default false: a model that
-    takes pictures sees them, and one that reads only text gets the note, with a warning."""
+    """Shows the model a short note in place of each image that the server returns. Default false: a model that
+    takes images sees them, and one that reads only text gets the note, with a warning."""
     kind: Required[Literal["openenv"]]
     """an OpenEnv server"""
     limits: EnvCalculatorLimits
@@ -256,7 +256,7 @@ class EnvPython(TypedDict, total=False):
     kind: Literal["python"]
     """an environment that is written in Python: your own class, or one of a package such as textarena"""
     limits: EnvCalculatorLimits
-    """Limits bound the tool calls of a turn and of a rollout. The default of `call_time` is python.limit."""
+    """Sets the limits for the tool calls of a turn and of a rollout. The default of `call_time` is python.limit."""
     name: _forms.Text
     """The class or function of the file. Default: the only environment that the file has."""
     on_error: _forms.Text
@@ -285,7 +285,7 @@ class EnvReply(TypedDict, total=False):
 
 
 class EnvTerminalLimits(TypedDict, total=False):
-    """Limits bound what the commands of a rollout take."""
+    """Sets the limits for the commands of a rollout."""
 
     call_time: _forms.Text
     """The time limit of one command, as on an idle machine with the task's cores, or else with 4. Sleeping counts,
@@ -320,7 +320,7 @@ class EnvTerminal(TypedDict, total=False):
     kind: Required[Literal["terminal"]]
     """a shell in a sandbox whose files branch; the tests of the task score it"""
     limits: EnvTerminalLimits
-    """Limits bound what the commands of a rollout take."""
+    """Sets the limits for the commands of a rollout."""
     parallel: int
     """How many sandboxes work at once: on a setup, a command or tests. The others wait, which does not count as
     their time. Default: 4 for each core of the container, and at least 16, or 8 with one core; but at most one
@@ -330,7 +330,7 @@ class EnvTerminal(TypedDict, total=False):
     """Names the number that is the reward if a task's reward.json has several, such as accuracy. With mean it is
     their mean. Default: the number named reward, and a task without one is refused."""
     view: bool
-    """Adds the tool view, which shows a picture file. The model must take pictures. Default false."""
+    """Adds the tool view, which shows an image file. The model must take images. Default false."""
 
 
 Env: TypeAlias = (

@@ -18,7 +18,7 @@ class Output(TypedDict, total=False):
     dir: _forms.Text
     """The folder of the run. It must not contain another run. Default runs/NAME. The flag --out takes precedence."""
     max_mib: int
-    """Limits the folder of a job that serves a trainer, in MiB: the oldest rows and lines of logs are deleted.
-    focus run refuses it. Default 0, no limit."""
+    """Limits the folder of a job that serves a trainer, in MiB: the oldest training sequences and lines of logs
+    are deleted. focus run refuses it. Default 0: no limit."""
     shard_mib: int
     """The size at which a new file is started, in MiB. Default 256."""

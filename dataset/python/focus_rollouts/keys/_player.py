@@ -52,7 +52,7 @@ class PlayerProgram(TypedDict, total=False):
     program's file and more arguments."""
     dropped_reasoning: _forms.Text
     """Says what happens when the program sends a reply back without its reasoning. keep: the model still sees it.
-    fork: it does not, and a new training row starts. Default keep."""
+    fork: it does not, and a new training sequence starts. Default keep."""
     ignore_fields: Sequence[_forms.Text]
     """Lists fields of requests that focus would refuse, and that the program does as well without, by the names
     that the errors give. A route that is listed is still not found, but costs no reward. Default: none."""
@@ -65,7 +65,7 @@ class PlayerProgram(TypedDict, total=False):
     """Says what the model names of requests mean: another server, such as a judge or a simulated user, or the
     policy with or without training. Default: every name is the trained policy."""
     name: _forms.Text
-    """That function. Default: play, or the only async function of the file."""
+    """The function of `path` that is called. Default: play, or the only async function of the file."""
     path: _forms.Text | _forms.Code
     """A Python file with an async function, which is called for each rollout and may return its reward."""
     timeout: _forms.Text

@@ -8,7 +8,7 @@ from .. import _forms
 
 
 class PolicyOpenai(TypedDict, total=False):
-    """any OpenAI-compatible chat API, for evaluation; its rows are not trainable"""
+    """any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on"""
 
     api_key_env: _forms.Text
     """The environment variable that has the key. Default: no key is sent."""
@@ -18,7 +18,7 @@ class PolicyOpenai(TypedDict, total=False):
     """Has more fields for each request, such as {reasoning_effort: low}. With null, a field that the API refuses
     is left out, such as {seed: null}."""
     kind: Required[Literal["openai"]]
-    """any OpenAI-compatible chat API, for evaluation; its rows are not trainable"""
+    """any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on"""
     model: _forms.Text
     """The API's name of the model. Default: the server's only model."""
     requests_per_minute: int
@@ -38,10 +38,10 @@ class PolicyOpenai(TypedDict, total=False):
 
 
 class PolicyScripted(TypedDict, total=False):
-    """replies from a file, to try a job without a model; its rows are not trainable"""
+    """replies from a file, to try a job without a model; its rollouts cannot be trained on"""
 
     kind: Required[Literal["scripted"]]
-    """replies from a file, to try a job without a model; its rows are not trainable"""
+    """replies from a file, to try a job without a model; its rollouts cannot be trained on"""
     path: _forms.Text
     """A YAML list whose entries have `prompt` and `turns`. A request uses the first entry whose `prompt` occurs in
     the conversation before the first reply. `turns` has a list of replies for each turn, and the seed picks one
@@ -91,8 +91,8 @@ class PolicyServer(TypedDict, total=False):
     twice the time. Default 10m; 0 is no limit."""
     history: _forms.Text
     """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
-    fork: follow the template and start a new training row. keep: send the ids as they were sampled. fail: end
-    the rollout. Default fork."""
+    fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
+    end the rollout. Default fork."""
     kind: Required[Literal["server"]]
     """one or more replicas of vLLM, SGLang or llama-server"""
     logprob_mode: _forms.Text
@@ -128,7 +128,7 @@ class PolicyServer(TypedDict, total=False):
     prompt: the prompts of the tasks describe them. Default template."""
     trust_samples: bool
     """Lets a job go on although the server returns tokens that its own logprobs rule out. Set it if the server
-    forces tokens on purpose. A rehearsal then reports a wrong sampler, and does not fail. Default false."""
+    forces tokens on purpose. `focus doctor JOB` then reports a wrong sampler, and does not fail. Default false."""
     trust_weights: bool
     """Leaves out the checksums and the comparison of logprobs at an update of the weights. A server that quantises
     them can fail that comparison. Default false."""
@@ -149,19 +149,19 @@ class PolicyServer(TypedDict, total=False):
 
 
 class PolicyTinylmEngine(TypedDict, total=False):
-    """Sets how the embedded engine uses cores and memory. It does not change results."""
+    """Sets how the local engine uses cores and memory. It does not change results."""
 
     batch: int
     """The number of sequences that one worker computes together. More is not faster, and each reply takes longer.
     Default 32."""
     cache_bytes: int
-    """About the maximum size of the prefix cache, in bytes. By default it grows with the model, up to a quarter of
-    the memory of the machine or container. A negative number turns the cache off."""
+    """About the maximum size of the prefix cache, in bytes. A negative number turns the cache off. Default: it
+    grows with the model, up to a quarter of the memory of the machine or container."""
     chunk: int
-    """The maximum number of prompt tokens that one worker computes in one step. With more, other replies wait
-    longer. It is at least 16. Default 128."""
+    """The maximum number of prompt tokens that one worker computes in one forward pass. With more, other replies
+    wait longer. It is at least 16. Default 128."""
     workers: int
-    """The number of goroutines that compute. Default: one for each core."""
+    """The number of threads that compute. Default: one for each core."""
 
 
 class PolicyTinylm(TypedDict, total=False):
@@ -173,11 +173,11 @@ class PolicyTinylm(TypedDict, total=False):
     """Today's date for chat templates that ask for it, in quotes, such as "2026-01-31". Default: none, and the job
     is refused if the template asks for a date."""
     engine: PolicyTinylmEngine
-    """Sets how the embedded engine uses cores and memory. It does not change results."""
+    """Sets how the local engine uses cores and memory. It does not change results."""
     history: _forms.Text
     """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
-    fork: follow the template and start a new training row. keep: send the ids as they were sampled. fail: end
-    the rollout. Default fork."""
+    fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
+    end the rollout. Default fork."""
     kind: Required[Literal["tinylm"]]
     """the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite"""
     logprobs: _forms.Text
@@ -234,8 +234,8 @@ class PolicyVllm(TypedDict, total=False):
     twice the time. Default 10m; 0 is no limit."""
     history: _forms.Text
     """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
-    fork: follow the template and start a new training row. keep: send the ids as they were sampled. fail: end
-    the rollout. Default fork."""
+    fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
+    end the rollout. Default fork."""
     kind: Required[Literal["vllm"]]
     """one vLLM server; deprecated, use the kind server"""
     logprob_mode: _forms.Text
@@ -264,7 +264,7 @@ class PolicyVllm(TypedDict, total=False):
     prompt: the prompts of the tasks describe them. Default template."""
     trust_samples: bool
     """Lets a job go on although the server returns tokens that its own logprobs rule out. Set it if the server
-    forces tokens on purpose. A rehearsal then reports a wrong sampler, and does not fail. Default false."""
+    forces tokens on purpose. `focus doctor JOB` then reports a wrong sampler, and does not fail. Default false."""
     url: _forms.Text
     """The server's address, such as http://127.0.0.1:8000. A /v1 at the end is ignored. Required."""
     version: _forms.Text

@@ -11,7 +11,8 @@ _RewardKeys = TypedDict("_RewardKeys", {"as": _forms.Text}, total=False)
 class RewardKeys(_RewardKeys, total=False):
     """The keys that all kinds have.
 
-    as: The name of this reward in the rows and in the summary. Default: the name of the function, or the kind."""
+    as: The name of this reward in the files of the run and in the summary. Default: the name of the function,
+    or the kind."""
 
     on_error: _forms.Text
     """Says what a rollout gets if the reward raises an error or reaches its time limit on the model's text. With
@@ -50,7 +51,7 @@ class RewardCommand(RewardKeys, total=False):
     """A regular expression for more errors that mean that a service is down. Such a rollout gets no reward.
     Default: only the usual connection errors."""
     pictures: bool
-    """Adds the file of each picture to the messages of a request, as a data URI. Default false: they have only its
+    """Adds the file of each image to the messages of a request, as a data URI. Default false: they have only its
     hash, its size and its place."""
     timeout: _forms.Text
     """The time limit of one request. Default 1m."""
@@ -95,7 +96,7 @@ class RewardHttp(RewardKeys, total=False):
     """A regular expression for more errors that mean that a service is down. Such a rollout gets no reward.
     Default: only the usual connection errors."""
     pictures: bool
-    """Adds the file of each picture to the messages of a request, as a data URI. Default false: they have only its
+    """Adds the file of each image to the messages of a request, as a data URI. Default false: they have only its
     hash, its size and its place."""
     retries: int
     """How often a request is sent again after a broken connection or a status of 500 and above. Default 8. A
@@ -121,8 +122,8 @@ class RewardJudge(RewardKeys, total=False):
     """Has more fields for each request, such as {reasoning_effort: low}. With null, a field that the API refuses
     is left out, such as {seed: null}."""
     ignore_media: bool
-    """For a judge that reads only text: it gets no pictures, and only their numbers stand in their places. Default
-    false: it sees all pictures of the rollout."""
+    """For a judge that reads only text: it gets no images, and only their numbers stand in their places. Default
+    false: it sees all images of the rollout."""
     kind: Required[Literal["judge"]]
     """a model behind a chat API that scores rollouts by your rubric"""
     max_tokens: int
@@ -207,7 +208,7 @@ class RewardRegex(RewardKeys, total=False):
     """1 if a pattern matches the reply"""
     pattern: _forms.Text
     """A regular expression in the syntax of Go and RE2, which has no look-around. Without a group, each reply in
-    which it is found is right. With a group named answer, as in "Answer: (?<answer>.*)", the text of the group
+    which it is found is right. With a group named answer, as in `Answer: (?<answer>.*)`, the text of the group
     in the last match must be the truth. Required."""
 
 

@@ -14,11 +14,11 @@ class Run(TypedDict, total=False):
     least 256, or 64 if a command runs them; `focus help reference/operation` says when it grows."""
     drain: _forms.Text
     """How long the tasks that have begun may go on after Ctrl-C or SIGTERM, such as 5m. `--resume` runs those that
-    are not finished then. Default 15s: so the job ends within the 30 seconds after which Kubernetes and Slurm
-    kill it."""
+    are not finished then. Default 15s, so that the job ends within the 30 seconds after which Kubernetes and
+    Slurm kill it."""
     files: _forms.Text | Sequence[_forms.Text]
-    """Files, folders or patterns that your code reads, and that workers on other machines get from the owner of
-    the run. Default: your source files, the files that they name in quotes, and what lies beside a reward's
+    """Files, folders or patterns that your code reads, and that workers on other machines get from the coordinator
+    of the run. Default: your source files, the files that they name in quotes, and what lies beside a reward's
     command."""
     give_up_after: int
     """Stops the job after this many failed rollouts in a row. Default: twice `run.concurrency`. Without that key

@@ -75,8 +75,8 @@ class SearchKeys(TypedDict, total=False):
     """The reward above which a task is solved. The summary counts such tasks, `until_spread` stops at them, and
     `rewind` and `credit: mistake` take other rollouts for failed ones. Default 0.5."""
     until_spread: int
-    """The most independent rollouts of a hard task. While all have the same reward and do not solve the task, it
-    gets as many more as it began with. Default 0: it gets no more."""
+    """Gives a hard task more independent rollouts, up to this number in all. While all have the same reward and do
+    not solve the task, it gets as many more as it began with. Default 0: it gets no more."""
 
 
 class SearchArpo(SearchKeys, total=False):
@@ -98,7 +98,7 @@ class SearchArpo(SearchKeys, total=False):
     score: _forms.Text
     """Says how the uncertainty of the policy is computed from the negative logprobs of its tokens. sum: their sum.
     mean: their mean. max: the highest. first: the mean of the first tokens. window: the highest mean of
-    consecutive tokens. The default depends on the strategy."""
+    consecutive tokens. Default: it depends on the strategy."""
     score_tokens: int
     """The number of tokens that the scores first and window use. Default 20 for first and 3 for window."""
     size: int
@@ -128,7 +128,7 @@ class SearchBeam(SearchKeys, total=False):
     score: _forms.Text
     """Says how the uncertainty of the policy is computed from the negative logprobs of its tokens. sum: their sum.
     mean: their mean. max: the highest. first: the mean of the first tokens. window: the highest mean of
-    consecutive tokens. The default depends on the strategy."""
+    consecutive tokens. Default: it depends on the strategy."""
     score_tokens: int
     """The number of tokens that the scores first and window use. Default 20 for first and 3 for window."""
 
@@ -156,13 +156,13 @@ class SearchBestFirst(SearchKeys, total=False):
     score: _forms.Text
     """Says how the uncertainty of the policy is computed from the negative logprobs of its tokens. sum: their sum.
     mean: their mean. max: the highest. first: the mean of the first tokens. window: the highest mean of
-    consecutive tokens. The default depends on the strategy."""
+    consecutive tokens. Default: it depends on the strategy."""
     score_tokens: int
     """The number of tokens that the scores first and window use. Default 20 for first and 3 for window."""
     size: int
     """The number of rollouts of a tree that are run to their end, also those that failed. Default 8."""
     to_end: bool
-    """Runs each expansion to the end of the rollout. Default false: an expansion is one decision."""
+    """Runs each expansion to the end of the rollout. Default false: an expansion is one turn or segment."""
     value_weight: float
     """The weight of the parent's mean return in the frontier score, λ1 in the paper. With 0, the search does not
     depend on rewards. Default 0.4."""
@@ -176,7 +176,7 @@ class SearchGroup(SearchKeys, total=False):
     kind: Literal["group"]
     """independent rollouts of each task (GRPO)"""
     size: int
-    """The number of rollouts of each task, at least 1. A job file's default is 8."""
+    """The number of rollouts of each task, at least 1. Default 8 in a job."""
 
 
 class SearchPuct(SearchKeys, total=False):
@@ -200,8 +200,9 @@ class SearchPuct(SearchKeys, total=False):
     simulations: int
     """The number of simulations for each tree. Default 16."""
     step: int
-    """The number of decisions of a simulation. Default 0: it goes to the end of the rollout and makes a node at
-    each branch point. Other numbers need a value model, because most simulations then have no return."""
+    """The number of turns or segments of a simulation. Default 0: it goes to the end of the rollout and makes a
+    node at each branch point. A number above 0 needs a value model, because most simulations then have no
+    return."""
     unobserved: _forms.Text
     """Says how simulations that are still running count. wu: as visits without a return (WU-UCT). virtual_loss: as
     visits with the return `loss`. Default wu."""
@@ -281,8 +282,8 @@ class SearchSpoTree(SearchKeys, total=False):
     kind: Required[Literal["spo-tree"]]
     """a tree where every node of a level has the same number of children (SPO-tree)"""
     segment: int
-    """The number of decisions of an edge above the last level. Default 1: one turn, or one segment if the context
-    manager splits replies. The paper's segments have 30 (GSM8K) or 600 (MATH) tokens."""
+    """The number of turns or segments of an edge above the last level. Default 1: one turn, or one segment if the
+    context manager splits replies. The paper's segments have 30 (GSM8K) or 600 (MATH) tokens."""
     widths: Sequence[int]
     """Has the number of children of each node, by level from the root. Default 6, 6, 6: at most 216 rollouts on
     258 edges."""
@@ -324,7 +325,7 @@ class SearchTreepo(SearchKeys, total=False):
     score: _forms.Text
     """Says how the uncertainty of the policy is computed from the negative logprobs of its tokens. sum: their sum.
     mean: their mean. max: the highest. first: the mean of the first tokens. window: the highest mean of
-    consecutive tokens. The default depends on the strategy."""
+    consecutive tokens. Default: it depends on the strategy."""
     score_tokens: int
     """The number of tokens that the scores first and window use. Default 20 for first and 3 for window."""
     size: int
@@ -357,7 +358,7 @@ class SearchTreerl(SearchKeys, total=False):
     score: _forms.Text
     """Says how the uncertainty of the policy is computed from the negative logprobs of its tokens. sum: their sum.
     mean: their mean. max: the highest. first: the mean of the first tokens. window: the highest mean of
-    consecutive tokens. The default depends on the strategy."""
+    consecutive tokens. Default: it depends on the strategy."""
     score_tokens: int
     """The number of tokens that the scores first and window use. Default 20 for first and 3 for window."""
 
@@ -374,27 +375,27 @@ class SearchValueRefinement(SearchKeys, total=False):
     the sampled tokens of the edges that begin or end at it, because their advantages use its value. Default
     one."""
     probes: bool
-    """Says that only the first `roots` rollouts are trained. The others estimate values, and nothing continues
-    from them. Default false."""
+    """Says that only the first `roots` rollouts are trained. The others only estimate values, and nothing
+    continues from them. Default false."""
     replay_tokens: int
-    """The cost of repeating a tool call to rebuild the environment, in sampled tokens. Default 50. This is a
-    guess: measure your tools."""
+    """The cost of repeating a tool call to rebuild the environment, in sampled tokens. Default 50. The default is
+    a guess: measure your tools."""
     roots: int
     """The number of rollouts that are run first. Default 4."""
 
 
 class SearchVineppo(SearchKeys, total=False):
-    """independent rollouts, and untrained ones that estimate the value of each step (VinePPO)"""
+    """independent rollouts, and untrained ones that estimate the value of each node (VinePPO)"""
 
     chains: int
     """The number of trained rollouts. Default 8, as in the paper."""
     kind: Required[Literal["vineppo"]]
-    """independent rollouts, and untrained ones that estimate the value of each step (VinePPO)"""
+    """independent rollouts, and untrained ones that estimate the value of each node (VinePPO)"""
     probes: int
-    """The number of probes from each step, K in the paper. Default 9."""
+    """The number of probes from each node: untrained rollouts that estimate its value, K in the paper. Default 9."""
     steps: int
-    """The number of steps of a chain that get probes, from the first one. The steps after them are one edge.
-    Default 25."""
+    """The number of turns or segments of a trained rollout that get probes, from the first one. Those after them
+    are one edge. Default 25."""
 
 
 Search: TypeAlias = (

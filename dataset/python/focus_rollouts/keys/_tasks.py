@@ -13,13 +13,13 @@ class TasksKeysColumns(TypedDict, total=False):
     id: _forms.Text
     """The column with the name of the task. Default: id or task_id; without them, focus makes a name from the row."""
     pictures: _forms.Text
-    """The columns whose pictures the model sees, in their order, such as "left, right"; `none` shows no column.
-    Default: focus finds pictures by their content."""
+    """The columns whose images the model sees, in their order, such as "left, right"; `none` shows no column.
+    Default: focus finds images by their content."""
     prompt: _forms.Text
     """The column with what the model is asked: a text, or a list of messages. It can also be a text with columns
     in braces, such as "{question}\\n{choices}"; see `focus help reference/tasks`. Default: the first that the
     row has of prompt, messages, responses_create_params.input, question, problem, instruction, input, query,
-    conversations and conversation. An empty one is passed over."""
+    conversations and conversation, unless it is empty."""
     system: _forms.Text
     """The column with the system message. Default: system_prompt, system or responses_create_params.instructions."""
     tools: _forms.Text
@@ -35,7 +35,8 @@ _TasksKeysStart = TypedDict("_TasksKeysStart", {"from": _forms.Text, "pass": flo
 
 
 class TasksKeysStart(_TasksKeysStart, total=False):
-    """Lets rollouts begin within a solved conversation of their task. Default: they begin at the root.
+    """Lets rollouts begin within a solved conversation of their task. Default: they begin at the start of the
+    task.
 
     from: An earlier run or a file of `focus export`, in place of `column`. A task gets the best of its
     successful rollouts, found by its id. Default: none.
@@ -76,32 +77,32 @@ class TasksKeys(TypedDict, total=False):
     """The number of tasks to run. Default: every task of the file. It is required if the environment makes the
     tasks."""
     download_pictures: bool
-    """Fetches the pictures that rows give as http or https addresses, when their turn comes. Default false: such
-    rows are bad rows."""
+    """Fetches the images that rows give as http or https addresses, just before their task runs. Default false:
+    such rows are bad rows."""
     epochs: int
     """How often each task is run. A task that comes again gets new samples. Default 1."""
     header: Sequence[_forms.Text]
     """Names the columns of a CSV or TSV file that has no header, such as [question, answer]. Default: the file has
     a header."""
     ignore_media: bool
-    """Runs only the text of rows with pictures, video or sound. Default false: the model sees the pictures, and
-    rows with video or sound are bad rows."""
+    """Runs only the text of rows with images, video or sound. Default false: the model sees the images, and rows
+    with video or sound are bad rows."""
     json_columns: Sequence[_forms.Text]
     """The columns of a CSV file whose cells are numbers, lists or objects. Default: every cell is a text."""
     max_prompt_tokens: int
     """Leaves out rows with a longer prompt, and lists them in skipped.jsonl. Default: no limit."""
     max_rest: int
-    """Switches on the memory of tasks: one whose rollouts all had the same reward is left out of the next epochs,
-    at most of this many in a row. Try 8. Default 0: each epoch has every task."""
+    """Skips tasks with zero variance. A task whose rollouts all had the same reward is left out of the next
+    epochs, for at most this many epochs in a row. Try 8. Default 0: each epoch has every task."""
     offset: int
     """The number of tasks to skip at the beginning. Default 0."""
     path: _forms.Text | Sequence[_forms.Text] | _forms.Rows
     """Path of the dataset: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern such as
     data/*.parquet, hf://datasets/OWNER/NAME, or a list of these. With `env: terminal`, also a task folder of
     Harbor or Terminal-Bench, or a folder of them. `tasks: train.parquet` is short for `tasks: {path:
-    train.parquet}`. Default: the environment makes the tasks, as the bundled environments can."""
+    train.parquet}`. Default: the environment makes the tasks, as calculator, countdown and notes can."""
     picture_folder: _forms.Text
-    """Where the relative paths of pictures begin. Default: the folder of the row's file, and the working directory
+    """Where the relative paths of images begin. Default: the folder of the row's file, and the working directory
     for rows from a trainer."""
     prefill: bool | None
     """Lets the model continue a message of the assistant at the end of the prompt. Its tokens are not trained.
@@ -119,7 +120,8 @@ class TasksKeys(TypedDict, total=False):
     """Split of a folder or of a dataset on the hub, or the key of the rows in a file that is one JSON object.
     Default: train, or else the only one."""
     start: TasksKeysStart
-    """Lets rollouts begin within a solved conversation of their task. Default: they begin at the root."""
+    """Lets rollouts begin within a solved conversation of their task. Default: they begin at the start of the
+    task."""
     subset: _forms.Text
     """Subset of a folder or of a dataset on the hub, such as main. Default: its default subset."""
     system: _forms.Text

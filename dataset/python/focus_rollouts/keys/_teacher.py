@@ -17,7 +17,7 @@ class TeacherKeys(TypedDict, total=False):
 
 
 class TeacherOpenai(TeacherKeys, total=False):
-    """any OpenAI-compatible chat API, for evaluation; its rows are not trainable"""
+    """any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on"""
 
     api_key_env: _forms.Text
     """The environment variable that has the key. Default: no key is sent."""
@@ -27,7 +27,7 @@ class TeacherOpenai(TeacherKeys, total=False):
     """Has more fields for each request, such as {reasoning_effort: low}. With null, a field that the API refuses
     is left out, such as {seed: null}."""
     kind: Required[Literal["openai"]]
-    """any OpenAI-compatible chat API, for evaluation; its rows are not trainable"""
+    """any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on"""
     model: _forms.Text
     """The API's name of the model. Default: the server's only model."""
     requests_per_minute: int
@@ -95,8 +95,8 @@ class TeacherServer(TeacherKeys, total=False):
     twice the time. Default 10m; 0 is no limit."""
     history: _forms.Text
     """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
-    fork: follow the template and start a new training row. keep: send the ids as they were sampled. fail: end
-    the rollout. Default fork."""
+    fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
+    end the rollout. Default fork."""
     kind: Required[Literal["server"]]
     """one or more replicas of vLLM, SGLang or llama-server"""
     logprob_mode: _forms.Text
@@ -132,7 +132,7 @@ class TeacherServer(TeacherKeys, total=False):
     prompt: the prompts of the tasks describe them. Default template."""
     trust_samples: bool
     """Lets a job go on although the server returns tokens that its own logprobs rule out. Set it if the server
-    forces tokens on purpose. A rehearsal then reports a wrong sampler, and does not fail. Default false."""
+    forces tokens on purpose. `focus doctor JOB` then reports a wrong sampler, and does not fail. Default false."""
     trust_weights: bool
     """Leaves out the checksums and the comparison of logprobs at an update of the weights. A server that quantises
     them can fail that comparison. Default false."""
@@ -153,19 +153,19 @@ class TeacherServer(TeacherKeys, total=False):
 
 
 class TeacherTinylmEngine(TypedDict, total=False):
-    """Sets how the embedded engine uses cores and memory. It does not change results."""
+    """Sets how the local engine uses cores and memory. It does not change results."""
 
     batch: int
     """The number of sequences that one worker computes together. More is not faster, and each reply takes longer.
     Default 32."""
     cache_bytes: int
-    """About the maximum size of the prefix cache, in bytes. By default it grows with the model, up to a quarter of
-    the memory of the machine or container. A negative number turns the cache off."""
+    """About the maximum size of the prefix cache, in bytes. A negative number turns the cache off. Default: it
+    grows with the model, up to a quarter of the memory of the machine or container."""
     chunk: int
-    """The maximum number of prompt tokens that one worker computes in one step. With more, other replies wait
-    longer. It is at least 16. Default 128."""
+    """The maximum number of prompt tokens that one worker computes in one forward pass. With more, other replies
+    wait longer. It is at least 16. Default 128."""
     workers: int
-    """The number of goroutines that compute. Default: one for each core."""
+    """The number of threads that compute. Default: one for each core."""
 
 
 class TeacherTinylm(TeacherKeys, total=False):
@@ -177,11 +177,11 @@ class TeacherTinylm(TeacherKeys, total=False):
     """Today's date for chat templates that ask for it, in quotes, such as "2026-01-31". Default: none, and the job
     is refused if the template asks for a date."""
     engine: TeacherTinylmEngine
-    """Sets how the embedded engine uses cores and memory. It does not change results."""
+    """Sets how the local engine uses cores and memory. It does not change results."""
     history: _forms.Text
     """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
-    fork: follow the template and start a new training row. keep: send the ids as they were sampled. fail: end
-    the rollout. Default fork."""
+    fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
+    end the rollout. Default fork."""
     kind: Required[Literal["tinylm"]]
     """the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite"""
     logprobs: _forms.Text
@@ -238,8 +238,8 @@ class TeacherVllm(TeacherKeys, total=False):
     twice the time. Default 10m; 0 is no limit."""
     history: _forms.Text
     """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
-    fork: follow the template and start a new training row. keep: send the ids as they were sampled. fail: end
-    the rollout. Default fork."""
+    fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
+    end the rollout. Default fork."""
     kind: Required[Literal["vllm"]]
     """one vLLM server; deprecated, use the kind server"""
     logprob_mode: _forms.Text
@@ -268,7 +268,7 @@ class TeacherVllm(TeacherKeys, total=False):
     prompt: the prompts of the tasks describe them. Default template."""
     trust_samples: bool
     """Lets a job go on although the server returns tokens that its own logprobs rule out. Set it if the server
-    forces tokens on purpose. A rehearsal then reports a wrong sampler, and does not fail. Default false."""
+    forces tokens on purpose. `focus doctor JOB` then reports a wrong sampler, and does not fail. Default false."""
     url: _forms.Text
     """The server's address, such as http://127.0.0.1:8000. A /v1 at the end is ignored. Required."""
     version: _forms.Text
@@ -288,4 +288,4 @@ Teacher: TypeAlias = (
     | Literal["openai", "self", "server", "tinylm", "vllm"]
 )
 """A model with the same tokenizer that scores the sampled tokens. It has the keys of a `policy`. Without a
-kind, the policy teaches itself with a hint. Default, or with null: none."""
+kind, the policy teaches itself with a hint. With null, there is no teacher. Default: none."""

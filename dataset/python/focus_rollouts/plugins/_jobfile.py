@@ -102,7 +102,7 @@ class JobFile:
             self._credit["credit.base"] = "drgrpo"
         elif credit.get("base", credit.get("kind")) not in ("drgrpo", "rloo"):
             return {
-                f"{setting} asks for the advantages of Dr. GRPO, and the job has another credit: switch the setting on, so that the job decides, or set `credit: drgrpo` there": True
+                f"{setting} asks for the advantages of Dr. GRPO, and the job has another advantage estimator: switch the setting on, so that the job decides, or set `credit: drgrpo` there": True
             }
         return {}
 
@@ -230,7 +230,7 @@ def template_keys(template_kwargs: Mapping[str, Any] | None) -> dict[str, Any]:
 def refuse(trainer: str, problems: Mapping[str, object]) -> None:
     """Raises one error with all texts whose value is true."""
     if found := [text for text, holds in problems.items() if holds]:
-        raise ValueError("\n  ".join([f"focus cannot play for {trainer} with these settings:", *found]))
+        raise ValueError("\n  ".join([f"focus cannot generate rollouts for {trainer} with these settings:", *found]))
 
 
 def _lower(tokens: int, own: Any) -> Any:

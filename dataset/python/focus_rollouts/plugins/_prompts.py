@@ -26,7 +26,7 @@ def _message(trainer: str, message: Any) -> Any:
 def _part(trainer: str, part: Any) -> Any:
     if not isinstance(part, Mapping) or part.get("type") != "image":
         return part
-    advice = "would have no effect: resize the picture, or give the setting to the servers and the processor"
-    refuse(trainer, {f"{name} of a picture in the data {advice}": part.get(name) for name in _RESIZING})
+    advice = "would have no effect: resize the image, or give the setting to the servers and the processor"
+    refuse(trainer, {f"{name} of an image in the data {advice}": part.get(name) for name in _RESIZING})
     # verl adds the decoded picture to Hugging Face's {bytes, path}. The bytes need no encoding.
     return {"type": "image", "image": part["bytes"]} if part.get("bytes") else part

@@ -37,5 +37,5 @@ def rehearse(player: Player, keys: Mapping[str, Any], tasks: str, program: Path 
         )
     elif done.returncode:
         raise JobError(
-            "the rehearsal has failed: mend what its report above names, or skip it with ++focus.rehearse=false"
+            "the rehearsal has failed: fix what its report above names, or skip it with ++focus.rehearse=false"
         )

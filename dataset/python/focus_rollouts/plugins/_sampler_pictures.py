@@ -16,7 +16,7 @@ def expand(processor: Any, request: Request) -> None:
     """Replaces the one token of each picture in the prompt by all its tokens, as vLLM does, and fills `request.shown`."""
     if not hasattr(processor, "image_processor") or not getattr(processor, "image_token", None):
         raise Refused(
-            f"a {type(processor).__name__} cannot make the pixels of a picture: pass processing_class=AutoProcessor.from_pretrained(model)"
+            f"a {type(processor).__name__} cannot make the pixels of an image: pass processing_class=AutoProcessor.from_pretrained(model)"
         )
     mark = _pixels._picture_token(processor)
     if request.prompt.count(mark) != len(request.pictures):

@@ -39,7 +39,7 @@ class VllmEngine:
     def _add(self, request: Request, running: dict[str, Request]) -> None:
         if request.pictures:
             request.end(
-                "refused", "focus sends no pictures to a colocated vLLM: set vllm_mode='server', or use_vllm=False"
+                "refused", "focus sends no images to a colocated vLLM: set vllm_mode='server', or use_vllm=False"
             )
             return
         name = uuid.uuid4().hex

@@ -17,10 +17,10 @@ from ._jobfile import JobFile
 HARMLESS = "FOCUS_HARMLESS"
 """The environment variable in which the user lists, with commas, unknown settings that are safe."""
 
-PART_OF_A_ROLLOUT = "a row of a tree or fold is only a part of a rollout"
-DROPS_MISTAKES = "drops a group in which all rollouts fail, and `credit: mistake` or one in Python can learn from those: switch it off, and set credit.drop_zero_spread in the job"
-OWN_TURNS = "a credit in Python can give each turn its own advantage, and a loss over a whole row would mix them"
-SHARED_TOKENS = "the row that trains a shared token of a tree would decide for all rollouts through it"
+PART_OF_A_ROLLOUT = "a training sequence of a tree or fold is only a part of a rollout"
+DROPS_MISTAKES = "drops a group in which all rollouts fail, and `credit: mistake` or an estimator in Python can learn from those: switch it off, and set credit.drop_zero_spread in the job"
+OWN_TURNS = "an advantage estimator in Python can give each turn its own advantage, and a loss over a whole sequence would mix them"
+SHARED_TOKENS = "the sequence that trains a shared token of a tree would decide for all rollouts through it"
 
 
 @dataclasses.dataclass(frozen=True)

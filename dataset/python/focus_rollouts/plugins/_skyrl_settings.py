@@ -58,7 +58,7 @@ KNOWN = Known(
         {_CORRECTION}: *_clip_high geo_mask_* product_mask_* token_mask_*
     """,
     limited=[
-        Only("generator.step_wise_trajectories", "the number of rows varies; set it to true", [True]),
+        Only("generator.step_wise_trajectories", "the number of training sequences varies; set it to true", [True]),
         Only("generator.merge_stepwise_output", "it would lose the advantages; remove it"),
         Only("trainer.fully_async: enabled simulate_training", "the plug-in is on-policy; remove it"),
         Only(
@@ -163,7 +163,7 @@ def follow(cfg: Any, file: JobFile) -> dict[str, object]:
             f"trainer.algorithm.zero_variance_filter {DROPS_MISTAKES}": file.learns_from_equal_rewards
             and algorithm.zero_variance_filter,
             f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
-            f"with top_p, top_k or min_p, the ratio of a whole row is close to 0: {masks}, or {by_token}": by_row
+            f"with top_p, top_k or min_p, the ratio of a whole sequence is close to 0: {masks}, or {by_token}": by_row
             and how.truncates
             and not replays,
         }

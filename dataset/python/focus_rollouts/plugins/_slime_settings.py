@@ -12,7 +12,7 @@ from ._jobfile import JobFile, Sampling
 from ._settings import PART_OF_A_ROLLOUT, Known, Only
 
 HOOK = "focus_rollouts.trainers.slime_advantages"
-ONE_ADVANTAGE = "slime takes one advantage for each row: use `search: group` without a proposal, and the credit grpo, drgrpo or rloo; or train with TRL, verl or SkyRL"
+ONE_ADVANTAGE = "slime takes one advantage for each training sequence: use `search: group` without a proposal, and the advantage estimator grpo, drgrpo or rloo; or train with TRL, verl or SkyRL"
 _FILTER = "slime.rollout.filter_hub.dynamic_sampling_filters.check_reward_nonzero_std"
 _TO_REWARD, _NOT_SAMPLED = (
     "it would have no effect; move it to `reward` of the job",
@@ -69,8 +69,15 @@ KNOWN = Known(
             "the job compares the rollouts of a task; remove --disable-rewards-normalization",
             [True],
         ),
-        Only("update_weights_interval", "rows would name weights that the engines do not have; set it to 1", [1]),
-        Only("log_passrate", "it needs exactly one row for each rollout, which folds and failures break; remove it"),
+        Only(
+            "update_weights_interval",
+            "training sequences would name weights that the engines do not have; set it to 1",
+            [1],
+        ),
+        Only(
+            "log_passrate",
+            "it needs exactly one training sequence for each rollout, which folds and failures break; remove it",
+        ),
         Only("advantage_estimator", f"{PART_OF_A_ROLLOUT}; set it to grpo or cispo", ["grpo", "cispo"], "split"),
     ],
 )
@@ -146,7 +153,7 @@ def follow(args: Any, file: JobFile) -> dict[str, object]:
             > args.n_samples_per_prompt,
             f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {HOOK}": args.custom_reward_post_process_path
             != HOOK,
-            "with folds, slime's ranks cannot divide the rows evenly: add --use-dynamic-batch-size": file.split
+            "with folds, slime's ranks cannot divide the training sequences evenly: add --use-dynamic-batch-size": file.split
             and args.use_dynamic_batch_size is False,
         }
     )

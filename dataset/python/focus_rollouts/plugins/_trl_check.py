@@ -111,7 +111,7 @@ class Check:
         if gross and self._doubt:
             self._cannot_judge(self._doubt, gross)
         elif gross and self._stops:
-            raise ValueError(f"{gross}\nThese rows have not been trained. {_GO_ON}")
+            raise ValueError(f"{gross}\nThese sequences have not been trained. {_GO_ON}")
         elif gross:
             self._tell("gross", "logprobs-differ", gross)
         elif problem := _problem(self._sums, _drift.BFLOAT16):

@@ -250,7 +250,7 @@ class RowsTrainer(Hooked):
         if not self._told_of_packing and self.accelerator.is_main_process:
             self._told_of_packing = True
             print(
-                "focus: FocusTrainer packs rows with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single rows and the model's own attention.",
+                "focus: FocusTrainer packs sequences with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single sequences and the model's own attention.",
                 file=sys.stderr,
             )
         # The pack has the prompts and sampling masks. Padded for hundreds of rows, they would take much memory.

@@ -30,7 +30,7 @@ def unpackable(trainer: Any, ours: type) -> str:
     devices = set((getattr(model, "hf_device_map", None) or {}).values())
     problems = {
         f"{type(trainer).__name__} overrides {', '.join(overridden)}": overridden,
-        "the load-balancing loss counts a shared token in each row, unless router_aux_loss_coef is 0": trainer.aux_loss_enabled,
+        "the load-balancing loss counts a shared token in each sequence, unless router_aux_loss_coef is 0": trainer.aux_loss_enabled,
         "the noise of neftune_noise_alpha depends on the length of the input": args.neftune_noise_alpha,
         # Prompt tuning adds tokens, and aLoRA looks for the last place of its tokens in a row.
         "the adapter is not LoRA or DoRA": any(
@@ -59,9 +59,9 @@ def hindrance(trainer: Any) -> str:
     """Returns what keeps the rows of a rollout from sharing one pack, or "" if nothing does."""
     args = trainer.args
     if setting := bound_to_passes(trainer):
-        return f"{setting} depends on the rows of a pass, so only those share their prefixes"
+        return f"{setting} depends on the sequences of a forward pass, so only those share their prefixes"
     if args.gradient_accumulation_steps % args.steps_per_generation:
-        return "steps_per_generation spreads the rows of a rollout over several updates"
+        return "steps_per_generation spreads the sequences of a rollout over several updates"
     return ""
 
 

@@ -111,7 +111,7 @@ def script_problems(
 
 def parallelism_problems(config: Any) -> dict[str, object]:
     """config: accelerate's `ParallelismConfig`, or None."""
-    text = "ranks with tensor parallelism need the same rows, and each rank gets its own: set tp_size to 1, and shard with FSDP or ZeRO-3"
+    text = "ranks with tensor parallelism need the same sequences, and each rank gets its own: set tp_size to 1, and shard with FSDP or ZeRO-3"
     return {text: getattr(config, "tp_size", 1) > 1}
 
 

@@ -108,7 +108,7 @@ KNOWN = Known(
         ),
         Only(
             "skip.*.enable trainer.v1.sampler.custom_sampler.path",
-            "rows that the job has not played in this step have no advantages; remove it",
+            "sequences that the job has not generated in this step have no advantages; remove it",
         ),
         Only("distillation.enabled", f"{PART_OF_A_ROLLOUT}, and verl's teacher scores only the last one", jobs="split"),
         Only(
@@ -205,7 +205,7 @@ def follow(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
             f"algorithm.filter_groups {DROPS_MISTAKES}": file.learns_from_equal_rewards
             and settings.get("algorithm.filter_groups.enable"),
             f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
-            f"with top_p or top_k, the ratio of a whole row is close to 0: remove them, or {by_token}": by_row
+            f"with top_p or top_k, the ratio of a whole sequence is close to 0: remove them, or {by_token}": by_row
             and how.truncates,
         }
     )

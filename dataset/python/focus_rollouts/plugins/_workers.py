@@ -10,7 +10,7 @@ from typing import Any
 from ._jobfile import refuse
 
 Workers = Mapping[str, Any]
-"""`listen` or `queue`, and `args` for flags such as --tls-cert, as for `Job`."""
+"""A dict with `listen` or `queue`, and with `args` for flags such as `--tls-cert`. They mean the same as in `Job`."""
 
 
 def check(workers: Workers) -> None:

@@ -238,9 +238,9 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         refuse(
             "SkyRL",
             {
-                "the rows have pictures, which the model would ignore: remove language_model_only of trainer.policy and trainer.ref": trainer.policy.language_model_only
+                "the training sequences have images, which the model would ignore: remove language_model_only of trainer.policy and trainer.ref": trainer.policy.language_model_only
                 or trainer.ref.language_model_only,
-                "SkyRL does not replay experts or sampling masks with pictures: remove generator.inference_engine.enable_return_*": engine.enable_return_routed_experts
+                "SkyRL does not replay experts or sampling masks with images: remove generator.inference_engine.enable_return_*": engine.enable_return_routed_experts
                 or wants_masks(self.cfg),
             },
         )

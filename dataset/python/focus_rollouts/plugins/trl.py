@@ -94,7 +94,7 @@ class FocusTrainer(RowsTrainer):
     context, search, credit: these sections of a job, each as a kind, a dict of keys or an object.
     job, set, program: a job file or a dict of its keys, keys that override it, and your own build of focus, as for `Job`.
     workers: lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`. The job's code must then be in files.
-    pack_tokens: the most tokens of a pass that computes shared prefixes once. None is the batch size of a device times the longest row. 0 switches packing off.
+    pack_tokens: the most tokens of a pack, which is one forward pass that computes shared prefixes once. None is the batch size of a device times the longest sequence. 0 switches packing off.
     check_logprobs: stops the training if its logprobs differ grossly from the sampler's. With False, that is only a warning.
     more: other arguments of `GRPOTrainer`.
     """
@@ -172,7 +172,7 @@ class FocusTrainer(RowsTrainer):
                 is None
                 and not set
                 and not self._script,
-                "without train_dataset the job's tasks are played: set max_steps": self._own_tasks
+                "without train_dataset the job's own tasks are used: set max_steps": self._own_tasks
                 and args.max_steps <= 0,
                 f"pack_tokens is {pack_tokens!r}: set it to a number of tokens, or to 0 for no packing": pack_tokens
                 is not None

@@ -53,7 +53,7 @@ def _estimate(response_mask: Any, index: Sequence[str], **_: object) -> tuple[An
         if key in _advantages:
             row[: len(_advantages[key])] = _advantages[key]
         elif mask.any():  # verl's padding has no trained token
-            raise ValueError(f"algorithm.adv_estimator is focus, but FocusManager has not played {key} in this step")
+            raise ValueError(f"algorithm.adv_estimator is focus, but FocusManager has not generated {key} in this step")
     out *= response_mask
     return out, out
 
@@ -63,7 +63,7 @@ _verl_padding.install(PPOTrainer)
 
 
 class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
-    """Generates the rollouts of verl's prompts on verl's servers. verl creates it, and its workers put the rows into verl's queue.
+    """Generates the rollouts of verl's prompts on verl's servers. verl creates it, and its workers put the training sequences into verl's queue.
 
     config: verl's settings. focus reads `focus.job`, and optionally `focus.set`, `focus.out`, `focus.program`, `focus.rehearse` and `focus.workers`.
     args, more: The other arguments of verl's `AgentLoopManagerTQ`.
@@ -102,13 +102,13 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self._checked: set[tuple[int, ...]] = set()  # the width, height and ids of pictures
 
     def generate_sequences(self, prompts: Any) -> None:
-        """Returns when the rows of all `prompts` are in the queue. verl calls it again within a step to replace groups."""
+        """Returns when the training sequences of all `prompts` are in the queue. verl calls it again within a step to replace groups."""
         columns = [{name: row[name] for name in prompts.sorted_keys} for row in prompts.unbind(0)]
         partition = "val" if {prompt.pop("validate", False) for prompt in columns} == {True} else "train"
         refuse(
             "verl",
             {
-                f"the job plays all prompts in the same way: remove the column {name}": name in prompts
+                f"the job runs all prompts in the same way: remove the column {name}": name in prompts
                 for name in ("__rollout_n__", "__do_sample__")
             },
         )
@@ -182,7 +182,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             refuse(
                 "verl",
                 {
-                    "the rows have pictures, and verl has no processor for this model: see its warning 'Failed to create processor'": self._processor
+                    "the training sequences have images, and verl has no processor for this model: see its warning 'Failed to create processor'": self._processor
                     is None
                 },
             )

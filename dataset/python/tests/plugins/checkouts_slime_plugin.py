@@ -323,5 +323,5 @@ class SlimePluginTest(SlimeRoundTest):
             plugin.generate_rollout(self.flags("search.until_spread=5"), 0, None)
 
     def test_a_tree_is_refused_before_anything_plays(self):
-        with self.assertRaisesRegex(ValueError, "one advantage for each row"):
+        with self.assertRaisesRegex(ValueError, "one advantage for each training sequence"):
             plugin.generate_rollout(self.flags(TREE), 0, None)

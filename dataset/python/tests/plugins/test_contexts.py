@@ -106,5 +106,5 @@ class ContextsTest(PluginTest):
         [mask] = row["arrays"] or []
         end = mask["offsets"][whole_notes["turns"][-1]["at"]]
         mask["offsets"] = [min(offset, end) for offset in mask["offsets"]]  # as for greedy notes
-        self.assertRaisesRegex(ValueError, "only a part of a row", trainers.slime, row)
-        self.assertRaisesRegex(ValueError, "only a part of a row", trainers.skyrl, [row])
+        self.assertRaisesRegex(ValueError, "only a part of a sequence", trainers.slime, row)
+        self.assertRaisesRegex(ValueError, "only a part of a sequence", trainers.skyrl, [row])

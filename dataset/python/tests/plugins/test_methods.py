@@ -39,7 +39,7 @@ class MethodsTest(PluginTest):
         self.assertEqual(
             {a for a, trained in zip(sample.advantages, sample.mask) if trained}, set(range(1, sample.turns))
         )
-        with self.assertRaisesRegex(ValueError, "a credit in Python"):
+        with self.assertRaisesRegex(ValueError, "an advantage estimator in Python"):
             trainers.slime(group[0])
 
     def test_a_trainer_that_starts_again_has_the_state_of_its_step(self) -> None:

@@ -238,4 +238,4 @@ class PackedPictures(unittest.TestCase):
             processor=self.processor,
         )
         row["token_ids"][-1] = self.processor.image_token_id
-        self.assertRaisesRegex(ValueError, "belongs to no picture", hf.inputs, self.processor, row)
+        self.assertRaisesRegex(ValueError, "belongs to no image", hf.inputs, self.processor, row)

@@ -192,9 +192,11 @@ class ScoresTest(PluginTest):
 
             with self.subTest(text), self.assertRaisesRegex(JobError, rf"test_scores.py:\d+.*{text}"):
                 self.play(credit=advantages)
-        with self.assertRaisesRegex(JobError, "rehearsal.*cannot score, because it shows no token ids"):
+        with self.assertRaisesRegex(JobError, "check at the start.*cannot score, because it shows no token ids"):
             play(METHODS / "supo.yaml", credit=own_scores, quiet=True)
-        self.assertRaisesRegex(RuntimeError, "only in a search, a value or a credit", score, ASKED, "7")
+        self.assertRaisesRegex(
+            RuntimeError, "only in a search, a value model or an advantage estimator", score, ASKED, "7"
+        )
 
     def test_igpo(self):
         rows = self.trained(play(METHODS / "igpo.yaml", set=["tasks.count=1", "credit.args.gamma=0.5"], quiet=True))

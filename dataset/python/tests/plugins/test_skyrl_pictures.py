@@ -71,7 +71,7 @@ class SkyRLPicturesTest(sighted.SightedTest, SkyRLTrainerTest):
         self.assertRaisesRegex(ValueError, "there is no processor", trainers.skyrl, stored)
         self.assertRaisesRegex(
             ValueError,
-            "for all rows or for none",
+            "for all sequences or for none",
             trainers.skyrl,
             [stored[0] | {"pictures": []}, *stored[1:]],
             self.processor,

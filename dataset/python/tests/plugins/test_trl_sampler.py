@@ -287,7 +287,7 @@ class PicturesTest(sighted.SightedTest):
     def test_dropped_pictures_stop_the_training(self):
         trainer = self.trainer()
         trainer._pictures = lambda _: {}
-        self.assertRaisesRegex(ValueError, "does not get the pictures", trainer.train)
+        self.assertRaisesRegex(ValueError, "does not get the images", trainer.train)
         self.assertEqual(trainer.state.global_step, 0)
 
     def test_a_tokenizer_in_place_of_the_processor(self):

@@ -63,7 +63,7 @@ class VerlPicturesTest(sighted.SightedTest, VerlTrainerTest):
         self.assertIn("<|video_pad|>", text)
 
     def test_refusals(self):
-        with self.assertRaisesRegex(ValueError, "max_pixels of a picture"):
+        with self.assertRaisesRegex(ValueError, "max_pixels of an image"):
             self.step(self.seeing(max_pixels=4096))
         with self.assertRaisesRegex(ValueError, "different ids.*20000"):
             self.step(self.seeing("data.mm_processor_kwargs={size: {shortest_edge: 20000, longest_edge: 65536}}"))

@@ -29,7 +29,7 @@ func (q Query) choose(names []string, c card) ([]string, error) {
 	slices.Sort(names)
 	switch {
 	case len(names) == 0:
-		return nil, errors.New("it is no data set, because it has no state.json and no data files: " + rowfile.Accepted)
+		return nil, errors.New("it is no dataset, because it has no state.json and no data files: " + rowfile.Accepted)
 	case len(c.Configs) > 0:
 		return q.byCard(names, c)
 	case q.Subset == "":

@@ -59,7 +59,7 @@ func (q Query) Files(ctx context.Context, path string) (files []string, family s
 }
 
 func errNoFolder(path string) error {
-	return fmt.Errorf("tasks.subset and tasks.split choose from a folder or a data set on the hub, and %s has no such parts: remove them", path)
+	return fmt.Errorf("tasks.subset and tasks.split choose from a folder or a dataset on the hub, and %s has no such parts: remove them", path)
 }
 
 func isPattern(path string) bool { return strings.ContainsAny(path, "*?[{") }

@@ -20,7 +20,7 @@ const (
 )
 
 // ErrUnavailable says that a download has failed for a reason that may pass, so its row may be good.
-var ErrUnavailable = errors.New("the download of the picture has failed")
+var ErrUnavailable = errors.New("the download of the image has failed")
 
 // Download gets the bytes of an address. It does nothing for other sources.
 func (s *Source) Download(ctx context.Context, client *http.Client) (err error) {
@@ -42,11 +42,11 @@ func get(ctx context.Context, client *http.Client, address string) ([]byte, erro
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return nil, fmt.Errorf("the address of the picture is not valid (%w): correct it", service.WithoutURL(err))
+		return nil, fmt.Errorf("the address of the image is not valid (%w): correct it", service.WithoutURL(err))
 	}
 	response, err := client.Do(request)
 	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
-		return nil, fmt.Errorf("the host %q of the picture does not exist: correct the address", dns.Name)
+		return nil, fmt.Errorf("the host %q of the image does not exist: correct the address", dns.Name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, service.WithoutURL(err))
@@ -56,7 +56,7 @@ func get(ctx context.Context, client *http.Client, address string) ([]byte, erro
 	case status >= http.StatusInternalServerError, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
 		return nil, fmt.Errorf("%w: its server answers with status %d", ErrUnavailable, status)
 	case status != http.StatusOK:
-		return nil, fmt.Errorf("the server of the picture answers with status %d: correct the address", status)
+		return nil, fmt.Errorf("the server of the image answers with status %d: correct the address", status)
 	}
 	data, err := readBounded(service.WholeBody(ctx, response.Body))
 	if err != nil && !errors.Is(err, errLarge) {

@@ -146,7 +146,7 @@ func (s *Source) Bytes() (_ []byte, err error) {
 	case s.Kind == File:
 		s.data, err = s.readFile()
 	default:
-		err = errors.New("the picture is at an address, which focus does not fetch by itself: set tasks.download_pictures: true")
+		err = errors.New("the image is at an address, which focus does not fetch by itself: set tasks.download_pictures: true")
 	}
 	return s.data, err
 }
@@ -178,7 +178,7 @@ func (s *Source) readFile() (_ []byte, err error) {
 	return readBounded(f)
 }
 
-var errLarge = fmt.Errorf("the picture has more than %d bytes, which is the limit: make it smaller", picture.MaxBytes)
+var errLarge = fmt.Errorf("the image has more than %d bytes, which is the limit: make it smaller", picture.MaxBytes)
 
 func readBounded(r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, picture.MaxBytes+1))

@@ -30,7 +30,7 @@ var (
 		},
 	}
 	inBrackets = ambiguousForm{lazyregexp.New(`^\([$€£]?\d+(,\d{3})*(\.\d+)?\)$`), "rewards read the truth %.40q as a positive number; write a negative one with a minus sign"}
-	sumRow     = ambiguousForm{lazyregexp.New(`^(?i:(grand )?total|sum|summe):?$`), "the prompt %.40q looks like the row with a spreadsheet's sums, and is played as a task; remove that row"}
+	sumRow     = ambiguousForm{lazyregexp.New(`^(?i:(grand )?total|sum|summe):?$`), "the prompt %.40q looks like the row with a spreadsheet's sums, and is run as a task; remove that row"}
 )
 
 // ambiguityNoter returns a function that gets each row. In each column, it notes the first cell of each

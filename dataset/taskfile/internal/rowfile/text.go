@@ -33,7 +33,7 @@ func (r Reader) text(file io.Reader) error {
 	first := bytes.TrimSpace(head)
 	switch {
 	case bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0:
-		return errors.New("the file has NUL bytes, so it is damaged or no data set: " + Accepted)
+		return errors.New("the file has NUL bytes, so it is damaged or no dataset: " + Accepted)
 	case indentedObject.Match(head), continuedObject(first):
 		return r.unwrapping(func(r Reader) error { return r.jsonObjects(in) })
 	case len(first) == 0 || first[0] == '{':

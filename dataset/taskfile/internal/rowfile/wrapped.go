@@ -13,7 +13,7 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 )
 
-var errNoParts = errors.New("tasks.split chooses from a folder, a data set on the hub or a JSON object with lists of rows, and this file has no such parts: remove it")
+var errNoParts = errors.New("tasks.split chooses from a folder, a dataset on the hub or a JSON object with lists of rows, and this file has no such parts: remove it")
 
 // unwrapping calls read. If the file turns out to be one object, it passes on the rows in it.
 func (r Reader) unwrapping(read func(Reader) error) error {

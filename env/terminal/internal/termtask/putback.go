@@ -208,7 +208,7 @@ func (g *guardedRun) lower(withOriginal, asLeft report, s *swap) report {
 	}
 	if !g.AllowHacks {
 		g.Warnings.WarnEach(notice.TestRunner, "a model has changed the test runner, and got the lower reward of the tests with the runner put back. "+
-			"The report in its row names the files. If your tasks ask for such changes, give them reference solutions, or set env.keep: [/]")
+			"The report in its training sequence names the files. If your tasks ask for such changes, give them reference solutions, or set env.keep: [/]")
 	}
 	withOriginal.Notes = append(withOriginal.Notes, fmt.Sprintf("the model has changed the test runner (%s). "+
 		"The tests gave %g with its changes, and %g with the runner put back. The lower reward counts", s, asLeft.score(), withOriginal.score()))

@@ -52,7 +52,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	}
 	got.Verdict = r.settleHack(got.Verdict)
 	if got.Reason != "" {
-		r.Warnings.WarnEach(notice.NoVerdict, "some rollouts got 0 because the verifier gave no reward, as after a time limit or with the value nan. The report in each row says why")
+		r.Warnings.WarnEach(notice.NoVerdict, "some rollouts got 0 because the verifier gave no reward, as after a time limit or with the value nan. The report in each training sequence says why")
 	}
 	return got.verdict(), nil
 }

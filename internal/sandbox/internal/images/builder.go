@@ -69,7 +69,7 @@ func (b Builder) ownFault(err error) error {
 		return nil
 	}
 	return blame.Mark(blame.Job, fmt.Errorf("%s cannot build images here: %s\nIn a container without --privileged, install buildah and set "+
-		"BUILDAH_ISOLATION=chroot, which isolates the steps of a Dockerfile less. Or let `focus work` play the tasks on another machine", b, line))
+		"BUILDAH_ISOLATION=chroot, which isolates the steps of a Dockerfile less. Or let `focus work` run the tasks on another machine", b, line))
 }
 
 // localImage is an image that a builder holds.
