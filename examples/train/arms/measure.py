@@ -34,6 +34,10 @@ class Point:
     """The tokens of the trainer's forward passes. A prefix that the rows of a pack share counts once."""
     trainer_cpu_s: float
     focus_cpu_s: float
+    shares: dict[str, float] = dataclasses.field(default_factory=dict)
+    """Further figures from 0 to 1, by their names. The tables show them, so all points of a plan need the same names."""
+    examples: list[str] = dataclasses.field(default_factory=list)
+    """Texts for the reader of the results, such as notes of the model."""
 
 
 class Clock:

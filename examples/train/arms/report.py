@@ -1,5 +1,6 @@
 """The tables and the chart of a comparison."""
 
+import functools
 import math
 import pathlib
 import statistics
@@ -14,9 +15,8 @@ from plan import PlanError
 Curves = dict[str, list[list[Point]]]
 """By arm: the points of each seed. All arms have the same seeds, in the same order."""
 
-# What a table shows of a point, and with how many decimals.
-FIGURES: dict[str, tuple[Callable[[Point], float], int]] = {
-    "solved, %": (lambda point: 100 * point.solved, 1),
+# The costs of a point, and with how many decimals a table shows them.
+COSTS: dict[str, tuple[Callable[[Point], float], int]] = {
     "generated tokens": (lambda point: point.generated_tokens, 0),
     "trainer's tokens": (lambda point: point.trainer_tokens, 0),
     "CPU s": (lambda point: point.trainer_cpu_s + point.focus_cpu_s, 1),
@@ -42,16 +42,31 @@ def measurements(seeds: list[list[Point]]) -> list[Sequence[Point]]:
     return list(zip(*seeds, strict=True))
 
 
+def percentages(curves: Curves) -> dict[str, Callable[[Point], float]]:
+    """Returns the heading and the value of the success, and of each further share that the trials report."""
+
+    def percent(name: str, point: Point) -> float:
+        return 100 * point.shares[name]
+
+    first = next(iter(curves.values()))[0][0]
+    further = {f"{name}, %": functools.partial(percent, name) for name in first.shares}
+    return {"solved, %": lambda point: 100 * point.solved, **further}
+
+
+def with_margin(values: Sequence[float]) -> str:
+    return f"{statistics.mean(values):.1f} ± {margin(values):.1f}"
+
+
 def arms_table(curves: Curves) -> str:
-    rows = [["arm", "round", "solved, %", "generated tokens", "trainer's tokens", "CPU s, trainer", "CPU s, focus"]]
+    shares = percentages(curves)
+    rows = [["arm", "round", *shares, "generated tokens", "trainer's tokens", "CPU s, trainer", "CPU s, focus"]]
     for arm, seeds in curves.items():
         for points in measurements(seeds):
-            solved = [100 * point.solved for point in points]
             rows.append(
                 [
                     arm,
                     str(points[0].round),
-                    f"{statistics.mean(solved):.1f} ± {margin(solved):.1f}",
+                    *(with_margin([share(point) for point in points]) for share in shares.values()),
                     f"{statistics.mean(point.generated_tokens for point in points):,.0f}",
                     f"{statistics.mean(point.trainer_tokens for point in points):,.0f}",
                     f"{statistics.mean(point.trainer_cpu_s for point in points):.1f}",
@@ -63,11 +78,12 @@ def arms_table(curves: Curves) -> str:
 
 def differences_table(curves: Curves, differences: dict[str, list[str]]) -> str:
     """Subtracts the second side of each difference from the first, seed by seed."""
-    rows = [["difference", *FIGURES]]
+    figures = {name: (share, 1) for name, share in percentages(curves).items()} | COSTS
+    rows = [["difference", *figures]]
     for name, (first, second) in differences.items():
         pairs = list(zip(side(curves, first), side(curves, second), strict=True))
         row = [name]
-        for figure, decimals in FIGURES.values():
+        for figure, decimals in figures.values():
             gaps = [figure(one) - figure(other) for one, other in pairs]
             row.append(f"{statistics.mean(gaps):+,.{decimals}f} ± {margin(gaps):,.{decimals}f}")
         rows.append(row)
@@ -96,7 +112,7 @@ def draw(curves: Curves, path: pathlib.Path) -> None:
     figure = Figure(figsize=(8, 3), layout="constrained")
     by_tokens, by_time = figure.subplots(1, 2, sharey=True)
     for axes, name in ((by_tokens, "generated tokens"), (by_time, "CPU s")):
-        cost, _ = FIGURES[name]
+        cost, _ = COSTS[name]
         for arm, seeds in curves.items():
             costs = [statistics.mean(map(cost, points)) for points in measurements(seeds)]
             solved = [[100 * point.solved for point in points] for points in measurements(seeds)]
