@@ -13,6 +13,7 @@ from ._samples import Sample
 
 # Estimates, in the work of one token outside attention. They favour single rows, which are the trainer's usual way.
 _OF_A_PACK = 512
+_TINY_HIDDEN_SIZE = 128
 _OF_A_PACKED_TOKEN = 1.1
 _PACKED_ATTENTION = 2  # it needs a mask, and is computed again in the backward pass
 _GAIN_ON_AN_ACCELERATOR = 2  # no GPU has checked these estimates, and a pack gives up flash attention
@@ -67,10 +68,14 @@ class Sorted:
         # In a layer of size d, a token takes about 24 d² operations, and the attention of n tokens takes 2 d n².
         attention = 1 / (12 * hidden_size)
         single = self._lengths.sum() + attention * (self._lengths**2).sum()
+        of_a_pack: float = _OF_A_PACK
+        if device == "cpu":
+            # A pack costs a fixed time, which is worth hundreds of tokens only for a tiny model or on an accelerator.
+            of_a_pack *= min(1, (_TINY_HIDDEN_SIZE / hidden_size) ** 2)
         packed = []
         for part in parts:
             squares = (self._lengths[part] ** 2).sum() - (self._shared[part][1:] ** 2).sum()
-            packed.append(_OF_A_PACK + _OF_A_PACKED_TOKEN * self.tokens(part) + _PACKED_ATTENTION * attention * squares)
+            packed.append(of_a_pack + _OF_A_PACKED_TOKEN * self.tokens(part) + _PACKED_ATTENTION * attention * squares)
         gain = 1 if device == "cpu" else _GAIN_ON_AN_ACCELERATOR
         return bool(gain * sum(max(packed[at : at + ranks]) for at in range(0, len(packed), ranks)) < single / ranks)
 

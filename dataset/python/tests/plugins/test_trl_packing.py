@@ -312,6 +312,14 @@ class Passes(unittest.TestCase):
                 self.assertLess(found.tokens(parts[0]), 1.2 * found.tokens(parts[-1]))
                 self.assertTrue(found.cheaper(parts, ranks, 1024, "cuda"))
 
+    def test_on_a_cpu_short_rows_are_packed_unless_the_model_is_tiny(self):
+        found = _passes.Sorted(rewritten(rollouts=2, turns=3, reply=10, result=10))
+        parts = found.passes(4096, 1, 1)
+        self.assertLess(found.computed([]), 512)
+        self.assertTrue(found.cheaper(parts, 1, 576, "cpu"))
+        self.assertFalse(found.cheaper(parts, 1, 128, "cpu"))
+        self.assertFalse(found.cheaper(parts, 1, 576, "cuda"))
+
     def test_each_row_is_in_one_pass_and_each_rank_has_equally_many(self):
         for seed in range(100):
             rng = random.Random(seed)
