@@ -29,3 +29,22 @@ func TestAFinalTurnNeedsAReader(t *testing.T) {
 		}
 	}
 }
+
+// Each job makes the right call in its second reply. A turn in which that call cannot run must not be sampled.
+func TestAFoldOrASearchIsNoReaderOfAFinalTurn(t *testing.T) {
+	t.Parallel()
+	file := toolJob(t, postOffice, `{"name": "wrap", "arguments": {"wrapping": "paper"}}`, wrapInBox)
+	search := "search=" + textFile(t, "one.py", "async def search(t): await t.expand([t.root])")
+	fold := "context=" + textFile(t, "same.py", "def compact(c): return None")
+	for _, set := range []string{search, fold} {
+		sum := ran(t, file, "--set=agent.max_steps=1", "--set", set, "--out", newDir(t))
+		assert.Equal(t, 1, sum.TaskTurns, set)
+		assert.Equal(t, 0.0, sum.Reward, set)
+	}
+
+	// The second turn is due for a fold, after which only a final turn could follow.
+	summary := "context={kind: summarize, trigger: {kind: turns, every: 1}}"
+	sum := ran(t, file, "--set=agent.max_steps=2", "--set", summary, "--out", newDir(t))
+	assert.Equal(t, 2, sum.TaskTurns)
+	assert.Equal(t, 1.0, sum.Reward)
+}

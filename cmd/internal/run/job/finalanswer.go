@@ -3,26 +3,23 @@ package job
 import (
 	"slices"
 
-	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rundir"
-	contexts "focus/context"
 	"focus/internal/config"
 )
 
 // dropUnreadFinalTurn asks for no final answer if nothing can read it. A right answer there would earn nothing, and
 // be trained with the advantage of a failure.
-func (l *Live) dropUnreadFinalTurn(s *Source) {
-	if l.playsWithoutFinalTurn(s) && !s.Plan.wantsFinalTurn() {
+func (s *Source) dropUnreadFinalTurn() {
+	if s.ignoresFinalTurn() && !s.Plan.wantsFinalTurn() {
 		s.agent.FinalAnswer = new(false)
 	}
 }
 
-// playsWithoutFinalTurn reports whether the environment, the search and the manager have no use for a final turn.
-func (l *Live) playsWithoutFinalTurn(s *Source) bool {
-	// No tool of a Python class runs in that turn, and get_reward gets no text. Other environments may read it.
-	ignoresText := s.inPython() && !s.Env.Abilities().Moves
-	// Without a final turn, the last step is a reply where it was a fold. Its calls could change the reward.
-	return ignoresText && method.SearchOf(l.Strategy) == nil && !contexts.Compacts(s.agent.Context)
+// ignoresFinalTurn reports whether the environment has no use for a final turn. No tool of a Python class runs in
+// that turn, and get_reward gets no text. Other environments may read it. A manager or a search gives no reward, so
+// neither is a reason for the turn.
+func (s *Source) ignoresFinalTurn() bool {
+	return s.inPython() && !s.Env.Abilities().Moves
 }
 
 // wantsFinalTurn reports whether the keys of a source decide on the final turn, or name a part that may read it.
@@ -48,6 +45,6 @@ func (l *Live) addsFinalTurns(run rundir.File) bool {
 	old.Rules = run.Rules
 	return slices.ContainsFunc(l.Sources, func(s *Source) bool {
 		dropped := func(p *Plan) bool { return p.Source == s.Plan.Source && !p.wantsFinalTurn() }
-		return l.playsWithoutFinalTurn(s) && s.Plan.wantsFinalTurn() && slices.ContainsFunc(old.Sources(), dropped)
+		return s.ignoresFinalTurn() && s.Plan.wantsFinalTurn() && slices.ContainsFunc(old.Sources(), dropped)
 	})
 }

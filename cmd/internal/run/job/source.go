@@ -132,7 +132,7 @@ func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
 	if err := l.openParts(ctx, s, d); err != nil {
 		return err
 	}
-	l.dropUnreadFinalTurn(s)
+	s.dropUnreadFinalTurn()
 	if err := l.openStarts(ctx, s); err != nil || s.Tasks.Len() == 0 {
 		return err
 	}
