@@ -64,7 +64,7 @@ var (
 		"To train, use `policy: {kind: server}`.")
 	MistakeUnknown = define("mistake-unknown",
 		"Nobody has named the turn of the mistake in a failed rollout.",
-		"Let the environment or the reward name the turn, or give the job a judge; see `focus help search`.")
+		"Let the environment or the reward name the turn, or give the job a judge; see `focus help reference/search`.")
 	TreeUnbranched = define("tree-unbranched",
 		"No rollout of a tree search had a place to branch, so the search has generated only independent rollouts.",
 		"Add `segments` to `context`, so that a tree can branch inside a reply.")

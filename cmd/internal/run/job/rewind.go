@@ -36,7 +36,7 @@ func (d Deps) useJudge(key string, c rewind.JudgeConfig) (err error) {
 
 // nameTheTurn is the advice for a job whose section, search or credit, gets no turns.
 func nameTheTurn(section string) string {
-	return `Let a reward return {"score": 0, "mistake_turn": 7}, or add ` + section + ".judge: {url: …}; see `focus help search`"
+	return `Let a reward return {"score": 0, "mistake_turn": 7}, or add ` + section + ".judge: {url: …}; see `focus help reference/search`"
 }
 
 // readsMistakes reports whether the estimator is the credit mistake, or has it as a term.

@@ -43,7 +43,7 @@ func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *S
 	if budget == (search.Cost{ToolCalls: budget.ToolCalls}) {
 		s.budget.Leaves = defaultLeaves
 		s.hasDefaultBudget = true
-		s.say(fmt.Sprintf("a tree ends at %d leaves; search.budget changes that", defaultLeaves))
+		s.say(fmt.Sprintf("each tree may have up to %d rollouts; search.budget changes that limit", defaultLeaves))
 	}
 	return s, nil
 }

@@ -77,7 +77,7 @@ func countedUntilFull(names string) rule {
 }
 
 func media(names string) rule {
-	return rule{names: names, effect: isMedia, reason: "the model is shown only text and pictures"}
+	return rule{names: names, effect: isMedia, reason: "the model is shown only text and images"}
 }
 
 func pictureBlock(names string, inner ...rule) rule {

@@ -35,7 +35,7 @@ const (
 	changesLaw  = "the rows must have the model's own probabilities, so ask for it in the prompt"
 	noStore     = "focus keeps nothing for a program, so send the whole history"
 	noHosted    = "focus runs and defines no tools, so offer a function with its schema"
-	onlyText    = "the model writes only text, and reads only text and pictures"
+	onlyText    = "the model writes only text, and reads only text and images"
 	ownPrompt   = "the job's tokenizer and chat template make the prompt"
 	notInReply  = "a reply does not have it"
 	notProvided = "focus has no such service"
