@@ -26,7 +26,7 @@ const (
 	notInPrompt   = "chat templates have no place for it"
 	unconstrained = "the sampling is not constrained, so a reply that does not fit is the model's mistake"
 	fromBytes     = "the bytes of a picture say what format it has"
-	serverScales  = "the server scales each picture as the model's processor says"
+	serverScales  = "the server scales each image as the model's processor says"
 	codexOffers   = "Codex offers it by default; the model is not shown this tool"
 )
 
