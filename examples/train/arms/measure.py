@@ -35,7 +35,7 @@ class Point:
     trainer_cpu_s: float
     focus_cpu_s: float
     shares: dict[str, float] = dataclasses.field(default_factory=dict)
-    """Further figures from 0 to 1, by their names. The tables show them, so all points of a plan need the same names."""
+    """Further shares by their names. The tables show them in percent, so all points of a plan need the same names."""
     examples: list[str] = dataclasses.field(default_factory=list)
     """Texts for the reader of the results, such as notes of the model."""
 

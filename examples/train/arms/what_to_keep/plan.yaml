@@ -8,7 +8,7 @@ common:
   model: HuggingFaceTB/SmolLM2-135M-Instruct
   device: cpu
   people: 1
-  held_out: 48
+  held_out: 64
   lr: 3.0e-5
   steps: 16
   groups: 4

@@ -85,7 +85,8 @@ def tasks(seed: int, count: int, asked: str, people: int, *, held_out: bool) -> 
             {"role": "user", "content": KINDS[asked].question.format(names[0])},
         ]
         facts = {kind: values[kind][0] for kind in KINDS}
-        made.append({"prompt": prompt, "facts": facts, "asked": asked, "begin": f"{names[0]} {KINDS[asked].verb}"})
+        begin = f"{names[0]} {KINDS[asked].verb}"
+        made.append({"prompt": prompt, "names": names, "facts": facts, "asked": asked, "begin": begin})
     return made
 
 
@@ -104,4 +105,7 @@ def score(episode: Episode) -> float:
 def kept(episode: Episode) -> set[str]:
     """Returns the kinds whose right value is in the notes. This is only reported, and is no part of the reward."""
     [notes] = episode.notes
+    name, *others = episode.row["names"]
+    if others:  # a value then helps only beside the name of its person
+        notes = " ".join(sentence for sentence in re.split(r"[.\n]", notes) if name in sentence)
     return {kind for kind, value in episode.row["facts"].items() if value in named(notes, kind)}

@@ -2,6 +2,7 @@
 
 import pathlib
 import statistics
+import sys
 from collections.abc import Mapping
 from typing import Any
 
@@ -85,6 +86,8 @@ def train(
     trainer.train()
     seconds = clock.read()
     generated = sum(line.get("focus/generated_tokens", 0) for line in trainer.state.log_history)
+    rewards = [round(line["reward"], 2) for line in trainer.state.log_history if "reward" in line]
+    print(f"seed {trial.seed} asks for the {asked}; reward by step: {rewards}", file=sys.stderr)
     trainer.evaluate()
     trainer.close()
     before, after = sorted(trial.out.glob("focus/eval-*"))
@@ -109,12 +112,10 @@ def judged(evaluation: pathlib.Path, count: int) -> dict[str, Any]:
         raise RuntimeError(f"only {len(rewards)} of {count} held-out rollouts have a reward, so the arms differ")
     asked = episodes[0].row["asked"]
     kept = [records.kept(episode) for episode in episodes]
-    others = len(records.KINDS) - 1
+    needed = statistics.mean(asked in kinds for kinds in kept)
+    other = statistics.mean(len(kinds - {asked}) for kinds in kept) / (len(records.KINDS) - 1)
     return {
         "solved": statistics.mean(rewards),
-        "shares": {
-            "needed fact in the notes": statistics.mean(asked in kinds for kinds in kept),
-            "each other fact": statistics.mean(len(kinds - {asked}) / others for kinds in kept),
-        },
-        "examples": [f"{asked}: {one.prompt[1]['content']} → {one.notes[0]}" for one in episodes[:3]],
+        "shares": {"needed fact kept": needed, "other fact kept": other, "needed − other": needed - other},
+        "examples": [f"{one.row['facts'][asked]} | {one.notes[0]} | {one.answer}" for one in episodes],
     }

@@ -1,0 +1,88 @@
+"""The tasks of arms/what_to_keep hide the question from the notes, and its arms differ only in the notes' loss."""
+
+import contextlib
+import importlib
+import pathlib
+import sys
+import tempfile
+import unittest
+
+from flags import EMBEDDED
+from focus_rollouts import Episode, Run, trainable
+from test_arms import ARMS, FOCUS, measure, plan, report
+from transformers import AutoTokenizer
+
+FOLDER = ARMS / "what_to_keep"
+sys.path.append(str(FOLDER))
+records = importlib.import_module("records")
+
+
+class Records(unittest.TestCase):
+    def test_an_answer_needs_the_right_value_and_no_other(self):
+        row = {"asked": "pet", "names": ["Ann"], "facts": {"pet": "cat", "city": "Oslo"}}
+        for answer, reward in {"a Cat.": 1, "cat in Oslo": 1, "a dog": 0, "cat, dog": 0, "a cattle": 0, "": 0}.items():
+            self.assertEqual(records.score(Episode(answer=answer, row=row, notes=["cat"])), reward, answer)
+        self.assertEqual(records.kept(Episode(row=row, notes=["She has a dog in Oslo"])), {"city"})
+        among_others = row | {"names": ["Ann", "Ben"]}
+        self.assertEqual(records.kept(Episode(row=among_others, notes=["Ann has a cat. Ben is in Oslo"])), {"pet"})
+
+    def test_the_text_has_the_answer_and_does_not_depend_on_the_question(self):
+        for people in 1, 12:
+            texts = set()
+            for asked in records.KINDS:
+                [task] = records.tasks(1, 1, asked, people, held_out=False)
+                text = task["prompt"][1]["content"]
+                self.assertIn(f"{task['begin']} {task['facts'][asked]}.", text)
+                self.assertEqual(text.count(task["begin"]), 1)
+                texts.add(text)
+            self.assertEqual(len(texts), 1)
+
+    def test_held_out_tasks_share_no_name_or_value_with_the_others(self):
+        def words(held_out):
+            tasks = records.tasks(1, 300, "city", 1, held_out=held_out)
+            return {word for task in tasks for word in (task["begin"].split()[0], *task["facts"].values())}
+
+        self.assertEqual(len(words(True)), 20 + 6 * 12)
+        self.assertEqual(words(True) & words(False), set())
+
+
+class Training(unittest.TestCase):
+    def train(self, file, arm):
+        out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        function, keys = plan.read_plan(FOLDER / file).trial(arm)
+        small = {
+            "model": str(EMBEDDED),
+            "device": "cpu",
+            "people": 1,
+            "held_out": 2,
+            "steps": 1,
+            "groups": 1,
+            "size": 2,
+        }
+        with contextlib.chdir(FOLDER):
+            points = function(measure.Trial(1, 0, out, FOCUS), **keys | small)
+        return points, list(Run(out / "focus/train-1").rows())
+
+    def test_only_one_arm_trains_the_notes_and_no_request_has_the_question(self):
+        decode = AutoTokenizer.from_pretrained(EMBEDDED).decode
+        for file, arm, trained in ("plan.yaml", "notes trained", True), ("gpu.yaml", "notes left out", False):
+            with self.subTest(file):
+                (before, after), rows = self.train(file, arm)
+                folds = [row for row in rows if row["kind"] == "fold"]
+                self.assertEqual([trainable(row) for row in folds], [trained] * 2)
+                for row in rows:
+                    self.assertEqual("Where does" in decode(row["token_ids"]), row["kind"] == "task")
+                    self.assertEqual("Repeat the most" in decode(row["token_ids"]), row["kind"] == "fold")
+                self.assertEqual(after.generated_tokens, sum(sum(row["sampled_mask"]) for row in rows))
+                self.assertEqual((before.round, after.round), (0, 1))
+
+
+class Report(unittest.TestCase):
+    def test_the_tables_show_further_shares(self):
+        def seeds(*shares):
+            return [[measure.Point(1, 0, 0, 0, 0, 0, {"kept": share})] for share in shares]
+
+        curves = {"a": seeds(0.5, 0.75), "b": seeds(0.25, 0.5)}
+        self.assertIn("| solved, % | kept, % |", report.arms_table(curves))
+        self.assertIn("| a | 1 | 0.0 ± 0.0 | 62.5 ± 158.8 |", report.arms_table(curves))
+        self.assertIn("| +0.0 ± 0.0 | +25.0 ± 0.0 |", report.differences_table(curves, {"gap": ["a", "b"]}))
