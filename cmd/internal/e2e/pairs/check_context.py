@@ -54,8 +54,7 @@ def may_ask_for_answer(job: Job, rollout: Rollout) -> bool:
         return rollout.env == "single"
     f = job.features
     has_reader = "reward" in job.sources["a"] or f["teacher"] != "no" or "value" in job.keys
-    compacts = f["context"] not in ("append_only", "context_tools")
-    return has_reader or "python" in (f["search"], f["credit"]) or f["start"] != "no" or compacts
+    return has_reader or f["credit"] == "python" or f["start"] != "no"
 
 
 def check_steps(found: Findings, job: Job, rollout: Rollout, paid: int) -> None:

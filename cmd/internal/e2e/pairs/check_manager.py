@@ -200,7 +200,7 @@ class Branch:
 
     def costs_step(self) -> bool:
         """Questions are free if no reply could follow otherwise."""
-        final_answer = self.rollout.env in ("tools", "single") and not self.open
+        final_answer = check_context.may_ask_for_answer(self.job, self.rollout) and not self.open
         left: int = self.rollout.limits["max_steps"] - self.replies - self.paid_steps
         return not self.keys["no_step"] and left + final_answer > 1
 
