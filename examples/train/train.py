@@ -95,7 +95,7 @@ def evaluate(args: argparse.Namespace, version: str = "saved") -> float:
         job.update_weights(args.out / "model", version)
         result = job.evaluate(tasks, count=args.held_out)
     for text in (str(warning.message) for warning in caught if version == "round-0"):  # later rounds would repeat them
-        if not (own_job and "the job's own data set" in text):  # nothing trains on the job of --test
+        if not (own_job and "the job's own dataset" in text):  # nothing trains on the job of --test
             print("warning:", text)
     (args.out / "held-out.json").write_text(json.dumps(result))
     return float(result["success"]["value"])
