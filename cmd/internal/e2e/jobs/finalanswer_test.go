@@ -31,12 +31,13 @@ func TestAFinalTurnNeedsAReader(t *testing.T) {
 }
 
 // Each job makes the right call in its second reply. A turn in which that call cannot run must not be sampled.
-func TestAFoldOrASearchIsNoReaderOfAFinalTurn(t *testing.T) {
+func TestAMethodIsNoReaderOfAFinalTurn(t *testing.T) {
 	t.Parallel()
 	file := toolJob(t, postOffice, `{"name": "wrap", "arguments": {"wrapping": "paper"}}`, wrapInBox)
 	search := "search=" + textFile(t, "one.py", "async def search(t): await t.expand([t.root])")
 	fold := "context=" + textFile(t, "same.py", "def compact(c): return None")
-	for _, set := range []string{search, fold} {
+	credit := "credit=" + textFile(t, "own.py", "def advantages(rollouts): return [r.reward for r in rollouts]")
+	for _, set := range []string{search, fold, credit} {
 		sum := ran(t, file, "--set=agent.max_steps=1", "--set", set, "--out", newDir(t))
 		assert.Equal(t, 1, sum.TaskTurns, set)
 		assert.Equal(t, 0.0, sum.Reward, set)

@@ -54,7 +54,7 @@ def may_ask_for_answer(job: Job, rollout: Rollout) -> bool:
         return rollout.env == "single"
     f = job.features
     has_reader = "reward" in job.sources["a"] or f["teacher"] != "no" or "value" in job.keys
-    return has_reader or f["credit"] == "python" or f["start"] != "no"
+    return has_reader or f["start"] != "no"
 
 
 def check_steps(found: Findings, job: Job, rollout: Rollout, paid: int) -> None:

@@ -16,8 +16,8 @@ func (s *Source) dropUnreadFinalTurn() {
 }
 
 // ignoresFinalTurn reports whether the environment has no use for a final turn. No tool of a Python class runs in
-// that turn, and get_reward gets no text. Other environments may read it. A manager or a search gives no reward, so
-// neither is a reason for the turn.
+// that turn, and get_reward gets no text. Other environments may read it. A manager, a search and an estimator give
+// no reward, so they are no reason for the turn.
 func (s *Source) ignoresFinalTurn() bool {
 	return s.inPython() && !s.Env.Abilities().Moves
 }
@@ -28,7 +28,7 @@ func (p *Plan) wantsFinalTurn() bool {
 	switch {
 	case p.Rules < rundir.RulesOfOneLoop, c.Agent.FinalAnswer != nil, c.Agent.FinalInstruction != "":
 		return true
-	case c.Teacher.Given(), c.Value.Given(), c.Player.Given(), r.anyTerm(c.Credit, func(k Kind) bool { return k.InPython }):
+	case c.Teacher.Given(), c.Value.Given(), c.Player.Given():
 		return true
 	case c.Tasks.Start.On():
 		return true // a solved conversation may end with that turn
