@@ -47,7 +47,7 @@ make_fold() {
 make_search() {
 	run_readme
 	show runs/tree
-	screenshot search 1000,570 tree/owl
+	screenshot search 1000,620 tree/owl
 }
 
 make_rollout() {
@@ -68,7 +68,7 @@ make_training() {
 	python_of docs/tutorial.md 3 | sed 's/^\( *\)job.update_weights(.*/&\n\1if step % 3 == 0: job.evaluate(test_tasks)/' >train.py
 	python train.py
 	show runs/train-game
-	screenshot training 1000,572 ""
+	screenshot training 1000,760 ""
 }
 
 make_trl() { python "$root/docs/pictures/both_trainers.py" "$root/docs/pictures/trl.svg"; }

@@ -33,13 +33,13 @@ class Node:
     messages: list[dict[str, Any]]
     """The episode up to the node, in the form of OpenAI's chat API. An open or final reply is the last message."""
     text: str
-    """What the policy has sampled for the task on the edge into the node, without special tokens."""
+    """What the policy has sampled for the task since the parent of the node, without special tokens."""
     done: bool
     """Says that the rollout has ended here."""
     truncated: bool
     """Says that a limit has ended the rollout or cut one of its replies."""
     notes: str = ""
-    """The trained notes that the policy has written on the edge into the node, or an empty text."""
+    """The trained notes that the policy has written since the parent of the node, or an empty text."""
     notes_logprobs: list[float] | None = field(default_factory=list)
     """The logprob of each token that was sampled for `notes`. It is None if the policy gives no logprobs."""
 
@@ -56,11 +56,11 @@ class TreeNode:
     """The estimate of the value model. It is None at the root, and without such a model. A stored episode has it
     only at its last node."""
     begin: str = ""
-    """The text that `t.expand` has given to the edge into this node. Only an advantage estimator gets it."""
+    """The text that `t.expand` has given between the parent and this node. Only an advantage estimator gets it."""
     say: list[dict[str, Any]] = field(default_factory=list)
-    """The messages that `t.expand` has given to that edge. Only an advantage estimator gets them."""
+    """The messages that `t.expand` has given there. Only an advantage estimator gets them."""
     hinted: bool = False
-    """Says that this edge or an earlier one has `begin` or `say`."""
+    """Says that this node or an earlier one has `begin` or `say`."""
 
 
 @dataclass(eq=False)
@@ -72,7 +72,7 @@ class Segment:
     tokens: int
     """The number of sampled tokens."""
     node: TreeNode
-    """The node at the end of its edge. In a plain group, that is the end of the rollout."""
+    """The first node after it, whose parent need not be a fork. In a plain group, that is the end of the rollout."""
 
 
 @dataclass

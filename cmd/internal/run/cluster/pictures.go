@@ -100,7 +100,7 @@ func (s *session) attachPictures(ctx context.Context, t rollout.Task) error {
 		for i, p := range m.Pictures {
 			if !s.pictures.Has(p.SHA256) {
 				if err := s.retry(ctx, func() error { return s.getPicture(ctx, p.SHA256) }); err != nil {
-					return fmt.Errorf("get a picture of task %s from the owner: %w", t.ID, err)
+					return fmt.Errorf("get an image of task %s from the coordinator: %w", t.ID, err)
 				}
 			}
 			m.Pictures[i].Picture = s.pictures.Attach(p.Picture)
