@@ -74,7 +74,8 @@ func (e edgeTexts) start(nodes []int32) (out excerpts) {
 	for n, turn := range e.turnsOf(nodes) {
 		label := e.label(n.Node, turn)
 		if len(out) == 0 || out[len(out)-1].Label != label {
-			if more = len(out) == maxExcerpts; more {
+			more = len(out) == maxExcerpts
+			if more {
 				break
 			}
 			out = append(out, excerpt{Label: label})

@@ -122,7 +122,9 @@ func TestTheTreeMarksFoldsAndNotes(t *testing.T) {
 				Edit: func(_ int, tree *dataset.Tree) {
 					for turn := range tree.Nodes[1].State.Turns() {
 						if turn.Tag == rollout.TagFold && c.issue != "" {
-							turn.Accepted, turn.Issue, turn.Replaced = false, c.issue, rollout.Span{}
+							turn.Accepted = false
+							turn.Issue = c.issue
+							turn.Replaced = rollout.Span{}
 						}
 					}
 				},
