@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/internal/defaults"
 )
 
 // Config sets the difficulty. Size selects the defaults; any other field that is
@@ -12,7 +13,7 @@ import (
 type Config struct {
 	// Size is the size of a task: short or long. The conversation of a long task does not fit into a context length of
 	// 2,048 tokens. Default short.
-	Size string `yaml:"size"`
+	Size string `yaml:"size" default:"short"`
 	// MinHops is the minimum number of notes that the model must read to find an answer.
 	// The question Milo.food needs 1, and Milo.boss.food needs 2. Default 1; with size
 	// long: 3.
@@ -40,6 +41,7 @@ type Config struct {
 func Long() Config { return Config{Size: "long"}.withDefaults() }
 
 func (c Config) withDefaults() Config {
+	c = defaults.Fill(c)
 	d := Config{MinHops: 1, MaxHops: 1, People: 8, Facts: 4}
 	if c.Size == "long" {
 		d = Config{MinHops: 3, MaxHops: 4, People: 24, Facts: 8, Filler: 100}
