@@ -370,6 +370,7 @@ class StepsTest(ListTest):
         "segments": "tokens",
         "no_step": "yes",
         "limit": "steps",
+        "reward": "sum",  # it reads the final answer, without which all rollouts are truncated and none is exported
         "rows": "column",
     }
     damages = STEP_DAMAGES + ROW_DAMAGES
