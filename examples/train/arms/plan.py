@@ -1,13 +1,15 @@
 """Reads and checks the table of arms. README.md describes its keys."""
 
 import dataclasses
+import functools
 import hashlib
-import importlib
+import importlib.util
 import inspect
 import json
 import os
 import pathlib
 import sys
+import types
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -89,17 +91,26 @@ def _arm(common: dict[str, Any], own: object, where: str) -> dict[str, Any]:
 
 def _function(name: str, folder: pathlib.Path, where: str) -> Callable[..., list[Point]]:
     file, _, function = name.rpartition(":")
-    module = "trials"
-    if file:
-        path = (folder / file).resolve()
-        if not path.is_file():
-            raise PlanError(f"{where}: trial: there is no file {path}")
-        sys.path.insert(0, str(path.parent))
-        module = path.stem
-    found: Callable[..., list[Point]] | None = getattr(importlib.import_module(module), function, None)
+    path = (folder / file).resolve() if file else pathlib.Path(__file__).resolve().with_name("trials.py")
+    if not path.is_file():
+        raise PlanError(f"{where}: trial: there is no file {path}")
+    found: Callable[..., list[Point]] | None = getattr(_module(path), function, None)
     if found is None:
-        raise PlanError(f"{where}: trial: {module}.py has no function {function!r}")
+        raise PlanError(f"{where}: trial: {path.name} has no function {function!r}")
     return found
+
+
+@functools.cache
+def _module(path: pathlib.Path) -> types.ModuleType:
+    """Loads exactly this file. An import by its name could return another module of that name."""
+    sys.path.insert(0, str(path.parent))
+    spec = importlib.util.spec_from_file_location(f"trial_file_{path.stem}", path)
+    if spec is None or spec.loader is None:
+        raise PlanError(f"{path}: the name of a trial's file must end with .py")
+    module = importlib.util.module_from_spec(spec)
+    sys.modules[spec.name] = module
+    spec.loader.exec_module(module)
+    return module
 
 
 def _check_number(value: object, wanted: object, where: str) -> None:
