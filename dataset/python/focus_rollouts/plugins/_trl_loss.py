@@ -42,6 +42,7 @@ class RowsTrainer(Hooked):
     Packing moves rows between passes and ranks, but never to another update of the weights.
     """
 
+    model: Any  # its type in transformers allows None, which every script that uses the model would have to rule out
     _check: Check
     _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
     _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
