@@ -10,6 +10,10 @@ if [ -e "$OUT" ]; then
 	exit 2
 fi
 
+# When this script ends, also by a signal, it ends the server and the trainer. A long command runs as (exec COMMAND),
+# because `jobs` misses a plain command if the signal comes just as bash starts it.
+trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
+
 check_gpus() {
 	local script=$here/check_gpus.py
 	[ -e "$script" ] || script=$(dirname "$here")/check_gpus.py # in a clone, the recipes share it
@@ -68,7 +72,6 @@ focus)
 	;;
 esac
 server=$!
-trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT # after a signal to this script, the trainer is among the jobs too
 
 # vLLM measures the free memory while it starts, so the trainer must not load its model before the server is ready.
 echo "waiting for the server; its log is $OUT/server.log"
@@ -83,5 +86,5 @@ until python3 -c "$ready" "127.0.0.1:$PORT" 2>/dev/null; do
 done
 
 [ "${REHEARSE:-1}" = 0 ] || train_flags+=(--rehearse)
-python3 "$here/train.py" "$here/job.yaml" --server "127.0.0.1:$PORT" --model "$MODEL" --device "$DEVICE" --dtype "$DTYPE" \
-	--steps "$STEPS" --out "$OUT" "${train_flags[@]}" "$@"
+(exec python3 "$here/train.py" "$here/job.yaml" --server "127.0.0.1:$PORT" --model "$MODEL" --device "$DEVICE" --dtype "$DTYPE" \
+	--steps "$STEPS" --out "$OUT" "${train_flags[@]}" "$@")

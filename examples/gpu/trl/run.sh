@@ -10,6 +10,10 @@ if [ -e "$OUT" ] && [[ " $* " != *" --resume "* ]]; then
 	exit 2
 fi
 
+# When this script ends, also by a signal, it ends the server and the trainer. A long command runs as (exec COMMAND),
+# because `jobs` misses a plain command if the signal comes just as bash starts it.
+trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
+
 # count 0,1,2 prints 3.
 count() { awk -F, '{print NF}' <<<"$1"; }
 
@@ -21,7 +25,6 @@ start_vllm() {
 		--logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out --enable-prompt-tokens-details \
 		--gpu-memory-utilization "$VLLM_MEMORY" >"$OUT/server.log" 2>&1 &
 	server=$!
-	trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT # after a signal to this script, the trainer is among the jobs too
 
 	# TRL waits for the server too, but it cannot see that the server has ended.
 	echo "waiting for the server; its log is $OUT/server.log"
@@ -88,9 +91,9 @@ esac
 train=("$here/train.py" "$here/job.yaml" --model "$MODEL" --device "$DEVICE" --dtype "$DTYPE" --steps "$STEPS" --out "$OUT" "${train_flags[@]}" "$@")
 # The rehearsal has its own process, so that no rank waits for it.
 if [ "$DEVICE" = cuda ] && [ "${REHEARSE:-1}" != 0 ]; then
-	python3 "${train[@]}" --only-rehearse
+	(exec python3 "${train[@]}" --only-rehearse)
 fi
 
 precision=no
 [ "$DTYPE" != bfloat16 ] || precision=bf16
-accelerate launch --num_machines 1 --mixed_precision $precision --dynamo_backend no "${launch_flags[@]}" "${train[@]}"
+(exec accelerate launch --num_machines 1 --mixed_precision $precision --dynamo_backend no "${launch_flags[@]}" "${train[@]}")

@@ -6,6 +6,10 @@ DEVICE=${DEVICE:-cuda}
 mkdir -p "${OUT:=runs/verl}"
 OUT=$(cd "$OUT" && pwd) # Ray's processes need absolute paths
 
+# When this script ends, also by a signal, it ends the server and the trainer. A long command runs as (exec COMMAND),
+# because `jobs` misses a plain command if the signal comes just as bash starts it.
+trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
+
 check_gpus() {
 	local script=$here/check_gpus.py
 	[ -e "$script" ] || script=$(dirname "$here")/check_gpus.py # in a clone, the recipes share it
@@ -113,7 +117,6 @@ fi
 SERVER=127.0.0.1:$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')
 focus serve --model "$MODEL" --name "$MODEL" --addr "$SERVER" --logprobs-mode processed >"$OUT/server.log" 2>&1 &
 server=$!
-trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT # after a signal to this script, the trainer is among the jobs too
 until (: <"/dev/tcp/${SERVER/://}") 2>/dev/null; do
 	if ! kill -0 $server 2>/dev/null; then
 		cat "$OUT/server.log" >&2
@@ -124,10 +127,10 @@ done
 
 if [ -n "${VERL_MAIN:-}" ]; then
 	# VERL_MAIN is a script that runs verl's main with stand-ins for the GPU workers, as the tests of focus do.
-	SERVER=$SERVER python3 "$VERL_MAIN" "${overrides[@]}" data.train_batch_size=2 $actor.ppo_mini_batch_size=2 trainer.save_freq=-1 \
-		+actor_rollout_ref.model.override_config.attn_implementation=sdpa "$@"
+	(SERVER=$SERVER exec python3 "$VERL_MAIN" "${overrides[@]}" data.train_batch_size=2 $actor.ppo_mini_batch_size=2 trainer.save_freq=-1 \
+		+actor_rollout_ref.model.override_config.attn_implementation=sdpa "$@")
 else
-	focus run "$here/job.yaml" --out "$OUT/rollouts" --replace --set "tasks=$OUT/train.jsonl" --set search.size=2 --set agent.max_tokens=64 \
-		--set policy.kind=server --set "policy.url=http://$SERVER" --set "policy.tokenizer=$MODEL"
+	(exec focus run "$here/job.yaml" --out "$OUT/rollouts" --replace --set "tasks=$OUT/train.jsonl" --set search.size=2 --set agent.max_tokens=64 \
+		--set policy.kind=server --set "policy.url=http://$SERVER" --set "policy.tokenizer=$MODEL")
 	echo "The tasks, the sandbox and the job work. verl was not started, because its workers need a GPU."
 fi
