@@ -19,6 +19,9 @@ import yaml  # type: ignore[import-untyped, unused-ignore]
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
 USES_PACKAGE = re.compile(r"^ *(from|import) focus_rollouts\b", re.MULTILINE)
+BLOCK = re.compile(
+    r"(?:(?:as|[Aa]dd this to) `(?P<script>[^`]+)`:\n\n)?^```python\n(?P<code>.*?)^```", re.MULTILINE | re.DOTALL
+)
 ERROR = re.compile(r"^ *(\S+\.py):(\d+)(?::\d+ -|:) error: (.*)", re.MULTILINE)
 # A block of the manual can use names that its page only describes, such as the reader's model.
 FRAGMENT = '# pyright: reportUndefinedVariable=false\n# mypy: disable-error-code="name-defined"\n'
@@ -33,10 +36,21 @@ def examples() -> Iterator[tuple[str, str]]:
         cells = json.loads(path.read_text())["cells"]
         yield path.name, "\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code")
     for path in [ROOT / "README.md", ROOT / "docs/tutorial.md", *ROOT.glob("docs/guides/*.md")]:
-        text = path.read_text()
-        for block in re.finditer(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
-            line = text.count("\n", 0, block.start()) + 1
-            yield f"{path.name}:{line}", FRAGMENT + block[1]
+        yield from scripts_of(path).items()
+
+
+def scripts_of(page: Path) -> dict[str, str]:
+    """Joins the blocks of a page that form one script, because only the first of them has the imports."""
+    text = page.read_text()
+    scripts: dict[str, str] = {}
+    for block in BLOCK.finditer(text):
+        if page.name == "README.md":
+            script = "example"
+        else:
+            script = block["script"] or str(text.count("\n", 0, block.start()) + 1)
+        name = f"{page.name}:{script}"
+        scripts[name] = scripts.get(name, FRAGMENT) + block["code"]
+    return scripts
 
 
 def jobs_as_calls() -> str:
