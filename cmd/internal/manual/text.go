@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -85,12 +86,14 @@ func fitted(text string, width int) string {
 	}
 	var b strings.Builder
 	columns := cellsOf(rows[0])
+	item := ""
 	for _, row := range rows[2:] {
 		cells := cellsOf(row)
 		for i, cell := range cells[:min(len(cells), len(columns))] {
 			switch {
 			case i == 0:
-				fmt.Fprintf(&b, "- %s\n", cell)
+				item = cmp.Or(cell, item) // an empty first cell means "as above"
+				fmt.Fprintf(&b, "- %s\n", item)
 			case cell != "":
 				fmt.Fprintf(&b, "    %s: %s\n", columns[i], cell)
 			}
