@@ -63,7 +63,6 @@ func (c Config) withDefaults() Config {
 
 // Validate reports every problem at once.
 func (c Config) Validate() error {
-	size := c.Size
 	c = c.withDefaults()
 	var errs []error
 	add := func(bad bool, format string, args ...any) {
@@ -71,7 +70,7 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	add(size != "" && size != "short" && size != "long", "size: %q is not known; use short or long", size)
+	add(c.Size != "short" && c.Size != "long", "size: %q is not known; use short or long", c.Size)
 	add(c.MinHops < 1, "min_hops: %d is less than 1", c.MinHops)
 	add(c.MinHops > c.MaxHops, "min_hops: %d is more than max_hops %d", c.MinHops, c.MaxHops)
 	add(c.People < 2 || c.People > len(names), "people: %d is outside 2 to %d", c.People, len(names))
