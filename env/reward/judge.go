@@ -179,7 +179,7 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 		return Score{Failure: blame.Failure(blame.Refused, causeTooLong, fmt.Errorf("judge %s: %w: use a judge with a longer context", j.client.Name, err))}
 	}
 	if len(episode.Pictures) > 0 && err != nil && blame.Of(err) == blame.Refused {
-		err = fmt.Errorf("%w. The request has pictures: if the judge reads only text, set its key ignore_media", err)
+		err = fmt.Errorf("%w. The request has images: if the judge reads only text, set its key ignore_media", err)
 	}
 	if err != nil {
 		return Score{Failure: blame.Failure(blame.Of(err), CauseUnreachable, fmt.Errorf("judge %s: %w", j.client.Name, err))}

@@ -69,7 +69,7 @@ func (c *Client) CheckPictures(ctx context.Context) error {
 		r.Sampling = c.probe.Sampling
 	}
 	if _, err := c.Ask(ctx, r); err != nil {
-		return fmt.Errorf("the model %s at %s does not answer a request with a picture: %w", c.Model, c.Name, err)
+		return fmt.Errorf("the model %s at %s does not answer a request with an image: %w", c.Model, c.Name, err)
 	}
 	return nil
 }

@@ -151,7 +151,7 @@ func (c *Chat) appendRendered(before rollout.Tokens, ids []rollout.TokenID, mess
 		for _, p := range m.Pictures {
 			at := nextReserved()
 			if at < 0 {
-				return rollout.Tokens{}, &policy.TemplateError{Err: fmt.Errorf("%w: it leaves out a picture of this conversation", policy.ErrNoPictures)}
+				return rollout.Tokens{}, &policy.TemplateError{Err: fmt.Errorf("%w: it leaves out an image of this conversation", policy.ErrNoPictures)}
 			}
 			if indexOf(ids[at:], mark) != 0 {
 				return rollout.Tokens{}, errStrayPictureToken
@@ -170,4 +170,4 @@ func (c *Chat) appendRendered(before rollout.Tokens, ids []rollout.TokenID, mess
 	return out.Append(ids...), nil
 }
 
-var errStrayPictureToken = &policy.TemplateError{Err: errors.New("the conversation has a token of pictures where there is no picture; if it comes from a text, set policy.tokens to safe")}
+var errStrayPictureToken = &policy.TemplateError{Err: errors.New("the conversation has an image token where there is no image; if it comes from a text, set policy.tokens to safe")}

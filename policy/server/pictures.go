@@ -205,7 +205,7 @@ func (p *Policy) checkSpans(ids rollout.Tokens) error {
 				spans = spans[1:]
 			}
 			if len(spans) == 0 || spans[0].Start > at+i {
-				return p.refusal(nil, fmt.Sprintf("id %d at position %d of the prompt is a token of pictures, but there is no picture", id, at+i))
+				return p.refusal(nil, fmt.Sprintf("id %d at position %d of the prompt is an image token, but there is no image", id, at+i))
 			}
 		}
 		at += len(part)

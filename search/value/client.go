@@ -115,7 +115,7 @@ func (c *Client) read(s rollout.State) (state, error) {
 		return state{}, err
 	}
 	if p.HasPictures() {
-		return state{}, errors.New("the prompt has a picture, and the server gets only token ids")
+		return state{}, errors.New("the prompt has an image, and the server gets only token ids")
 	}
 	return state{TaskID: s.Task.ID, Turns: s.Len(), TokenIDs: p.Slice()}, nil
 }

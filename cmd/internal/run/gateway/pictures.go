@@ -48,7 +48,7 @@ func (m *Model) provePictures(ctx context.Context) (bool, error) {
 	if err == nil || errors.Is(err, env.ErrTextOnly) {
 		return err == nil, nil
 	}
-	return false, fmt.Errorf("the program sends a picture: %w. To play with text only, add %q to player.ignore_fields", asProofFailure(err), wire.PictureField)
+	return false, fmt.Errorf("the program sends an image: %w. To use only text, add %q to player.ignore_fields", asProofFailure(err), wire.PictureField)
 }
 
 // CheckTakesPictures returns an error unless the policy takes pictures, or the job has chosen to play without them.

@@ -212,7 +212,7 @@ func TestAPictureThatCannotBeShownCostsTheReward(t *testing.T) {
 		{"a reply", chatPath, bodyWithoutTools(user("U"), assistant([]obj{chatPicture(dataURL(t, 1))}), user("U")), "image.role", "cannot have a picture"},
 		{"too many", chatPath, inChat(tooMany...), "image.count", "more than 500 pictures"},
 		{"too many in Responses", responsesPath, obj{"input": []obj{user(tooMany)}}, "image.count", "more than 500 pictures"},
-		{"a token of pictures in Completions", "/v1/completions", obj{"prompt": []rollout.TokenID{5, picturetest.ImagePad}}, "prompt", "keeps for pictures"},
+		{"a token of pictures in Completions", "/v1/completions", obj{"prompt": []rollout.TokenID{5, picturetest.ImagePad}}, "prompt", "keeps for images"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			r := openWithPictures(t)

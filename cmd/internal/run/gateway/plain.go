@@ -106,7 +106,7 @@ func (m *Model) renderPlain(n *node, req *wire.Request) (policy.Prompt, error) {
 		return policy.Prompt{}, wire.Refuse("prompt", "cannot be tokenized: %v: send token ids", err)
 	}
 	if m.hasPictureID(ids.Slice()) {
-		return policy.Prompt{}, wire.Refuse("prompt", "has a token that the model keeps for pictures, and Completions takes none: use Chat Completions")
+		return policy.Prompt{}, wire.Refuse("prompt", "has a token that the model keeps for images, and Completions takes none: use Chat Completions")
 	}
 	if window > 0 && ids.Len() >= window {
 		return policy.Prompt{}, wire.TooLong(ids.Len()+1, window)

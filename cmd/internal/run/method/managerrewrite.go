@@ -197,7 +197,7 @@ func pictureOfData(url string) (rollout.Picture, error) {
 		}
 		return picture.New(file)
 	}
-	return rollout.Picture{}, fmt.Errorf("%.80q is neither a picture of this rollout nor a data URL", url)
+	return rollout.Picture{}, fmt.Errorf("%.80q is neither an image of this rollout nor a data URL", url)
 }
 
 func pictureIn(s *rollout.State, url string) (rollout.Picture, bool) {
