@@ -115,7 +115,9 @@ save_adapter(rank=8)
 save_gguf()
 # The first step of Adam moves each weight by the learning rate.
 save("step", {name: w + 1e-6 * torch.randn_like(w).sign() for name, w in weights.items()})
-# The embedded engine reads no shards, so it gives no reference, as for a model of a real size.
+# A model of a real size has shards, and the local engine gives no reference for it. Here the engine gives none
+# because it does not know swish, which is another name of silu in transformers.
+(out / "step/config.json").write_text(json.dumps(config | {"hidden_act": "swish"}))
 (out / "step/model.safetensors").rename(out / "step/shard.safetensors")
 (out / "step/model.safetensors.index.json").write_text(
     json.dumps({"weight_map": dict.fromkeys(weights, "shard.safetensors")})
