@@ -78,7 +78,7 @@ func TestLinksInATerminal(t *testing.T) {
 		{"long line", "one two three\n| one | two |", "one two \nthree\n| one | two |", 8},
 		{"narrow table", "| a | b |\n|---|---|\n| 1 | 2 |", "| a | b |\n|---|---|\n| 1 | 2 |", 9},
 		{"wide table", "| a | b | c |\n|---|---|---|\n| 1 | | x\\|y one two |", "- 1\n    c: x|y \n    one two", 12},
-		{"first cell as above", "| a | b |\n|---|---|\n| 1 | one |\n| | two |", "- 1\n    b: one\n- 1\n    b: two", 10},
+		{"first cell as above", "| a | b |\n|---|---|\n| first | x |\n| | y |", "- first\n    b: x\n- first\n    b: y", 12},
 		{"wide table in a pipe", "| a | b |\n|---|---|\n| 1 | one two |", "| a | b |\n|---|---|\n| 1 | one two |", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
