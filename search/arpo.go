@@ -79,7 +79,7 @@ func notNegative(name string, v float64) error {
 // Strategy returns one pass. With a root split, a pass for the first rollout
 // comes before it.
 func (c ARPO) Strategy() Strategy {
-	s := Strategy{Name: "arpo", Rollouts: c.Size}
+	s := Strategy{Name: "arpo", Rollouts: c.Size, PlannedRollouts: c.Size}
 	if c.RootSplit > 0 {
 		s.Passes = append(s.Passes, Pass{Allocator: Roots{Count: 1, Keep: true}})
 	}
@@ -90,8 +90,10 @@ func (c ARPO) Strategy() Strategy {
 // Name returns "entropy_prob".
 func (ARPO) Name() string { return "entropy_prob" }
 
-// Traits says that it continues inner nodes. It uses only logprobs to choose.
-func (c ARPO) Traits() Traits { return Traits{Inner: true, Logprobs: c.Weight != 0 || c.RootSplit > 0} }
+// Traits says that it continues inner nodes. It uses only logprobs to choose, but those of the reply after the fork.
+func (c ARPO) Traits() Traits {
+	return Traits{Inner: true, Logprobs: c.Weight != 0 || c.RootSplit > 0, Hindsight: true}
+}
 
 // probability returns the probability of a branch. delta is the entropy above
 // that of the first turn, and rounds the number of consecutive rounds that

@@ -48,7 +48,11 @@ func (c Beam) Validate() error {
 
 // Strategy returns one pass. The number of rollouts is not known in advance.
 func (c Beam) Strategy() Strategy {
-	return Strategy{Name: "beam", Credit: "td", Passes: []Pass{{Allocator: c}}}
+	s := Strategy{Name: "beam", Credit: "td", Passes: []Pass{{Allocator: c}}, PlannedRollouts: c.Keep * c.Children}
+	if c.Depth > 0 {
+		s.PlannedRollouts = c.Keep // each node that is kept at that depth has one rollout
+	}
+	return s
 }
 
 // Name returns "beam".
@@ -57,7 +61,7 @@ func (Beam) Name() string { return "beam" }
 // Traits says that a ranking by estimates uses outcomes. Logprobs are not
 // outcomes.
 func (c Beam) Traits() Traits {
-	return Traits{Inner: true, OutcomeAdaptive: c.Rank == ByEstimate, Values: c.Rank == ByEstimate, Logprobs: c.Rank == ByConfidence}
+	return Traits{Inner: true, Hindsight: true, OutcomeAdaptive: c.Rank == ByEstimate, Values: c.Rank == ByEstimate, Logprobs: c.Rank == ByConfidence}
 }
 
 // Open starts a pass.

@@ -89,7 +89,7 @@ func (c BestFirst) Validate() error {
 // Strategy returns one pass. The number of rollouts is not known in advance,
 // because the expansions may run out first.
 func (c BestFirst) Strategy() Strategy {
-	return Strategy{Name: "best-first", Credit: "td", Passes: []Pass{{Allocator: c, Gate: Gate{InFlight: c.InFlight, Width: c.Width}}}}
+	return Strategy{Name: "best-first", Credit: "td", PlannedRollouts: c.Size, Passes: []Pass{{Allocator: c, Gate: Gate{InFlight: c.InFlight, Width: c.Width}}}}
 }
 
 // Name returns "frontier".
@@ -100,7 +100,7 @@ func (BestFirst) Name() string { return "frontier" }
 func (c BestFirst) Traits() Traits {
 	adaptive := c.Rank == ByEstimate || c.Rank == ByFrontier && c.ValueWeight != 0
 	logprobs := c.Rank == ByConfidence || c.Rank == ByFrontier && c.EntropyWeight != 0
-	return Traits{Inner: true, OutcomeAdaptive: adaptive, Values: c.Rank == ByEstimate, Logprobs: logprobs}
+	return Traits{Inner: true, Hindsight: true, OutcomeAdaptive: adaptive, Values: c.Rank == ByEstimate, Logprobs: logprobs}
 }
 
 // score returns the frontier score. A nil argument is a missing number.

@@ -43,11 +43,17 @@
 //
 // # Strategies
 //
-// The type of each strategy states its rule: [Group], [TreeGRPO], [TreePO], [TreeRL],
+// The type of each strategy states its rule: [Group], [Pairs], [TreeGRPO], [TreePO], [TreeRL],
 // [SPOTree], [VinePPO], [ARPO], [Beam], [BestFirst], [PUCT], [ValueRefinement] and [Rewind].
 // Those that branch where the policy is unsure use −log p of the sampled ids. That
 // is an unbiased estimate of the entropy only if the logprobs belong to the
 // distribution that was sampled from, as at temperature 1 without truncation.
+//
+// # Unbiased trees
+//
+// Choose a fork before sampling past it, and play each path to its end. [Pairs], [SPOTree] and [VinePPO] do that.
+// A strategy that does not has [Traits].Hindsight. Pass [Strategy].PlannedRollouts on to the estimator, so that
+// the weight of a tree does not depend on its replies.
 //
 // # Budgets
 //

@@ -114,7 +114,7 @@ var puctGate = Gate{InFlight: 4, Width: 32}
 
 // Strategy returns one pass.
 func (c PUCT) Strategy() Strategy {
-	s := Strategy{Name: "puct", Credit: "td", Passes: []Pass{{Allocator: treePolicy{c}, Gate: puctGate}}}
+	s := Strategy{Name: "puct", Credit: "td", PlannedRollouts: c.Simulations, Passes: []Pass{{Allocator: treePolicy{c}, Gate: puctGate}}}
 	if c.Step == 0 {
 		s.Rollouts = c.Simulations
 	}
@@ -130,7 +130,7 @@ func (c treePolicy) Name() string { return string(c.Rule) }
 // Traits says that it continues inner nodes and uses returns. With steps it
 // needs a value model.
 func (c treePolicy) Traits() Traits {
-	return Traits{OutcomeAdaptive: true, Inner: true, Values: c.Step > 0, Logprobs: c.Prior == PriorPolicy}
+	return Traits{OutcomeAdaptive: true, Inner: true, Hindsight: true, Values: c.Step > 0, Logprobs: c.Prior == PriorPolicy}
 }
 
 // arm has the numbers of a child and its parent that the rules use.

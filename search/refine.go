@@ -58,7 +58,11 @@ func (c ValueRefinement) Validate() error {
 
 // Strategy returns a pass for the roots and one that refines.
 func (c ValueRefinement) Strategy() Strategy {
-	return Strategy{Name: "value-refinement", Credit: "td", Rollouts: c.Leaves, Passes: []Pass{
+	trained := c.Leaves
+	if c.Probes {
+		trained = c.Roots
+	}
+	return Strategy{Name: "value-refinement", Credit: "td", Rollouts: c.Leaves, PlannedRollouts: trained, Passes: []Pass{
 		{Allocator: Roots{Count: c.Roots, Keep: true}},
 		{Allocator: marginalMSE{c}, Gate: Gate{InFlight: refineInFlight}},
 	}}
@@ -74,7 +78,9 @@ type marginalMSE struct{ ValueRefinement }
 func (marginalMSE) Name() string { return "marginal-mse" }
 
 // Traits says that it continues inner nodes and uses returns.
-func (marginalMSE) Traits() Traits { return Traits{OutcomeAdaptive: true, Inner: true} }
+func (marginalMSE) Traits() Traits {
+	return Traits{OutcomeAdaptive: true, Inner: true, Hindsight: true}
+}
 
 // Open starts a pass with the nodes that the tree already has.
 func (c marginalMSE) Open(v *View) Selector {

@@ -36,6 +36,10 @@ func (c SPOTree) Validate() error {
 // Strategy returns one pass.
 func (c SPOTree) Strategy() Strategy {
 	s := Strategy{Name: "spo-tree", Credit: "td", Passes: []Pass{{Allocator: Levels{Widths: slices.Clone(c.Widths), Segment: c.Segment}}}}
+	s.PlannedRollouts = 1
+	for _, width := range c.Widths {
+		s.PlannedRollouts *= width
+	}
 	if len(c.Widths) == 1 {
 		// With more levels the number varies, because a rollout may end early.
 		s.Rollouts = c.Widths[0]

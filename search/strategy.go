@@ -30,6 +30,10 @@ type Strategy struct {
 	Rollouts int
 	// UsualRollouts is what Rollouts was before [Spread.On] made the number vary.
 	UsualRollouts int
+	// PlannedRollouts is the number of trained rollouts of a tree in which none ends early, without those that are
+	// [Pick.Apart]. It is the weight of the root; see credit.Tree.Planned. It is not needed if trained rollouts share
+	// no turns. With 0, a job takes Rollouts, or else grows one tree with made-up turns and counts.
+	PlannedRollouts int
 	// PlaysToEnd says that each expansion plays its rollout to the end. An agent program cannot stop on
 	// the way, so it branches only with such a strategy.
 	PlaysToEnd bool
@@ -86,6 +90,9 @@ type Traits struct {
 	Values bool
 	// Logprobs says that it uses the logprobs of replies to choose.
 	Logprobs bool
+	// Hindsight says that it chooses a fork, or drops a path, by what was sampled after that node. The advantages
+	// can then push a better move down, so a job warns. Branches that are [Pick.Apart] do not count.
+	Hindsight bool
 }
 
 // Allocator chooses where to expand. It is configuration: all trees share it,
@@ -150,6 +157,9 @@ func (s Strategy) Values() bool { return s.any(func(t Traits) bool { return t.Va
 // Logprobs reports whether any pass uses logprobs to choose.
 func (s Strategy) Logprobs() bool { return s.any(func(t Traits) bool { return t.Logprobs }) }
 
+// Hindsight reports whether any pass chooses a fork by what was sampled after it.
+func (s Strategy) Hindsight() bool { return s.any(func(t Traits) bool { return t.Hindsight }) }
+
 func (s Strategy) any(has func(Traits) bool) bool {
 	for _, p := range s.Passes {
 		if has(p.Allocator.Traits()) {
@@ -187,6 +197,9 @@ func (s Strategy) Validate() error {
 	}
 	if s.Order != "" && s.Order != Tickets && s.Order != Arrival {
 		errs = append(errs, fmt.Errorf("order is %q, must be %s or %s", s.Order, Tickets, Arrival))
+	}
+	if s.PlannedRollouts < 0 {
+		errs = append(errs, fmt.Errorf("PlannedRollouts is %d, must be at least 0", s.PlannedRollouts))
 	}
 	errs = append(errs, s.Budget.Validate())
 	for i, p := range s.Passes {

@@ -45,7 +45,9 @@ func (c TreeGRPO) Strategy() Strategy {
 	for range c.Rounds {
 		s.Passes = append(s.Passes, Pass{Allocator: RandomNodes{PerTree: c.Nodes}})
 	}
+	s.PlannedRollouts = s.Rollouts
 	if c.Keep > 0 {
+		s.PlannedRollouts = c.Trees * min(c.Keep, 1+c.Nodes*c.Rounds)
 		s.Prune = func(t *Tree, v *View) []NodeID { return pruneAll(t, v, c.Keep) }
 	}
 	return s
@@ -63,8 +65,8 @@ type RandomNodes struct {
 // Name returns "random".
 func (RandomNodes) Name() string { return "random" }
 
-// Traits says that it continues inner nodes and uses nothing to choose.
-func (RandomNodes) Traits() Traits { return Traits{Inner: true} }
+// Traits says that it continues inner nodes with hindsight: a node is drawn less often if its rollout goes on for longer.
+func (RandomNodes) Traits() Traits { return Traits{Inner: true, Hindsight: true} }
 
 // Open draws all nodes of the pass from those that the tree has now.
 func (a RandomNodes) Open(v *View) Selector {

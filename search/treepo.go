@@ -76,7 +76,7 @@ func (c TreePO) Validate() error {
 
 // Strategy returns one pass.
 func (c TreePO) Strategy() Strategy {
-	return Strategy{Name: "treepo", Credit: "subgroup", Passes: []Pass{{Allocator: c}}, Rollouts: c.Size}
+	return Strategy{Name: "treepo", Credit: "subgroup", Passes: []Pass{{Allocator: c}}, Rollouts: c.Size, PlannedRollouts: c.Size}
 }
 
 // Name returns "fixed_width".
@@ -85,7 +85,7 @@ func (TreePO) Name() string { return "fixed_width" }
 // Traits says that it forks within replies. It uses which paths ended, and
 // logprobs, but no rewards.
 func (c TreePO) Traits() Traits {
-	return Traits{Inner: true, Segments: true, Logprobs: c.Allocation == Uncertain || c.Allocation == Confident}
+	return Traits{Inner: true, Segments: true, Hindsight: true, Logprobs: c.Allocation == Uncertain || c.Allocation == Confident}
 }
 
 // Open starts a pass.

@@ -69,6 +69,7 @@ func (c TreeRL) Strategy() Strategy {
 	for range c.Rounds {
 		s.Passes = append(s.Passes, Pass{Allocator: UncertainPlaces{PerTree: c.Places, Branches: c.Branches, Diverse: c.Diverse, Penalty: c.Penalty, MinScore: c.MinScore, Score: c.Score}})
 	}
+	s.PlannedRollouts = c.Chains * (1 + c.Places*c.Rounds*c.Branches)
 	if c.Rounds == 0 {
 		s.Rollouts = c.Chains
 	}
@@ -98,7 +99,7 @@ const uncertain = "uncertain-places"
 func (UncertainPlaces) Name() string { return uncertain }
 
 // Traits says that it continues inner nodes and uses no outcomes.
-func (UncertainPlaces) Traits() Traits { return Traits{Inner: true, Logprobs: true} }
+func (UncertainPlaces) Traits() Traits { return Traits{Inner: true, Logprobs: true, Hindsight: true} }
 
 // Open chooses all places of the pass.
 func (a UncertainPlaces) Open(v *View) Selector {

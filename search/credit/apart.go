@@ -75,6 +75,24 @@ func (c comparison) own(r row) row {
 	return row{r.branch[from:], r.advantages[from:], r.omega}
 }
 
+// weight returns the weight that the own rows of a comparison share. planned is [Tree.Planned].
+//
+// A rollout that answers before its fork gets no branches. If the weight counted rollouts, going on would make the
+// whole tree count more. After a bad start that is a punishment, also if going on raises the reward.
+func (c comparison) weight(rows []row, planned int) int {
+	if planned == 0 || len(rows) == 0 {
+		return len(rows)
+	}
+	if planned != FirstRollouts && c.start == NoParent {
+		return planned
+	}
+	first := map[int]bool{}
+	for _, r := range rows {
+		first[r.branch[0]] = true
+	}
+	return len(first)
+}
+
 // valued reports whether a node gets its value from this comparison.
 func (c comparison) valued(tree Tree, node int) bool {
 	if c.start == NoParent {

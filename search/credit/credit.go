@@ -52,6 +52,8 @@ type Credit struct {
 	parts []NodeCredit
 	// rows has one entry for each trained leaf, in the order of the leaves.
 	rows []row
+	// weight is the sum of the weights of the rows.
+	weight int
 	// masked has the edges of rows that give no advantage and no weight.
 	masked map[passage]bool
 	// byTurn says that the method has a [TurnFunc].
@@ -112,6 +114,9 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 	if _, _, err := tree.children(); err != nil {
 		return nil, err
 	}
+	if tree.Planned < FirstRollouts {
+		return nil, tree.errorf("%d planned rollouts, must be at least 0, or FirstRollouts", tree.Planned)
+	}
 	cut, err := tree.cut(e.Method)
 	if err != nil {
 		return nil, err
@@ -152,7 +157,7 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 
 // compare sets the values and the rows of each set of rollouts that share a baseline.
 func (e Estimator) compare(c *Credit, all []comparison) error {
-	var sizes []int // of the set of each row
+	var weights []int // of the set of each row
 	for _, t := range all {
 		got := e.Method.apply(t.compressed, e.Options)
 		if got.err != nil {
@@ -168,12 +173,16 @@ func (e Estimator) compare(c *Credit, all []comparison) error {
 		maps.Copy(c.masked, got.masked)
 		c.skipMasked(t, got.masked)
 		rows := t.rows(got.rows, t.omegas(e.Options.Weighting))
-		for _, r := range rows {
-			c.rows, sizes = append(c.rows, t.own(r)), append(sizes, len(rows))
+		for i, r := range rows {
+			rows[i] = t.own(r)
 		}
+		weight := t.weight(rows, c.tree.Planned)
+		c.weight += weight
+		c.rows = append(c.rows, rows...)
+		weights = append(weights, slices.Repeat([]int{weight}, len(rows))...)
 	}
-	for i, n := range sizes {
-		c.rows[i].omega *= float64(n) / float64(len(sizes))
+	for i, weight := range weights {
+		c.rows[i].omega *= float64(weight) / float64(c.weight)
 	}
 	return nil
 }
@@ -254,8 +263,7 @@ func (c *Credit) check() error {
 // once: the advantage of each turn, and one weight for all of them. If no
 // trained rollout passes, it returns nil and 0.
 //
-// The weight is ω_e times the number of trained rollouts. A rollout that shares
-// no tokens has the weight 1 with leaf-mean.
+// The weight is the edge's share of the root's weight; see [Tree.Planned].
 func (c *Credit) Turns(node int) (advantages []float64, weight float64) {
 	end := c.Nodes[node]
 	if end.Advantage == nil {
@@ -266,7 +274,7 @@ func (c *Credit) Turns(node int) (advantages []float64, weight float64) {
 		a := slices.Repeat([]float64{*c.parts[at].Advantage}, c.tree.Nodes[at].Turns)
 		advantages = append(a, advantages...)
 	}
-	return advantages, end.Omega * float64(len(c.rows))
+	return advantages, end.Omega * float64(c.weight)
 }
 
 // EffectiveLeaves returns (Σ_ℓ ω_ℓ)² / Σ_ℓ ω_ℓ²: the number of independent

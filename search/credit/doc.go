@@ -14,6 +14,7 @@
 //	TreeGRPO      tree.grpo{sum,seq,intra,inter}
 //	Subgroup      tree.subgroup{avg,size}
 //	TD            tree.td{plain,loo,std}
+//	Pairs         tree.pairs
 //	GAE           tree.gae(λ)
 //	TreeRL        tree.rl
 //	Shrunk        tree.shrunk(κ)
@@ -39,17 +40,19 @@
 //     same gradient. Σ_ℓ ω_ℓ = 1 and ω_e = Σ_{ℓ∈e} ω_ℓ.
 //  6. The ω-mean of tree.td and tree.gae over the children of a node is zero
 //     if all of them are trained. So is the sum of chain.* over a task. This
-//     does not hold for tree.subgroup and tree.shrunk.
+//     does not hold for tree.pairs, tree.subgroup and tree.shrunk.
 //  7. No advantage is NaN or infinite. Estimate returns an error instead.
 //  8. The rollouts that begin with [Node.Apart] at one node get the advantages and
 //     weights that they would get alone, with every method. So do all the others.
 //     Only the filter for groups without spread looks at the whole tree.
+//  9. With a [Tree.Planned] other than 0, no fork below an edge changes its weight by child-mean.
+//     Rollouts that begin with [Node.Apart] are then weighed by the rule of [FirstRollouts].
 //
 // Example: the root has two children, and the first of them was branched:
 //
 //	one, zero := 1.0, 0.0
 //	e := credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}
-//	c, err := e.Estimate(credit.Tree{Nodes: []credit.Node{
+//	c, err := e.Estimate(credit.Tree{Planned: 3, Nodes: []credit.Node{
 //		{Parent: credit.NoParent},
 //		{Parent: 0, Turns: 1},
 //		{Parent: 1, Turns: 2, Reward: &one},
@@ -70,6 +73,7 @@
 //	tree-grpo     sum: z within the subtree + z within the task; seq: z of z; intra, inter: one term
 //	subgroup      the mean of R − mean over L(g), for all ancestors g; size: larger g count more
 //	td            r + γV(c) − V(p); loo: times k/(k − 1); std: over the deviation of the children
+//	pairs         r + V(c) − b(c), with b(c) the mean of the siblings' r + V and of the baseline above
 //	gae           Σ (γλ)^j δ along the rollout, where δ is td
 //	treerl        (V(n) − V(root) + V(n) − V(parent)) / √|L(n)|, with V the mean rloo below n
 //	shrunk        td with V(n) = (κV(parent) + ΣR)/(κ + |L(n)|)

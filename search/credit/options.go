@@ -25,8 +25,8 @@ type Options struct {
 	// children count the same. leaf-mean: a child counts as often as it has rollouts.
 	// Default child-mean.
 	Weighting Weighting `yaml:"value" json:"value"`
-	// Gamma is the discount for each edge, above 0 and at most 1. Below 1 a deep leaf is
-	// worth less than a shallow one. Default 1.
+	// Gamma is the discount for each fork of a tree, above 0 and at most 1. It does not count turns.
+	// Only td, gae and shrunk use it. Default 1.
 	Gamma float64 `yaml:"gamma" json:"gamma"`
 	// DDof says how a standard deviation is computed. 1: the squares are divided by n −
 	// 1, as torch and verl do. 0: they are divided by n, as numpy does. Default 1.

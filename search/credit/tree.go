@@ -52,7 +52,14 @@ type Tree struct {
 	// Task names the tree in errors.
 	Task  string
 	Nodes []Node
+	// Planned is the weight of the root: the number of rollouts that the search has planned before it sampled,
+	// or [FirstRollouts]. With 0, the root weighs as much as the rollouts that are trained. That is biased if their
+	// number depends on the replies, as it does when a rollout ends before its fork.
+	Planned int
 }
+
+// FirstRollouts as [Tree.Planned] gives the root the weight 1 for each trained edge that begins there, as in a group.
+const FirstRollouts = -1
 
 // children returns the children of each node, in ascending order, and the root.
 // It returns an error if the nodes are not a tree.
@@ -156,5 +163,6 @@ func (t Tree) cut(m Method) (Tree, error) {
 			nodes, from = append(nodes, before), at
 		}
 	}
-	return Tree{Task: t.Task, Nodes: nodes}, nil
+	t.Nodes = nodes
+	return t, nil
 }

@@ -133,7 +133,7 @@ func (c *Credit) TurnWeights(node int) (weights []float64) {
 		return nil
 	}
 	for at := node; at == node || at >= len(c.Nodes); at = c.tree.Nodes[at].Parent {
-		weight := c.parts[at].Omega * float64(len(c.rows))
+		weight := c.parts[at].Omega * float64(c.weight)
 		weights = append(weights, slices.Repeat([]float64{weight}, c.tree.Nodes[at].Turns)...)
 	}
 	slices.Reverse(weights)
