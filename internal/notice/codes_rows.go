@@ -68,6 +68,15 @@ var (
 	TreeUnbranched = define("tree-unbranched",
 		"No rollout of a tree search had a place to branch, so the search has generated only independent rollouts.",
 		"Add `segments` to `context`, so that a tree can branch inside a reply.")
+	GradientBiased = define("gradient-biased",
+		"The search, the advantage estimator or a setting can reverse the sign of a gradient, so that a training makes a better move rarer.",
+		"Take the unbiased way that the warning names. If you reproduce a paper, or do not train on this run, ignore this warning.")
+	TreeWasteful = define("tree-wasteful",
+		"By their weights, the rollouts of the trees count as less than a third of their number. Or more than a quarter of the sampled tokens are never compared with others.",
+		"Begin with several rollouts, fork each of them once, and finish them within `search.budget`. If you mean to train only the turns after a fork, ignore this warning.")
+	TreeSize = define("tree-size",
+		"No tree of your own search had as many trained rollouts as in the check at the start. All weights are then too large or too small by one factor.",
+		"Declare `planned_rollouts` beside a search in Python, or set `PlannedRollouts` of a strategy in Go.")
 	SearchCut = define("search-cut",
 		"The default budget has ended a search in Python before it returned. The tree so far is written.",
 		"Set `search.budget`.")

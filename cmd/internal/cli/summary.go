@@ -187,6 +187,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Flat > 0 && !s.Distills {
 		line("groups", "%d of %d with zero variance: all their rollouts have the same reward, or none, so they give no gradient", s.Flat, s.Groups)
 	}
+	if s.Shapes.Trees > 0 {
+		line("trees", "%s", s.Shapes.Describe())
+	}
 	if late := s.Starts; late.Groups > 0 {
 		root := "no rollout from the root has a reward"
 		if n := s.Scored - late.Scored; n > 0 {

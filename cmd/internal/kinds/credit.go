@@ -39,6 +39,7 @@ func registerCredit(r *job.Registry) {
 	RegisterMethod(r, "tree-grpo", "compares a rollout with those of its subtree and with all of its task (Tree-GRPO)", credit.TreeGRPO{Form: credit.TreeGRPOSum})
 	RegisterMethod(r, "subgroup", "compares a rollout with the others below each of its ancestors (TreePO)", credit.Subgroup{Form: credit.SubgroupAvg})
 	RegisterMethod(r, "td", "the value at the end of an edge minus the value at its start (SPO, VinePPO)", credit.TD{Form: credit.TDLOO})
+	RegisterMethod(r, "pairs", "compares a branch with its twin and with the other pairs; unbiased", credit.Pairs{})
 	RegisterMethod(r, "gae", "generalised advantage estimation along each rollout", credit.GAE{Lambda: 0.95})
 	RegisterMethod(r, "treerl", "compares the value of a node with those of the root and of its parent (TreeRL)", credit.TreeRL{})
 	RegisterMethod(r, "shrunk", "td, with the value of a node drawn towards that of its parent", credit.Shrunk{Kappa: 1})

@@ -18,6 +18,7 @@ func registerSearch(r *job.Registry) {
 		treeConfig[search.Group]{Own: search.Group{Size: 8}}, func(_ job.Deps, c treeConfig[search.Group]) (search.Strategy, error) {
 			return c.On(c.on(c.Own.Strategy()))
 		})
+	registerTree(r, "pairs", "independent rollouts that are each doubled at a fixed turn; unbiased, and the tree to try first", search.DefaultPairs())
 	registerTree(r, "tree-grpo", "independent rollouts, then new ones from turns drawn at random (Tree-GRPO)", search.DefaultTreeGRPO())
 	registerTree(r, "spo-tree", "a tree where every node of a level has the same number of children (SPO-tree)", search.DefaultSPOTree())
 	registerTree(r, "vineppo", "independent rollouts, and untrained ones that estimate the value of each node (VinePPO)", search.DefaultVinePPO())

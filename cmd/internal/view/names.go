@@ -20,7 +20,7 @@ var estimatorKinds = map[string]string{
 	"chain.grpo": "grpo", "chain.drgrpo": "drgrpo", "chain.rloo": "rloo",
 	"leaf.broadcast": "broadcast", "leaf.redistribute": "redistribute",
 	"tree.grpo": "tree-grpo", "tree.subgroup": "subgroup", "tree.td": "td", "tree.gae": "gae", "tree.rl": "treerl", "tree.shrunk": "shrunk",
-	"fold.shape": "fold", "turn.mistake": "mistake",
+	"tree.pairs": "pairs", "fold.shape": "fold", "turn.mistake": "mistake",
 }
 
 // estimatorName returns what a job writes for an estimator, such as td for tree.td{loo}. An estimator that the user

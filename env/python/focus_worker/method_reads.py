@@ -18,6 +18,14 @@ from .methods import code_object, code_of
 
 
 def declaration(name: str, function: Any, owner: object, module: types.ModuleType, frame: Frame) -> bool | None:
+    """Returns a declaration that is true or false, or None if there is none."""
+    value = declared_value(name, function, owner, module, frame)
+    if value is not None and not isinstance(value, bool):
+        raise Unsupported(f"`{name}` is {value!r:.80}, and must be True or False")
+    return value
+
+
+def declared_value(name: str, function: Any, owner: object, module: types.ModuleType, frame: Frame) -> object:
     """Returns the attribute of a method's object or function, or else the global variable beside it, or else None."""
     given = getattr(function, "func", function)
     values = [getattr(holder, name, None) for holder in (owner, given, module)]
@@ -26,8 +34,6 @@ def declaration(name: str, function: Any, owner: object, module: types.ModuleTyp
     value = next((value for value in values if value is not None and not callable(value)), None)
     if value is None:
         return None
-    if not isinstance(value, bool):
-        raise Unsupported(f"`{name}` is {value!r:.80}, and must be True or False")
     if frame["object"]:  # the digest of a file has its declarations already
         digests, path = frame["object"].digests, frame["path"]
         digests[path] = hashlib.sha256(f"{digests[path]} {value}".encode()).hexdigest()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import numbers
 import types
 from typing import Any
 
@@ -9,13 +10,24 @@ from .blame import JobError
 from .calls import Unsupported
 from .dialogue import BadValue, Dialogue, Frame
 from .files import is_async, locate
-from .method_reads import attributes_in, declaration, names_used
+from .method_reads import attributes_in, declaration, declared_value, names_used
 from .methods import bind, definition_of, find
 from .results import describe
 from .scores import allow_scores
 from .search_tree import GivenTree, NoAttribute
 from .tasks import Tasks
 from .unshared import Unshared
+
+MOST_ROLLOUTS = 2**16  # of one tree
+
+
+def planned_rollouts(value: object) -> int:
+    """Checks that declaration. It returns 0 if there is none."""
+    if value is None:
+        return 0
+    if isinstance(value, bool) or not isinstance(value, numbers.Integral) or not 1 <= int(value) <= MOST_ROLLOUTS:
+        raise Unsupported(f"`planned_rollouts` is {value!r:.80}, and must be a whole number from 1 to {MOST_ROLLOUTS}")
+    return int(value)
 
 
 class Adapter:
@@ -38,6 +50,7 @@ class Adapter:
             "reward": "reward" in names if declared is None else declared,
             "reward_in_search": "reward" in own_names,
             "value": "value" in names,
+            "planned": planned_rollouts(declared_value("planned_rollouts", self.search, owner, module, frame)),
         }
 
     def forget(self, task: str) -> None:

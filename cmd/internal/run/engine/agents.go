@@ -71,7 +71,7 @@ func (e *engine) creditAgents(s *source, t *search.Tree, numbers credit.Tree, es
 
 // numbersOfAgent returns the numbers of a tree as one agent has them: with its rewards and its tokens.
 func (e *engine) numbersOfAgent(s *source, t *search.Tree, whole credit.Tree, name string) (credit.Tree, error) {
-	own := credit.Tree{Task: whole.Task, Nodes: slices.Clone(whole.Nodes)}
+	own := credit.Tree{Task: whole.Task, Nodes: slices.Clone(whole.Nodes), Planned: whole.Planned}
 	for n := range t.Nodes() {
 		turns, err := t.Edge(n.ID)
 		if err != nil {

@@ -76,6 +76,8 @@ type Config struct {
 	ComparesHints bool
 	// Policy is asked for the replies that Log does not have.
 	Policy policy.Policy
+	// Sampling has the sampling parameters of the job.
+	Sampling rollout.SamplingParams
 	// Bind gives the policy the context of the engine; see [policy.Abilities]. It can be nil.
 	Bind func(context.Context) (release func())
 	Log  *replies.Log

@@ -61,6 +61,9 @@ func (e *engine) askCredit(ctx context.Context, a *active) {
 			worth, err = e.Credit(ctx, &a.creditCall, agent, numbers)
 			return err
 		})
+		if broken == nil && agent == "" {
+			e.countCredit(a, numbers, worth)
+		}
 		return worth, broken
 	}
 	a.described, a.describeErr = e.describe(a.source, t, a.findings, ask)

@@ -23,6 +23,8 @@ type planner interface {
 	LeftBehind() []*search.Node
 	// ReadOutcomes reports whether the code has read a reward or a value.
 	ReadOutcomes() bool
+	// Hindsight reports whether it has then forked a rollout that had gone on already, without `apart`.
+	Hindsight() bool
 	// Finish logs the decisions for a whole tree. Close ends the code, and can be called twice. Neither waits.
 	Finish()
 	Close()

@@ -64,6 +64,7 @@ func (s *ownSearch) Plan(context.Context, engine.Access, int) (int, error) {
 func (s *ownSearch) Waits() bool              { return !s.ended }
 func (s *ownSearch) Diverged() bool           { return s.diverged }
 func (s *ownSearch) ReadsRewards() bool       { return s.mayRead }
+func (s *ownSearch) Hindsight() bool          { return false }
 func (s *ownSearch) ReadOutcomes() bool       { return s.hasRead }
 func (*ownSearch) LeftBehind() []*search.Node { return nil }
 func (*ownSearch) Finish()                    {}

@@ -109,6 +109,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: l.firstWarnings(ctx), Version: Version(), Teachers: l.teachers,
 	}
 	f.Rules = p.Rules
+	f.RootWeights = l.rootWeights()
 	if p.reused != nil {
 		f.Reused = p.reused.run.RunID
 		f.ReusedOnlyReplies = true

@@ -255,6 +255,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Judge:       l.judge,
 		JudgeKey:    l.judgeKey,
 		Policy:      l.Policy,
+		Sampling:    l.Plan.Sampling(),
 		Bind:        l.bind,
 		Log:         log,
 		Count:       count,

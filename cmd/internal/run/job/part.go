@@ -24,6 +24,8 @@ type Part struct {
 	RunID rollout.RunID
 	// Sources stand for the tasks of each source while the job is opened.
 	Sources map[string]firstTask
+	// RootWeights are the owner's, so that all workers weigh their trees alike.
+	RootWeights map[string]int
 	// Code and Header describe the Python files and the policy that a worker must have.
 	Code   map[string]string
 	Header replies.Header
@@ -56,6 +58,7 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 // Part describes the job for its workers, without Machine and the copies.
 func (l *Live) Part() (a Part, err error) {
 	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Policy)}
+	a.RootWeights = l.rootWeights()
 	a.Unchecked = l.sandboxes.Unchecked()
 	for _, s := range l.Sources {
 		a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}
@@ -87,6 +90,7 @@ func (a Part) FirstTasks() (tasks []rollout.Task) {
 func (a Part) runID(*Plan) rollout.RunID { return a.RunID }
 
 func (a Part) prepare(l *Live) {
+	l.Plan.rootWeights = a.RootWeights
 	l.model.Folder = a.ModelDir
 	l.python.StandIn(a.Machine, a.Mirror)
 }

@@ -47,11 +47,7 @@ func (l *Live) checkPythonSearch(ctx context.Context, from *Source) error {
 	if err != nil {
 		return err
 	}
-	start := search.Checkpoint{State: rollout.NewState(from.first, []rollout.Message{rollout.User("This is a made-up task.")}, nil, nil)}
-	if l.Values.exists() {
-		start.Estimate = new(0.5)
-	}
-	if err := own.Rehearse(ctx, from.Player, s, start); err != nil {
+	if err := own.Rehearse(ctx, from.Player, s, l.madeUpStart(from)); err != nil {
 		return err
 	}
 	for n := range s.Tree().Nodes() {
@@ -60,4 +56,13 @@ func (l *Live) checkPythonSearch(ctx context.Context, from *Source) error {
 		}
 	}
 	return checkNotStarved(s)
+}
+
+// madeUpStart returns the checkpoint from which the check at the start grows its trees.
+func (l *Live) madeUpStart(from *Source) search.Checkpoint {
+	start := search.Checkpoint{State: rollout.NewState(from.first, []rollout.Message{rollout.User("This is a made-up task.")}, nil, nil)}
+	if l.Values.exists() {
+		start.Estimate = new(0.5)
+	}
+	return start
 }

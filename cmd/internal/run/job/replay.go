@@ -37,6 +37,7 @@ func PlanReplay(r *Registry, dir string, set ...string) (*Plan, error) {
 	}
 	p.reused.replay = true
 	p.Rules = p.reused.run.Rules
+	p.keepRootWeights(p.reused.run)
 	p.EarlierRewards = p.reused.run.EarlierRewards()
 	// Failed rollouts are shown too, so the job neither gives up nor waits for a server.
 	p.Config.Run.GiveUpAfter = -1

@@ -54,6 +54,7 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	p.JSON = old.Config
 	p.resumed = dir
 	p.Rules = old.Rules
+	p.keepRootWeights(old)
 	p.EarlierRewards = old.EarlierRewards()
 	p.keepsReusedDecisions = old.Reused != "" && !old.ReusedOnlyReplies
 	run, err := dataset.Read(dir)

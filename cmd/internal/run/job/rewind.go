@@ -40,16 +40,11 @@ func nameTheTurn(section string) string {
 }
 
 // readsMistakes reports whether the estimator is the credit mistake, or has it as a term.
-func (e Estimator) readsMistakes() bool { return hasMistakeTerm(e.Method) }
-
-func hasMistakeTerm(m credit.Method) bool {
-	switch m := m.(type) {
-	case credit.Mistake:
-		return true
-	case credit.Combine:
-		return slices.ContainsFunc(m.Terms, func(t credit.Term) bool { return hasMistakeTerm(t.Method) })
-	}
-	return false
+func (e Estimator) readsMistakes() bool {
+	return hasTerm(e.Method, func(m credit.Method) bool {
+		_, ok := m.(credit.Mistake)
+		return ok
+	})
 }
 
 // openMistakes probes the judge, or refuses a job that needs the turns of mistakes if nothing can name one.

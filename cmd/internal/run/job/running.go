@@ -172,6 +172,9 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 			r.constant.WarnAtEnd(r.live.Plan.Warnings)
 			r.live.warnOfUnbranched(p, 1)
 		}
+		if last && !r.Evaluates {
+			r.live.warnOfShapes(p, 1)
+		}
 		if err := r.live.StoreWarnings(ctx, r.Out); err != nil {
 			return err
 		}

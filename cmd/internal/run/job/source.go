@@ -238,6 +238,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	if err := l.checkPythonSearch(ctx, s); err != nil {
 		return c.Search.Under(err)
 	}
+	s.RootWeight = l.rootWeight(ctx, s)
 	if err := l.rehearseCredit(ctx, s); err != nil {
 		return err
 	}

@@ -37,6 +37,8 @@ func (l *Live) branchAdvice(s *Source) string {
 	switch {
 	case s.Plan.hasProgram():
 		return "A program branches only between the requests of its main agent, where search.branch_points allows it, and cannot use `segments`"
+	case l.Strategy.Name == "pairs" && everywhere && !l.forksOnlyAtRoot(s):
+		return "Lower search.steps to about half of the replies or segments of a rollout"
 	case sparse, !everywhere && !segments:
 		return "Set search.branch_points to every_decision, and add `segments` to `context` to branch inside a reply"
 	case segments:

@@ -64,7 +64,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 	if 2*(p.Unscored[rollout.StopFoldFailed]+p.Unscored[rollout.StopFoldStuck]) > missing {
 		advice = "Most of them ended at a fold, so fix that first"
 	}
-	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them. %s; see \"Rollouts without a reward\" in `focus help trainers`",
+	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help trainers`",
 		missing, ended, strings.Join(why, ", "), advice)
 }
 
@@ -80,6 +80,8 @@ func (l *Live) warnOfJob() {
 	to.Warn(notice.MixShares, l.leftOver())
 	to.Warn(notice.KeyUnused, l.idleMemory())
 	to.WarnAbout(notice.KeyUnused, "value", l.unusedValues())
+	to.WarnAbout(notice.KeyUnused, "gamma", l.unusedGamma())
+	to.Warn(notice.GradientBiased, l.biasWarning(nil))
 	to.Warn(notice.TeacherTemperature, l.distillsTempered())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
 		to.Warn(notice.SecretMasked, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
@@ -111,6 +113,8 @@ func (r *running) warn(p rundir.Progress) {
 	to.Warn(notice.TimeLimit, lateWarning(p))
 	to.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
 	r.live.warnOfUnbranched(p, enoughEnds)
+	r.live.warnOfShapes(p, enoughEnds)
+	to.Warn(notice.GradientBiased, r.live.biasWarning(p.Risks))
 	to.Warn(notice.FoldCut, foldWarning(p))
 	if p.Finished >= enoughEnds || p.InFlight == 0 {
 		to.Warn(notice.RowsRepeat, p.RowTokens.Warning())

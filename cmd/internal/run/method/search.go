@@ -22,6 +22,8 @@ type Search struct {
 	reads            searchReads
 	budget           search.Cost
 	hasDefaultBudget bool
+	// planned is the declaration `planned_rollouts`, or 0.
+	planned int
 }
 
 // searchReads says which attributes of a node the code may read.
@@ -35,10 +37,16 @@ type searchReads struct {
 // NewSearch loads a search. budget is the one that the job has written.
 func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *Search, err error) {
 	s = &Search{budget: budget}
-	s.function, err = j.load(ctx, "search", c, &s.reads)
+	var about struct {
+		searchReads
+		Planned int
+	}
+	s.function, err = j.load(ctx, "search", c, &about)
 	if err != nil {
 		return nil, err
 	}
+	s.reads = about.searchReads
+	s.planned = about.Planned
 	// A budget of tool calls alone never runs out if the model calls no tool.
 	if budget == (search.Cost{ToolCalls: budget.ToolCalls}) {
 		s.budget.Leaves = defaultLeaves
@@ -59,7 +67,7 @@ func SearchOf(s search.Strategy) *Search {
 
 // Strategy returns one pass. Its credit compares siblings, which is right for a tree of any shape, and uses probes.
 func (s *Search) Strategy() search.Strategy {
-	return search.Strategy{Name: searchName, Credit: "td", Budget: s.budget, Passes: []search.Pass{{Allocator: s}}}
+	return search.Strategy{Name: searchName, Credit: "td", Budget: s.budget, PlannedRollouts: s.planned, Passes: []search.Pass{{Allocator: s}}}
 }
 
 // Name implements [search.Allocator].

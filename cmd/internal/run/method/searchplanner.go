@@ -74,6 +74,8 @@ type planner struct {
 	leftBehind []*search.Node
 
 	isRehearsal, hasRead, hasDiverged bool
+	// hasHindsight is the result of Hindsight.
+	hasHindsight bool
 	// hasUnscored says that a search with rewards was given a failed node.
 	hasUnscored bool
 	// hasReturned says that the function has ended, and isSpent that no round may follow.
@@ -97,6 +99,8 @@ func (p *planner) Waits() bool { return !p.hasReturned && !p.isSpent }
 func (p *planner) Diverged() bool { return p.hasDiverged }
 
 func (p *planner) ReadOutcomes() bool { return p.hasRead }
+
+func (p *planner) Hindsight() bool { return p.hasHindsight }
 
 func (p *planner) Answer() search.NodeID { return p.answer }
 
@@ -203,6 +207,9 @@ func (p *planner) addPicks(c expandCall, line string) error {
 		if err := c.checkAt(p.tree.Node(id)); err != nil {
 			return p.badValueAt(line, err)
 		}
+		if p.hasRead && c.Train && !c.Apart && given == nil && p.hasSampledPast(id) {
+			p.hasHindsight = true
+		}
 		// Nothing goes on from within a probe, so it needs no checkpoints.
 		pick := search.Pick{From: id, Decisions: c.Steps, Keep: c.Train, Probe: !c.Train, Apart: c.Apart}
 		if given != nil {
@@ -212,6 +219,14 @@ func (p *planner) addPicks(c expandCall, line string) error {
 		p.picks = append(p.picks, pick)
 	}
 	return nil
+}
+
+// hasSampledPast reports whether a new branch from a node below the root would be compared with one that the code has seen.
+func (p *planner) hasSampledPast(id search.NodeID) bool {
+	return id != search.Root && slices.ContainsFunc(p.tree.Node(id).Children(), func(child search.NodeID) bool {
+		n := p.tree.Node(child)
+		return !n.BeginsApart() && engine.HintInto(n) == nil
+	})
 }
 
 // release notes the nodes from which nothing can go on any more.

@@ -11,40 +11,75 @@ import (
 // rehearsedRounds ends the rehearsal of a search that only its budget would end.
 const rehearsedRounds = 8
 
+// These limit the time that [GrowInFull] takes.
+const (
+	fullTurns  = 256
+	fullRounds = 1024
+	fullNodes  = 1 << 16
+)
+
 // Rehearse plays the first rounds of a search with made-up turns after start. Each node gets its estimate.
 // tree must be a new search of the strategy of s.
 func (s *Search) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
-	return s.afterRehearsal(rehearseSearch(ctx, player, tree, start), "made-up turns", "A task in which that happens is not trained")
+	err := madeUpPlay{player: player, start: start, turns: rehearsedTurns, rounds: rehearsedRounds}.grow(ctx, tree)
+	return s.afterRehearsal(err, "made-up turns", "A task in which that happens is not trained")
 }
 
-func rehearseSearch(ctx context.Context, player engine.Player, s *search.Search, start search.Checkpoint) error {
-	p := s.Waiting().(*planner)
+// GrowInFull plays a new search, in Python or in Go, with made-up rollouts that are as long as the player allows.
+// If the search fails on them, its tree stays as far as it has come.
+func GrowInFull(ctx context.Context, player engine.Player, s *search.Search, start search.Checkpoint) {
+	// An allocator in Go may rely on the state of its environment, which a made-up rollout lacks.
+	defer func() { _ = recover() }()
+	turns, _ := player.Bounds(rollout.State{}, 0)
+	_ = madeUpPlay{player: player, start: start, turns: min(turns, fullTurns), rounds: fullRounds}.grow(ctx, s)
+}
+
+// madeUpPlay answers a search without a model, for some rounds. Each rollout has the same number of turns.
+type madeUpPlay struct {
+	player        engine.Player
+	start         search.Checkpoint
+	turns, rounds int
+}
+
+func (m madeUpPlay) grow(ctx context.Context, s *search.Search) error {
+	p, inPython := s.Waiting().(*planner)
+	if !inPython {
+		return m.expandAll(s)
+	}
 	p.isRehearsal = true
 	defer p.Close()
-	for round := 0; round < rehearsedRounds && !s.Done(); round++ {
-		if _, err := p.Plan(ctx, engine.Access{Task: &s.Tree().Task, Player: player}, rehearsedTurns); err != nil {
+	for round := 0; round < m.rounds && s.Waiting() != nil; round++ {
+		if _, err := p.Plan(ctx, engine.Access{Task: &s.Tree().Task, Player: m.player}, m.turns); err != nil {
 			return err
 		}
 		s.Resume()
-		for x, ok := s.Next(); ok; x, ok = s.Next() {
-			from := start
-			if x.From != search.Root {
-				from.State = s.Tree().Node(x.From).State
-			}
-			if err := s.Apply(search.Result{Ticket: x.Ticket, Path: madeUpPath(from, x)}); err != nil {
-				return err
-			}
+		if err := m.expandAll(s); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// madeUpPath plays an expansion without a model. Every second rollout succeeds.
-func madeUpPath(at search.Checkpoint, x search.Expansion) (path []search.Checkpoint) {
+// expandAll answers expansions until the search waits or ends.
+func (m madeUpPlay) expandAll(s *search.Search) error {
+	for x, ok := s.Next(); ok && s.Tree().Len() < fullNodes; x, ok = s.Next() {
+		from := m.start
+		if x.From != search.Root {
+			from.State = s.Tree().Node(x.From).State
+		}
+		if err := s.Apply(search.Result{Ticket: x.Ticket, Path: m.path(from, x)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// path plays an expansion. Every second rollout succeeds.
+func (m madeUpPlay) path(at search.Checkpoint, x search.Expansion) (path []search.Checkpoint) {
 	at.Branchable = true
 	for steps := 1; ; steps++ {
 		answer := &rollout.Transition{Observations: []rollout.Message{rollout.User(madeUp)}}
-		if at.State.Len()+1 >= rehearsedTurns {
+		if at.State.Len()+1 >= m.turns || x.Probe && steps == rehearsedTurns { // nothing forks from a probe, so it can be short
 			answer = &rollout.Transition{Done: true, Outcome: new(float64(x.Ticket % 2))}
 		}
 		at.State = at.State.WithTurn(&rollout.Turn{Tag: rollout.TagTask, Reply: new(rollout.Assistant(madeUp)), Logprobs: []float32{-1}, Transition: answer})

@@ -81,6 +81,9 @@ type File struct {
 	Version  string            `json:"focus_version"`
 	// Rules is the constant [Rules] of the program that began the run, or 0.
 	Rules int `json:"rules,omitempty"`
+	// RootWeights has the credit.Tree.Planned of each source that had tasks at the start. It is nil if the run counts
+	// the rollouts of each tree instead. Rules cannot say that, because a new run takes those of the run that it reuses.
+	RootWeights map[string]int `json:"root_weights,omitzero"`
 	// Teachers are by their keys in the job.
 	Teachers map[string]Teacher `json:"teachers,omitempty"`
 }

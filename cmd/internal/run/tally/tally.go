@@ -63,6 +63,10 @@ type Tally struct {
 	Loops Loops `json:"loops,omitzero"`
 	// Trees says how many trees had a place to branch.
 	Trees Trees `json:"trees,omitzero"`
+	// Shapes says how well those trees use their sampling.
+	Shapes Shapes `json:"tree_shapes,omitzero"`
+	// Risks counts the groups with each possible cause of a biased gradient.
+	Risks map[Risk]int `json:"bias_risks,omitempty"`
 	// Turns counts all turns, also those of folds. TaskTurns counts the turns of finished
 	// rollouts without folds.
 	Turns        int64 `json:"turns"`
@@ -170,6 +174,8 @@ func (t *Tally) Add(o *Tally) {
 	t.RowTokens.add(o.RowTokens)
 	t.Loops.add(o.Loops)
 	t.Trees.add(o.Trees)
+	t.Shapes.add(o.Shapes)
+	sum(&t.Risks, o.Risks)
 	t.Starts.add(o.Starts)
 	t.First.EnvBroken = cmp.Or(t.First.EnvBroken, o.First.EnvBroken)
 	t.First.Start = cmp.Or(t.First.Start, o.First.Start)

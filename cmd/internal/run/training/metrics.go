@@ -69,6 +69,8 @@ func metricsWith(all *tally.Tally, groups []*group, updates int, d dropCounts) m
 	m.meanAndMax("staleness", staleness)
 	m.meanAndMax("dropped/stale_length", d.lengths)
 	m.folds(all.Folds)
+	m.mean("tree/effective_rollouts", all.Shapes.Effective, all.Shapes.Trees)
+	m.mean("tree/uncompared_tokens", float64(all.Shapes.Uncompared), int(all.Shapes.Tokens))
 	if scored := all.ScoredTokens + d.count.ScoredTokens; scored > 0 {
 		m["scored_tokens"] = float64(scored)
 	}

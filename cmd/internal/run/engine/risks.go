@@ -1,0 +1,87 @@
+package engine
+
+import (
+	"slices"
+
+	"focus/cmd/internal/run/tally"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// countCredit counts how well a group uses its sampling, and what can bias its gradient.
+func (e *engine) countCredit(a *active, numbers credit.Tree, worth *credit.Credit) {
+	t := a.search.Tree()
+	if slices.ContainsFunc(worth.Nodes, func(n credit.NodeCredit) bool { return n.Masked }) {
+		a.count.Risk(tally.RiskMasked)
+	}
+	if hasOffPolicyNotes(t, worth, e.Sampling) {
+		a.count.Risk(tally.RiskNotes)
+	}
+	if !e.Strategy.Inner() {
+		if e.Strategy.OutcomeAdaptive() && distinctReturns(t) > 2 {
+			a.count.Risk(tally.RiskGraded)
+		}
+		return
+	}
+	s := shapeOf(t, numbers, worth)
+	if s.rollouts == 0 {
+		return
+	}
+	a.count.Shape(s.figures())
+	if s.isUneven() {
+		a.count.Risk(tally.RiskUneven)
+	}
+	if hasUnfinishedPath(t) {
+		a.count.Risk(tally.RiskUnfinished)
+	}
+	if a.planner != nil && a.planner.Hindsight() {
+		a.count.Risk(tally.RiskHindsight)
+	}
+}
+
+func hasUnfinishedPath(t *search.Tree) bool {
+	for n := range t.Leaves() {
+		if !hasEnded(n) {
+			return true
+		}
+	}
+	return false
+}
+
+func distinctReturns(t *search.Tree) int {
+	seen := map[float64]bool{}
+	for n := range t.Leaves() {
+		if r, ok := n.State.Return(); ok && finished(n) {
+			seen[r] = true
+		}
+	}
+	return len(seen)
+}
+
+// hasOffPolicyNotes reports whether a fold is trained that was not sampled with the parameters of the job.
+//
+// Greedy notes are always the most likely ones. So each good rollout pushes them up, also if other notes are better.
+func hasOffPolicyNotes(t *search.Tree, worth *credit.Credit, job rollout.SamplingParams) bool {
+	for n := range t.Nodes() {
+		if worth.Nodes[n.ID].Advantage == nil {
+			continue
+		}
+		turns, _ := t.Edge(n.ID) // it was checked when its result was applied
+		weights := worth.TurnWeights(int(n.ID))
+		for i, turn := range turns {
+			isTrained := turn.Unused() == "" && (weights == nil || weights[i] > 0)
+			if turn.Tag == rollout.TagFold && isTrained && !sameDistribution(turn.Sampling, job) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func sameDistribution(a, b rollout.SamplingParams) bool {
+	if !a.Truncates() && !b.Truncates() {
+		return a.Temperature == b.Temperature
+	}
+	return a.Temperature == b.Temperature && a.TopP == b.TopP && a.TopK == b.TopK && a.MinP == b.MinP
+}

@@ -1,0 +1,93 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/run/tally"
+	"focus/search/credit"
+)
+
+// biasWarning names the first reason why the advantages of the job can reverse the sign of a gradient, and the unbiased
+// way. risks are those of the groups so far. It is empty if there is no reason.
+func (l *Live) biasWarning(risks map[tally.Risk]int) string {
+	const usePairs = "use `search: pairs` or plain groups"
+	var cause, cure string
+	switch s := l.Strategy; {
+	case l.Estimate.distill.Only:
+		return "" // no advantage comes from a reward
+	case s.Hindsight():
+		cause = fmt.Sprintf("search %q chooses its forks by what was sampled after them", s.Name)
+		cure = usePairs
+	case s.OffAnchor():
+		cause = "search.proposal lets a trainer correct each token, but not the turns that follow it"
+		cure = "remove that key"
+	case risks[tally.RiskUnfinished] > 0:
+		cause = "the search or its budget has left paths unfinished, and only the others are trained"
+		cure = "make the tree small enough for search.budget, and play each path to its end, as `search: pairs` does"
+	case risks[tally.RiskHindsight] > 0:
+		cause = "the search has read a reward or a value, and then forked a rollout that had gone on already"
+		cure = "choose each fork before sampling past it, as `search: pairs` does. Otherwise pass apart=True, which keeps the signs"
+	case risks[tally.RiskUneven] > 0 && l.Estimate.countsRollouts():
+		cause = "the advantage estimator counts the rollouts after a turn, and their number depends on that turn"
+		cure = "use `credit: pairs` or `credit: td`, with the default of credit.value"
+	case risks[tally.RiskMasked] > 0:
+		cause = "credit.overlong: mask has left out a rollout, so a rollout that is behind gains by running into a limit"
+		cure = "use `overlong: score`"
+	case risks[tally.RiskNotes] > 0:
+		cause = "notes are trained that were sampled with other parameters than the job's"
+		cure = "remove `sampling` from the context manager"
+	case risks[tally.RiskGraded] > 0:
+		cause = "the size of a group depends on its rewards, which have more than two values"
+		cure = "use groups of a fixed size, without search.pilot and search.until_spread"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("%s. A training can then make a better move rarer. For an unbiased gradient, %s; see `focus help reference/gradients`", cause, cure)
+}
+
+// countsRollouts reports whether an edge is known to count more, in a weight or a baseline, if more rollouts follow it.
+func (e Estimator) countsRollouts() bool {
+	if e.Options != nil && e.Options.Weighting == credit.LeafMean {
+		return true
+	}
+	return hasTerm(e.Method, func(m credit.Method) bool {
+		switch m.(type) {
+		case credit.Chain, credit.Broadcast, credit.Redistribute, credit.TreeGRPO, credit.Subgroup, credit.TreeRL,
+			credit.Shrunk, credit.FoldShape, credit.Mistake:
+			return true
+		}
+		return false
+	})
+}
+
+// unusedGamma says why credit.gamma discounts no turn. It is empty if it does, or is not set.
+func (l *Live) unusedGamma() string {
+	if l.Estimate.Options == nil || l.Estimate.Options.Gamma == 1 {
+		return ""
+	}
+	const cure = ". To prefer short rollouts, subtract a penalty for each turn from the reward"
+	discounts := hasTerm(l.Estimate.Method, func(m credit.Method) bool {
+		switch m.(type) {
+		case credit.TD, credit.GAE, credit.Shrunk:
+			return true
+		}
+		return false
+	})
+	if !discounts {
+		return "credit.gamma changes no advantage, because only the estimators td, gae and shrunk discount" + cure
+	}
+	if !slices.ContainsFunc(l.Sources, func(s *Source) bool { return !l.forksOnlyAtRoot(s) }) {
+		return "credit.gamma discounts once for each fork, and not for each turn. The rollouts that this job compares " +
+			"all part at the same node, so it treats long and short ones alike" + cure
+	}
+	return ""
+}
+
+// hasTerm reports whether a method matches, or one of the terms that it combines.
+func hasTerm(m credit.Method, matches func(credit.Method) bool) bool {
+	if sum, ok := m.(credit.Combine); ok {
+		return slices.ContainsFunc(sum.Terms, func(t credit.Term) bool { return hasTerm(t.Method, matches) })
+	}
+	return matches(m)
+}

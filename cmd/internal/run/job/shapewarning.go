@@ -1,0 +1,74 @@
+package job
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/method"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/internal/notice"
+)
+
+// Trees are wasteful below this share of effective rollouts, or above this share of tokens that are never compared.
+const (
+	leastEffective = 1.0 / 3
+	mostUncompared = 1.0 / 4
+)
+
+// warnOfShapes warns of the trees of each source, once enough of them have ended.
+func (l *Live) warnOfShapes(p rundir.Progress, enough int) {
+	sources := p.Sources
+	if len(sources) == 0 {
+		sources = map[string]*tally.Tally{"": &p.Tally}
+	}
+	for _, name := range slices.Sorted(maps.Keys(sources)) {
+		s := sources[name].Shapes
+		// Small trees end first, so the first ones of many are no fair sample.
+		if s.Trees < enough || int64(s.Rollouts) < 2*p.InFlight {
+			continue
+		}
+		trees := "the trees"
+		if name != "" {
+			trees += " of " + name
+		}
+		l.Plan.Warnings.Warn(notice.TreeWasteful, l.wasteWarning(trees, s))
+		l.Plan.Warnings.Warn(notice.TreeSize, l.sizeWarning(trees, s))
+	}
+}
+
+// wasteWarning is empty unless much of the sampling teaches little or nothing.
+func (l *Live) wasteWarning(trees string, s tally.Shapes) string {
+	var causes []string
+	if s.Effective < leastEffective*float64(s.Rollouts) {
+		causes = append(causes, "Each fork divides a weight, so the branches after many forks hardly count")
+	}
+	// A teacher, or a baseline from earlier groups, also trains a turn that has no rival in its tree.
+	needsRivals := l.Estimate.distill.Weight == 0 && !l.CreditKeepsState()
+	if needsRivals && s.UncomparedShare() > mostUncompared {
+		causes = append(causes, "The only trunk of a tree learns nothing, and neither does a path that is unfinished or pruned")
+	}
+	if causes == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s waste much of their sampling: %s. %s. Begin with several rollouts, fork each of them once, and finish them "+
+		"within search.budget, as `search: pairs` does; see `focus help search`", trees, s.Describe(), strings.Join(causes, ". "))
+}
+
+// sizeWarning is empty unless focus has chosen the root's weight for a search, and no tree has had that size.
+func (l *Live) sizeWarning(trees string, s tally.Shapes) string {
+	if l.Strategy.PlannedRollouts > 0 || s.AsPlanned > 0 {
+		return ""
+	}
+	size := float64(s.RootRollouts) / float64(s.Trees)
+	declaration := fmt.Sprintf("Set PlannedRollouts of the strategy to %.0f", math.Round(size))
+	if method.SearchOf(l.Strategy) != nil {
+		declaration = fmt.Sprintf("Write `planned_rollouts = %.0f` beside the search", math.Round(size))
+	}
+	return fmt.Sprintf("the check at the start has given the root the weight %.4g, but none of %s had that many trained rollouts: the mean is %.4g. "+
+		"So a rollout weighs %.3g times as much as in a group, which can scale the gradient by that factor. %s",
+		float64(s.RootWeight)/float64(s.Trees), trees, size, float64(s.RootWeight)/float64(s.RootRollouts), declaration)
+}
