@@ -52,6 +52,7 @@ nav:
       - reference/warnings.md
       - reference/glossary.md
       - reference/limits.md
+      - reference/gradients.md
       - reference/formats.md
       - reference/*
   - Project:
