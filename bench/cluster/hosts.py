@@ -1,9 +1,10 @@
-"""Several hosts on one Linux machine. Each has its own network, name and disk, and none has a route out."""
+"""Several hosts on one Linux machine. Each has its own address, name and disk, and none has a route out."""
 
 import contextlib
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -13,14 +14,16 @@ from pathlib import Path
 
 BRIDGE = "10.0.0.254"  # the address of the script itself
 PATIENCE = 240  # seconds until a wait counts as a hang
+# The commands that make the network. With SWITCH, each host has a network namespace of its own.
+SWITCH = f"ip link add name switch address 02:00:00:00:00:01 up type bridge && ip address add {BRIDGE}/24 dev switch"
+# With LOOPBACK, all hosts share one namespace without any other interface, so they cannot be cut off from each other.
+LOOPBACK = f"ip address add {BRIDGE}/24 dev lo"
 
 
-def isolate() -> None:
+def isolate(network: str = SWITCH) -> None:
     """Starts the script again as process 1 of new namespaces. When it ends, the kernel removes all hosts and processes."""
     if os.environ.pop("FOCUS_ISOLATED", None):
-        run(
-            f"ip link set lo up && ip link add name switch address 02:00:00:00:00:01 up type bridge && ip address add {BRIDGE}/24 dev switch"
-        )
+        run(f"ip link set lo up && {network}")
         return
     unshare = [
         "unshare",
@@ -65,16 +68,22 @@ class Host:
         self.name, self.address, self.disk, self.home = name, f"10.0.0.{number}", folder / name, folder
         self.started: list[Process] = []
         self.disk.mkdir()
-        boot = f"""ip link add name eth0 up type veth peer name {name} netns 1; ip address add {self.address}/24 dev eth0; ip link set lo up
+        switched = any(interface == "switch" for _, interface in socket.if_nameindex())
+        namespaces, cable = ["--uts", "--mount"], ""
+        if switched:
+            namespaces.append("--net")
+            cable = f"ip link add name eth0 up type veth peer name {name} netns 1; ip address add {self.address}/24 dev eth0; ip link set lo up"
+        boot = f"""{cable}
             hostname {name}; mount --bind "$0" "$1"; cd "$1"
             printf '127.0.0.1 localhost\\n{self.address} {name}\\n' >hosts; mount --bind hosts /etc/hosts
             echo 'hosts: files' >nsswitch.conf; mount --bind nsswitch.conf /etc/nsswitch.conf
             echo up; exec sleep infinity"""
         self._init = subprocess.Popen(
-            ["unshare", "--net", "--uts", "--mount", "sh", "-ec", boot, self.disk, folder], stdout=subprocess.PIPE
+            ["unshare", *namespaces, "sh", "-ec", boot, self.disk, folder], stdout=subprocess.PIPE
         )
         assert self._init.stdout and self._init.stdout.readline(), f"{name} did not start"
-        run(f"ip link set dev {name} master switch up")
+        if switched:
+            run(f"ip link set dev {name} master switch up")
 
     def start(self, *command: str | Path, **env: str) -> Process:
         env = {

@@ -1,7 +1,7 @@
 """Starts workers with the files of examples/cluster, on a real scheduler of one node.
 
 python bench/cluster/schedulers.py slurm     needs root, and Debian's slurmctld, slurmd and slurm-client
-python bench/cluster/schedulers.py ray       needs the Python package ray
+python bench/cluster/schedulers.py ray       needs the Python package ray, in the version that loopback.py names
 """
 
 import os
@@ -11,7 +11,8 @@ from signal import SIGKILL
 
 from cluster import FOCUS, HERE
 from faults import ROOM, Trial
-from hosts import Host, family, isolate, until
+from hosts import LOOPBACK, SWITCH, Host, family, isolate, until
+from loopback import ray_settings
 
 EXAMPLES = HERE.parents[1] / "examples/cluster"
 
@@ -46,13 +47,7 @@ def slurm(t: Trial, node: Host) -> None:
 
 
 def ray(t: Trial, node: Host) -> None:
-    # This file keeps Ray from asking cloud metadata services. The variables switch off its reports and its search for an outside address.
-    (node.disk / "ray_bootstrap_config.yaml").write_text("provider: {type: local}")
-    env = {
-        "RAY_USAGE_STATS_ENABLED": "0",
-        "RAY_USAGE_STATS_REPORT_URL": "off",
-        "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
-    }
+    env = ray_settings(node.disk) | {"HOME": str(node.home)}  # there the node sees its disk
     node.start("ray", "get-auth-token", "--generate", **env).succeeds()
     head = node.start(
         "ray",
@@ -77,7 +72,7 @@ def ray(t: Trial, node: Host) -> None:
 
 if __name__ == "__main__":
     scheduler = {"slurm": slurm, "ray": ray}.get(" ".join(sys.argv[1:])) or sys.exit(__doc__)
-    isolate()
+    isolate(LOOPBACK if scheduler is ray else SWITCH)
     os.environ["PATH"] = f"{Path(FOCUS).parent}:{Path(sys.executable).parent}:{os.environ['PATH']}"
     with Trial() as trial:
         trial.prepare()

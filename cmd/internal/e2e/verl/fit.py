@@ -14,6 +14,7 @@ from typing import Any
 import ray
 import torch
 import transfer_queue as tq
+from loopback import require_loopback
 from tensordict import TensorDict
 from transformers import AutoModelForCausalLM
 from verl.trainer import main_ppo
@@ -97,6 +98,7 @@ class Runner(main_ppo.TaskRunnerV1.__ray_actor_class__):  # type: ignore[misc, n
 
 
 if __name__ == "__main__":
+    require_loopback()
     main_ppo.TaskRunnerV1 = ray.remote(Runner)
     sys.argv[1:1] = ["--config-path", str(pathlib.Path(main_ppo.__file__).with_name("config"))]
     main_ppo.main()

@@ -12,6 +12,7 @@ import numpy
 from focus_rollouts import Run
 from focus_rollouts.plugins._settings import flat
 from focus_rollouts.plugins._verl_settings import KNOWN
+from loopback import ray_settings
 from omegaconf import OmegaConf
 from plugged import FOLDS, MODEL, TASKS, TREE, PluginTest
 from verl.single_controller.ray import ResourcePoolManager
@@ -19,15 +20,11 @@ from verl.single_controller.ray import ResourcePoolManager
 ROLLOUT = "actor_rollout_ref.rollout"
 RECIPE = pathlib.Path(__file__).parents[4] / "examples/gpu/verl"
 CONFIGS = pathlib.Path(importlib.util.find_spec("verl").origin).parent / "trainer/config"
-# Ray stays on the loopback interface, and reports nothing.
-QUIET_RAY = {
-    "RAY_USAGE_STATS_ENABLED": "0",
-    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
+# For a small and busy machine.
+RAY_TUNING = {
+    "RAY_worker_niceness": "0",  # or another stage takes nearly all CPU time from the workers
     "RAY_memory_monitor_refresh_ms": "0",
     "RAY_enable_worker_prestart": "0",
-}
-# For a busy machine.
-RAY_TIMEOUTS = {
     "RAY_raylet_start_wait_time_s": "300",
     "RAY_agent_register_timeout_ms": "300000",
     "RAY_worker_register_timeout_seconds": "300",
@@ -71,7 +68,11 @@ class FitTest(PluginTest):
             "OUT": str(self.dir),
             "VERL_MAIN": str(pathlib.Path(__file__).with_name("fit.py")),
         }
-        environment = os.environ | QUIET_RAY | RAY_TIMEOUTS | recipe
+        home = self.dir / "home"
+        home.mkdir()
+        # Variables such as RAY_ADDRESS and TPU_DEVICE_PLUGIN_ADDR would give Ray outside addresses.
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith(("RAY_", "TPU_"))}
+        environment = inherited | ray_settings(home) | RAY_TUNING | recipe
         done = subprocess.run(
             command,
             cwd=self.dir,
