@@ -125,7 +125,7 @@ var (
 		// valid: 0 = do not train on this row; info.invalid says why.
 		{Name: "valid", Type: i8},
 		// trained_rollouts: number of rollouts of the task that have advantages in
-		// valid rows. To average over the rollouts of a task, divide by it.
+		// valid rows. To average over the rollouts of a plain group, divide by it.
 		{Name: trainedColumn, Type: i32},
 		// temperature, top_p, top_k, min_p: the sampling parameters; null = the
 		// turns of the row had different ones, see info.turns[].law.

@@ -82,7 +82,7 @@ class Row(_Return, _Added, _SinceFormat4, _SinceFormat5):
     exact: int  # 0 or 1
     outcome_adaptive: int  # 0 or 1
     valid: int  # 0 = do not train on this row
-    trained_rollouts: int | None  # of the task: divide by it to average over them; None in files before format 3
+    trained_rollouts: int | None  # of the task: in a plain group, divide by it to average over them; None in files before format 3
     temperature: float | None  # None: the turns of the row differ
     top_p: float | None
     top_k: int | None

@@ -3,9 +3,10 @@
     from focus_rollouts.search import Tree
 
     async def search(t: Tree) -> None:
-        for path in await t.expand([t.root] * 4):
-            if not path[-1].reward:
-                await t.expand([path[len(path) // 2]] * 4)
+        for path in await t.expand([t.root] * 4, steps=2):
+            await t.expand([path[-1]] * 2)
+
+Choose a fork before you sample past it. Otherwise pass `apart=True`.
 
 In a job, this import works without the package.
 """

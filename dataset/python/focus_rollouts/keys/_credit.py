@@ -31,8 +31,8 @@ class CreditKeys(TypedDict, total=False):
     eps: float
     """The small number that is added to a standard deviation before dividing by it. Default 1e-6."""
     gamma: float
-    """The discount for each edge, above 0 and at most 1. Below 1 a deep leaf is worth less than a shallow one.
-    Default 1."""
+    """The discount for each fork of a tree, above 0 and at most 1. It does not count turns. Only td, gae and
+    shrunk use it. Default 1."""
     overlong: _forms.Text
     """The rule for rollouts that were cut off: score uses the reward of the environment, mask leaves them out, and
     soft subtracts a penalty by length from every rollout. Default score."""
@@ -181,6 +181,13 @@ class CreditMistake(CreditKeys, total=False):
     """Subtracted from the advantage of the turn of a mistake. Default 1."""
 
 
+class CreditPairs(CreditKeys, total=False):
+    """compares a branch with its twin and with the other pairs; unbiased"""
+
+    kind: Literal["pairs"]
+    """compares a branch with its twin and with the other pairs; unbiased"""
+
+
 class CreditPython(CreditKeys, total=False):
     """advantages for rollouts or their turns, from a function that you have written in Python"""
 
@@ -272,6 +279,7 @@ Credit: TypeAlias = (
     | CreditGae
     | CreditGrpo
     | CreditMistake
+    | CreditPairs
     | CreditPython
     | CreditRedistribute
     | CreditRloo
@@ -290,6 +298,7 @@ Credit: TypeAlias = (
         "gae",
         "grpo",
         "mistake",
+        "pairs",
         "python",
         "redistribute",
         "rloo",

@@ -179,6 +179,18 @@ class SearchGroup(SearchKeys, total=False):
     """The number of rollouts of each task, at least 1. Default 8 in a job."""
 
 
+class SearchPairs(SearchKeys, total=False):
+    """independent rollouts that are each doubled at a fixed turn; unbiased, and the tree to try first"""
+
+    kind: Required[Literal["pairs"]]
+    """independent rollouts that are each doubled at a fixed turn; unbiased, and the tree to try first"""
+    roots: int
+    """The number of rollouts that start at the root, at least 2. Default 5, which gives up to 10 rollouts."""
+    steps: int
+    """The number of replies or segments that the two rollouts of a pair share. Choose about half of a usual
+    rollout. Default 4."""
+
+
 class SearchPuct(SearchKeys, total=False):
     """Monte Carlo tree search (PUCT, UCT, WU-UCT)"""
 
@@ -403,6 +415,7 @@ Search: TypeAlias = (
     | SearchBeam
     | SearchBestFirst
     | SearchGroup
+    | SearchPairs
     | SearchPuct
     | SearchPython
     | SearchRewind
@@ -418,6 +431,7 @@ Search: TypeAlias = (
         "beam",
         "best-first",
         "group",
+        "pairs",
         "puct",
         "python",
         "rewind",
