@@ -30,6 +30,8 @@ type Search struct {
 	short    string // the limit that the last held pick exceeded
 	need     Cost   // the cost of that pick
 
+	isCut bool // the result of Cut
+
 	asked   []Expansion // by ticket
 	out     []bool      // by ticket: no result yet
 	next    int         // the first ticket that Next has not returned
@@ -128,6 +130,10 @@ func (s *Search) Starved() (axis string, need Cost) {
 	return s.short, s.need
 }
 
+// Cut reports whether a limit of the budget, other than that of leaves, has left out a pick that is not [Pick.Apart].
+// Short rollouts then get more siblings than long ones, which biases the gradient.
+func (s *Search) Cut() bool { return s.isCut }
+
 // Done reports whether the search has ended and nothing is in flight.
 func (s *Search) Done() bool { return s.done }
 
@@ -185,6 +191,9 @@ func (s *Search) fill() {
 		s.ask()
 		if s.flying > 0 || s.Waiting() != nil || s.awaitRound() {
 			return
+		}
+		if s.held != nil && !s.held.Apart && s.short != "leaves" {
+			s.isCut = true
 		}
 		if s.pass == len(s.strategy.Passes)-1 {
 			s.finish()

@@ -10,7 +10,7 @@ import (
 func ExampleEstimator_Estimate() {
 	one, zero := 1.0, 0.0
 	e := credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}
-	c, err := e.Estimate(credit.Tree{Task: "p", Nodes: []credit.Node{
+	c, err := e.Estimate(credit.Tree{Task: "p", Planned: 3, Nodes: []credit.Node{
 		{Parent: credit.NoParent},
 		{Parent: 0, Turns: 1},
 		{Parent: 1, Turns: 2, Reward: &one},

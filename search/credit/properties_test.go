@@ -11,7 +11,7 @@ func methods() []Method {
 		TreeGRPO{TreeGRPOSum}, TreeGRPO{TreeGRPOSeq}, TreeGRPO{TreeGRPOIntra}, TreeGRPO{TreeGRPOInter},
 		Subgroup{SubgroupAvg}, Subgroup{SubgroupSize},
 		TD{TDPlain}, TD{TDLOO}, TD{TDStd}, GAE{0}, GAE{0.5}, GAE{1}, TreeRL{},
-		Shrunk{}, Shrunk{2, nil}, Shrunk{1, &half}, DefaultFoldShape(), FoldShape{BaseDrGRPO, -5, 5},
+		Pairs{}, Shrunk{}, Shrunk{2, nil}, Shrunk{1, &half}, DefaultFoldShape(), FoldShape{BaseDrGRPO, -5, 5},
 		Combine{[]Term{{0.5, Broadcast{BaseGRPO}}, {2, TD{TDLOO}}}},
 	}...)
 }

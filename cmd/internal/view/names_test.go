@@ -25,6 +25,7 @@ func TestAnEstimatorHasTheNameThatAJobWrites(t *testing.T) {
 		"td":           td,
 		"gae":          credit.GAE{Lambda: 0.95},
 		"treerl":       credit.TreeRL{},
+		"pairs":        credit.Pairs{},
 		"shrunk":       credit.Shrunk{Kappa: 1, Prior: new(0.5)},
 		"fold":         credit.DefaultFoldShape(),
 		"mistake":      credit.Mistake{Base: credit.BaseGRPO, Penalty: 1},

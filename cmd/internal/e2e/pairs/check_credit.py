@@ -15,11 +15,27 @@ from jobs import Job
 from rollouts import Rollout, Turn, grouped
 from user import marks
 
-DEFAULT_METHODS = {"tree_grpo": "tree-grpo", "treepo": "subgroup", "beam": "td", "puct": "td", "python": "td"}
+DEFAULT_METHODS = {
+    "pairs": "pairs",
+    "tree_grpo": "tree-grpo",
+    "treepo": "subgroup",
+    "beam": "td",
+    "puct": "td",
+    "python": "td",
+}
+# The weight of the root, for the searches of jobs.py whose rollouts share turns.
+PLANNED = {"pairs": 4, "tree_grpo": 6, "treepo": 4, "arpo": 4, "beam": 2, "puct": 5, "python": 4}
 
 
 def method_of(job: Job) -> str:
     return job.credit.get("kind") or DEFAULT_METHODS.get(job.features["search"], "grpo")
+
+
+def planned(job: Job) -> int | None:
+    """Returns None if each edge from the root has the weight 1."""
+    f = job.features
+    has_one_turn = f["env"] == "single" and f["context"] == "append_only" and f["segments"] == "no"
+    return None if has_one_turn and f["search"] != "python" else PLANNED.get(f["search"])
 
 
 def masked(job: Job, rollout: Rollout) -> bool:
@@ -79,6 +95,8 @@ class Group:
             for node in rollout.path:
                 self.rewards_below[node].append(self.reward(rollout))
         self.size = len(rollouts)
+        is_apart = rollouts[0].rewound or rollouts[0].hinted
+        self.planned = None if is_apart else planned(job)
 
     def reward(self, rollout: Rollout) -> float:
         penalty = 0.0
@@ -91,7 +109,7 @@ class Group:
         return fmean(map(self.value, self.children[node])) if self.children[node] else self.rewards_below[node][0]
 
     def weight(self, rollout: Rollout) -> float:
-        weight = float(self.size)
+        weight = float(self.planned or len(self.children[self.root]))
         for node in rollout.path[:-1]:
             weight /= len(self.children[node])
         return weight
@@ -103,6 +121,15 @@ class Group:
                 return self.value(node) - fmean(map(self.value, siblings))
         return 0
 
+    def of_pair(self, rollout: Rollout, turn: Turn) -> float:
+        """Compares the shared turns with the other pairs, and a branch with those and with its twin."""
+        trunk = rollout.path[1]
+        others = [self.value(other) for other in self.children[self.root] - {trunk}]
+        rivals = [fmean(others)] if others else []
+        if turn.node != trunk:
+            rivals += [self.value(twin) for twin in self.children[trunk] - {turn.node}]
+        return self.value(turn.node) - fmean(rivals) if rivals else 0
+
     def advantage(self, rollout: Rollout, turn: Turn) -> float | None:
         """Returns what a rollout gives to one of its turns, or None if the oracle does not know."""
         reward = self.reward(rollout)
@@ -110,6 +137,8 @@ class Group:
         match method_of(self.job):
             case "python":
                 return reward - fmean(self.rewards_below[self.root]) + mark_of(rollout, turn)
+            case "pairs":
+                return self.of_pair(rollout, turn)
             case "td":
                 return self.td(rollout.path[: rollout.path.index(turn.node) + 1])
             case "tree-grpo":

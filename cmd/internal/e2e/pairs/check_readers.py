@@ -94,6 +94,8 @@ def check_warnings(found: Findings, run: Run, notices: list[Json]) -> None:
     found.need("warning without a code", all(codes), notices)
     found.need("warning of a reward that counts", "env-reward-unused" not in codes, notices)
     found.equal("repeated warnings", len({notice["text"] for notice in notices}), len(notices))
+    if run.job.features["search"] in ("tree_grpo", "treepo", "arpo", "beam", "puct"):
+        found.equal("warnings of a biased search", codes.count("gradient-biased"), 1)
     if run.job.features["mode"] == "resume":
         return  # a kill can come between a group and its warning
     if any(r.broke for r in run.rollouts):

@@ -28,6 +28,7 @@ SEARCHES: dict[str, Json] = {
     "group": {"kind": "group", "size": 3},
     "pilot": {"kind": "group", "size": 3, "pilot": 2},
     "until_spread": {"kind": "group", "size": 2, "until_spread": 4},
+    "pairs": {"kind": "pairs", "roots": 2, "steps": 2},
     "tree_grpo": {"kind": "tree-grpo", "trees": 2, "nodes": 2, "keep": 0},
     "treepo": {"kind": "treepo", "size": 4, "first_max": 2},
     "arpo": {"kind": "arpo", "size": 4, "roots": 2},

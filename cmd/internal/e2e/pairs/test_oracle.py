@@ -333,6 +333,7 @@ class BrokenEnvironmentTest(PlayedJob):
             {
                 "warning without a code",
                 "repeated warnings",
+                "warnings of a biased search",
                 "warning of a broken environment",
                 "warning of a broken reward",
             },

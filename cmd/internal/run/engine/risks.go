@@ -18,6 +18,9 @@ func (e *engine) countCredit(a *active, numbers credit.Tree, worth *credit.Credi
 	if hasOffPolicyNotes(t, worth, e.Sampling) {
 		a.count.Risk(tally.RiskNotes)
 	}
+	if a.search.Cut() {
+		a.count.Risk(tally.RiskBudget)
+	}
 	if !e.Strategy.Inner() {
 		if e.Strategy.OutcomeAdaptive() && distinctReturns(t) > 2 {
 			a.count.Risk(tally.RiskGraded)

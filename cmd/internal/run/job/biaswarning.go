@@ -11,17 +11,19 @@ import (
 // biasWarning names the first reason why the advantages of the job can reverse the sign of a gradient, and the unbiased
 // way. risks are those of the groups so far. It is empty if there is no reason.
 func (l *Live) biasWarning(risks map[tally.Risk]int) string {
-	const usePairs = "use `search: pairs` or plain groups"
 	var cause, cure string
 	switch s := l.Strategy; {
 	case l.Estimate.distill.Only:
 		return "" // no advantage comes from a reward
 	case s.Hindsight():
 		cause = fmt.Sprintf("search %q chooses its forks by what was sampled after them", s.Name)
-		cure = usePairs
+		cure = "use `search: pairs`, or plain groups with `credit: rloo`"
 	case s.OffAnchor():
 		cause = "search.proposal lets a trainer correct each token, but not the turns that follow it"
 		cure = "remove that key"
+	case risks[tally.RiskBudget] > 0:
+		cause = "search.budget has ended a search early, so short rollouts count more than long ones"
+		cure = "raise the budget or lower the size of the search, and limit each rollout with the keys of `agent`"
 	case risks[tally.RiskUnfinished] > 0:
 		cause = "the search or its budget has left paths unfinished, and only the others are trained"
 		cure = "make the tree small enough for search.budget, and play each path to its end, as `search: pairs` does"

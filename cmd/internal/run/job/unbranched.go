@@ -7,6 +7,7 @@ import (
 	contexts "focus/context"
 	"focus/internal/notice"
 	"focus/rollout"
+	"focus/search"
 )
 
 // warnOfUnbranched warns of each source in which no tree has had a place to branch, once enough trees have ended.
@@ -34,11 +35,12 @@ func (l *Live) branchAdvice(s *Source) string {
 	_, everywhere := s.agent.BranchPoints.(rollout.EveryDecision)
 	_, sparse := s.agent.BranchPoints.(rollout.SparseCheckpoints)
 	_, segments := contexts.SegmentationOf(s.agent.Context)
+	levels, _ := l.Strategy.Passes[0].Allocator.(search.Levels)
 	switch {
 	case s.Plan.hasProgram():
 		return "A program branches only between the requests of its main agent, where search.branch_points allows it, and cannot use `segments`"
-	case l.Strategy.Name == "pairs" && everywhere && !l.forksOnlyAtRoot(s):
-		return "Lower search.steps to about half of the replies or segments of a rollout"
+	case levels.Segment > 1 && everywhere && !l.forksOnlyAtRoot(s):
+		return "Lower search.steps of pairs, or search.segment of spo-tree, to about half of the replies or segments of a rollout"
 	case sparse, !everywhere && !segments:
 		return "Set search.branch_points to every_decision, and add `segments` to `context` to branch inside a reply"
 	case segments:

@@ -48,6 +48,8 @@ type Risk string
 const (
 	// RiskUnfinished is a path that the search or its budget has left before the end of the rollout.
 	RiskUnfinished Risk = "unfinished_path"
+	// RiskBudget is a search that has ended because its rollouts were too long for its budget.
+	RiskBudget Risk = "cut_by_budget"
 	// RiskHindsight is a fork that a search in Python has added to a rollout after it has read an outcome.
 	RiskHindsight Risk = "fork_after_outcome"
 	// RiskUneven is a fork whose edges lead to different numbers of rollouts, in a tree of another size than planned.

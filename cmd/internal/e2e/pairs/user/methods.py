@@ -11,6 +11,7 @@ from focus_rollouts.scoring import Rollout, Segment, TooLongError, Turn, score
 from focus_rollouts.search import Node, Tree
 
 reads_rewards = True
+planned_rollouts = 4
 Entry = list[float] | float | None
 
 
