@@ -10,18 +10,35 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/search/credit"
 )
 
-var update = flag.Bool("update", false, "write testdata/digests.txt")
+var update = flag.Bool("update", false, "write the digests in testdata")
 
 // The rows of every strategy still have the recorded digest.
 func TestDigestOfEveryStrategy(t *testing.T) {
-	const file = "testdata/digests.txt"
+	checkDigests(t, "testdata/digests_planned.txt", func(e Estimator) Estimator { return e })
+}
+
+// With a root that weighs as much as its rollouts, they are the rows of 0.6.0, which a resumed run must get.
+func TestDigestOfEveryStrategyWithoutItsPlan(t *testing.T) {
+	checkDigests(t, "testdata/digests.txt", func(e Estimator) Estimator {
+		estimate := e.Estimate
+		e.Estimate = func(tree credit.Tree) (*credit.Credit, error) {
+			tree.Planned = 0
+			return estimate(tree)
+		}
+		return e
+	})
+}
+
+func checkDigests(t *testing.T, file string, wrap func(Estimator) Estimator) {
 	all := strategies()
 	var got bytes.Buffer
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		for _, credit := range []string{"td", "shape"} {
-			h, _ := listen(t, all[name], estimators()[credit], clumsy, "agent.final_answer=false")
+			h, _ := listen(t, all[name], wrap(estimators()[credit]), clumsy, "agent.final_answer=false")
 			fmt.Fprintln(&got, name, credit, h.digest)
 		}
 	}
