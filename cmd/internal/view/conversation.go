@@ -89,7 +89,8 @@ type step struct {
 	Sent  []part
 	// SentTokens is the number of tokens before the reply.
 	SentTokens int
-	// Tokens is the reply if the tokenizer is known. Reply is set if it is not, or if the reply has code.
+	// Tokens is the reply if the tokenizer is known. Reply is set if it is not, or if the reply has code or a
+	// given beginning.
 	Tokens template.HTML
 	Reply  *message
 	// ShowTokens says that Tokens is visible without a click, although there is a Reply.
@@ -241,12 +242,30 @@ func (c *talk) addReply(st *step, s *dataset.Sample, k int, msgs []message, aske
 	if at >= 0 && next != at && (st.Tokens == "" || !continues && msgs[at].hasCode()) {
 		st.Reply = &msgs[at]
 	}
+	if at >= 0 && next != at && !continues && c.beginsInPrompt(msgs[at], s, st.Info) {
+		st.Reply = &msgs[at]
+		st.ShowTokens = true
+	}
 	switch {
 	case at >= 0 && next > at:
 		st.Answer = msgs[at+1 : next]
 	case k+1 < len(asked) && !st.GoesOn:
 		st.AnswerSent = c.decoded(s, st.Info.At+st.Info.N, s.Info.Turns[k+1].At)
 	}
+}
+
+// beginsInPrompt reports whether the sampled tokens lack the beginning of a reply, because a method or a task gave it.
+func (c *talk) beginsInPrompt(reply message, s *dataset.Sample, t dataset.TurnInfo) bool {
+	if c.tok == nil || t.N == 0 {
+		return false
+	}
+	text := reply.Text
+	if reply.Reasoning != nil {
+		text = *reply.Reasoning
+	}
+	firstLine, _, _ := strings.Cut(strings.TrimSpace(text.Head), "\n")
+	ids := s.TokenIDs[:t.At+t.N]
+	return !strings.Contains(decode(c.tok, ids[t.At:]), firstLine) && strings.Contains(decode(c.tok, ids), firstLine)
 }
 
 // replyPositions is [dataset.Sample.ReplyPositions], which reads only the roles.
