@@ -303,8 +303,13 @@ class Stored(unittest.TestCase):
                 self.assertEqual([e.rollout_id for e in episodes], [r["rollout_id"] for r in rows if r["is_last_row"]])
                 turns = [turn for row in rows for turn in json.loads(row["info"])["turns"]]
                 self.assertEqual(sum(e.tokens for e in episodes), sum(turn["n"] for turn in turns))
-                self.assertEqual(run.to_pandas(by="rollout")["tokens"].sum(), sum(turn["n"] for turn in turns))
-                self.assertTrue(all(e.partial and e.prompt for e in episodes))
+                infos = [json.loads(row["info"]) for row in rows]
+                trained = [turn for info in infos if info.get("invalid") != "untrained" for turn in info["turns"]]
+                self.assertEqual(run.to_pandas(by="rollout")["tokens"].sum(), sum(turn["n"] for turn in trained))
+                self.assertTrue(all(e.prompt for e in episodes))
+                # Releases before 0.6.0 stored no outline.
+                outlined = any("outline" in info.get("volatile", {}) for info in infos)
+                self.assertEqual({e.partial for e in episodes}, {not outlined})
 
     def test_rows_without_an_outline_give_the_same_conversation(self):
         def without_outline(batch):

@@ -50,6 +50,38 @@ func TestReleasedRuns(t *testing.T) {
 	}
 }
 
+// The digests are those that the program of 0.6.0 gives.
+func TestReleasedRunsOf060(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(releasedRuns+"/0.6.0")))
+	finished := []releasedRun{
+		{"given-text", "a4586b71af740016bdec50806a3d57c74ee2d24eb8efc15550ad6bb802e50e4a"},
+		{"guided-fold", "89b89e24075555f54b3ce492ad7f58da9ba61157900f46010d321c83550143cf"},
+	}
+	verifyReleased(t, dir, finished)
+
+	t.Run("questions-killed", func(t *testing.T) {
+		slowtest.Mark(t)
+		slowtest.NeedPython(t)
+		t.Chdir(filepath.Join(dir, "questions-killed"))
+		resumed := ran(t, "job.yaml", "--out", "run", "--resume")
+		require.Equal(t, "d41f5cca0ab01c6310489b5980e8b3332903c6c592559f5a3c2705dfc5d759fb", resumed.Verified.Digest)
+		require.EqualValues(t, 17, resumed.Replies.Replayed)
+		require.EqualValues(t, 49, resumed.Replies.Asked)
+	})
+
+	for _, want := range finished {
+		t.Run("the log of "+want.name, func(t *testing.T) {
+			slowtest.Mark(t)
+			slowtest.NeedPython(t)
+			t.Chdir(filepath.Join(dir, want.name))
+			reused := ran(t, "job.yaml", "--reuse", "run", "--out", "again")
+			require.Equal(t, storedRows(t, "run"), storedRows(t, "again"))
+			require.Zero(t, reused.Replies.Asked)
+		})
+	}
+}
+
 // The digests are those that the program of 0.5.0 gives.
 func TestReleasedRunsOf050(t *testing.T) {
 	dir := t.TempDir()
@@ -182,7 +214,7 @@ func storedRows(t *testing.T, dir string) map[rollout.SampleID]string {
 			s.Info.Volatile = nil // it has the request for notes or the episode, which releases before 0.5.0 did not store
 		}
 		s.Info.Volatile = cmp.Or(s.Info.Volatile, &dataset.VolatileInfo{})
-		s.Info.Volatile.Outline = nil // releases up to 0.6.0 did not store it
+		s.Info.Volatile.Outline = nil // releases before 0.6.0 did not store it
 		text, err := json.Marshal(s)
 		require.NoError(t, err)
 		out[s.SampleID] = string(text)

@@ -17,6 +17,8 @@ import urllib.request
 import pyarrow as pa
 from focus_rollouts import Run
 
+BEGINNINGS = ("<tool_call>", "Notes:")  # what the methods of the stored runs pass as `begin`
+
 program, folder, url = sys.argv[1:]
 shards = sorted(pathlib.Path(folder).glob("shards/samples-*.arrows"))
 stored = [row for shard in shards for row in pa.ipc.open_stream(shard).read_all().to_pylist()]
@@ -36,9 +38,16 @@ def pages(rollout: str) -> dict[str, str]:
     return {"view": viewed, "inspect": inspected}
 
 
+def shows(page: str, line: str) -> bool:
+    """The given beginning of a reply belongs to the prompt, so inspect prints a heading before the sampled rest."""
+    return line in page or any(
+        line.removeprefix(given) in page.partition(given)[2] for given in BEGINNINGS if line.startswith(given)
+    )
+
+
 for row in stored:
     texts = pages(row["rollout_id"])
     for message in json.loads(row["messages"] or "[]"):  # a fold has none
         for name, shown in texts.items():
             for line in (message.get("content") or "").splitlines():  # inspect indents each
-                assert line in shown, f"{name} of {row['rollout_id']} lacks {line!r}"
+                assert shows(shown, line), f"{name} of {row['rollout_id']} lacks {line!r}"
