@@ -142,6 +142,8 @@ type Agent struct {
 	envCan env.Abilities
 	// log is that of the expansion that the agent plays, or nil.
 	log *replies.Answers
+	// handover is nil unless the agent plays an expansion of a job.
+	handover *handover
 }
 
 // New fills in the defaults and checks that the parts work together. The error

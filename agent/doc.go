@@ -59,7 +59,7 @@
 //     Only sampled ids are trained. Written text costs no step, and joins the rollout with the turn that reads it.
 //  8. A checkpoint does not change when other rollouts continue from it, or when
 //     a branch fails. A session that is rebuilt by replay gives the recorded
-//     observations, or the branch fails.
+//     observations, or the branch fails. In a job, one continuation takes over the live session instead (handover.go).
 //  9. [New] refuses parts that cannot work together.
 //  10. Given turns have the ids that the loop would have built from the same replies.
 //     They spend steps and context, and are not in the log. Nor are the folds between them.

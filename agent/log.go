@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"time"
 
 	"focus/env"
 	"focus/internal/outside"
@@ -49,6 +50,7 @@ func (e knownEnv) Abilities() env.Abilities { return *e.can }
 
 // reset starts a session. If its files lie outside the process, it opens them with the log.
 func (a *Agent) reset(ctx context.Context, task rollout.Task) (env.Start, error) {
+	began := time.Now()
 	start, err := a.cfg.Env.Reset(ctx, task)
 	if err != nil {
 		return start, err
@@ -57,6 +59,7 @@ func (a *Agent) reset(ctx context.Context, task rollout.Task) (env.Start, error)
 		_ = start.Session.Close() // the first error says more
 		return env.Start{}, err
 	}
+	a.handover.opened(time.Since(began))
 	return start, nil
 }
 

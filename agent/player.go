@@ -9,6 +9,7 @@ import (
 	"focus/internal/hint"
 	"focus/internal/kvslot"
 	"focus/internal/outside"
+	"focus/internal/replay"
 	"focus/internal/replies"
 	"focus/rollout"
 )
@@ -40,6 +41,9 @@ type Expansion struct {
 	// Log has what the environment has answered in this branch, so that a retry or a resumed run does not ask
 	// again. It is nil outside a run. A player only passes it on: to [Agent.Play], [Agent.WithLog] or [env.WithLog].
 	Log *replies.Answers
+	// Handover lets the first continuation of a checkpoint take over its live session in place of a replay. It is
+	// nil outside a run. A player only passes it on to [Agent.Play].
+	Handover *replay.Handover
 
 	hintSlot
 }
@@ -49,7 +53,8 @@ type Checkpoint struct {
 	State rollout.State
 	// Branchable says that other rollouts may continue from here.
 	Branchable bool
-	// Replay is how many tool calls a replay needs to rebuild the session.
+	// Replay is how many tool calls a replay needs to rebuild the session. A budget is charged them also if
+	// the session is taken over, so that a tree does not depend on which sessions were kept.
 	Replay int
 }
 
@@ -73,6 +78,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	if err := a.begin(ctx, &e, &s); err != nil {
 		return path, err
 	}
+	a.handover.opened(0)
 	a, err = a.ForTask(&s.Task)
 	if err != nil {
 		return path, err
@@ -82,7 +88,8 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	}
 	for decisions := 0; !ended(&s); {
 		next := s
-		if err := a.step(ctx, &next, byBudget); err != nil {
+		stepErr := a.step(ctx, &next, byBudget)
+		if err := a.checkStep(&s, &next, stepErr); err != nil {
 			return path, err
 		}
 		added, branchable, err := a.moveOn(&e, &s, &next)
@@ -111,7 +118,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 		}
 	}
 	path = withoutDeadEnds(path, &s)
-	return a.appendEnd(path, &s), nil
+	return a.appendEnd(ctx, path, &s), nil
 }
 
 // moveOn sets s to the state after a step. It returns the new turns, and whether s is then a branch point.
@@ -131,9 +138,9 @@ func (a *Agent) moveOn(e *Expansion, s, next *rollout.State) (added []*rollout.T
 	return added, a.newStep(s, byBudget).exhausted() == "" && outside.Forkable(s.Workspace), nil
 }
 
-// playing returns the agent with the log, the replies and the sampling of an expansion.
+// playing returns the agent with the log, the replies, the handover and the sampling of an expansion.
 func (a *Agent) playing(e *Expansion) *Agent {
-	a = a.WithLog(e.Log).WithReplies(e.Replies)
+	a = a.WithLog(e.Log).WithReplies(e.Replies).withHandover(e.Handover)
 	if e.Sampling != nil {
 		a = a.withSampling(*e.Sampling)
 	}
@@ -147,6 +154,9 @@ func (a *Agent) begin(ctx context.Context, e *Expansion, s *rollout.State) (err 
 	case e.From != nil:
 		*s = withoutResources(*e.From)
 		s.Branch = e.Branch
+		if a.takeOver(s) {
+			return nil
+		}
 		first, err = a.Branch(ctx, *e.From, e.Branch)
 	case e.Start != nil:
 		first, err = a.fromStart(ctx, *e.Start, e.Branch)
@@ -155,6 +165,7 @@ func (a *Agent) begin(ctx context.Context, e *Expansion, s *rollout.State) (err 
 	}
 	if err == nil {
 		*s = first
+		a.handover.rebuilt()
 	}
 	return err
 }
@@ -169,8 +180,8 @@ func (a *Agent) appendKept(ctx context.Context, path []Checkpoint, s *rollout.St
 }
 
 // appendEnd appends the last state of an expansion.
-func (a *Agent) appendEnd(path []Checkpoint, s *rollout.State) []Checkpoint {
-	*s = a.closeUnneeded(*s)
+func (a *Agent) appendEnd(ctx context.Context, path []Checkpoint, s *rollout.State) []Checkpoint {
+	*s = a.leave(ctx, s)
 	return append(path, a.checkpointOf(*s, !s.Done()))
 }
 

@@ -193,6 +193,7 @@ func (a *Agent) replayStep(ctx context.Context, session env.Session, recorded *r
 	if err != nil {
 		return session, err
 	}
+	a.handover.replayed(callsOf(recorded))
 	if tr.Done {
 		want, _ := replay.Excerpts(textOf(recorded), "")
 		return next, &ReplayError{Want: want, Got: "the end of the episode"}

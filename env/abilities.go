@@ -44,6 +44,12 @@ type Abilities struct {
 	// rollout has ended, or when no rollout will continue from it. The same holds
 	// for workspaces.
 	Fork func(ctx context.Context, s Session) (Session, error)
+	// ForkReplays reports whether Fork now copies only a history, which the new session replays at its first use.
+	// In a job, the first continuation of a checkpoint then takes over the session itself, as it does without Fork.
+	ForkReplays func() bool
+	// MaxSessions returns how many sessions can be open at once, or 0 if no limit is known. A job closes idle
+	// sessions to stay within it. It is called often, and must not wait.
+	MaxSessions func() int
 	// ObservationHash is set when a session can be rebuilt by replay: a branch
 	// resets the environment and applies the recorded actions again. The hash of
 	// each new observation must equal the hash of the recorded one, so it leaves

@@ -134,6 +134,9 @@ type Transition struct {
 	Metrics Metrics `json:",omitempty"`
 	// Hack is set beside Outcome if the environment has caught one.
 	Hack *Hack `json:",omitempty"`
+	// ReplayedCalls is how many earlier calls the environment has itself repeated for this step, to rebuild its
+	// session. They are only counted for the summary.
+	ReplayedCalls int `json:"-"`
 }
 
 // ThisTurn as a MistakeTurn is the whole reply that is answered, for an environment that does not count turns.

@@ -121,7 +121,7 @@ func (w *World) fork(ctx context.Context, from env.Session) (env.Session, error)
 		case err != nil:
 			return env.Session{}, err
 		case a.Replay != "":
-			w.warnOfReplay(a.Replay)
+			w.noteRefusedCopy(a.Replay)
 		default:
 			s.life.Store(old.life.Load())
 		}
@@ -131,7 +131,10 @@ func (w *World) fork(ctx context.Context, from env.Session) (env.Session, error)
 	return env.Session{State: st}, nil
 }
 
-func (w *World) warnOfReplay(why string) {
+func (w *World) forkReplays() bool { return !w.copies || w.copyRefused.Load() }
+
+func (w *World) noteRefusedCopy(why string) {
+	w.copyRefused.Store(true)
 	w.warn(notice.EnvReplay, "replay", "branches now replay the actions of their rollouts, because %s. %s", why, copyAdvice)
 }
 

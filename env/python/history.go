@@ -53,7 +53,7 @@ func (s *session) play(ctx context.Context, f frame) (a stepped, err error) {
 	if a.Replay != "" {
 		// The worker has found state outside the object, so it does not trust this session, which is a copy or
 		// has one. The frame is sent again to an object that is made from the history.
-		s.world.warnOfReplay(a.Replay)
+		s.world.noteRefusedCopy(a.Replay)
 		if err := s.replay(ctx); err != nil {
 			return a, err
 		}
@@ -105,6 +105,9 @@ func (s *session) replay(ctx context.Context) (err error) {
 	for _, e := range all {
 		s.past = e.before
 		a, err := s.answer(ctx, s.frameOf(e))
+		if e.op == "step" {
+			s.replayed++
+		}
 		got, ok := s.world.answerOf(a, err)
 		if _, scorable := broken(err); scorable && (!ok || got != e.answer) {
 			// An earlier action has failed in the replay only. That is no answer to the present action, so it

@@ -81,6 +81,8 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 	}
 	tr.Session, tr.MistakeTurn = in.name, in.blamed
 	tr.Broke = in.broken
+	tr.ReplayedCalls = in.replayed
+	in.replayed = 0
 	return env.Session{State: state{next.State.(env.Episode[*session])}}, tr, nil
 }
 

@@ -28,6 +28,8 @@ type session struct {
 	life atomic.Int64
 	// past is the last event of its history.
 	past *event
+	// replayed counts the steps that it has repeated since its last transition.
+	replayed int
 	// over says that the episode has ended, so rewards may read the session.
 	over bool
 	// note is a mistake of the model in the present step, or a tool that raised.

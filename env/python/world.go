@@ -83,6 +83,8 @@ type World struct {
 
 	// paidByStep and paidAtEnd say that step and get_reward have given a reward other than 0.
 	paidByStep, paidAtEnd atomic.Bool
+	// copyRefused says that a worker has found state outside the objects, or could not copy one.
+	copyRefused atomic.Bool
 
 	mu sync.Mutex
 	// tried says that a task was opened, and copies that a fork asks the worker for a copy.
@@ -106,6 +108,7 @@ func (w *World) Abilities() env.Abilities {
 	a.OneMove = w.loaded.Convention == "reasoning-gym" || w.loaded.Convention == "verifiers"
 	if w.copies || w.Folds && !w.Whole {
 		a.Fork = w.fork
+		a.ForkReplays = w.forkReplays
 	}
 	a.PlayOnce = *w.cfg.PlayOnce && !w.host.sessions.read()
 	switch w.loaded.Tasks {

@@ -54,6 +54,7 @@ type Env struct {
 	requests timelimit.Gate
 	// sessions is the number of open sessions.
 	sessions atomic.Int64
+	capacity capacity
 	warnings notice.Channel
 	// checkPictures is nil until [env.Abilities].UsePictures is called.
 	checkPictures func(context.Context) error
@@ -87,6 +88,7 @@ func (e *Env) Abilities() env.Abilities {
 		a.Leases = e.leases
 	}
 	a.PlayOnce = *e.cfg.PlayOnce
+	a.MaxSessions = e.maxSessions
 	a.UsePictures = e.usePictures
 	return a
 }
@@ -172,7 +174,8 @@ func (e *Env) open(ctx context.Context, task rollout.Task) (s *Session, err erro
 		return err
 	})
 	if err == nil {
-		e.sessions.Add(1)
+		open := e.sessions.Add(1)
+		e.capacity.reached(int(open))
 	}
 	return s, err
 }

@@ -8,6 +8,8 @@
 //  3. A caller that knows only the texts accepts only the same ones. A caller that has other proof may accept
 //     similar ones, and must count them. An agent program has such proof: its files are compared too.
 //
+// A [Handover] saves a replay: it passes a live session from one expansion to the next.
+//
 // The package does not play anything, and does not say what follows from a difference.
 package replay
 

@@ -13,6 +13,8 @@ type answer struct {
 	After uint64 `json:"after,omitempty"`
 	// Turns is how many turns lie before the branch. It too is only in the first answer, and older logs lack it.
 	Turns int `json:"turns,omitempty"`
+	// Continues names the expansion whose session was taken over. Such a first answer stands for all of that one's.
+	Continues string `json:"continues,omitempty"`
 	// Question is the hash of what was asked.
 	Question     uint64             `json:"question"`
 	Observations []message          `json:"observations,omitempty"`

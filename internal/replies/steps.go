@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/goccy/go-json"
 
@@ -23,8 +24,9 @@ type Steps struct {
 	// fresh are the answers of this life. Some cannot be logged.
 	fresh    []answer
 	unlogged bool
-	// after names the play of the parent that this expansion continues.
-	after uint64
+	// parent names the expansion that this one continues, and after its play.
+	parent string
+	after  uint64
 	// turns is the number of turns before it.
 	turns int
 	// asking says that a call of the environment is under way.
@@ -35,8 +37,8 @@ type Steps struct {
 // the others of the task.
 func (a *Answers) RecordSteps(name string) *Steps {
 	s := &Steps{answers: a, key: stepsKey(name)}
-	s.old = a.loggedSteps(name)
-	if !a.attachAll(s.old) {
+	s.old = a.fromReset(a.loggedSteps(name))
+	if s.old == nil || !a.attachAll(s.old) {
 		s.old = nil
 		a.Drop(s.key) // so that the branches of this one do not take it for their history
 	}
@@ -50,6 +52,7 @@ func (a *Answers) RecordSteps(name string) *Steps {
 // turns: a search that decides otherwise in this life can give the name to a branch from another checkpoint.
 func (a *Answers) RecordStepsAfter(name, parent string, turns int) *Steps {
 	s := a.RecordSteps(name)
+	s.parent = parent
 	s.turns = turns
 	if before := a.loggedSteps(parent); before != nil {
 		s.after = before[0].Play
@@ -77,6 +80,40 @@ func (a *Answers) loggedSteps(name string) (all []answer) {
 		return nil
 	}
 	return all
+}
+
+// fromReset returns the answers of an expansion as if it had replayed: after those of the expansions whose session it
+// has taken over. So a later life need not know which sessions were kept. It returns nil if the log lacks one of them.
+func (a *Answers) fromReset(own []answer) []answer {
+	if own == nil || own[0].Continues == "" {
+		return own
+	}
+	var parts [][]answer
+	part := own
+	for part[0].Continues != "" {
+		parts = append(parts, part[1:])
+		parent := a.loggedSteps(part[0].Continues)
+		if parent == nil || parent[0].Play != part[0].After {
+			return nil
+		}
+		part = parent
+	}
+	parts = append(parts, part)
+	slices.Reverse(parts)
+	all := slices.Concat(parts...)
+	all[0].Play, all[0].After, all[0].Turns = own[0].Play, own[0].After, own[0].Turns
+	return all
+}
+
+// AreLogged reports whether the log answers in place of the environment. s can be nil.
+func (s *Steps) AreLogged() bool { return s != nil && s.old != nil }
+
+// ContinueParent says, before the first answer, that the expansion has taken over the session at the end of its
+// parent. s can be nil.
+func (s *Steps) ContinueParent() {
+	if s != nil {
+		s.fresh = append(s.fresh, answer{Continues: s.parent})
+	}
 }
 
 // Finish writes the answers to the log at once. Call it when the expansion has ended well and nobody

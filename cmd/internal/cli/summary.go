@@ -229,6 +229,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.ScoredTokens > 0 {
 		line("scores", "%d of the prompt tokens", s.ScoredTokens)
 	}
+	if s.ReplayedCalls > 0 {
+		line("replayed", "%s, to rebuild environments", counted(int(s.ReplayedCalls), "call"))
+	}
 	if s.Folds.Count > 0 {
 		line("folds", "%s", foldsText(s.Folds))
 	}

@@ -87,6 +87,8 @@ type Config struct {
 	Concurrency, Retries int
 	GiveUp               GiveUp
 	Drain                time.Duration
+	// LimitsSessions says that idle sessions count against Concurrency too, because a user has chosen that number.
+	LimitsSessions bool
 	// Growth is nil if Concurrency is fixed.
 	Growth *Growth
 	// Demand is called often while the concurrency grows. It can be nil.

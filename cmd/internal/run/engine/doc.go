@@ -30,6 +30,9 @@
 //     failed rollout takes the place of its tree.
 //  12. Each credit and value model runs beside the goroutine of the searches. If the credit fails, no
 //     row of its group is valid. If the value model does, its rollout fails.
+//  13. Where branches replay, the first continuation of an expansion's last checkpoint takes over its session
+//     (idle.go). An idle session gives way to a rollout that needs its place (sessions.go, crowding.go). A try
+//     that may have failed because of one is repeated, and no row or budget shows that.
 //
 // # Who waits or retries
 //

@@ -52,6 +52,9 @@ type engine struct {
 	firstRound int
 	// reserved is the part of inFlight that stands for such rounds. It holds back new tasks, but no tree that has begun.
 	reserved int
+	// admitted counts the trees that have begun, and waiting the expansions that wait for a place; see [sessions].
+	admitted, waiting int
+	crowding          crowding
 	// lost has the last group that an outage has cost, and their number.
 	lost GaveUpError
 
@@ -116,12 +119,14 @@ func (e *engine) run(ctx context.Context) (err error) {
 		drained, abandoned <-chan time.Time
 		stop, done         = e.Stop, ctx.Done()
 	)
+	ticker := time.NewTicker(idleTick)
+	defer ticker.Stop()
 	for {
 		e.start(ctx)
 		if e.gaveUp != nil || e.stopped() {
 			endFeed()
 		}
-		if next == nil && feeding.Err() == nil && e.inFlight < e.concurrency() {
+		if next == nil && feeding.Err() == nil && e.inFlight+e.waiting < e.concurrency() {
 			next = e.ask(feeding)
 		}
 		var rest <-chan time.Time
@@ -152,6 +157,8 @@ func (e *engine) run(ctx context.Context) (err error) {
 			endFeed()
 		case p := <-e.results:
 			e.receive(ctx, p)
+		case <-e.whileIdle(ticker):
+			e.evictOld()
 		case <-raised:
 		case <-rest:
 			e.releaseHeld((*Breaker[*active]).AtRest)
@@ -199,10 +206,15 @@ func (e *engine) stopped() bool {
 	}
 }
 
-// start plays as many expansions as the concurrency allows. After the job gave up it plays none, also in a
+// mayStart reports whether another expansion may play. After the job gave up none may, also in a
 // search that has begun: each would wait for a server that is gone.
+func (e *engine) mayStart(ctx context.Context) bool {
+	return e.inFlight-e.reserved < e.concurrency() && e.gaveUp == nil && ctx.Err() == nil
+}
+
+// start plays as many expansions as the concurrency and the limits on sessions allow.
 func (e *engine) start(ctx context.Context) {
-	for len(e.ready) > 0 && e.inFlight-e.reserved < e.concurrency() && e.gaveUp == nil && ctx.Err() == nil {
+	for len(e.ready) > 0 && e.mayStart(ctx) {
 		a := e.ready[0]
 		x, ok := a.search.Next()
 		if !ok || a.stale {
@@ -211,16 +223,36 @@ func (e *engine) start(ctx context.Context) {
 			e.ready = e.ready[1:]
 			continue
 		}
-		e.inFlight++
 		a.playing++
 		// Only this goroutine may read the tree, so the start of the rollout is read here.
 		tree := a.search.Tree()
 		from := tree.Node(x.From)
-		at := &start{source: a.source, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
-		origin := originOf(tree, x)
-		go func() { e.results <- played{group: a, origin: origin, result: *e.attempts(ctx, at)} }()
+		at := &start{source: a.source, group: a, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
+		at.origin = originOf(tree, x)
+		if e.handOver(at, from) {
+			e.play(ctx, at)
+		} else {
+			e.playOrWait(ctx, at)
+		}
+	}
+	for _, s := range e.sources {
+		e.sharePlaces(ctx, s)
+	}
+	// Nothing will continue the idle sessions then, and Run must not return before they are closed.
+	if e.inFlight == 0 || ctx.Err() != nil {
+		e.evictWhere(func(*idleSession) bool { return true })
 	}
 	e.countInFlight()
+}
+
+// play starts an expansion that has a place.
+func (e *engine) play(ctx context.Context, at *start) {
+	e.inFlight++
+	at.openings.moved = time.Now()
+	go func() {
+		result := e.attempts(ctx, at)
+		e.results <- played{group: at.group, origin: at.origin, result: *result, kept: at.handover.End.Load()}
+	}()
 }
 
 // countInFlight tells the others how many rollouts are in flight.

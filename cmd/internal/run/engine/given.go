@@ -58,6 +58,8 @@ func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error)
 			g.found, g.start = true, first
 		case ctx.Err() != nil, inFold(err), blame.Of(err) == blame.Neighbour, playedAgain(&rollout.Failure{Err: err}), errors.Is(err, policy.ErrNoPictures):
 			return nil, err // this says nothing about the conversation
+		case !differs && e.makeRoom(ctx, at):
+			// The idle sessions of other trees may have been in the way.
 		case differs || g.failures >= e.Retries || permanent(err):
 			// The whole group starts at the root. Rollouts with different starts could not share a baseline.
 			g.found = true

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/internal/blame"
 	"focus/internal/figures"
 	"focus/internal/hint"
+	"focus/internal/replay"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -28,6 +30,11 @@ type active struct {
 	// be played again from its start; see [engine.restarts].
 	playing int
 	stale   bool
+	// number is higher for a tree that began later.
+	number int
+	// idle has its idle sessions by the tickets that left them. Those of the first knownNodes nodes know their node.
+	idle       map[int]*idleSession
+	knownNodes int
 	// outage is the failure for which the group is handed back, or nil.
 	outage error
 	// judgeOutage is the outage of the judge that names mistakes, or nil.
@@ -58,6 +65,8 @@ type played struct {
 	result search.Result
 	// origin is the [originOf] the expansion.
 	origin figures.Rollout
+	// kept is the session that it has left, or nil.
+	kept *replay.Kept
 	// then takes the place of all that, and slots is what its work has held.
 	then  func()
 	slots int
@@ -74,6 +83,8 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 	}
 	a := &active{source: from, search: s, count: e.Count.Begin(task.Source), neverScored: e.NeverScored != nil && e.NeverScored(task)}
 	e.open[a] = true
+	e.admitted++
+	a.number = e.admitted
 	if s.Done() {
 		// The limits of the search do not allow a single expansion.
 		e.finish(ctx, a)
@@ -97,6 +108,12 @@ func (e *engine) receive(ctx context.Context, p played) {
 	if p.then != nil {
 		p.then()
 		return
+	}
+	a.openings.moved = time.Now()
+	if p.kept != nil {
+		e.keep(a, p.result.Ticket, p.kept)
+	} else {
+		a.sessions.free(a)
 	}
 	a.order.arrived = append(a.order.arrived, p)
 	if e.restarts(ctx, a, p) {
@@ -135,6 +152,7 @@ func (e *engine) apply(ctx context.Context, a *active, p played) {
 
 // advance starts what a search needs next, or finishes its tree.
 func (e *engine) advance(ctx context.Context, a *active) {
+	e.evictUnneeded(a)
 	if !a.search.Done() {
 		e.discardSpent(ctx, a)
 		e.serveWaiting(ctx, a)

@@ -73,6 +73,7 @@ func (e *engine) plan(ctx context.Context, a *active) {
 			if isFirst && picks > 0 {
 				e.firstRound = picks
 			}
+			e.evictAt(a, a.planner.LeftBehind())
 			a.search.Resume()
 			e.advance(ctx, a)
 		}

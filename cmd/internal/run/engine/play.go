@@ -6,13 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/run/tally"
 	"focus/env"
+	"focus/internal/blame"
+	"focus/internal/figures"
 	"focus/internal/hint"
 	"focus/internal/kvslot"
+	"focus/internal/replay"
 	"focus/internal/replies"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -42,6 +46,15 @@ type start struct {
 	counted int
 	// run ends when the run is stopped. The context of an attempt can end with that attempt.
 	run context.Context
+	// group and origin are those of [played].
+	group    *active
+	origin   figures.Rollout
+	handover replay.Handover
+	// hasSession says that the present try has got one, and goneBefore is [crowding].gone at its start.
+	hasSession atomic.Bool
+	goneBefore int64
+	// hasRoom says that [engine.makeRoom] has closed the idle sessions for this edge.
+	hasRoom bool
 }
 
 // attempts plays an edge, and again after a failure. The log of replies has what the model said before the
@@ -49,6 +62,8 @@ type start struct {
 func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 	out := &search.Result{Ticket: at.x.Ticket, Attempt: 1}
 	at.run = ctx
+	at.handover.Opened = at.opened
+	at.handover.Replayed = at.count.Replayed
 	r := retrier{limit: e.Retries, isFinal: permanent, work: at.lane.Work(ctx), successes: &e.successes}
 	r.onRetry = func(err error) {
 		if err != nil {
@@ -65,16 +80,52 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		out.Cost = search.Cost{}
 		return e.watch(ctx, func(ctx context.Context, from agent.Replies) error {
 			at.replies = from
-			return e.try(ctx, at, &out.Cost)
+			for {
+				at.goneBefore = e.crowding.gone.Load()
+				err := e.try(ctx, at, &out.Cost)
+				if !e.endTry(ctx, at, err) {
+					return err
+				}
+				at.discardAttempt()
+				began = time.Now()
+				out.Cost = search.Cost{}
+			}
 		})
 	})
+	closeKept(at.handover.From.Swap(nil)) // if no try has begun
+	if at.hasRoom {
+		e.crowding.needRoom.Add(-1)
+	}
 	out.Failure = at.settle(ctx, err)
 	out.Path = at.estimated()
 	out.Cost.WallTime += time.Since(began)
 	return out
 }
 
+// endTry reports whether the keeping of sessions may have caused the error of a try. The next try then belongs to the
+// same attempt, so that it uses no retry and the rows do not show it. Each cause can occur once for an edge.
+func (e *engine) endTry(ctx context.Context, at *start, err error) (again bool) {
+	closeKept(at.handover.From.Swap(nil)) // if the player has not taken it
+	hadSession := at.hasSession.Swap(false)
+	if hadSession {
+		at.openings.open.Add(-1)
+	}
+	switch {
+	case err == nil:
+		return false
+	case blame.IsShortage(err) || wasShed(ctx):
+		e.makeRoom(ctx, at)
+		return false // the lane must hear of it, and that uses no retry either
+	case ctx.Err() != nil:
+		return false
+	case errors.Is(err, replay.ErrLost):
+		return true
+	}
+	return !hadSession && at.openings.reported.Load() && e.makeRoom(ctx, at)
+}
+
 func (at *start) discardAttempt() {
+	closeKept(at.handover.End.Swap(nil))
 	releaseAll(at.path)
 	at.path = nil
 	at.estimates = estimates{}
@@ -124,7 +175,7 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 	began := time.Now()
 	x := e.expansion(ctx, at)
 	if x.From != nil {
-		cost.ToolCalls += at.replay
+		cost.ToolCalls += at.replay // also if the session is taken over, which can depend on timing
 	} else {
 		var err error
 		x.Start, err = e.startOf(ctx, at)
@@ -194,6 +245,7 @@ func (e *engine) expansion(ctx context.Context, at *start) *agent.Expansion {
 			at.count.Read(ctx, added, e.decode, tools)
 		},
 	}
+	x.Handover = &at.handover
 	hint.Set(x, hint.Of(&at.x))
 	if at.x.From != search.Root {
 		x.From = &at.from

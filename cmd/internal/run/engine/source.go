@@ -56,9 +56,10 @@ type Player interface {
 
 // Abilities say what else a player can do. A function is nil if it cannot.
 type Abilities struct {
-	// Branching and PlayOnce are as in [env.Abilities].
-	Branching env.Branching
-	PlayOnce  bool
+	// Branching, PlayOnce and MaxSessions are as in [env.Abilities].
+	Branching   env.Branching
+	PlayOnce    bool
+	MaxSessions func() int
 	// Parser is the name of the parser that reads the replies.
 	Parser string
 	// Code has the SHA-256 of the user's files that the player runs, by their paths. A run is not
@@ -87,7 +88,9 @@ type source struct {
 	scorer  judge
 	breaker *Breaker[*active]
 	// lane lets fewer rollouts play at once when the host runs short, or when they cost each other attempts.
-	lane throttle.Lane
+	lane     throttle.Lane
+	sessions sessions
+	openings openings
 	// valued has what each reward gave to its first groups; see [source.countValued].
 	valued []watchedReward
 	workingRewards

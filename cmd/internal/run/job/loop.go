@@ -22,7 +22,10 @@ func newLoop(c agent.Config) (loop, error) {
 }
 
 func (p loop) Abilities() engine.Abilities {
-	return engine.Abilities{Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next, Follow: p.Follow}
+	return engine.Abilities{
+		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions,
+		Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next, Follow: p.Follow,
+	}
 }
 
 // FollowWithLog is [agent.Agent.Follow] with the log of the run.

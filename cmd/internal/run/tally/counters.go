@@ -68,6 +68,13 @@ func (c *Counters) Scores(tokens int) {
 	c.t.ScoredTokens += int64(tokens)
 }
 
+// Replayed counts calls that an environment has got again.
+func (c *Counters) Replayed(calls int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.t.ReplayedCalls += int64(calls)
+}
+
 // Failure counts one failed try by its cause.
 func (c *Counters) Failure(t rollout.Task, f *rollout.Failure) {
 	c.mu.Lock()

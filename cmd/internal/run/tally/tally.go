@@ -74,6 +74,8 @@ type Tally struct {
 	Tokens       int64 `json:"generated_tokens"`
 	PromptTokens int64 `json:"prompt_tokens"`
 	ToolCalls    int64 `json:"tool_calls"`
+	// ReplayedCalls counts the tool calls and moves that were repeated to rebuild an environment.
+	ReplayedCalls int64 `json:"replayed_calls,omitempty"`
 	// ScoredTokens is the part of PromptTokens that methods in Python have sent for scores.
 	ScoredTokens int64 `json:"scored_tokens,omitempty"`
 	// Calls counts the complete replies with a tool call. Unread counts those of them that the
@@ -159,6 +161,7 @@ func (t *Tally) Add(o *Tally) {
 	t.Truncated += o.Truncated
 	t.RewardBroke += o.RewardBroke
 	t.EnvBroke += o.EnvBroke
+	t.ReplayedCalls += o.ReplayedCalls
 	t.ScoredTokens += o.ScoredTokens
 	t.Successes.add(o.Successes)
 	t.Hinted.add(o.Hinted)

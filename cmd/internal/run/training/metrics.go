@@ -74,6 +74,7 @@ func metricsWith(all *tally.Tally, groups []*group, updates int, d dropCounts) m
 	if scored := all.ScoredTokens + d.count.ScoredTokens; scored > 0 {
 		m["scored_tokens"] = float64(scored)
 	}
+	m["replayed_calls"] = float64(all.ReplayedCalls + d.count.ReplayedCalls)
 	m["row_tokens"] = float64(all.RowTokens.All)
 	m["row_tokens/repeated"] = float64(all.RowTokens.Repeated)
 	// A group in which all replies loop has no spread, so the dropped groups count too.
