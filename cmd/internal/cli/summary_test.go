@@ -41,6 +41,15 @@ func TestTheSummaryLeadsWithTheResult(t *testing.T) {
 	require.Regexp(t, `^reward +mean 0.750;.*\nrollouts +4 in 2 groups.*\ngroups +1 of 2 with zero variance`, b.String())
 }
 
+func TestTheSummaryCountsReplayedCalls(t *testing.T) {
+	s := job.Summary{Progress: rundir.Progress{Tally: tally.Tally{ReplayedCalls: 7}}}
+	var text, asJSON bytes.Buffer
+	require.NoError(t, PrintSummary(&text, s, false))
+	require.Regexp(t, `\nreplayed +7 calls, `, text.String())
+	require.NoError(t, PrintSummary(&asJSON, s, true))
+	require.EqualValues(t, 7, gjson.Get(asJSON.String(), "replayed_calls").Int())
+}
+
 func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
 	var spent tally.Spent
 	spent.Add(tally.Moment{Servers: 8, Unwritten: true}, 3*time.Second)

@@ -57,6 +57,8 @@ VALUES = {
     "seeds": ["yes", "no"],
     # The model repeats itself in some replies, and the job has agent.max_repeated_tokens.
     "loops": ["no", "yes"],
+    # With replay, the first continuation of a node takes over its environment.
+    "branching": ["default", "replay"],
 }
 PLAIN = {name: values[0] for name, values in VALUES.items()}
 
@@ -97,6 +99,7 @@ IDLE = {
     *between("workspace=yes", "context=append_only,prefix_summary,keep_recent,context_tools,mask_observations,python"),
     # Without segments it never acts inside a reply. A job that the stage repeats has this pair.
     *between("context=python", "segments=no"),
+    *between("branching=replay", "env=single,program,agents"),
     # These follow from the pairs above.
     *between("in_place=yes,guided", "env=program,agents"),
     *between("no_step=yes", "env=program,agents"),

@@ -216,6 +216,9 @@ def source_keys(f: Features, source: str, env: str, context: Managers) -> Json:
         keys["env"] = STEPS[f["env"]]
     if env == "tools":
         keys["env"] = "tools.py"
+    if "env" in keys and f["branching"] == "replay":
+        section = keys["env"] if isinstance(keys["env"], dict) else {"path": keys["env"]}
+        keys["env"] = section | {"branching": "replay"}
     if env in ("program", "agents"):
         keys["player"] = {"kind": "program", "path": "program.py"}
     if rewards(f, env) != ["env"]:

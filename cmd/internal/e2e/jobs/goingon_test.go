@@ -1,0 +1,106 @@
+package jobs
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// stairs notes each new object, step and close. With `leaks` it gets state outside the object in its third step.
+const stairs = `
+import os
+
+HERE = os.path.dirname(__file__)
+
+def note(what: str) -> None:
+    with open(HERE + "/calls.log", "a") as f:
+        f.write(what)
+
+class Stairs:
+    def __init__(self, leaks: bool = False) -> None:
+        self.leaks = leaks
+        note("(")
+
+    def reset(self, **row: object) -> None:
+        self.moves = ""
+
+    def step(self, reply: str) -> tuple[str, float, bool]:
+        note("s")
+        self.moves += reply
+        if self.leaks and len(self.moves) == 3:
+            open(HERE + "/state", "w").close()
+        return self.moves, float(reply == "R"), len(self.moves) == 10
+
+    def close(self) -> None:
+        note(")")
+`
+
+// singleSteps takes two rollouts on, and forks one of them after five turns.
+const singleSteps = `
+async def search(t) -> None:
+    nodes, turns = [t.root] * 2, 0
+    while nodes:
+        nodes = [path[-1] for path in await t.expand(nodes, steps=1) if not path[-1].done]
+        turns += 1
+        if turns == 5:
+            nodes += nodes[:1]
+`
+
+func TestAPythonObjectGoesOnWithoutAReplay(t *testing.T) {
+	const sampled, forked = 25, 5
+	replays := "env={path: stairs.py, branching: replay}"
+	for _, c := range []struct {
+		name        string
+		set         []string
+		least, most int
+	}{
+		{"replay", []string{replays}, forked, forked},
+		{"with folds, where a session replays itself", []string{replays, "context={kind: keep_recent, keep: 2, no_step: true, trigger: {kind: turns, every: 3}}"}, forked, forked},
+		{"copies until it touches a file", []string{"env={path: stairs.py, args: {leaks: true}}"}, forked, forked + 2*3},
+		{"one at a time", []string{replays, "run.concurrency=1"}, 2 * forked, sampled * 10},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newStairs(t)
+			sum := s.play(c.set...)
+			calls := s.takeCalls()
+			require.GreaterOrEqual(t, int(sum.ReplayedCalls), c.least)
+			require.LessOrEqual(t, int(sum.ReplayedCalls), c.most)
+			if c.set[0] == replays {
+				require.EqualValues(t, sampled+sum.ReplayedCalls, strings.Count(calls, "s"))
+				require.Equal(t, strings.Count(calls, "("), strings.Count(calls, ")"))
+			}
+			got := s.trained()
+			s.play(append(c.set, "env={path: stairs.py, branching: copy}")...)
+			require.Equal(t, s.trained(), got)
+		})
+	}
+}
+
+func TestAResumedPythonSearchReplaysEachRolloutOnce(t *testing.T) {
+	s := newStairs(t)
+	replays := "env={path: stairs.py, branching: replay}"
+	whole := s.play(replays)
+	s.takeCalls()
+	resumed := s.stopAndResume(8, replays)
+	require.Equal(t, whole.Verified.Digest, resumed.Verified.Digest)
+	require.LessOrEqual(t, strings.Count(s.takeCalls(), "s"), 8+3*10)
+}
+
+func newStairs(t *testing.T) *searcher {
+	s := newSearcher(t, "search")
+	s.write("tasks.jsonl", `{"prompt": "Walk."}`+"\n")
+	s.write("stairs.py", stairs)
+	s.write("searches.py", singleSteps)
+	t.Chdir(s.beside(""))
+	return s
+}
+
+// takeCalls returns what stairs.py has noted since the last call.
+func (s *searcher) takeCalls() string {
+	calls, err := os.ReadFile(s.beside("calls.log"))
+	require.NoError(s.t, err)
+	require.NoError(s.t, os.Remove(s.beside("calls.log")))
+	return string(calls)
+}
