@@ -75,10 +75,10 @@ func TestARunKeepsTheWeightThatItBeganWith(t *testing.T) {
 	require.Empty(t, textsOfCode(first, notice.TreeSize))
 	about, err := rundir.Read(first.Dir)
 	require.NoError(t, err)
-	require.Equal(t, map[string]int{"": 6}, about.RootWeights)
+	require.Equal(t, map[string]rundir.RootWeight{"": {Planned: 6}}, about.RootWeights)
 
 	// A run of 0.6.0 has stored no weight, and counts its rollouts.
-	for want, stored := range map[int]map[string]int{9: {"": 9}, 3: nil} {
+	for want, stored := range map[int]map[string]rundir.RootWeight{9: {"": {Planned: 9}}, 3: nil} {
 		killed := t.TempDir()
 		about.RootWeights = stored
 		require.NoError(t, about.Write(nil, killed))
@@ -118,14 +118,15 @@ func TestTheSizeOfASearchInPython(t *testing.T) {
 		weight int
 		warns  string
 	}{
-		"fixed":                   {forkAfter("2", three), 6, ""},
-		"with other branches":     {forkAfter("2", three+besides), 6, ""},
-		"declared":                {forkAfter("2", three) + "planned_rollouts = 300", 300, ""},
-		"smaller in some trees":   {forkAfter("2", "await t.expand([path[-1]] * (1 if path[0].text == 'W' else 3))"), 6, ""},
-		"a fork after the end":    {forkAfter("7", three), 6, "weighs 3 times .* `planned_rollouts = 2`"},
-		"only real turns fork":    {forkAfter("2", "await t.expand([path[-1]] * (3 if len(path[0].text) == 1 else 1))"), 2, "weighs 0.333 times .* `planned_rollouts = 6`"},
-		"fails on made-up turns":  {forkAfter("2", "'RW'.index(path[0].text); "+three), 2, "`planned_rollouts = 6`"},
-		"a group of another size": {forkAfter("0", "await t.expand([t.root] * (len(path) == 4))"), 4, ""},
+		"fixed":                     {forkAfter("2", three), 6, ""},
+		"with other branches":       {forkAfter("2", three+besides), 6, ""},
+		"declared":                  {forkAfter("2", three) + "planned_rollouts = 300", 300, ""},
+		"smaller in some trees":     {forkAfter("2", "await t.expand([path[-1]] * (1 if path[0].text == 'W' else 3))"), 6, ""},
+		"a fork after the end":      {forkAfter("7", three), 6, "weighs 3 times .* `planned_rollouts = 2`"},
+		"only real turns fork":      {forkAfter("2", "await t.expand([path[-1]] * (3 if len(path[0].text) == 1 else 1))"), 2, "weighs 0.333 times .* `planned_rollouts = 6`"},
+		"fails on made-up turns":    {forkAfter("2", "'RW'.index(path[0].text); "+three), 2, "`planned_rollouts = 6`"},
+		"made-up forks at the root": {forkAfter("0", "await t.expand([path[0] if len(path) == 4 else t.root])"), 4, ""},
+		"a group of another size":   {forkAfter("0", "await t.expand([t.root] * (len(path) == 4))"), 4, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sum := walkWith(t, "agent: {max_steps: 12}, search: own.py", c.code)

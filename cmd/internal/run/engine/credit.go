@@ -22,7 +22,7 @@ func (e *engine) describe(s *source, t *search.Tree, found findings, estimate es
 	if err != nil {
 		return dataset.Tree{}, err
 	}
-	numbers.Planned = s.RootWeight
+	numbers.Planned = s.RootWeight.of(t, e.ComparesHints)
 	e.separateHints(t, numbers)
 	e.markMistakes(t, found, numbers)
 	invented := e.needsNoReward(s, t, numbers)

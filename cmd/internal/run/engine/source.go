@@ -32,8 +32,8 @@ type Source struct {
 	MultiTurn bool
 	// Sandboxed says that each rollout has a sandbox.
 	Sandboxed bool
-	// RootWeight is the credit.Tree.Planned of each tree.
-	RootWeight int
+	// RootWeight is zero in a run that counts the rollouts of each tree.
+	RootWeight RootWeight
 	// SolvedAbove is the reward that a solved conversation must exceed.
 	SolvedAbove float64
 	// Solution returns the reference solution of a task, for [Config.Judge]. It can be nil.

@@ -25,7 +25,7 @@ type Part struct {
 	// Sources stand for the tasks of each source while the job is opened.
 	Sources map[string]firstTask
 	// RootWeights are the owner's, so that all workers weigh their trees alike.
-	RootWeights map[string]int
+	RootWeights map[string]rundir.RootWeight
 	// Code and Header describe the Python files and the policy that a worker must have.
 	Code   map[string]string
 	Header replies.Header

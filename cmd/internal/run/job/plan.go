@@ -77,7 +77,7 @@ type Plan struct {
 	// keepsReusedDecisions is for a resumed run that an older release has begun with the decisions of another run.
 	keepsReusedDecisions bool
 	// rootWeights has the weights that the run has fixed already, by source.
-	rootWeights map[string]int
+	rootWeights map[string]rundir.RootWeight
 	// resumed is the folder of the run that is continued, or empty.
 	resumed string
 	// written is JSON as the user has it now, also if a resumed run began with other free keys.

@@ -11,14 +11,26 @@ import (
 	"focus/search/credit"
 )
 
-// rootWeight returns the [credit.Tree].Planned of all trees of a source. Any constant gives an unbiased gradient.
+// rootWeight returns the weight of all trees of a source. Any constant gives an unbiased gradient.
 // The planned size is the one with which the mean weight of a rollout is 1, as in a group.
-func (l *Live) rootWeight(ctx context.Context, from *Source) int {
-	s := l.Strategy
-	fixed, isFixed := l.Plan.rootWeights[from.Plan.Source]
-	switch {
-	case isFixed:
-		return fixed
+func (l *Live) rootWeight(ctx context.Context, from *Source) engine.RootWeight {
+	if fixed, ok := l.Plan.rootWeights[from.Plan.Source]; ok {
+		return engine.RootWeight(fixed)
+	}
+	if planned := l.knownSize(from); planned != 0 {
+		return engine.RootWeight{Planned: planned}
+	}
+	tree := search.NewTree("", from.first)
+	// The code of a search may need real texts. Then the tree so far counts, and a warning tells if its size is wrong.
+	if s, err := search.New(tree, l.Strategy, search.Config{Bound: from.Bound}); err == nil {
+		method.GrowInFull(ctx, from.Player, s, l.madeUpStart(from))
+	}
+	return engine.RootWeightOf(tree, method.ComparesHints(l.Estimate.Method))
+}
+
+// knownSize returns the [credit.Tree].Planned that follows from the strategy, or 0.
+func (l *Live) knownSize(from *Source) int {
+	switch s := l.Strategy; {
 	case method.SearchOf(s) != nil && s.PlannedRollouts > 0:
 		return s.PlannedRollouts
 	case l.forksOnlyAtRoot(from):
@@ -30,7 +42,7 @@ func (l *Live) rootWeight(ctx context.Context, from *Source) int {
 	case s.Rollouts > 0 && s.Prune == nil:
 		return s.Rollouts
 	}
-	return l.madeUpSize(ctx, from)
+	return 0
 }
 
 // forksOnlyAtRoot reports whether the rollouts of a source that are compared with each other never share a turn.
@@ -40,37 +52,12 @@ func (l *Live) forksOnlyAtRoot(from *Source) bool {
 	return hasOneTurn || !l.Strategy.Inner() || l.Strategy.Rewinds()
 }
 
-// madeUpSize returns the number of trained rollouts of a made-up tree in which none ends early.
-func (l *Live) madeUpSize(ctx context.Context, from *Source) int {
-	tree := search.NewTree("", from.first)
-	// The code of a search may need real texts. Then the tree so far counts, and a warning tells if its size is wrong.
-	if s, err := search.New(tree, l.Strategy, search.Config{Bound: from.Bound}); err == nil {
-		method.GrowInFull(ctx, from.Player, s, l.madeUpStart(from))
-	}
-	comparesHints := method.ComparesHints(l.Estimate.Method)
-	rollouts := 0
-	first := map[search.NodeID]bool{}
-	isApart := map[search.NodeID]bool{}
-	for n := range tree.Nodes() {
-		isApart[n.ID] = isApart[n.Parent] || n.BeginsApart() || engine.HintInto(n) != nil && !comparesHints
-		if n.State.Done() && !isApart[n.ID] && !n.Probe() && !n.Pruned {
-			rollouts++
-			first[tree.Branch(n.ID)[1]] = true
-		}
-	}
-	// Such a search is a group, perhaps with probes. If one of its 8 rollouts has no reward, the others keep the weight 1.
-	if rollouts == len(first) {
-		return credit.FirstRollouts
-	}
-	return rollouts
-}
-
 // rootWeights returns the weights that are fixed so far. A source that gets its rows from a trainer has none before them.
-func (l *Live) rootWeights() map[string]int {
-	all := map[string]int{}
+func (l *Live) rootWeights() map[string]rundir.RootWeight {
+	all := map[string]rundir.RootWeight{}
 	for _, s := range l.Sources {
-		if s.RootWeight != 0 {
-			all[s.Plan.Source] = s.RootWeight
+		if s.RootWeight.Planned != 0 {
+			all[s.Plan.Source] = rundir.RootWeight(s.RootWeight)
 		}
 	}
 	maps.Copy(all, l.Plan.rootWeights)
@@ -83,8 +70,8 @@ func (p *Plan) keepRootWeights(run rundir.File) {
 	if run.RootWeights != nil {
 		return
 	}
-	p.rootWeights = map[string]int{}
+	p.rootWeights = map[string]rundir.RootWeight{}
 	for _, s := range p.Sources() {
-		p.rootWeights[s.Source] = 0 // the run has counted the rollouts of each tree, and goes on like that
+		p.rootWeights[s.Source] = rundir.RootWeight{} // the run has counted the rollouts of each tree, and goes on like that
 	}
 }

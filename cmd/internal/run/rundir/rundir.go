@@ -81,9 +81,9 @@ type File struct {
 	Version  string            `json:"focus_version"`
 	// Rules is the constant [Rules] of the program that began the run, or 0.
 	Rules int `json:"rules,omitempty"`
-	// RootWeights has the credit.Tree.Planned of each source that had tasks at the start. It is nil if the run counts
+	// RootWeights has an entry for each source that had tasks at the start. It is nil if the run counts
 	// the rollouts of each tree instead. Rules cannot say that, because a new run takes those of the run that it reuses.
-	RootWeights map[string]int `json:"root_weights,omitzero"`
+	RootWeights map[string]RootWeight `json:"root_weights,omitzero"`
 	// Teachers are by their keys in the job.
 	Teachers map[string]Teacher `json:"teachers,omitempty"`
 }
@@ -91,6 +91,12 @@ type File struct {
 // EarlierRewards reports whether the run calls reward functions as before [RulesOfDeclarations]. A run that takes
 // only the replies of an older one does not, because a new reward is the usual reason to reuse them.
 func (f File) EarlierRewards() bool { return f.Rules < RulesOfDeclarations && !f.ReusedOnlyReplies }
+
+// RootWeight is the stored form of engine.RootWeight.
+type RootWeight struct {
+	Planned    int  `json:"planned"`
+	MayBeGroup bool `json:"may_be_group,omitempty"`
+}
 
 // Teacher describes a teacher. Its answers are logged under Name.
 type Teacher struct {

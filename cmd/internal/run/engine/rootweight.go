@@ -1,0 +1,52 @@
+package engine
+
+import (
+	"focus/search"
+	"focus/search/credit"
+)
+
+// RootWeight is the weight of the roots of a source, which is fixed before anything is sampled.
+type RootWeight struct {
+	// Planned is as in [credit.Tree].
+	Planned int
+	// MayBeGroup says that the search has not forked below the root in the check at the start.
+	MayBeGroup bool
+}
+
+// of returns the [credit.Tree].Planned of a tree.
+func (w RootWeight) of(t *search.Tree, comparesHints bool) int {
+	// A user's search that plays only independent rollouts is a group: if one of 8 has no reward, the others keep
+	// the weight 1. But made-up turns cannot prove that a search never forks, so a tree with a fork gets the plan.
+	if w.MayBeGroup && RootWeightOf(t, comparesHints).MayBeGroup {
+		return credit.FirstRollouts
+	}
+	return w.Planned
+}
+
+// RootWeightOf returns the weight for a search that has grown this tree from made-up turns.
+// comparesHints is as in [Config].
+func RootWeightOf(t *search.Tree, comparesHints bool) RootWeight {
+	w := RootWeight{MayBeGroup: true}
+	isBeside := make([]bool, t.Len())
+	children := make([]int, t.Len())
+	for n := range t.Nodes() {
+		if n.ID == search.Root {
+			continue
+		}
+		isBeside[n.ID] = isBeside[n.Parent] || n.Probe() || n.BeginsApart() || HintInto(n) != nil && !comparesHints
+		if isBeside[n.ID] {
+			continue
+		}
+		children[n.Parent]++
+		if n.Parent != search.Root && children[n.Parent] > 1 {
+			w.MayBeGroup = false
+		}
+		if n.State.Done() && !n.Pruned {
+			w.Planned++
+		}
+	}
+	if w.Planned == 0 { // the search has failed before a rollout ended, or compares all of them apart
+		w.Planned = max(1, children[search.Root])
+	}
+	return w
+}
