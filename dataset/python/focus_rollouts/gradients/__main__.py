@@ -16,6 +16,7 @@ from ._cosine import MIN_TASKS
 from ._play import GROUP, Player, Refused
 
 STRATEGIES = (
+    "{kind: pairs, steps: 2}",
     "{kind: tree-grpo, trees: 3, keep: 0}",
     "{kind: treepo, size: 12}",
     "{kind: treerl, chains: 3, places: 1}",

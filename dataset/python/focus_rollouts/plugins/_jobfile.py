@@ -96,6 +96,8 @@ class JobFile:
     def follow_unscaled(self, setting: str) -> dict[str, object]:
         """Makes the credit that of Dr. GRPO, because of this setting of the trainer. Returns a problem if the file has chosen another."""
         credit = self.section("credit")
+        if credit.get("kind", self.section("search").get("kind")) == "pairs":
+            return {}  # this estimator, which that search has by default, is rloo for a tree and scales nothing
         if "kind" not in credit and self._facts["begins_with_group"]:
             self._credit["credit.kind"] = "drgrpo"
         elif "kind" in credit and self._facts["credit"]["takes_base"] and "base" not in credit:

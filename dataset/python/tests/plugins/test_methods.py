@@ -24,6 +24,11 @@ class MethodsTest(PluginTest):
                     self.assertTrue(file.learns_from_equal_rewards)
                     self.assertTrue(file.follow_unscaled("scale_rewards"), "the setting must not replace the credit")
 
+    def test_pairs_is_an_unscaled_estimator(self) -> None:
+        for keys in (["search=pairs"], ["search=spo-tree", "credit=pairs"]):
+            self.assertEqual(JobFile(self.job, keys).follow_unscaled("scale_rewards"), {})
+        self.assertTrue(JobFile(self.job, ["search=pairs", "credit=grpo"]).follow_unscaled("scale_rewards"))
+
     def test_a_trainer_gets_the_advantage_of_each_turn(self) -> None:
         (self.dir / "mine.py").write_text(
             "def advantages(rollouts):\n    return [[None, *range(1, len(r.turns))] for r in rollouts]\n"
