@@ -36,6 +36,11 @@ func badDetour() game {
 	return game{name: "bad detour", start: afterStart(choose("detour", 0.5, wait(3, gamble(0.999)), end(1)))}
 }
 
+// longDetour is badDetour with a much longer way.
+func longDetour() game {
+	return game{name: "long detour", start: afterStart(choose("detour", 0.5, wait(8, gamble(0.999)), end(1)))}
+}
+
 // In shortcut, all rollouts are long, except those that give up a little reward after a good start.
 func shortcut() game {
 	good := choose("shortcut", 0.5, end(0.99), wait(2, end(1)))

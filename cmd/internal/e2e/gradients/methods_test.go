@@ -67,7 +67,7 @@ func methods(t *testing.T) []method {
 
 func builtInSearches() []method {
 	rewind := searching(2, "{kind: rewind, size: 2, branches: 2}")
-	allGames := append(commonGames(), goodDetour(), badDetour(), shortcut(), withTools(rareMove()))
+	allGames := append(commonGames(), goodDetour(), badDetour(), longDetour(), shortcut(), withTools(rareMove()))
 	return []method{
 		{name: "`group` with `rloo`", trials: group(3).with(rloo).on(commonGames()...)},
 		{name: "`group`, two reward values", trials: group(3).on(winOrLose()...)},
@@ -89,7 +89,11 @@ func builtInSearches() []method {
 		)},
 		{name: "`rewind`, two reward values", trials: rewind.on(winOrLose()...)},
 		{name: "`rewind`, more reward values", trials: rewind.on(lottery(0.17)), silent: true},
-		{name: "`tree-grpo`", trials: searching(6, "tree-grpo").sampled(400, lottery(0.17))},
+		{name: "`tree-grpo`", trials: slices.Concat(
+			searching(6, "tree-grpo").sampled(400, lottery(0.17)),
+			// td divides by no deviation, so here the places of the forks alone reverse the sign.
+			searching(6, "tree-grpo").with("credit: td").sampled(1500, longDetour()),
+		)},
 		{name: "`treerl`", trials: searching(4, "{kind: treerl, chains: 2, places: 1, branches: 1}").on(rareMove())},
 		// With this weight, the probability of a branch is 0 or 1, so the search has no chance of its own.
 		{name: "`arpo`", trials: searching(4, "{kind: arpo, roots: 2, size: 4, weight: 10000}").on(withTools(rareMove()))},
