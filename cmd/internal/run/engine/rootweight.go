@@ -29,6 +29,7 @@ func RootWeightOf(t *search.Tree, comparesHints bool) RootWeight {
 	w := RootWeight{MayBeGroup: true}
 	isBeside := make([]bool, t.Len())
 	children := make([]int, t.Len())
+	byTurns, longest := map[int]int{}, 0
 	for n := range t.Nodes() {
 		if n.ID == search.Root {
 			continue
@@ -37,6 +38,8 @@ func RootWeightOf(t *search.Tree, comparesHints bool) RootWeight {
 		if isBeside[n.ID] {
 			continue
 		}
+		byTurns[n.State.Len()]++
+		longest = max(longest, n.State.Len())
 		children[n.Parent]++
 		if n.Parent != search.Root && children[n.Parent] > 1 {
 			w.MayBeGroup = false
@@ -45,8 +48,9 @@ func RootWeightOf(t *search.Tree, comparesHints bool) RootWeight {
 			w.Planned++
 		}
 	}
-	if w.Planned == 0 { // the search has failed before a rollout ended, or compares all of them apart
-		w.Planned = max(1, children[search.Root])
+	// A search of four single steps expects a game of four turns, and so ends none of the longer made-up rollouts.
+	if w.Planned == 0 {
+		w.Planned = max(1, byTurns[longest])
 	}
 	return w
 }

@@ -84,6 +84,9 @@ async def loses_its_worker(t, changes):
     await t.expand(path[:1])
 
 
+loses_its_worker.planned_rollouts = 5  # its size in the check at the start changes with NOTED
+
+
 async def reads_nodes(t):
     [path] = await t.expand([t.root])
     if is_rehearsal(path):
