@@ -142,6 +142,20 @@ func TestASlowResetIsNoStandstill(t *testing.T) {
 	assert.Equal(t, 2*4, stairs{top: 4, strategy: s, resetTime: 10 * time.Second}.run(t).calls)
 }
 
+func TestASlowSearchOrRolloutIsNoStandstill(t *testing.T) {
+	assert.Equal(t, 4, stairs{top: 4, strategy: chains{width: 1, thinks: 30 * time.Second}.strategy()}.run(t).calls)
+
+	s := stairs{top: 4, strategy: chains{width: 2}.strategy()}
+	s.strategy.Passes[0].Gate.InFlight = 1
+	s.instead = func(height int, _ time.Duration) (*remote.Result, error) {
+		if height == 2 {
+			time.Sleep(5 * time.Second)
+		}
+		return nil, nil
+	}
+	assert.Equal(t, 2*4, s.run(t).calls)
+}
+
 func TestAnExpiredSessionIsReplayed(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -183,7 +197,8 @@ func TestAMistakeOfTheModelCostsNoReplay(t *testing.T) {
 }
 
 func TestARetryGetsANewSession(t *testing.T) {
-	s := stairs{top: 6, strategy: chains{width: 1, steps: 2}.strategy()}
+	s := stairs{top: 6, strategy: chains{width: 2, steps: 2}.strategy()}
+	s.strategy.Passes[0].Gate.InFlight = 1
 	failed := false
 	s.instead = func(height int, _ time.Duration) (*remote.Result, error) {
 		if height != 4 || failed {
@@ -193,6 +208,6 @@ func TestARetryGetsANewSession(t *testing.T) {
 		return nil, errBug
 	}
 	got := s.check(t)
-	assert.Equal(t, 4+6, got.calls)
+	assert.Equal(t, 4+2*6, got.calls, "the other rollout keeps its session")
 	assert.EqualValues(t, 1, got.count.Retries, "the session had answered since it was taken over")
 }

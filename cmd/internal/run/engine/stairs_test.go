@@ -81,7 +81,9 @@ func (c *climbed) openSession(ctx context.Context, _ rollout.Task) (*remote.Sess
 		time.Sleep(10 * time.Millisecond)
 	}
 	time.Sleep(c.resetTime)
-	height, sum, closed, used := 0, 0.0, false, time.Now()
+	height, sum := 0, 0.0
+	closed := false
+	used := time.Now()
 	s := &remote.Session{Messages: []rollout.Message{rollout.User("Climb.")}, Tools: climbTools}
 	s.Call = func(_ context.Context, _ string, arguments json.RawMessage) (remote.Result, error) {
 		c.mu.Lock()
@@ -259,5 +261,6 @@ func (c *chains) Waits() bool                { return !c.ended }
 func (c *chains) LeftBehind() []*search.Node { return c.dropped }
 func (*chains) Diverged() bool               { return false }
 func (*chains) ReadOutcomes() bool           { return false }
+func (*chains) Hindsight() bool              { return false }
 func (*chains) Finish()                      {}
 func (*chains) Close()                       {}
