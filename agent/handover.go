@@ -61,6 +61,7 @@ func (a *Agent) takeOver(s *rollout.State) bool {
 	}
 	s.Env, s.Workspace = kept.State.Env, kept.State.Workspace
 	h.used, h.cost = kept.Used, kept.Cost
+	h.opened(0)
 	h.unproven = true
 	h.idle = time.Since(kept.Used)
 	a.log.Steps().ContinueParent()
@@ -93,10 +94,16 @@ func (a *Agent) branchReplays(s *rollout.State) bool {
 		return false
 	}
 	if a.branching() == env.ByFork {
-		return a.envCan.ForkReplays != nil && a.envCan.ForkReplays()
+		return a.replaysAtFirstUse()
 	}
 	// A replay of a changed session fails. If it went on instead, the rows would depend on which sessions are evicted.
 	return a.branching() == env.ByReplay && !sessionChanged(s)
+}
+
+// replaysAtFirstUse reports whether a fork has only a history. It then gets its session with its first action, and
+// idle sessions can still be in its way.
+func (a *Agent) replaysAtFirstUse() bool {
+	return a.envCan.ForkReplays != nil && a.envCan.ForkReplays()
 }
 
 // checkStep takes the result of the step from s to next. It returns [replay.ErrLost] if the idle time of the session
@@ -122,16 +129,26 @@ func (a *Agent) checkStep(s, next *rollout.State, err error) error {
 			continue
 		}
 		if h.doubts(t.Transition) {
-			return replay.ErrLost
+			return lostAt(t.Transition)
 		}
+		h.opened(0)
 		h.unproven = false
 		h.used = time.Now()
 		h.cost += t.Timing.Apply
 	}
 	if next.Settled != nil && h.doubts(next.Settled) {
-		return replay.ErrLost
+		return lostAt(next.Settled)
 	}
 	return err
+}
+
+// lostAt returns [replay.ErrLost] with the answer that is discarded.
+func lostAt(tr *rollout.Transition) error {
+	answer := textOf(tr)
+	if tr.Failure != nil {
+		answer = tr.Failure.Error()
+	}
+	return fmt.Errorf("%w: it answered %.500q", replay.ErrLost, answer)
 }
 
 // doubts reports whether an answer may be that of an expired session.

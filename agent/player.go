@@ -78,7 +78,9 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	if err := a.begin(ctx, &e, &s); err != nil {
 		return path, err
 	}
-	a.handover.opened(0)
+	if !a.replaysAtFirstUse() {
+		a.handover.opened(0)
+	}
 	a, err = a.ForTask(&s.Task)
 	if err != nil {
 		return path, err

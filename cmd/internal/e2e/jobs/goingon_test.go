@@ -104,3 +104,52 @@ func (s *searcher) takeCalls() string {
 	require.NoError(s.t, os.Remove(s.beside("calls.log")))
 	return string(calls)
 }
+
+// With a context manager, a branch calls reset only at its first action. Four idle objects hold the pool then.
+func TestIdleEnvironmentsGiveWayToABranchWithFolds(t *testing.T) {
+	t.Parallel()
+	s := newSearcher(t, "search")
+	s.write("searches.py", `
+async def search(t):
+    paths = await t.expand([t.root] * 4, steps=2)
+    await t.expand([paths[0][0]], apart=True)
+    await t.expand([path[-1] for path in paths])
+`)
+	s.write("pool.py", `
+OPEN = set()
+class Pooled:
+    branching = "replay"
+    def reset(self):
+        if len(OPEN) == 4:
+            raise RuntimeError("no browser is free")
+        OPEN.add(id(self))
+        self.turns = 0
+    def step(self, reply: str) -> tuple[str, float, bool]:
+        self.turns += 1
+        return ".", 0.0, self.turns == 3
+    def close(self):
+        OPEN.discard(id(self))
+`)
+	sum := s.play("env="+s.beside("pool.py"), "context=summarize", "tasks={path: tasks.jsonl, count: 1}", "run.retries=2")
+	require.Equal(t, 5, sum.Finished)
+}
+
+func TestAReplayThatDiffersNamesTheErrorThatCausedIt(t *testing.T) {
+	t.Parallel()
+	s := newSearcher(t, "search")
+	s.write("searches.py", forkAfter("1", "await t.expand(path)"))
+	s.write("noisy.py", `
+import os
+class Noisy:
+    branching = "replay"
+    def reset(self):
+        self.turns = 0
+    def step(self, reply: str) -> tuple[str, float, bool]:
+        self.turns += 1
+        if self.turns == 2 and reply == "W":
+            raise ValueError("illegal move")
+        return os.urandom(8).hex(), 0.0, self.turns == 2
+`)
+	sum := s.playWithFailures("env=" + s.beside("noisy.py"))
+	require.Regexp(t, "replay_differs.*ValueError: illegal move", sum.First.Failure)
+}

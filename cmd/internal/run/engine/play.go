@@ -55,6 +55,8 @@ type start struct {
 	goneBefore int64
 	// hasRoom says that [engine.makeRoom] has closed the idle sessions for this edge.
 	hasRoom bool
+	// lost says why the session that it took over was given up, or is nil.
+	lost error
 }
 
 // attempts plays an edge, and again after a failure. The log of replies has what the model said before the
@@ -84,7 +86,10 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 				at.goneBefore = e.crowding.gone.Load()
 				err := e.try(ctx, at, &out.Cost)
 				if !e.endTry(ctx, at, err) {
-					return err
+					return withReasonForReplay(ctx, err, at.lost)
+				}
+				if errors.Is(err, replay.ErrLost) {
+					at.lost = err
 				}
 				at.discardAttempt()
 				began = time.Now()
@@ -100,6 +105,15 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 	out.Path = at.estimated()
 	out.Cost.WallTime += time.Since(began)
 	return out
+}
+
+// withReasonForReplay adds why a rollout was replayed, if that replay has differed. The reason can be an exception in
+// the user's code, which nothing else would show.
+func withReasonForReplay(ctx context.Context, err, lost error) error {
+	if err == nil || lost == nil || failureOf(ctx, err, "").Cause != (&agent.ReplayError{}).Cause() {
+		return err
+	}
+	return fmt.Errorf("%w. It was replayed because %s", err, lost.Error())
 }
 
 // endTry reports whether the keeping of sessions may have caused the error of a try. The next try then belongs to the
