@@ -75,8 +75,8 @@ var (
 		"By their weights, the rollouts of the trees count as less than a third of their number. Or more than a quarter of the sampled tokens are never compared with others.",
 		"Begin with several rollouts, fork each of them once, and finish them within `search.budget`. If you mean to train only the turns after a fork, ignore this warning.")
 	TreeSize = define("tree-size",
-		"No tree of your own search had as many trained rollouts as in the check at the start. All weights are then too large or too small by one factor.",
-		"Declare `planned_rollouts` beside a search in Python, or set `PlannedRollouts` of a strategy in Go.")
+		"No tree had as many trained rollouts as its search has planned. All weights are then too large or too small by one factor.",
+		"Declare `planned_rollouts` beside a search in Python, or set `PlannedRollouts` of a strategy in Go. Make a built-in search smaller.")
 	SearchCut = define("search-cut",
 		"The default budget has ended a search in Python before it returned. The tree so far is written.",
 		"Set `search.budget`.")

@@ -94,6 +94,12 @@ func TestARunKeepsTheWeightThatItBeganWith(t *testing.T) {
 	}
 }
 
+func TestABuiltInSearchThatIsFarTooLargeGetsItsFactor(t *testing.T) {
+	t.Parallel()
+	sum := walkWith(t, "search: {kind: spo-tree, widths: [2, 2, 3], segment: 2}", "")
+	requireWarning(t, sum, notice.TreeSize, "12 planned .* the mean is 4. .* 3 times")
+}
+
 func TestSingleRepliesWeighAsInAGroup(t *testing.T) {
 	t.Parallel()
 	w := newWalker(t, "reward: exact, "+pairsThatEndEarly)
@@ -101,6 +107,26 @@ func TestSingleRepliesWeighAsInAGroup(t *testing.T) {
 		sum, err := w.run(t.Context(), newDir(t), "context="+context)
 		require.NoError(t, err)
 		require.Equal(t, []int{want}, rootWeightsIn(t, sum.Dir))
+	}
+}
+
+func TestASearchWithoutSharedTurnsKeepsTheWeight1(t *testing.T) {
+	t.Parallel()
+	const skipFirst = "def advantages(rollouts):\n    return [None] + [r.reward for r in rollouts[1:]]\n"
+	for keys, code := range map[string]string{
+		"search: {kind: vineppo, chains: 4, probes: 1, pilot: 2}":                     "",
+		"search: spo-tree, agent: {max_steps: 1, final_answer: false}, reward: exact": "",
+		"search: own.py, credit: own.py":                                              forkAfter("0", "pass") + skipFirst,
+	} {
+		t.Run(keys, func(t *testing.T) {
+			weights := map[float32]bool{}
+			for _, row := range samplesIn(t, walkWith(t, keys, code).Dir) {
+				if row.Valid {
+					weights[slices.Max(row.Weights)] = true
+				}
+			}
+			require.Equal(t, map[float32]bool{1: true}, weights)
+		})
 	}
 }
 
@@ -126,7 +152,8 @@ func TestTheSizeOfASearchInPython(t *testing.T) {
 		"only real turns fork":      {forkAfter("2", "await t.expand([path[-1]] * (3 if len(path[0].text) == 1 else 1))"), 2, "weighs 0.333 times .* `planned_rollouts = 6`"},
 		"fails on made-up turns":    {forkAfter("2", "'RW'.index(path[0].text); "+three), 2, "`planned_rollouts = 6`"},
 		"made-up forks at the root": {forkAfter("0", "await t.expand([path[0] if len(path) == 4 else t.root])"), 4, ""},
-		"a group of another size":   {forkAfter("0", "await t.expand([t.root] * (len(path) == 4))"), 4, ""},
+		"a group of another size":   {forkAfter("0", "await t.expand([t.root] * (len(path) == 4))"), 2, "`planned_rollouts = 4`"},
+		"fails in its first round":  {"async def search(t):\n    for _ in range(2):\n        [path] = await t.expand([t.root], steps=1)\n        await t.expand(path * 'xRW'.index(path[0].text))\n", 1, "planned_rollouts"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sum := walkWith(t, "agent: {max_steps: 12}, search: own.py", c.code)

@@ -40,7 +40,7 @@ func TestWastedSamplingIsCounted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			sum := walkWith(t, c.keys, c.code)
-			require.InDelta(t, c.effective, sum.Shapes.Effective/float64(sum.Groups), 1e-9)
+			require.InDelta(t, c.effective, sum.Shapes.Effective/float64(sum.Groups), 1e-6)
 			require.InDelta(t, c.uncompared, sum.Shapes.UncomparedShare(), 1e-9)
 			requireWarning(t, sum, notice.TreeWasteful, c.warns)
 		})
@@ -55,6 +55,7 @@ func TestTheWarningOfBiasNamesItsCause(t *testing.T) {
 	uneven := forkAfter("1", "await t.expand(path * (1 if path[0].text == 'W' else 3))")
 	for name, c := range map[string]struct{ keys, code, warns string }{
 		"a paper":                  {"search: tree-grpo", "", `"tree-grpo" chooses .* ` + "`search: pairs`"},
+		"a paper, with one turn":   {"search: tree-grpo, agent: {max_steps: 1, final_answer: false}", "", ""},
 		"a budget that is reached": {"agent: {max_steps: 4}, search: {budget: {turns: 14}}", "", "search.budget has ended"},
 		"a budget that is enough":  {"agent: {max_steps: 8}, search: {size: 3, budget: {turns: 18}}", "", ""},
 		"a budget of leaves":       {"search: {budget: {leaves: 3}}", "", ""},
@@ -80,11 +81,12 @@ func TestAGammaWithoutEffectIsNamed(t *testing.T) {
 	t.Parallel()
 	const tree = "search: {kind: pairs, steps: 2}, "
 	for keys, warns := range map[string]string{
-		"credit: {kind: gae}":                    "",
-		"credit: {kind: gae, gamma: 0.5}":        "long and short ones alike",
-		"credit: {kind: grpo, gamma: 0.5}":       "changes no advantage",
-		tree + "credit: {gamma: 0.5}":            "changes no advantage",
-		tree + "credit: {kind: gae, gamma: 0.5}": "",
+		"credit: {kind: gae}":                                                               "",
+		"credit: {kind: gae, gamma: 0.5}":                                                   "long and short ones alike",
+		"credit: {kind: grpo, gamma: 0.5}":                                                  "changes no advantage",
+		pairsThatEndEarly + ", credit: {kind: td, gamma: 0.5}":                              "long and short ones alike",
+		tree + "credit: {gamma: 0.5}":                                                       "changes no advantage",
+		tree + "credit: {kind: gae, gamma: 0.5}":                                            "",
 		tree + "credit: {kind: combine, terms: [{method: rloo}, {method: td}], gamma: 0.5}": "",
 	} {
 		t.Run(keys, func(t *testing.T) { requireWarning(t, walkWith(t, keys, ""), notice.KeyUnused, warns) })

@@ -9,6 +9,7 @@ from statistics import fmean
 import focus_rollouts
 import jobs
 import tokens
+from check_credit import planned
 from findings import Findings
 from rollouts import SOLVED_ABOVE, Rollout, Run, Turn, answer_of, grouped, reasoning_of
 from server import Json, Sampled
@@ -94,7 +95,7 @@ def check_warnings(found: Findings, run: Run, notices: list[Json]) -> None:
     found.need("warning without a code", all(codes), notices)
     found.need("warning of a reward that counts", "env-reward-unused" not in codes, notices)
     found.equal("repeated warnings", len({notice["text"] for notice in notices}), len(notices))
-    if run.job.features["search"] in ("tree_grpo", "treepo", "arpo", "beam", "puct"):
+    if run.job.features["search"] in ("tree_grpo", "treepo", "arpo", "beam", "puct") and planned(run.job):
         found.equal("warnings of a biased search", codes.count("gradient-biased"), 1)
     if run.job.features["mode"] == "resume":
         return  # a kill can come between a group and its warning

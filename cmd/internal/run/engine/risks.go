@@ -21,10 +21,10 @@ func (e *engine) countCredit(a *active, numbers credit.Tree, worth *credit.Credi
 	if a.search.Cut() {
 		a.count.Risk(tally.RiskBudget)
 	}
+	if e.Strategy.OutcomeAdaptive() && distinctReturns(t) > 2 {
+		a.count.Risk(tally.RiskGraded)
+	}
 	if !e.Strategy.Inner() {
-		if e.Strategy.OutcomeAdaptive() && distinctReturns(t) > 2 {
-			a.count.Risk(tally.RiskGraded)
-		}
 		return
 	}
 	s := shapeOf(t, numbers, worth)

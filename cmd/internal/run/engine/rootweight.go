@@ -16,8 +16,8 @@ type RootWeight struct {
 // of returns the [credit.Tree].Planned of a tree.
 func (w RootWeight) of(t *search.Tree, comparesHints bool) int {
 	// A user's search that plays only independent rollouts is a group: if one of 8 has no reward, the others keep
-	// the weight 1. But made-up turns cannot prove that a search never forks, so a tree with a fork gets the plan.
-	if w.MayBeGroup && RootWeightOf(t, comparesHints).MayBeGroup {
+	// the weight 1. A tree with a fork or with another size gets the plan, because its replies may have caused that.
+	if w.MayBeGroup && RootWeightOf(t, comparesHints) == w {
 		return credit.FirstRollouts
 	}
 	return w.Planned

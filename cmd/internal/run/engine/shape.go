@@ -61,6 +61,11 @@ func (s shape) figures() tally.Shapes {
 	if out.RootWeight == out.RootRollouts {
 		out.AsPlanned = 1
 	}
+	for at, edges := range s.rivals {
+		if at.parent != int(search.Root) && !at.apart && len(edges) > 1 {
+			out.Forks++
+		}
+	}
 	isCompared := make([]bool, s.tree.Len())
 	for id := 1; id < s.tree.Len(); id++ {
 		n := s.numbers.Nodes[id]

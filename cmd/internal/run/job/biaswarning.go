@@ -15,7 +15,7 @@ func (l *Live) biasWarning(risks map[tally.Risk]int) string {
 	switch s := l.Strategy; {
 	case l.Estimate.distill.Only:
 		return "" // no advantage comes from a reward
-	case s.Hindsight():
+	case l.hasHindsight:
 		cause = fmt.Sprintf("search %q chooses its forks by what was sampled after them", s.Name)
 		cure = "use `search: pairs`, or plain groups with `credit: rloo`"
 	case s.OffAnchor():
@@ -39,13 +39,19 @@ func (l *Live) biasWarning(risks map[tally.Risk]int) string {
 	case risks[tally.RiskNotes] > 0:
 		cause = "notes are trained that were sampled with other parameters than the job's"
 		cure = "remove `sampling` from the context manager"
-	case risks[tally.RiskGraded] > 0:
+	case risks[tally.RiskGraded] > 0 && trainsOnlyRoots(s):
 		cause = "the size of a group depends on its rewards, which have more than two values"
 		cure = "use groups of a fixed size, without search.pilot and search.until_spread"
 	default:
 		return ""
 	}
 	return fmt.Sprintf("%s. A training can then make a better move rarer. For an unbiased gradient, %s; see `focus help reference/gradients`", cause, cure)
+}
+
+// choosesWithHindsight reports whether that trait of the strategy matters. With one reply in a rollout, a tree of a
+// fixed size is a plain group.
+func (l *Live) choosesWithHindsight() bool {
+	return l.Strategy.Hindsight() && (l.Strategy.Rollouts == 0 || !l.allForkOnlyAtRoot())
 }
 
 // countsRollouts reports whether an edge is known to count more, in a weight or a baseline, if more rollouts follow it.
@@ -64,7 +70,8 @@ func (e Estimator) countsRollouts() bool {
 }
 
 // unusedGamma says why credit.gamma discounts no turn. It is empty if it does, or is not set.
-func (l *Live) unusedGamma() string {
+// trees are those so far, if they are enough to tell.
+func (l *Live) unusedGamma(trees tally.Shapes) string {
 	if l.Estimate.Options == nil || l.Estimate.Options.Gamma == 1 {
 		return ""
 	}
@@ -79,7 +86,7 @@ func (l *Live) unusedGamma() string {
 	if !discounts {
 		return "credit.gamma changes no advantage, because only the estimators td, gae and shrunk discount" + cure
 	}
-	if !slices.ContainsFunc(l.Sources, func(s *Source) bool { return !l.forksOnlyAtRoot(s) }) {
+	if trees.Forks == 0 && (trees.Trees > 0 || l.allForkOnlyAtRoot()) {
 		return "credit.gamma discounts once for each fork, and not for each turn. The rollouts that this job compares " +
 			"all part at the same node, so it treats long and short ones alike" + cure
 	}

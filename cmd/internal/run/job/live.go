@@ -45,6 +45,8 @@ type Live struct {
 	python *python.Host
 	// inTurns says that the sources take turns, whatever their weights are.
 	inTurns bool
+	// hasHindsight is the result of [Live.choosesWithHindsight] before the run. A trainer can open sources during it.
+	hasHindsight bool
 	// methods is what the user's methods in Python share.
 	methods *method.Job
 	// readsErrorTexts says that a kind has asked for [OutagePatterns].

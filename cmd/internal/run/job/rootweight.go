@@ -3,10 +3,12 @@ package job
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rundir"
+	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -33,7 +35,7 @@ func (l *Live) knownSize(from *Source) int {
 	switch s := l.Strategy; {
 	case method.SearchOf(s) != nil && s.PlannedRollouts > 0:
 		return s.PlannedRollouts
-	case l.forksOnlyAtRoot(from):
+	case l.forksOnlyAtRoot(from), trainsOnlyRoots(s):
 		return credit.FirstRollouts
 	case s.PlannedRollouts > 0 && s.Budget.Leaves > 0:
 		return min(s.PlannedRollouts, s.Budget.Leaves)
@@ -47,9 +49,41 @@ func (l *Live) knownSize(from *Source) int {
 
 // forksOnlyAtRoot reports whether the rollouts of a source that are compared with each other never share a turn.
 func (l *Live) forksOnlyAtRoot(from *Source) bool {
-	managers := from.Plan.Config.Context
-	hasOneTurn := from.Plan.singleReply() && len(managers) == 1 && managers[0].Kind == wholeContext
-	return hasOneTurn || !l.Strategy.Inner() || l.Strategy.Rewinds()
+	if !l.Strategy.Inner() || l.Strategy.Rewinds() {
+		return true
+	}
+	// Segments and folds give even a single reply places to branch.
+	if managers := from.Plan.Config.Context; len(managers) > 1 || managers[0].Kind != wholeContext {
+		return false
+	}
+	return from.hasOneReply()
+}
+
+// allForkOnlyAtRoot is [Live.forksOnlyAtRoot] for the whole job.
+func (l *Live) allForkOnlyAtRoot() bool {
+	return !slices.ContainsFunc(l.Sources, func(s *Source) bool { return !l.forksOnlyAtRoot(s) })
+}
+
+// hasOneReply reports whether each rollout of the source is known to end with its first reply.
+func (s *Source) hasOneReply() bool {
+	if s.Plan.hasProgram() {
+		return false
+	}
+	if s.Plan.singleReply() || s.Env.Abilities().OneMove {
+		return true
+	}
+	if s.Player == nil {
+		return false // a trainer has not passed its first rows yet
+	}
+	turns, _ := s.Player.Bounds(rollout.State{}, 0)
+	return turns == 1
+}
+
+// trainsOnlyRoots reports whether all that a strategy plays from other nodes than the root are probes.
+func trainsOnlyRoots(s search.Strategy) bool {
+	return !slices.ContainsFunc(s.Passes, func(p search.Pass) bool {
+		return p.Allocator.Traits().Inner && p.Allocator.Name() != search.Probes{}.Name()
+	})
 }
 
 // rootWeights returns the weights that are fixed so far. A source that gets its rows from a trainer has none before them.

@@ -37,6 +37,7 @@ func (l *Live) warnOfShapes(p rundir.Progress, enough int) {
 		}
 		l.Plan.Warnings.Warn(notice.TreeWasteful, l.wasteWarning(trees, s))
 		l.Plan.Warnings.Warn(notice.TreeSize, l.sizeWarning(trees, s))
+		l.Plan.Warnings.WarnAbout(notice.KeyUnused, "gamma", l.unusedGamma(p.Shapes))
 	}
 }
 
@@ -58,17 +59,30 @@ func (l *Live) wasteWarning(trees string, s tally.Shapes) string {
 		"within search.budget, as `search: pairs` does; see `focus help search`", trees, s.Describe(), strings.Join(causes, ". "))
 }
 
-// sizeWarning is empty unless focus has chosen the root's weight for a search, and no tree has had that size.
+// oversized is the factor from which a built-in search is too large for its rollouts. Early ends give `pairs` at most 2.
+const oversized = 3
+
+// sizeWarning is empty if a tree has had the size of the root's weight, or if a user has declared that size in Python.
 func (l *Live) sizeWarning(trees string, s tally.Shapes) string {
-	if l.Strategy.PlannedRollouts > 0 || s.AsPlanned > 0 {
+	if s.AsPlanned > 0 {
 		return ""
 	}
 	size := float64(s.RootRollouts) / float64(s.Trees)
-	declaration := fmt.Sprintf("Set PlannedRollouts of the strategy to %.0f", math.Round(size))
-	if method.SearchOf(l.Strategy) != nil {
-		declaration = fmt.Sprintf("Write `planned_rollouts = %.0f` beside the search", math.Round(size))
+	factor := float64(s.RootWeight) / float64(s.RootRollouts)
+	isCounted := l.Strategy.PlannedRollouts == 0
+	inPython := method.SearchOf(l.Strategy) != nil
+	var cure string
+	switch {
+	case isCounted && inPython:
+		cure = fmt.Sprintf("Declare the size beside the search, as in `planned_rollouts = %.0f`", math.Round(size))
+	case isCounted:
+		cure = fmt.Sprintf("Set PlannedRollouts of the strategy to %.0f", math.Round(size))
+	case !inPython && factor >= oversized:
+		cure = "Give the search only as many forks as the rollouts reach"
+	default:
+		return ""
 	}
-	return fmt.Sprintf("the check at the start has given the root the weight %.4g, but none of %s had that many trained rollouts: the mean is %.4g. "+
+	return fmt.Sprintf("the root has the weight of %.4g planned rollouts, but none of %s has trained that many: the mean is %.4g. "+
 		"So a rollout weighs %.3g times as much as in a group, which can scale the gradient by that factor. %s",
-		float64(s.RootWeight)/float64(s.Trees), trees, size, float64(s.RootWeight)/float64(s.RootRollouts), declaration)
+		float64(s.RootWeight)/float64(s.Trees), trees, size, factor, cure)
 }

@@ -80,7 +80,8 @@ func (l *Live) warnOfJob() {
 	to.Warn(notice.MixShares, l.leftOver())
 	to.Warn(notice.KeyUnused, l.idleMemory())
 	to.WarnAbout(notice.KeyUnused, "value", l.unusedValues())
-	to.WarnAbout(notice.KeyUnused, "gamma", l.unusedGamma())
+	to.WarnAbout(notice.KeyUnused, "gamma", l.unusedGamma(tally.Shapes{}))
+	l.hasHindsight = l.choosesWithHindsight()
 	to.Warn(notice.GradientBiased, l.biasWarning(nil))
 	to.Warn(notice.TeacherTemperature, l.distillsTempered())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {

@@ -1,11 +1,16 @@
 package tally
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // Shapes says how much of their sampling the trees of a run put to use. It has only trees with a trained rollout,
 // and no plain groups.
 type Shapes struct {
 	Trees int `json:"trees"`
+	// Forks counts the nodes below the root at which rollouts part that are not compared apart.
+	Forks int `json:"forks"`
 	// Rollouts counts the trained rollouts. Effective adds up (Σw)² / Σw² of each tree, over their weights w.
 	Rollouts  int     `json:"rollouts"`
 	Effective float64 `json:"effective_rollouts"`
@@ -22,6 +27,7 @@ type Shapes struct {
 
 func (s *Shapes) add(o Shapes) {
 	s.Trees += o.Trees
+	s.Forks += o.Forks
 	s.Rollouts += o.Rollouts
 	s.Effective += o.Effective
 	s.Tokens += o.Tokens
@@ -58,12 +64,15 @@ const (
 	RiskMasked Risk = "masked_rollout"
 	// RiskNotes are trained notes that were sampled with other parameters than the job's.
 	RiskNotes Risk = "notes_off_policy"
-	// RiskGraded is a group with more than two different returns, whose size depends on them.
+	// RiskGraded is a group with more than two different returns, from a search that reads them.
 	RiskGraded Risk = "graded_returns"
 )
 
 // Shape counts a tree that has its advantages.
 func (c *Counters) Shape(s Shapes) {
+	// Sums of such multiples are exact, so the order in which the trees end changes no digit.
+	const unit = 1.0 / (1 << 20)
+	s.Effective = math.Round(s.Effective/unit) * unit
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.t.Shapes.add(s)
