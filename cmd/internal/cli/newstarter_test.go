@@ -62,9 +62,10 @@ func TestSandboxStartersShowSuccessAndFailure(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		right []string
+		warns []string
 	}{
-		{"code", []string{"max(low,", "word.lower()", "input()\nprint", "n % 2"}},
-		{"terminal", []string{"touch hello.txt", "rm old.log", "paste -sd+"}},
+		{"code", []string{"max(low,", "word.lower()", "input()\nprint", "n % 2"}, []string{"not-trainable"}},
+		{"terminal", []string{"touch hello.txt", "rm old.log", "paste -sd+"}, []string{"not-trainable", "gradient-biased"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -75,7 +76,11 @@ func TestSandboxStartersShowSuccessAndFailure(t *testing.T) {
 			require.Equal(t, len(c.right), sum.Groups)
 			require.Zero(t, sum.Flat, "each task has both rewards")
 			require.Zero(t, sum.Cut)
-			require.Len(t, sum.Warnings, 1)
+			var warned []string
+			for _, w := range sum.Notices {
+				warned = append(warned, w.Code.Name)
+			}
+			require.Equal(t, c.warns, warned)
 
 			run, err := dataset.Read(out)
 			require.NoError(t, err)
