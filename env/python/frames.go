@@ -22,8 +22,9 @@ type frame struct {
 	Timed   bool `json:"timed,omitempty"`
 
 	ListedTypes []string `json:"listed_types,omitempty"`
-	// BeforeDeclarations and EarlierRewards are those of the [Host].
+	// BeforeDeclarations, BeforePlainLoops and EarlierRewards say which older rules the run keeps.
 	BeforeDeclarations bool `json:"before_declarations,omitempty"`
+	BeforePlainLoops   bool `json:"before_plain_loops,omitempty"`
 	EarlierRewards     bool `json:"earlier_rewards,omitempty"`
 
 	Kind       string            `json:"kind,omitempty"`

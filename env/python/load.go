@@ -25,6 +25,7 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 	}
 	f.Op, f.Owner = "load", h.owner
 	f.BeforeDeclarations = private.JobOf(h.job).BeforeDeclarations
+	f.BeforePlainLoops = private.JobOf(h.job).BeforePlainLoops
 	f.EarlierRewards = private.JobOf(h.job).EarlierRewards
 	if modules := private.JobOf(h.job).Modules; modules != nil && !h.inCaller() {
 		f.Modules = *modules

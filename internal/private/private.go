@@ -43,6 +43,8 @@ type Facts struct {
 	BeforeDeclarations bool
 	// EarlierRewards says the same of how it calls reward functions.
 	EarlierRewards bool
+	// BeforePlainLoops says that the run began before rundir.RulesOfPlainLoops, or reuses such a run.
+	BeforePlainLoops bool
 	// MayFuse lets the embedded engine use fused multiply-add. Only code that knows the rules of its run sets it: a
 	// policy that a user's Go program has built may resume a run from before rundir.RulesOfFusedArithmetic.
 	MayFuse bool

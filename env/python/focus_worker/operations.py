@@ -29,6 +29,7 @@ SESSIONS: dict[str, Session] = {}  # open sessions, and those that rewards can s
 
 async def load(frame: Frame) -> Frame:
     Rules.before_declarations = frame.get("before_declarations", False)
+    Rules.before_plain_loops = frame.get("before_plain_loops", False)
     Rules.earlier_rewards = frame.get("earlier_rewards", False)
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:

@@ -6,3 +6,4 @@ class Rules:
 
     before_declarations = False  # the run began with release 0.5.0 or an earlier one, or reuses such a run
     earlier_rewards = False  # it began with such a release itself
+    before_plain_loops = False  # the run began with release 0.6.0 or an earlier one, or reuses such a run

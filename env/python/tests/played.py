@@ -38,7 +38,8 @@ class Played(unittest.TestCase):
         self.enterContext(mock.patch("sys.path", [str(self.folder), *sys.path]))
         self.enterContext(mock.patch("sys.dont_write_bytecode", True))
         self.enterContext(mock.patch.object(files, "ROOTS", []))
-        self.enterContext(mock.patch.multiple(Rules, before_declarations=False, earlier_rewards=False))
+        present = {"before_declarations": False, "before_plain_loops": False, "earlier_rewards": False}
+        self.enterContext(mock.patch.multiple(Rules, **present))
         # The digests of all files in the folder would take most of the time.
         self.enterContext(mock.patch.object(operations, "files_of_job", dict))
         self.enterContext(mock.patch("focus_worker.versions.record_folder", id))

@@ -84,6 +84,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.python.SetNoText = true
 	private.JobOf(l.python).EarlierRewards = p.EarlierRewards
 	private.JobOf(l.python).BeforeDeclarations = p.Rules < rundir.RulesOfDeclarations
+	private.JobOf(l.python).BeforePlainLoops = p.Rules < rundir.RulesOfPlainLoops
 	private.JobOf(l.python).Modules = new(method.ModuleTexts())
 	l.python.Outages = p.Config.Outages
 	l.closers = []func() error{l.python.Close}

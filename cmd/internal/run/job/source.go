@@ -81,10 +81,11 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		BranchPoints: points,
 	}
 	*private.JobOf(&s.agent) = private.Facts{
-		UniqueCallIDs: p.Rules >= rundir.RulesOfDeclarations,
-		EarlierRules:  p.Rules < rundir.RulesOfOneLoop,
-		ForcesFolds:   l.Plan.ForcesFolds,
-		BuiltInEnv:    KindOf(&r.Envs, c.Env).Needs != nil,
+		UniqueCallIDs:    p.Rules >= rundir.RulesOfDeclarations,
+		EarlierRules:     p.Rules < rundir.RulesOfOneLoop,
+		BeforePlainLoops: p.Rules < rundir.RulesOfPlainLoops,
+		ForcesFolds:      l.Plan.ForcesFolds,
+		BuiltInEnv:       KindOf(&r.Envs, c.Env).Needs != nil,
 	}
 	// In a run that began before rundir.RulesOfGames, games get a final turn too. An instruction keeps that, so all
 	// rows of the run follow one rule.

@@ -30,7 +30,7 @@ const (
 
 // Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
 // those that it began with.
-const Rules = RulesOfFusedArithmetic
+const Rules = RulesOfPlainLoops
 
 // The first rules with each change.
 const (
@@ -51,6 +51,9 @@ const (
 	RulesOfOneLoop = 5
 	// RulesOfFusedArithmetic: the embedded engine computes a large model with fused multiply-add.
 	RulesOfFusedArithmetic = 6
+	// RulesOfPlainLoops: an environment gets the row, the text and the values that a plain loop would give it, and
+	// what only observes a rollout changes none of its rewards.
+	RulesOfPlainLoops = 7
 )
 
 // File is run.json. It describes the run and is written once.
