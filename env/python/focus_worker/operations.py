@@ -11,7 +11,7 @@ from .blame import unknown_types
 from .calls import Call, Limit, Randomness
 from .columns import open_picture
 from .common_seed import SeedWatch
-from .environments import load_environment
+from .environment_loading import load_environment
 from .files import files_of_job
 from .objects import GIVEN, Object
 from .outside import Watch

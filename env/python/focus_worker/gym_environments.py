@@ -1,0 +1,97 @@
+"""Plays a class with the methods of Gymnasium."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from .calls import FRAME, Call, Unsupported
+from .declarations import Guesses
+from .environments import Frame, WithTools, as_written, columns_for, packages_of, sample
+from .files import Signature, is_async
+from .games import adds_get_reward, declared_adding, methods_beside_step, with_suffix
+from .messages import add_observation, observation_for_wire, prompt_of
+from .metrics import metrics_of
+from .pictures import has_picture
+from .results import as_score, text_of
+
+INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
+
+
+class Gymnasium(WithTools):
+    """An environment whose actions are text, with the methods of Gymnasium. It needs no base class, and can have tools too."""
+
+    convention, tasks = "gymnasium", "seeds"
+
+    def __init__(self, make: Any, options: Frame) -> None:
+        super().__init__(make, options)
+        made = sample(make, options)
+        self.kind = type(made)
+        reset = Signature.of(made.reset)
+        if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
+            self.tasks = "rows"  # it asks for columns
+        only_named = as_written() or "gymnasium" in packages_of(self.kind)
+        tools, self.unused = methods_beside_step(self.kind, Guesses() if only_named else self.guesses)
+        named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
+        if FRAME.get().get("earlier") or not named and only_named:
+            tools, self.unused = [], tools + self.unused
+        self.offer(tools)
+        self.waits = self.waits or is_async(made.step)
+        # If get_reward cannot count anyway, nothing is guessed.
+        cannot_count = hasattr(made, "get_reward") and not tools and why_not_scored(made)
+        own_reward = adds_get_reward(made, Guesses() if cannot_count else self.guesses)
+        if own_reward and not tools:
+            self.ignores_reward = why_not_scored(made)
+        self.has_outcome = own_reward and not self.ignores_reward
+        self.adds_reward = self.has_outcome and declared_adding(made) is None
+        actions = getattr(made, "action_space", None)
+        if actions is not None and type(actions).__name__ != "Text":
+            raise Unsupported(
+                f"the actions of this environment are {actions}; focus sends text, so they must be a Text space"
+            )
+
+    async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
+        state = await self.new(call, **self.options)
+        row = frame.get("row") or {} if self.tasks == "rows" else {}
+        first = await call.run(state.reset, **columns_for(state, frame, row, seed=frame["seed"] % 2**32, options=None))
+        # Gymnasium's pair is the observation and `info`. ("Look:", image) has no info, so all of it is the observation.
+        if isinstance(first, tuple) and (not has_picture(first) or first[-1] is None or isinstance(first[-1], dict)):
+            first = with_suffix(self.kind, first[0], first[-1], self.guesses)
+        return state, add_observation(prompt_of(frame), first)
+
+    async def step(self, call: Call, state: Any, text: str, tool: Any) -> Frame:
+        if tool is not None:
+            return await self.use(call, state, tool)
+        # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
+        # But the indentation of a function's body stays, as in Tidy of internal/content.
+        indented = INDENTED.match(text)
+        result = await call.run(state.step, text if indented else text.strip())
+        if not isinstance(result, tuple) or len(result) < 3:
+            raise TypeError(
+                f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends"
+            )
+        observation, reward, *ended = result
+        info = ended.pop() if len(ended) > 1 else {}
+        observation = with_suffix(self.kind, observation, info, self.guesses)
+        answer = {"messages": observation_for_wire(observation), "done": any(ended)}
+        if answer["done"] and self.has_outcome:
+            answer.update(await self.outcome(call, state))
+        scored = as_score(state.step, "reward", reward, info)
+        if "metrics" in answer:  # those of get_reward, which ran later
+            scored.update(metrics_of(scored.get("metrics"), answer["metrics"]))
+        return {**answer, **scored, **self.guesses.news()}
+
+    async def outcome(self, call: Call, state: Any) -> Frame:
+        return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
+
+
+def why_not_scored(game: Any) -> str:
+    """Says why get_reward is not called in a class with `step` and no tools. Returns "" if it is called."""
+    frame = FRAME.get()
+    if frame.get("convention"):
+        return "env.convention is gymnasium, and the class has no tools"
+    if frame.get("earlier") or frame.get("step_rewards_only"):
+        return "this run was started by a release that did not call it. A new run calls it"
+    if not callable(game.get_reward) or Signature.of(game.get_reward).missing({}):
+        return "it is no method without parameters"
+    return ""
