@@ -210,6 +210,6 @@ type Description struct {
 	LogprobMode  string         `json:"logprob_mode"`
 	Window       int            `json:"window"`
 	Capabilities map[string]any `json:"capabilities,omitempty"`
-	// Weights is empty if Version already tells one set of weights from another.
+	// Weights is empty if Version already tells one model from another.
 	Weights Weights `json:"weights,omitzero"`
 }

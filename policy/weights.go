@@ -7,12 +7,15 @@ import (
 	"strings"
 )
 
-// Weights help to notice that a server has other weights than before under the same name.
+// Weights help to notice that a model is another one than before under the same name and version.
 type Weights struct {
 	// Root is the folder or the name from which the server loaded them. Empty: unknown.
 	Root string `json:"root,omitempty"`
 	// Logprobs are those of the ids of a fixed text. Empty: unknown.
 	Logprobs Logprobs `json:"logprobs,omitempty"`
+	// ConfigHash is the SHA-256 of the settings with which a local engine computes, such as those of config.json.
+	// Empty: unknown.
+	ConfigHash string `json:"config_sha256,omitempty"`
 }
 
 const (
@@ -28,6 +31,9 @@ const (
 func (w Weights) Changed(now Weights) string {
 	if w.Root != "" && now.Root != "" && w.Root != now.Root {
 		return fmt.Sprintf("the server has loaded %s instead of %s; if that is a copy of the same weights, let it load them from the old place", now.Root, w.Root)
+	}
+	if w.ConfigHash != "" && now.ConfigHash != "" && w.ConfigHash != now.ConfigHash {
+		return "its config.json has other settings, or it has other stop tokens"
 	}
 	n := len(w.Logprobs)
 	if n < minDrift || n != len(now.Logprobs) {

@@ -70,6 +70,8 @@ type Policy struct {
 	name   string
 	mode   rollout.LogprobMode
 	loader loader
+	// configHash is not part of the version, because each row has that, and so its digest would change.
+	configHash string
 	// sampled is not in the engine, because new weights replace that.
 	sampled atomic.Int64
 
@@ -107,6 +109,7 @@ func newPolicy(dir fs.FS, c PolicyConfig) (*Policy, error) {
 		return nil, err
 	}
 	p.weights.version = rollout.PolicyVersion("tinylm-" + hex.EncodeToString(sum.Sum(nil)[:6]))
+	p.configHash = m.hashWith(chat.StopIDs())
 	p.weights.engine, err = NewEngine(m, c.Engine)
 	return p, err
 }
@@ -135,6 +138,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.Sampled = p.sampled.Load
 	a.Description.Kind, a.Description.Model = "tinylm", p.name
 	a.Description.LogprobMode, a.Description.Window = string(p.mode), a.Window
+	a.Description.Weights.ConfigHash = p.configHash
 	a.Description.Capabilities = map[string]any{"ids": true, "logprobs": true, "score": true, "stop_ids": true, "version": string(p.Version())}
 	return a
 }

@@ -41,7 +41,7 @@ func (l *Live) teacherName(key string, now rundir.Teacher) string {
 		}
 	}
 	d := now.Policy
-	return rollout.DeriveID("teacher", d.Kind, d.Model, d.Weights.Root, fmt.Sprint([]float32(d.Weights.Logprobs)))
+	return rollout.DeriveID("teacher", d.Kind, d.Model, d.Weights.Root+d.Weights.ConfigHash, fmt.Sprint([]float32(d.Weights.Logprobs)))
 }
 
 func drift(a, b policy.Logprobs) (mean float64) {
