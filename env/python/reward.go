@@ -133,6 +133,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	s.warnOfGuesses(notice.RewardForm, s.Guesses)
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: s.called(), NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)
+	r.ComparesAssumed = r.Compares && c.Compares == nil && !s.reads(partEpisode)
 	facts := private.RewardOf(&r)
 	facts.OfScript = s.isOfScript()
 	facts.TakesEpisode = s.reads(partEpisode)

@@ -36,8 +36,11 @@ type Reward struct {
 	// then refused before the start, unless another part of the job can name one.
 	NoMistakeTurn bool
 	// Compares says that a score may depend on the other samples of its call. A search in Python that reads rewards
-	// is then refused.
+	// is then refused, and the job warns if a call has only one sample.
 	Compares bool
+	// ComparesAssumed says that Compares is set only because the convention of the function always passes a list, as
+	// TRL's does. A whole group with one rollout is then no reason for a warning.
+	ComparesAssumed bool
 	// NoText says that Score reads none of Text, PromptTokens and Tokens. If all rewards of a job say so, these
 	// are not built, which saves decoding each rollout.
 	NoText bool

@@ -99,6 +99,8 @@ def check_warnings(found: Findings, run: Run, notices: list[Json]) -> None:
         found.equal("warnings of a biased search", codes.count("gradient-biased"), 1)
     if run.job.features["mode"] == "resume":
         return  # a kill can come between a group and its warning
+    if run.job.features["episode"] in ("trl", "texts") and run.job.features["search"] == "puct":
+        found.need("warning of a reward that compares", "reward-alone" in codes, codes)
     if any(r.broke for r in run.rollouts):
         code = "error-scored-zero" if run.job.features["env"] == "step_zero" else "env-broke"
         found.need("warning of a broken environment", code in codes, codes)

@@ -131,7 +131,7 @@ func (at *start) followWith(ctx context.Context, log *replies.Answers) (first, e
 
 // checkSuccess scores a conversation that was played to its end, and returns an error unless it has succeeded.
 func (s *source) checkSuccess(ctx context.Context, end *rollout.State) error {
-	s.scorer.score(ctx, end)
+	s.scorer.score(ctx, ofSolved, end)
 	for _, p := range end.Parts {
 		if p.Failure != nil && p.Value == nil {
 			// A broken reward is no proof that the conversation fails, so this error is tried again.

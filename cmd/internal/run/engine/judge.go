@@ -12,6 +12,7 @@ import (
 
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -58,6 +59,7 @@ type judge struct {
 	hasTools bool
 	// multiTurn is that of the [Source].
 	multiTurn bool
+	warnings  *notice.Channel
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.
@@ -69,15 +71,15 @@ func (j *judge) tree(ctx context.Context, t *search.Tree) {
 	plain, hinted := statesByHint(t)
 	var wg sync.WaitGroup
 	for _, states := range hinted {
-		wg.Go(func() { j.score(ctx, states...) })
+		wg.Go(func() { j.score(ctx, ofHint, states...) })
 	}
-	j.score(ctx, plain...)
+	j.score(ctx, ofWholeGroup, plain...)
 	wg.Wait()
 }
 
 // score sets the rewards of rollouts of one task, as far as they have ended. The rewards see
 // them in this order. If ctx ends before all rewards are there, the rollouts are cancelled.
-func (j *judge) score(ctx context.Context, states ...*rollout.State) {
+func (j *judge) score(ctx context.Context, why occasion, states ...*rollout.State) {
 	states = slices.DeleteFunc(states, func(s *rollout.State) bool {
 		// A broken environment has cut the episode short, so a reward would judge the bug and not the model.
 		return !s.Done() || !s.Reason().Scored() || s.BrokenEnd() != nil
@@ -85,6 +87,7 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 	if len(states) == 0 || len(j.rewards) == 0 {
 		return
 	}
+	j.warnIfAlone(why, len(states))
 	samples, unrendered := j.samples(ctx, states)
 	scores := make([][]reward.Score, len(j.rewards))
 	j.scoring.Add(int64(len(states)))

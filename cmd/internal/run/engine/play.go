@@ -171,7 +171,7 @@ func (at *start) settle(ctx context.Context, err error) *rollout.Failure {
 		}
 		return end.Failure
 	case at.scorer.early:
-		at.scorer.score(ctx, end)
+		at.scorer.score(ctx, ofSearch, end)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func TestTheTextOfAProgramWhosePromptsDoNotChain(t *testing.T) {
 			}}
 			j := judge{rewards: []Reward{{Reward: reads, OnError: ZeroOnError}}, text: can.Text, sequences: &sequencer{can: can}, scoring: new(atomic.Int64)}
 			s := logOf(c.turns...).Ended(rollout.StopAnswered, nil)
-			j.score(t.Context(), &s)
+			j.score(t.Context(), ofWholeGroup, &s)
 			require.Equal(t, c.want, got)
 			_, scored := s.Reward()
 			require.Equal(t, c.want != "no reward", scored)

@@ -112,6 +112,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 
 		valued: make([]watchedReward, len(s.Rewards)),
 	}
+	out.scorer.warnings = c.Warnings
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
 	return out
 }

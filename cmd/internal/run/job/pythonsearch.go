@@ -7,7 +7,6 @@ import (
 	"focus/cmd/internal/run/method"
 	"focus/internal/giventext"
 	"focus/internal/hint"
-	"focus/internal/notice"
 	"focus/internal/private"
 	"focus/rollout"
 	"focus/search"
@@ -24,15 +23,12 @@ func (l *Live) fitSearchToRewards(from *Source) error {
 		if !own.ReadsRewards() {
 			return nil
 		}
-		// Each function of a script takes a list, so there that is no sign of a comparison.
+		// Each function of a script takes a list, so there that is no sign of a comparison. The engine warns of it.
 		if !private.RewardOf(&r).OfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
 			return fmt.Errorf("it reads node.reward, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
 				"If it does not, give it the key `compares: false`; otherwise choose by node.value. "+
 				"If the search reads no reward, write `reads_rewards = False` beside it", r.Name)
 		}
-		l.Plan.Warnings.Warn(notice.RewardAlone, "the search reads node.reward, so each call of a reward function gets one completion. "+
-			`That changes only a function that compares completions. If none does, pass set={"reward.compares": False}. `+
-			"If the search reads no reward, write `reads_rewards = False` beside it")
 	}
 	return nil
 }

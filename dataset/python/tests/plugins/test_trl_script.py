@@ -44,8 +44,8 @@ class FocusTrainerTest(ScriptTest):
         trainer = self.ours(model, length, rows_for(["First"]), ONE_GROUP, search=search)
         trainer.train()
         self.assertEqual(sorted(seen[-4:]), [1, 2, 3, 4])
-        (described,) = pathlib.Path(trainer.args.output_dir).rglob("run.json")
-        self.assertIn("gets one completion", described.read_text())
+        (warnings,) = pathlib.Path(trainer.args.output_dir).rglob("warnings.json")
+        self.assertRegex(warnings.read_text(), "got one rollout alone.*reward.compares")
         with self.assertRaisesRegex(JobError, "may compare the rollouts"):
             self.ours(
                 model, length, rows_for(["First"]), ONE_GROUP, search=search, set=["reward.compares=true"]
