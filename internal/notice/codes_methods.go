@@ -9,8 +9,11 @@ var (
 		"A part of a context manager or a search has no effect, or its effect is probably not what you meant.",
 		"Change what the warning names. If the code is as you want it, ignore this warning.")
 	RewardAlone = define("reward-alone",
-		"The search reads rewards, so each of TRL's `reward_funcs` gets one completion in a call.",
-		"If no function compares completions with each other, set `reward.compares` to false. Otherwise let the search choose by `node.value`.")
+		"A reward that may compare the rollouts of a task got one rollout alone, for example because the search reads rewards.",
+		"If the reward scores each rollout by itself, give it the key `compares: false`. Otherwise use groups of several rollouts, and a search that reads no rewards.")
+	RunUnfinished = define("run-unfinished",
+		"`play` has no `out`, and the last run is unfinished. A new run takes the model's replies from it if they fit. Tools and rewards run again.",
+		"To resume the unfinished run, pass its folder as `out`. To sample all replies again, pass `replace=True`.")
 	RunComplete = define("run-complete",
 		"`play` has returned the complete run in `out`, and has generated nothing.",
 		"To run the job again, pass `replace=True` or another `out`. To read the old run, use `Run(out)`.")

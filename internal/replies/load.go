@@ -52,6 +52,9 @@ func (l *Log) loadFile(path string, by origin) error {
 	}
 	entries := 0
 	header, read := scan(f, func(n name, p place) {
+		if by == another && p.kind == kindSent && l.index[n.task][n.request].answers() {
+			return // one run was stopped during this request, but another one has its reply
+		}
 		p.file, p.origin = int16(len(l.files)), by
 		l.put(n, p)
 		entries++

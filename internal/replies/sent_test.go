@@ -52,3 +52,17 @@ func TestRepliesThatWereCutOffAreCounted(t *testing.T) {
 		time.Sleep(time.Minute) // the requests of the first lives end
 	})
 }
+
+func TestARequestThatWasCutOffHidesNoReplyOfAnotherRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answered, cutOff := t.TempDir(), t.TempDir()
+		ask(t, open(t, answered).source(slow()), "a", 20)
+		go ask(t, open(t, cutOff).source(slow()), "a", 20)
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		both := open(t, t.TempDir(), answered, cutOff)
+		ask(t, both.source(slow()), "a", 20)
+		require.Zero(t, both.Counts().Asked)
+		time.Sleep(time.Minute) // the request that was cut off ends
+	})
+}

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -63,45 +62,50 @@ func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string)
 	})
 	dir, err := p.play(ctx)
 	if err != nil {
-		events.say("error", err.Error())
+		events.say("error", p.withOut(err.Error(), dir))
 		return err
 	}
 	events.send("dir", dir)
 	return nil
 }
 
-// play returns the folder of the complete run.
+// play returns the folder of the run, also if that has stopped early.
 func (p pythonRun) play(ctx context.Context) (string, error) {
-	if p.Out != "" {
-		return p.Out, p.playIn(ctx, p.Out)
-	}
 	plan, err := job.Load(p.registry, p.file, p.request.Set)
 	if err != nil {
 		return "", refused(err)
 	}
+	if p.Out != "" {
+		return p.Out, p.playIn(ctx, plan, p.Out)
+	}
+	// A reward can read a flag, a file or a service, so nobody knows whether it is still that of an unfinished run.
+	// That is why only out= resumes a run.
 	series := rundir.Series(plan.Out(""))
 	if last := series.Unfinished(); last != "" && !p.Replace {
-		// Only the opened job knows whether its code, tasks and model are those of that run.
-		if err := p.playIn(ctx, last); !errors.As(err, new(*job.OutputError)) {
-			return last, err
+		if err := plan.StartOverAfter(last); err != nil {
+			return "", refused(err)
 		}
 	}
 	dir, err := series.Next()
 	if err != nil {
 		return "", refused(fmt.Errorf("%w; name another one with out=", err))
 	}
-	err = p.playIn(ctx, dir)
+	err = p.playIn(ctx, plan, dir)
 	_ = os.Remove(dir) // this only succeeds if the job was refused and has left it empty
 	return dir, err
 }
 
-func (p pythonRun) playIn(ctx context.Context, dir string) error {
-	plan, err := job.Load(p.registry, p.file, p.request.Set)
-	if err != nil {
-		return refused(err)
+// withOut adds the folder to the advice to resume, if the call has named none. Python translates the flags.
+func (p pythonRun) withOut(advice, dir string) string {
+	if p.Out != "" || dir == "" {
+		return advice
 	}
+	const withKey = "--resume --set" // this advice also works in a new run
+	return strings.NewReplacer(withKey, withKey, "--resume", fmt.Sprintf("--resume with out=%q", dir)).Replace(advice)
+}
+
+func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error {
 	plan.Caller = p.caller
-	plan.FixedVariables = p.Out == "" // nobody has asked for this run, so a new one is better than mixed rewards
 	plan.Warnings.Listen(func(w notice.Warning) { p.events.say("warning", w.String()) })
 	plan.Warnings.WarnEach(notice.TaskValues, p.request.Converted...)
 	o := job.Options{Out: dir, Resume: !p.Replace, Replace: p.Replace, Reuse: p.Reuse, Stop: ctx.Done(), ChecksComplete: true}
@@ -111,7 +115,7 @@ func (p pythonRun) playIn(ctx context.Context, dir string) error {
 	}
 	sum, err := plan.Run(ctx, o)
 	if err == nil && (sum.Stopped || ctx.Err() != nil) {
-		return &exit{ExitInterrupt, fmt.Errorf("a signal has stopped the run in %s; the same call continues it", dir)}
+		return &exit{ExitInterrupt, fmt.Errorf("a signal has stopped the run in %s; --resume continues it", dir)}
 	}
 	sum.ResumeHelps = resumeHelps(sum, err)
 	return outcome(ctx, dir, sum, err)

@@ -52,12 +52,12 @@ def play(
 
         run = play(tasks=[{"prompt": "3+5?", "answer": 8}], reward=correct, policy="tinylm")
 
-    After Ctrl-C, the same call continues the run, and reuses the replies that the model has given.
+    After Ctrl-C, the same call reuses the replies that the model has given. With `out`, it continues the run. Without `out`, it starts a new run, in which tools and rewards run again.
 
     job: A job file, or a dict with its keys.
     out: The folder of the run. Default: `runs/run`, `runs/run-2` and so on. If `out` has an unfinished run of the same job, that run is continued. A complete one is returned with a warning, and a run of another job raises `JobError`.
     set: Overrides single keys, such as `{"search.size": 4}`. The other keys of their section stay.
-    replace: Starts a new run in any case. With `out`, it deletes the run there.
+    replace: Starts a new run that takes nothing from an unfinished one. With `out`, it deletes the run there.
     reuse: The folder of a run whose replies are used again, for example with another reward.
     quiet: Shows only warnings, and no progress.
     program: The path of your own build of focus. Default: the variable `FOCUS`, or else the installed `focus`.

@@ -69,7 +69,7 @@ class PlayTest(unittest.TestCase):
         pathlib.Path("job.yaml").write_text(json.dumps(JOB | {"tasks": "tasks.jsonl", "reward": "score.py"}))
         focus("run", "job.yaml", "--out", "files")
         self.interrupt()
-        run = self.play()
+        run = self.play(out="runs/run")
         self.assertEqual(os.listdir("runs"), ["run"])
         self.assertEqual(digest(run), digest(Run("files")))
         self.assertGreater(replies(run.path)["replayed"], 0)
@@ -81,13 +81,6 @@ class PlayTest(unittest.TestCase):
         self.assertEqual(digest(play("job.yaml", out="files")), digest(run))
         pathlib.Path("score.py").write_text("def score(response):\n    return 0\n")
         self.assertRaisesRegex(JobError, "score.py has changed", play, "job.yaml", out="files")
-
-    def test_another_job_does_not_continue_an_unfinished_run(self):
-        for name, change in {"reward": edited(), "tasks": ROWS[::-1], "seed": 5, "replace": True}.items():
-            with self.subTest(name), tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
-                self.interrupt()
-                self.assertEqual(self.play(**{name: change}).path.name, "run-2")
-                self.assertEqual(Run("runs/run").state, "stopped_early")
 
     def test_a_complete_run_is_only_returned_for_its_own_code_and_rows(self):
         self.play(out="a")
@@ -183,7 +176,7 @@ class PlayTest(unittest.TestCase):
 
         with (
             unittest.mock.patch.dict(os.environ, JUDGE_API_KEY="made-up-9f8e7d6c5b4a"),
-            self.assertRaisesRegex(JobError, "(?s)no judge.*the same call") as caught,
+            self.assertRaisesRegex(JobError, '(?s)no judge.*the same call with out="runs/run"') as caught,
         ):
             self.play(reward=broken, run={"retries": -1, "give_up_after": 4})
         self.assertNotRegex(str(caught.exception) + self.said.getvalue(), "--resume|9f8e7d6c5b4a")

@@ -72,7 +72,7 @@ class KernelTest(unittest.TestCase):
         self.assertIn(">folds</th>", shown)
         self.assertIn("\r[####################]", shown)
 
-    def test_an_interrupted_cell_goes_on_and_a_finished_one_starts_again(self):
+    def test_an_interrupted_cell_and_a_finished_one_start_a_new_run(self):
         for name, kind, sleep in (("plain", "def", "time.sleep"), ("awaited", "async def", "await asyncio.sleep")):
             code = f"""
                 {kind} score(response, answer):
@@ -89,8 +89,8 @@ class KernelTest(unittest.TestCase):
                 self.cell("os.environ['HANG'] = '1'")
                 self.cell(code, error="KeyboardInterrupt")
                 self.cell("del os.environ['HANG']")
-                self.assertIn(f"runs/{name}: complete, 8 rollouts, mean reward 1.500", self.cell(code))
                 self.assertIn(f"runs/{name}-2: complete, 8 rollouts, mean reward 1.500", self.cell(code))
+                self.assertIn(f"runs/{name}-3: complete, 8 rollouts, mean reward 1.500", self.cell(code))
 
     def test_a_class_of_a_cell_is_the_same_until_it_is_edited(self):
         code = """

@@ -29,6 +29,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 		return nil, err
 	}
 	l.sandboxes.Hide(o.Out)
+	l.sandboxes.Hide(l.predecessors...)
 	if err := l.keepSessions(ctx, o.Out); err != nil {
 		return nil, err
 	}
@@ -109,6 +110,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: l.firstWarnings(ctx), Version: Version(), Teachers: l.teachers,
 	}
 	f.Rules = p.Rules
+	f.Predecessors = p.predecessors
 	f.RootWeights = l.rootWeights()
 	if p.reused != nil {
 		f.Reused = p.reused.run.RunID
@@ -124,6 +126,10 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 // openLog opens the log of replies. It refuses another model than the one in the log.
 func (l *Live) openLog(dir string) (*replies.Log, error) {
 	var older []string
+	for _, run := range l.predecessors {
+		older = append(older, filepath.Join(run, rundir.RepliesName))
+	}
+	// If two logs answer a request, the later one wins. So the run that the user has named comes last.
 	if r := l.Plan.reused; r != nil {
 		older = append(older, filepath.Join(r.dir, rundir.RepliesName))
 	}

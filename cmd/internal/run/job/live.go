@@ -58,6 +58,8 @@ type Live struct {
 	judgeKey string
 	// closers are called at the end, the last one first.
 	closers []func() error
+	// predecessors has the folders of those predecessors of the plan whose replies fit the job.
+	predecessors []string
 	// valueID names the value model with its keys.
 	valueID string
 	// disk is the file system of the rows and the log. Default: that of the operating system.

@@ -54,8 +54,6 @@ type Plan struct {
 	Trainer string
 	// Caller leads to the Python process that has the objects of the job. It is nil if there are none.
 	Caller *net.UnixConn
-	// FixedVariables refuses a resume if the objects read variables with other values. By default that is a warning.
-	FixedVariables bool
 	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
 	Policy policy.Policy
 	// Workers play the tasks. Default: this process does.
@@ -74,6 +72,10 @@ type Plan struct {
 	file     string
 	// reused is the run whose replies are used again. It can be nil.
 	reused *reused
+	// predecessors is stored as [rundir.File].Predecessors.
+	predecessors []string
+	// fixedVariables refuses a run whose objects read variables with other values. By default that is a warning.
+	fixedVariables bool
 	// keepsReusedDecisions is for a resumed run that an older release has begun with the decisions of another run.
 	keepsReusedDecisions bool
 	// rootWeights has the weights that the run has fixed already, by source.

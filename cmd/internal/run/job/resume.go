@@ -54,6 +54,7 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	p.JSON = old.Config
 	p.resumed = dir
 	p.Rules = old.Rules
+	p.predecessors = old.Predecessors
 	p.keepRootWeights(old)
 	p.EarlierRewards = old.EarlierRewards()
 	p.keepsReusedDecisions = old.Reused != "" && !old.ReusedOnlyReplies
@@ -181,7 +182,7 @@ func (l *Live) sameCode(dir string, old rundir.File) error {
 		if !isOfVariables {
 			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
 		}
-		if l.Plan.FixedVariables {
+		if l.Plan.fixedVariables {
 			return fmt.Errorf("resume %s: a variable that %s reads %w", dir, object, ErrOtherCode)
 		}
 		l.Plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rollouts that it has already keep their rewards", object, dir))
@@ -195,7 +196,7 @@ func (p *Plan) compareCode(ctx context.Context, dir string, stop <-chan struct{}
 	if err != nil || len(old.Code) == 0 {
 		return err
 	}
-	p.FixedVariables = true // no row would get the new values
+	p.fixedVariables = true // no row would get the new values
 	// The log describes the policy, so the server is only needed if the log was deleted.
 	if header, err := replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err == nil {
 		p.reused = &reused{dir: dir, run: old, header: header, replay: true}

@@ -156,6 +156,7 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	// The context of Open may have ended, and the first rows of a trainer become prompts before the engine runs.
 	defer l.bind(ctx)()
 	o.Out = l.Plan.Out(o.Out)
+	l.choosePredecessors(o.Out)
 	if !o.Evaluates {
 		l.warnOfJob()
 	}

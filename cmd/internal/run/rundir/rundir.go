@@ -76,6 +76,9 @@ type File struct {
 	ReusedDir string `json:"reused_dir,omitempty"`
 	// ReusedOnlyReplies says that methods are called again. Rules cannot say that, because they are those of the reused run.
 	ReusedOnlyReplies bool `json:"reused_only_replies,omitempty"`
+	// Predecessors names the unfinished runs after which this one has started over, the oldest first. Their folders
+	// are beside its own.
+	Predecessors []string `json:"predecessors,omitempty"`
 	// SolvedHash names the conversations of tasks.start.from.
 	SolvedHash string `json:"solved_hash,omitempty"`
 	// Code has the SHA-256 of the user's Python files, as [python.Host.Files] names them.

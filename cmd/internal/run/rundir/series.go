@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,14 +16,28 @@ import (
 // Series is the first of the folders runs/a, runs/a-2, runs/a-3 and so on.
 type Series string
 
-// Unfinished returns the last folder if it has a run that is not complete. Otherwise it is empty.
+// Unfinished returns the folder of the last run if that is not complete, and not a trainer's. Otherwise it is empty.
 func (s Series) Unfinished() string {
-	dir := s.folder(s.last())
-	run, err := dataset.Read(dir)
-	if err != nil || run.Manifest.State == dataset.StateComplete {
-		return ""
+	for _, n := range slices.Backward(s.numbers()) {
+		dir := s.folder(n)
+		described, err := Read(dir)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // a process was killed before it began its run, or is about to begin it
+		}
+		if err == nil && !described.Driven && isUnfinished(dir) {
+			return dir
+		}
+		break
 	}
-	return dir
+	return ""
+}
+
+func isUnfinished(dir string) bool {
+	run, err := dataset.Read(dir)
+	if err != nil {
+		return errors.Is(err, dataset.ErrNoRun) // the process can have died before the first manifest
+	}
+	return run.Manifest.State != dataset.StateComplete
 }
 
 // Next makes the folder after the last one. Two processes never get the same folder.
@@ -30,7 +45,7 @@ func (s Series) Next() (string, error) {
 	if err := os.MkdirAll(filepath.Dir(string(s)), 0o755); err != nil {
 		return "", fmt.Errorf("make output folder: %w", err)
 	}
-	for n := s.last(); ; n++ {
+	for n := slices.Max(s.numbers()); ; n++ {
 		err := os.Mkdir(s.folder(n), 0o755)
 		if err == nil {
 			return s.folder(n), nil
@@ -41,17 +56,18 @@ func (s Series) Next() (string, error) {
 	}
 }
 
-// last returns the highest number in use, and at least 1.
-func (s Series) last() int {
+// numbers returns 1 and the higher numbers in use, in rising order.
+func (s Series) numbers() []int {
 	entries, _ := os.ReadDir(filepath.Dir(string(s))) // Next reports a folder that cannot be used
-	last := 1
+	all := []int{1}
 	for _, entry := range entries {
 		number, found := strings.CutPrefix(entry.Name(), filepath.Base(string(s))+"-")
-		if n, err := strconv.Atoi(number); found && err == nil {
-			last = max(last, n)
+		if n, err := strconv.Atoi(number); found && err == nil && n > 1 {
+			all = append(all, n)
 		}
 	}
-	return last
+	slices.Sort(all)
+	return all
 }
 
 func (s Series) folder(n int) string {

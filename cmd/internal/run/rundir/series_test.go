@@ -19,3 +19,16 @@ func TestSeriesGoesOnAfterItsHighestNumber(t *testing.T) {
 	require.Equal(t, filepath.Join(dir, "a-11"), next)
 	require.Empty(t, series.Unfinished(), "another process may just have made the empty folder")
 }
+
+func TestOnlyTheLastRunOfASeriesCanBeUnfinished(t *testing.T) {
+	series := Series(filepath.Join(t.TempDir(), "a"))
+	for _, n := range []int{9, 10, 11} {
+		require.NoError(t, os.Mkdir(series.folder(n), 0o755))
+	}
+	require.NoError(t, File{}.Write(nil, series.folder(9)))
+	require.NoError(t, File{}.Write(nil, series.folder(10)))
+	require.Equal(t, series.folder(10), series.Unfinished())
+
+	require.NoError(t, File{Driven: true}.Write(nil, series.folder(11)))
+	require.Empty(t, series.Unfinished())
+}
