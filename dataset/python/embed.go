@@ -4,6 +4,8 @@ package python
 
 import "embed"
 
+//go:generate cp ../../env/python/focus_worker/hints.py focus_rollouts/_hints.py
+
 // Modules need only the standard library of Python 3.9. A worker never runs __init__.py: it reads there which of
 // their names the package has at its top level.
 //

@@ -30,8 +30,8 @@ var (
 		"A tool or its server reported an error, which the model reads as its own mistake.",
 		"If the error means that a service is down, name it in `outages`. If it is a bug, fix the tool.").atMost(12) // the model can cause any number of kinds of errors
 	ToolUntyped = define("tool-untyped",
-		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model.",
-		"Install pydantic 2, and give the tool or its class the attribute `typed_arguments`.")
+		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model. Or its hint cannot be read.",
+		"Install pydantic 2, and give the tool or its class the attribute `typed_arguments`. Import the type outside of `TYPE_CHECKING`.")
 	RandomShared = define("random-shared",
 		"`reset` draws random numbers, which are the same in all rollouts of a task.",
 		"Name sessions and folders with `uuid` or `tempfile`. If the numbers only make up the task, ignore this warning.")
@@ -72,8 +72,8 @@ var (
 		"A call of a Python object has waited for a minute.",
 		"Look at the line that the warning names. To end such calls, set `python.limit`.")
 	TaskValues = define("task-values",
-		"Your script has passed tasks as Python values, and your code gets one of their columns with another type.",
-		"Convert the column in your script, or check that your code expects this form.")
+		"Your script has passed tasks or `args` as Python values, and your code gets one of them with another type.",
+		"Convert the value in your script, or check that your code expects this form.")
 	ObjectVariables = define("object-variables",
 		"A Python object reads variables that had other values when the run began.",
 		"If the earlier rollouts must get the new values too, start a new run.")

@@ -18,13 +18,13 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator
 from typing import Any, TypeVar
 
 from ._guests import Connection
+from ._keys import Keys
 from ._shared_loop import SharedLoop, in_object, outside_of_loop
 from ._signals import Handlers
-from ._tasks import Tables
 
 T = TypeVar("T")
 
@@ -37,9 +37,10 @@ _SIZE_DIGITS = 16
 class Link:
     """The socket over which one process of focus opens connections. That process inherits `fd`."""
 
-    def __init__(self, objects: Mapping[str, object], tables: Tables) -> None:
-        self.objects = objects
-        self.tables = tables
+    def __init__(self, keys: Keys) -> None:
+        self.objects = keys.objects
+        self.tables = keys.tables
+        self.arguments = keys.arguments
         # Coroutines that have run in our loop stay there, because their clients now belong to it.
         self.uses_our_loop = False
         self.awaited_in: list[asyncio.AbstractEventLoop] = []  # one entry for each call of AsyncJob
@@ -86,6 +87,9 @@ class Link:
         if hasattr(worker, "settle"):  # `program=` can name an older build
             worker.values_at = self.tables.values_at
             worker.knows_loop = self.uses_our_loop
+        if not hasattr(worker, "arguments") and self.arguments.has_stand_ins():
+            raise TypeError("this build of focus passes only JSON in `args`: upgrade it, or use functools.partial")
+        worker.arguments = self.arguments
 
     @contextlib.contextmanager
     def blocking(self) -> Iterator[None]:

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import binascii
 import collections.abc
-import inspect
 import json
-import re
 import struct
-import sys
 import types
 import typing
 from collections.abc import Callable
 from typing import Any, Literal, NoReturn
 
+from ._hints import UNIONS, UNREAD, hints_of, signature_of
 from .scoring import Episode, Rollout, Segment, TreeNode, Turn, _object_in, _turn_of
 
 Json = dict[str, Any]
@@ -159,75 +157,38 @@ def asked_by(function: Any, *, by_name: bool = True) -> Literal["one", "group", 
 
     Its type says so. A lambda has no types, so by_name lets an only parameter `episode` or `episodes` say it.
     """
-    options: Json = {}
-    if sys.version_info >= (3, 14):
-        import annotationlib
-
-        options["annotation_format"] = annotationlib.Format.FORWARDREF
     try:
-        first, *others = inspect.signature(function, **options).parameters.values()
+        first, *others = signature_of(function).parameters.values()
     except (TypeError, ValueError):
         return ""
     if first.annotation is first.empty:
         if not by_name or others or first.name not in ("episode", "episodes"):
             return ""
         return "one" if first.name == "episode" else "group"
-    return _asked_by_hint(first.annotation, _globals_of(function))
-
-
-def _asked_by_hint(hint: Any, names: Json) -> Literal["one", "group", ""]:
-    forms = set(_forms_of(hint, names, ()))
-    if forms <= {"other"}:
+    scoring = types.SimpleNamespace(Episode=Episode, Rollout=Rollout)
+    known = {"Episode": Episode, "scoring": scoring}
+    hint = hints_of(function, {**known, "focus_rollouts": types.SimpleNamespace(**known)}).get(first.name)
+    forms = set(_forms_of(hint))
+    # Beside a name that only a type checker knows, `Episode` may well be the class of another trainer.
+    if forms <= {"other"} or "unread" in forms:
         return ""
     if forms not in ({"one"}, {"group"}):
-        raise TypeError(f"a reward cannot take {hint}: write `Episode`, or `list[Episode]` for the group")
+        raise TypeError(f"a reward cannot take {first.annotation}: write `Episode`, or `list[Episode]` for the group")
     return "one" if forms == {"one"} else "group"
 
 
-def _forms_of(written: Any, names: Json, around: tuple[Any, ...]) -> list[str]:
-    """Returns "one", "group", "unfit" or "other" for each type of a union. An unfit one has episodes in another way.
-
-    around: The hints that contain this one. An alias can contain itself.
-    """
-    if written in around:
-        return ["other"]
-    around = (*around, written)
-    hint = _resolved(written, names)
-    if type(hint).__name__ == "TypeAliasType":
-        return _forms_of(hint.__value__, names, around)
+def _forms_of(hint: object) -> list[str]:
+    """Returns "one", "group", "unfit", "unread" or "other" for each type of a union. An unfit one has episodes in another way."""
     if hint is Episode or hint is Rollout:
         return ["one"]
+    if hint is UNREAD:
+        return ["unread"]
     origin, items = typing.get_origin(hint), typing.get_args(hint)
     if origin is None or origin is Literal:
         return ["unfit" if Episode in getattr(hint, "__mro__", ()) else "other"]
-    if origin is typing.Annotated:
-        return _forms_of(items[0], names, around)
-    forms = [form for item in items if item not in (type(None), ...) for form in _forms_of(item, names, around)]
-    if origin in (typing.Union, getattr(types, "UnionType", None)):
+    forms = [form for item in items if item not in (type(None), ...) for form in _forms_of(item)]
+    if origin in UNIONS or "unread" in forms:
         return forms
     if set(forms) <= {"other"}:
         return ["other"]
     return ["group" if origin in _GROUPS and set(forms) == {"one"} else "unfit"]
-
-
-def _globals_of(function: Any) -> Json:
-    inner = inspect.unwrap(getattr(function, "func", function))
-    if not inspect.isroutine(inner):
-        inner = inspect.unwrap(type(inner).__call__)
-    return getattr(inner, "__globals__", {})
-
-
-def _resolved(hint: Any, names: Json) -> Any:
-    """Reads a hint in quotes. Its names may be imported only for a type checker, or inside a function."""
-    for _ in range(2):  # `from __future__ import annotations` quotes a quoted hint again
-        hint = getattr(hint, "__forward_arg__", hint)
-        if not isinstance(hint, str):
-            break
-        text = re.sub(r"\bfocus_rollouts\.((scoring\.)?Episode|scoring\.Rollout)\b", "_focus_episode", hint)
-        text = re.sub(r"\|\s*None\b|\bNone\s*\|", "", text)  # Python 3.9 has no | for types
-        known = {"Episode": Episode, "scoring": types.SimpleNamespace(Episode=Episode, Rollout=Rollout)}
-        try:
-            hint = eval(text, {**vars(typing), **known, **names, "_focus_episode": Episode})
-        except Exception:  # noqa: BLE001 (a hint can be any expression)
-            return None
-    return hint

@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _guesses, _tasks, _wire
+from . import _arguments, _guesses, _tasks, _wire
 from .context import Trigger
 from .context._sections import is_built_in, section_of
 
@@ -28,8 +28,9 @@ Settings = Mapping[str, Any] | Sequence[str]
 
 # These match a key without its numbers: `mix.0.reward.1` is `mix.reward`.
 _CODE = re.compile(r"(mix\.)?(reward|env|player|context|search|value|credit(\.terms\.method)*)(?P<path>\.path)?")
+_ARGS = re.compile(r"(?P<section>.+?)\.args(?P<within>\..+)?")
 _TASKS = re.compile(r"(mix\.)?tasks(?P<path>\.path)?")
-_WHERE = "An object can be the reward, env, tools, player, context, search, credit or value. Give it other objects with functools.partial"
+_WHERE = "An object can be the reward, env, tools, player, context, search, credit or value. Only such an object can get other objects, in its `args` or with functools.partial"
 _ADVICE = {
     "reward_funcs": "Write reward=[…]",
     "environment_factory": "Write env=…",
@@ -56,6 +57,9 @@ class Keys:
         self.settings: list[str] = []
         self.objects: dict[str, object] = {}
         self.tables = _tasks.Tables()
+        self.arguments = _arguments.Arguments()
+        self._paths: dict[str, str] = {}  # of the objects, by the keys of their sections
+        self._changed_args: list[str] = []
         keys = dict(keywords or {})
         if isinstance(job, Keys):
             vars(self).update({name: copy.copy(value) for name, value in vars(job).items()})
@@ -74,22 +78,40 @@ class Keys:
         """Returns settings as `--set` takes them, and keeps their objects."""
         if not isinstance(settings, Mapping):
             return [settings] if isinstance(settings, str) else list(settings)
-        return [
-            f"{key}={json.dumps(self._plain(str(key), value), ensure_ascii=False)}"
-            for key, value in _with_tools(settings).items()
-        ]
+        plain = self._members("", _with_tools(settings))
+        return [f"{key}={json.dumps(value, ensure_ascii=False)}" for key, value in plain.items()]
 
     def converted(self, tables: Iterable[_tasks.Table]) -> list[str]:
-        """Returns the warnings about the columns that the job's Python code gets in another form."""
+        """Returns the warnings about the columns and `args` that the job's Python code gets in another form."""
         written = " ".join(self.settings)
         with contextlib.suppress(OSError):  # focus reports that
             if os.path.isfile(self.file):  # a pipe can be read only once
                 written += " " + pathlib.Path(self.file).read_text(errors="replace")
         has_files = bool(re.search(r"\.py\b", written))
-        return [text for one in tables for text in one.warnings(has_objects=bool(self.objects), has_files=has_files)]
+        texts = [text for one in tables for text in one.warnings(has_objects=bool(self.objects), has_files=has_files)]
+        return texts + self._changed_args
+
+    def _members(self, prefix: str, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Converts some keys. It takes `args` last, because the path beside them says whether an object gets them."""
+        keys = {name: re.sub(r"\[(\d+)\]", r".\1", f"{prefix}{name}") for name in values}
+        args = {name: _ARGS.fullmatch(key) for name, key in keys.items() if not _ARGS.fullmatch(prefix[:-1])}
+        of_code = {name: key for name, key in args.items() if key and _CODE.fullmatch(_place_of(key["section"]))}
+        plain = {name: self._plain(keys[name], values[name]) for name in values if name not in of_code}
+        plain |= {name: self._args(key, values[name]) for name, key in of_code.items()}
+        return {name: plain[name] for name in values}
+
+    def _args(self, key: re.Match[str], value: object) -> object:
+        """Converts the value of a key such as `env.args` or `env.args.goal`."""
+        names = (key["within"] or "").split(".")[1:]
+        path = self._paths.get(key["section"])
+        if not path or not names and not isinstance(value, Mapping):
+            if changes := ", ".join(_arguments.changes_in(value)):
+                self._changed_args.append(f"{key[0]}: code in a file gets JSON, which changes these values: {changes}")
+            return self._plain(key[0], value)
+        return self.arguments.keep(path, names, value)
 
     def _plain(self, key: str, value: Any) -> Any:
-        place = re.sub(r"\.\d+|\[\d+\]", "", key)
+        place = _place_of(key)
         if (tasks := _TASKS.fullmatch(place)) and _tasks.are_rows(value):
             table = _tasks.Table()
             path = _tasks.store(value, table)
@@ -105,12 +127,12 @@ class Keys:
             value = _tools(key, value, None)
         kind = {"kind": "program" if code and code[2] == "player" else "python"}
         if code and _is_object(value):
-            return self._keep(value) if code["path"] else kind | {"path": self._keep(value)}
+            path = self._paths[key.removesuffix(".path")] = self._keep(value)
+            return path if code["path"] else kind | {"path": path}
+        if code and isinstance(value, (str, os.PathLike)):  # a file takes the place of an object
+            self._paths.pop(key.removesuffix(".path"), None)
         if isinstance(value, Mapping):
-            inner = {
-                name: self._plain(f"{key}.{name}", one)
-                for name, one in (_with_tools(value) if place == "mix" else value).items()
-            }
+            inner = self._members(f"{key}.", _with_tools(value) if place == "mix" else value)
             return kind | inner if code and str(inner.get("path")) in self.objects else inner
         if isinstance(value, (list, tuple)):
             return [self._plain(f"{key}.{i}", one) for i, one in enumerate(value)]
@@ -125,6 +147,10 @@ class Keys:
         name = _name_of(value)
         paths = itertools.chain([f"object:{name}"], (f"object:{name}_{n}" for n in itertools.count(2)))
         return next(path for path in paths if self.objects.setdefault(path, value) is value)
+
+
+def _place_of(key: str) -> str:
+    return re.sub(r"\.\d+", "", key)
 
 
 def _section(key: str, place: str, value: object) -> dict[str, Any]:

@@ -100,7 +100,7 @@ def play(
 
 @contextlib.contextmanager
 def _running(command: list[str], given: _keys.Keys, stderr: IO[bytes]) -> Iterator[subprocess.Popen[bytes]]:
-    link = _caller.Link(given.objects, given.tables) if given.objects else None
+    link = _caller.Link(given) if given.objects else None
     if link:
         link.uses_our_loop = True
     process = None

@@ -109,7 +109,7 @@ class Job:
             "queue": queue,
             "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer(),
         }
-        self._link = _caller.Link(self._keys.objects, self._keys.tables) if self._keys.objects else None
+        self._link = _caller.Link(self._keys) if self._keys.objects else None
         self.pid: int | None = None
         self._run: Run | None = None
         self._warned: list[str] = []

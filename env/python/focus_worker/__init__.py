@@ -25,6 +25,7 @@ and never in a circle, not even for a type. ../layers.toml names the layer of ea
     sessions      opens, copies and closes their objects
     outside       watches whether copies would share files, processes or sockets
     tools         describes methods to the model
+    typed_tools   calls the tools of environments, managers and sub-agents
     messages      turns what an environment answers into messages
     pictures      finds and writes the pictures in it
     columns       gives the code of the user the pictures of a task or a rollout
@@ -34,6 +35,8 @@ and never in a circle, not even for a type. ../layers.toml names the layer of ea
     calls         time limit and random numbers while code of the user runs
     files         finds out what a file defines before it is imported
     objects       lets an object of the caller stand where a file does
+    hints         reads the parameters and type hints of any function
+    values        takes its flags and numbers, and carries its state
     blame         collects the evidence of an error
 
 These use smaller modules, whose first lines say what they do. The layers are not folders, because

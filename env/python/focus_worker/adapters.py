@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from .hints import classes_in, is_typed_dict
+from .records import classes_in, is_typed_dict
 
 Schema = dict[str, Any]
 

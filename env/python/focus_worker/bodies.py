@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Any
 
 from .blame import is_library
-from .declarations import innermost, layers_of
+from .hints import innermost, layers_of
 from .reach import Reach, attributes
 
 TEXT, MESSAGES = "text", "messages"

@@ -160,7 +160,7 @@ class Call:
         if self.interrupted:  # also if the user's code has caught it
             raise self.interrupted
 
-    async def run(self, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    async def run(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Returns what the function returns; if that is awaitable, what it leads to."""
         self.check_end()
         self.function, self.awaitable = function, None

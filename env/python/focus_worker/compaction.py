@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-import json
 from collections.abc import Callable, Coroutine, Sequence
 from types import FrameType
 from typing import Any
@@ -16,6 +15,7 @@ from .given_text import Writes
 from .manager_workspace import SavedTexts
 from .methods import code_object, definition_of
 from .questions import Question
+from .values import StoredState, read_state
 
 OPEN_NAMES = ("open_ids", "open_text")
 
@@ -108,7 +108,7 @@ class Visit:
         if name == "messages":
             return list(self.copies())
         if name == "state":
-            return json.loads(self.given["state"])
+            return read_state(self.given["state"])
         if name in OPEN_NAMES and "open" not in self.given:
             message = (
                 f"focus does not expect this manager to read c.{name}, so it does not call it inside replies. "
@@ -150,20 +150,8 @@ class Visit:
         if "state" not in vars(self.c):
             return {}
         try:
-            text = json.dumps(self.c.state, allow_nan=False)
-            check_keys(self.c.state)
+            stored = StoredState(self.c.state)
         except (TypeError, ValueError) as error:
             raise BadValue(f"c.state must be JSON: {error}", self.line()) from None
-        return {} if text == self.given["state"] else {"state": text}
-
-
-def check_keys(value: Any) -> None:
-    """JSON would turn the key 3 into "3", and the next call would not find it."""
-    if isinstance(value, dict):
-        for key in value:
-            if not isinstance(key, str):
-                raise TypeError(f"the key {key!r} is no text")
-        value = list(value.values())
-    if isinstance(value, (list, tuple)):
-        for inner in value:
-            check_keys(inner)
+        changed = {} if stored.text == self.given["state"] else {"state": stored.text}
+        return {**changed, **stored.warnings()}

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .messages import Message
+from .values import native, plain
 
 ROLES = ("system", "user", "assistant", "tool")
 TEXT_KEYS = ("reasoning_content", "tool_call_id", "name")
@@ -118,7 +119,9 @@ def checked(message: Any) -> dict[str, Any]:
 
 
 def checked_ids(message: Message) -> list[Any]:
-    ids = message["ids"]
+    ids = plain(message["ids"])
+    if isinstance(ids, list):
+        ids = list(map(native, ids))
     if message.keys() - {"role", "ids"} or message.get("role", "assistant") != "assistant":
         raise BadMessage('has `ids`, so it must be {"role": "assistant", "ids": [...]} and nothing else')
     if not isinstance(ids, (list, tuple)) or not all(

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import inspect
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from .adapters import BadArgument
@@ -17,6 +18,7 @@ from .results import as_score, describe, mistake_of, split_mistake
 from .rules import Rules
 from .tools import is_method
 from .typed_tools import TypedTool
+from .values import native
 
 Frame = dict[str, Any]
 
@@ -87,32 +89,19 @@ class WithTools(Environment):
             names = [name for name in names if name != "aclose"]
             self.unused = [name for name in self.unused if name != "aclose"]
         self.methods = names
-        self.signatures: dict[str, tuple[object, inspect.Signature]] = {}  # of the tools, with their functions
         self.functions: dict[str, Any] = {}  # more tools by their names, which all states share
         self.typed = {name: TypedTool(name, getattr(self.kind, name), self.kind) for name in names}
         self.tools = [tool.schema for tool in self.typed.values()]
         self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
-
-    def signature_of(self, name: str, method: Any) -> inspect.Signature:
-        """Is inspect.signature, which takes longer than a quick tool. An object can have replaced its method."""
-        function = getattr(method, "__func__", method)
-        if name not in self.signatures or self.signatures[name][0] is not function:
-            self.signatures[name] = function, inspect.signature(method)
-        return self.signatures[name][1]
 
     async def use(self, call: Call, state: Any, tool: Any) -> Frame:
         name, arguments = tool["name"], tool["arguments"]
         method = getattr(state, name) if name in self.methods else self.functions.get(name)
         try:
             if method is None:
-                raise TypeError(f"Tool {name} not found.")
-            self.signature_of(name, method).bind(**arguments)
-        except TypeError as error:
-            return {**tool_result(name, {"error": str(error)}), "refused": True}
-        try:
-            if self.typed[name].converters or self.typed[name].fields:
-                arguments = await call.run(self.typed[name].convert, arguments)
-            result, named = split_mistake(await call.run(method, **arguments))
+                raise BadArgument(f"Tool {name} not found.")
+            run = functools.partial(run_as_before, call) if Rules.before_plain_loops else call.run
+            result, named = split_mistake(await self.typed[name].call(run, method, arguments))
             answer = {**tool_result(name, result), **named}
         except BadArgument as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
@@ -129,7 +118,10 @@ class WithTools(Environment):
                 "broke": broke,
                 **mistake_of(getattr(error, "mistake_turn", None)),
             }
-        if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool
+        # This is our addition: TRL has no way to end an episode from a tool. Only a boolean counts, because a class
+        # can also have a tool, a list or a counter of this name.
+        done = getattr(state, "done", None)
+        if (done if Rules.before_plain_loops else native(done)) is True:
             try:
                 return {**answer, "done": True, **await self.outcome(call, state), **named}
             except Limit:  # as an error of the frame, the model would read that its tool was late
@@ -140,6 +132,13 @@ class WithTools(Environment):
         if not hasattr(state, "get_reward"):
             return {"outcome": None}
         return as_score(state.get_reward, "outcome", await call.run(state.get_reward))
+
+
+def run_as_before(call: Call, method: Callable[..., object], /, *args: object, **named: object) -> Awaitable[object]:
+    """Runs a tool as release 0.6.0 did, in which the model read this error for a parameter `function`."""
+    if "function" in named:
+        raise TypeError("Call.run() got multiple values for argument 'function'")
+    return call.run(method, *args, **named)
 
 
 class Trl(WithTools):

@@ -9,8 +9,9 @@ from typing import Any
 
 from .blame import fatal
 from .calls import Call, Unsupported
-from .declarations import Guesses, innermost, layers_of
+from .declarations import Guesses
 from .files import Signature, is_async
+from .hints import layers_of, written_hints
 from .provided import provide
 from .reach import Reach
 from .results import as_list
@@ -34,10 +35,7 @@ def episodes_asked(function: Any, *, by_name: bool) -> tuple[str, Signature]:
 
 
 def mentions_episode(function: Any, signature: Signature) -> bool:
-    try:
-        hints = getattr(innermost(function), "__annotations__", "")
-    except NameError:  # since Python 3.14, for a type that only a type checker imports
-        return True
+    hints = written_hints(function)
     return "episode" in f"{signature}{hints}".lower() or "Rollout" in str(hints)
 
 

@@ -13,6 +13,7 @@ from importlib.machinery import PathFinder
 
 from . import children, versions
 from .calls import Call, Limit, Unsupported
+from .hints import signature_of
 
 FOLDERS = set()  # of everything loaded; errors point to lines of files in them
 MODULES = []  # that were loaded from a file of the job
@@ -226,7 +227,7 @@ class Signature:
     @classmethod
     def of(cls, function: object) -> "Signature":
         try:
-            parameters = inspect.signature(function).parameters.values()
+            parameters = signature_of(function).parameters.values()
         except (TypeError, ValueError):
             return cls([], set(), True)
         named = [p for p in parameters if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)]

@@ -10,7 +10,7 @@ from typing import Any
 
 from .bodies import BATCH, COMPLETION, MESSAGES, TEXT, forms_used, ignores
 from .calls import Unsupported
-from .declarations import bare, class_of, hint_of, layers_of
+from .hints import class_of, hint_of, layers_of, without_none
 from .rules import Rules
 
 LISTS = (list, Sequence, Collection, Iterable)
@@ -30,7 +30,7 @@ def hinted_form(function: Any, parameter: str) -> str:
     hint = hint_of(function, parameter)
     if parameter == "completions":
         items = typing.get_args(hint)
-        hint = bare(items[0]) if items and class_of(hint) in LISTS else None
+        hint = without_none(items[0]) if items and class_of(hint) in LISTS else None
     if hint is str:
         return TEXT
     return MESSAGES if class_of(hint) in LISTS and typing.get_args(hint) != (str,) else ""

@@ -12,10 +12,12 @@ from typing import Any
 
 from .bodies import definition_of
 from .calls import Unsupported
-from .declarations import Guesses, class_of, hint_of, innermost
+from .declarations import Guesses
 from .files import Signature
+from .hints import class_of, hint_of, innermost
 from .rules import Rules
 from .tools import is_method
+from .values import native
 
 GAME, TOOL = "game", "tool"
 GAME_HINT = "`-> tuple[str, float, bool]`"
@@ -166,7 +168,7 @@ def with_suffix(kind: type, observation: Any, info: Any, guesses: Guesses) -> An
 
 def declared_adding(game: Any) -> bool | None:
     """Returns the attribute that says whether get_reward is added to the rewards of `step`, or None."""
-    declared = getattr(game, "add_get_reward", None)
+    declared = native(getattr(game, "add_get_reward", None))
     if declared is not None and not isinstance(declared, bool):
         raise Unsupported(f"{type(game).__name__}.add_get_reward is {declared!r}; it must be True or False")
     return declared

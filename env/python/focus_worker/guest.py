@@ -53,6 +53,7 @@ class Guest(Wire):
         self.guard = Guard(self, interrupt)
         Call.guard = self.guard
         self.values_at: Callable[[str], Mapping[str, Any]] = lambda _: {}  # see own_values.restore
+        self.arguments: own_values.Arguments | None = None
         self.knows_loop = True  # if the package clears it, async code is held until `settle`
         self.held: list[Callable[[], None]] = []
         objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
@@ -63,6 +64,8 @@ class Guest(Wire):
         elif not Call.ending:
             if not Rules.before_declarations:
                 own_values.restore(frame, self.values_at)
+            if self.arguments and frame["op"] == "load":
+                own_values.restore_args(frame, self.arguments)
             super().handle(frame)
 
     def go_on(self, answer: Coroutine[Any, Any, None], operation: str) -> None:

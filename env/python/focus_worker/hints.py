@@ -1,78 +1,174 @@
-"""Finds the enums, dataclasses, TypedDicts and pydantic models in the type hints of a tool."""
+"""Reads the parameters and the type hints of a user's function, through the wrappers around it.
+
+The worker and focus_rollouts each run without the other, so this module imports only the standard library.
+Edit it as focus_worker/hints.py. `go generate ./dataset/python` copies it to focus_rollouts/_hints.py.
+"""
 
 from __future__ import annotations
 
-import enum
+import builtins
+import functools
+import gc
 import inspect
+import re
 import sys
 import types
 import typing
+from collections import ChainMap
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
+MOST_WRAPPERS = 16
+PASSES_ALL = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS
+UNIONS: tuple[Any, ...] = (typing.Union, getattr(types, "UnionType", typing.Union))
+# This stands for each part of a hint that cannot be read. A type variable fits wherever a type does.
+Unread = typing.TypeVar("Unread")
+UNREAD: object = Unread  # type: ignore[misc]
 
-def hints_of(function: Any) -> dict[str, Any]:
-    """Returns the hints of the parameters. One that cannot be read does not hide the others."""
+
+def hints_of(function: object, known: Mapping[str, object] | None = None) -> dict[str, Any]:
+    """Returns the hints of the named parameters and of "return", without quotes, aliases and Annotated.
+
+    A part that cannot be read hides no other one. known has names that the module may import only for a type checker.
+    """
+    names = Names(variables_of(function), vars(builtins), dict(known or {}), vars(typing))
+    return {name: resolved(hint, names, ()) for name, hint in written_hints(function).items()}
+
+
+def hint_of(function: object, name: str) -> Any:
+    """Returns one of these hints without Optional, or None if the function has none."""
+    return without_none(hints_of(function).get(name))
+
+
+def written_hints(function: object) -> dict[str, object]:
+    """Returns the hints as they are written. A wrapper can replace those of the parameters that it names."""
+    hints: dict[str, object] = {}
+    for layer in reversed(layers_of(function)):
+        with suppress(TypeError, ValueError, NameError):  # a built-in function may have no signature
+            signature = signature_of(layer)
+            named = [p for p in signature.parameters.values() if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)]
+            hints.setdefault("return", signature.return_annotation)
+            hints.update((p.name, p.annotation) for p in named if p.annotation is not p.empty)
+            # The signature skips a wrapper with __wrapped__, also if that has been given other hints.
+            own = layer.__annotations__ if inspect.isfunction(layer) else {}
+            hints.update((p.name, own[p.name]) for p in named if p.name in own)
+    return {name: hint for name, hint in hints.items() if hint is not inspect.Signature.empty}
+
+
+def signature_of(function: Any) -> inspect.Signature:
+    """Returns the signature. Since Python 3.14, inspect.signature alone fails on a hint with an unknown name."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
+    return inspect.signature(function)
+
+
+def variables_of(function: object) -> dict[str, object]:
+    """Returns the global variables of the module in which the hints are written."""
+    inner = innermost(function)
+    module = sys.modules.get(getattr(inner, "__module__", ""))
+    return getattr(inner, "__globals__", getattr(module, "__dict__", {}))
+
+
+class Names(ChainMap[str, object]):
+    """The names that a quoted hint can use. The first map has the global variables."""
+
+    def __missing__(self, key: str) -> object:
+        return UNREAD
+
+
+def resolved(hint: Any, names: Names, around: tuple[object, ...]) -> Any:
+    """Reads one hint. around has the texts and aliases that contain it, because an alias can contain itself."""
     try:
-        parameters = inspect.signature(function).parameters.values()
-    except (TypeError, ValueError):
-        return {}
-    names = getattr(inspect.unwrap(getattr(function, "func", function)), "__globals__", {})
-    hints: dict[str, Any] = {}
-    for one in parameters:
-        if one.annotation is one.empty or one.kind in (one.VAR_POSITIONAL, one.VAR_KEYWORD) or one.name == "self":
-            continue
-        with suppress(Exception):  # a hint in quotes can be any expression
-            holder = types.SimpleNamespace(__annotations__={one.name: one.annotation})
-            hint = typing.get_type_hints(holder, names)[one.name]
-            hints[one.name] = typing.Optional[hint] if one.default is None else hint  # noqa: UP045 (Python 3.9)
-    return hints
+        hint = getattr(hint, "__forward_arg__", hint)
+        if hint in around:
+            return Any
+        if isinstance(hint, str):
+            return resolved(evaluated(hint, names), names, (*around, hint))
+        if type(hint).__name__ == "TypeAliasType":
+            return resolved(hint.__value__, names, (*around, hint))
+        origin, items = typing.get_origin(hint), typing.get_args(hint)
+        if origin is typing.Annotated:
+            return resolved(items[0], names, around)
+        if origin is typing.Literal:
+            return UNREAD if UNREAD in items else hint
+        if origin is None:
+            return type(None) if hint is None else hint
+        read = tuple(resolved(item, names, around) for item in items)
+        return hint if read == items else (UNIONS[0] if origin in UNIONS else origin)[read]
+    except Exception:  # noqa: BLE001 (a hint can be any expression)
+        return UNREAD
 
 
-def is_class(hint: Any) -> bool:
-    return isinstance(hint, type) and typing.get_origin(hint) is None
+def evaluated(text: str, names: Names) -> object:
+    """Returns the value of a quoted hint."""
+    with suppress(TypeError):  # Python 3.9 has no | for types, and no version has it for `"Book" | None`
+        return eval(text, dict(names.maps[0]), names)
+    # So `dict[str, a | b]` becomes `_or(dict[_or(str), _or(a, b)])`. A text in quotes stays as it is.
+    marks = {"[": "[_or(", "]": ")]", ",": "), _or(", "|": ","}
+    calls = re.sub(r"""'[^']*'|"[^"]*"|.""", lambda found: marks.get(found[0], found[0]), text)
+    return eval(f"_or({calls})", {}, names.new_child({"_or": union_of}))
 
 
-def is_enum(hint: Any) -> bool:
-    return is_class(hint) and issubclass(hint, enum.Enum)
+def union_of(*options: object) -> object:
+    return options[0] if len(options) == 1 else UNIONS[0][options]
 
 
-def is_typed_dict(hint: Any) -> bool:
-    return is_class(hint) and issubclass(hint, dict) and hasattr(hint, "__total__")
-
-
-def is_record(hint: Any) -> bool:
-    """Says whether a hint is a dataclass or a pydantic model."""
-    model = getattr(sys.modules.get("pydantic.main"), "BaseModel", ())
-    return is_class(hint) and (hasattr(hint, "__dataclass_fields__") or issubclass(hint, model))
-
-
-def fields_of(kind: Any) -> dict[str, Any]:
-    """Returns the hints of the fields of a record or a TypedDict."""
-    if hasattr(kind, "model_fields"):
-        return {name: field.annotation for name, field in kind.model_fields.items()}
-    with suppress(Exception):  # pydantic says what is wrong
-        return typing.get_type_hints(kind)
-    return {}
-
-
-def classes_in(hint: Any) -> list[Any]:
-    """Returns the enums, records and TypedDicts of a hint, at any depth."""
-    found = []
-    todo = [hint]
-    for one in todo:
-        todo += typing.get_args(one)
-        if one in found:
-            continue
-        if is_enum(one):
-            found.append(one)
-        elif is_record(one) or is_typed_dict(one):
-            found.append(one)
-            todo += fields_of(one).values()
-    return found
-
-
-def options_of(hint: Any) -> tuple[Any, ...]:
+def options_of(hint: object) -> tuple[Any, ...]:
     """Returns the members of a union, or else the hint alone."""
-    is_union = typing.get_origin(hint) in (typing.Union, getattr(types, "UnionType", typing.Union))
-    return typing.get_args(hint) if is_union else (hint,)
+    return typing.get_args(hint) if typing.get_origin(hint) in UNIONS else (hint,)
+
+
+def without_none(hint: object) -> Any:
+    """Returns X for Optional[X], and any other hint as it is."""
+    options = [one for one in options_of(hint) if one is not type(None)]
+    return options[0] if len(options) == 1 else hint
+
+
+def class_of(hint: object) -> type | None:
+    """Returns the class that a hint names, such as `list` for List[str]. It is None if the hint allows several."""
+    kind = typing.get_origin(hint) or hint
+    return kind if isinstance(kind, type) and kind not in (Any, object, *UNIONS) else None
+
+
+def layers_of(function: Any) -> list[Any]:
+    """Returns something that can be called, and all that it wraps, from the outside in."""
+    layers = [function]
+    while len(layers) < MOST_WRAPPERS and (inner := wrapped_by(layers[-1])) is not None:
+        layers.append(inner)
+    return layers
+
+
+def wrapped_by(function: Any) -> Any:
+    if isinstance(function, functools.partial):
+        return function.func
+    if inspect.ismethod(function):
+        return function.__func__
+    if not callable(function) or isinstance(function, type):
+        return None
+    attributes = getattr(function, "__dict__", {})
+    if "__wrapped__" in attributes:
+        return attributes["__wrapped__"]
+    body = function if inspect.isfunction(function) else type(function).__call__
+    if not inspect.isfunction(body):
+        return None
+    own_parameters = set(inspect.getargs(body.__code__).args) - {"self"}
+    if body.__code__.co_flags & PASSES_ALL == PASSES_ALL and not own_parameters:
+        held = captured(body) if body is function else attributes.values()
+        inner = [one for one in held if callable(one) and not isinstance(one, type) and one is not function]
+        if len(inner) == 1:
+            return inner[0]
+    return None if body is function else types.MethodType(body, function)
+
+
+def innermost(function: Any) -> Any:
+    return layers_of(function)[-1]
+
+
+def captured(function: types.FunctionType) -> Iterator[Any]:
+    """Yields the values that a function has from where it was made."""
+    yield from gc.get_referents(*function.__closure__ or ())
+    yield from function.__defaults__ or ()
+    yield from (function.__kwdefaults__ or {}).values()

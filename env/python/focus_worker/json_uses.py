@@ -16,7 +16,8 @@ from typing import Any, NamedTuple
 
 from .blame import is_library
 from .bodies import definition_of, name_of
-from .hints import classes_in, fields_of, is_enum, is_record, is_typed_dict, options_of
+from .hints import options_of, signature_of
+from .records import classes_in, fields_of, is_enum, is_record, is_typed_dict
 
 PASSES = 4  # each one follows the value at least one step further
 CONTAINERS = (list, tuple, set, frozenset, dict)
@@ -139,7 +140,7 @@ class Flow:
             self.assign(function, call.func.value, list[item])  # type: ignore[valid-type]
         called = self.value_of(function, call.func)
         if inspect.isfunction(called) and not is_library(called.__code__.co_filename):
-            names = [name for name in inspect.signature(called).parameters if name != "self"]
+            names = [name for name in signature_of(called).parameters if name != "self"]
             for name, hint in [*zip(names, hints), *named.items()]:
                 self.assign(self.read(called), ast.Name(name, ast.Store()), hint)
 

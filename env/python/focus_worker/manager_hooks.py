@@ -12,6 +12,7 @@ from .calls import Unsupported
 from .compaction import Visit
 from .dialogue import BadValue, Frame
 from .files import is_async
+from .hints import signature_of
 from .managers import HOOKS
 from .methods import definition_of
 
@@ -26,7 +27,7 @@ def hook_of(owner: object, name: str) -> Any:
         return None
     form = f"`def {name}({', '.join(('self', *HOOKS[name]))})`"
     try:
-        inspect.signature(method).bind(*HOOKS[name])
+        signature_of(method).bind(*HOOKS[name])
     except TypeError:
         raise Unsupported(f"{definition_of(method)}: `{name}` must be a method of the form {form}") from None
     if is_async(method) and name not in MAY_WAIT:

@@ -9,6 +9,7 @@ from typing import Any
 
 from focus_rollouts.context import ContextManager
 
+from .hints import signature_of
 from .managers import GO_ONLY, HOOKS, tool_names
 from .method_reads import codes_of, globals_of, names_used
 
@@ -34,7 +35,7 @@ def surprises(owner: object, compact: Any) -> Iterator[str]:
             continue
         elif name in (*GO_ONLY, *HOOKS):
             yield never_called(name)
-        elif inspect.signature(method).parameters.keys() & {"c", "compaction"}:
+        elif signature_of(method).parameters.keys() & {"c", "compaction"}:
             yield f"`{name}` is no tool, because it has no docstring: give it one, or name it `_{name}`"
     yield from of_settings(owner, used)
 

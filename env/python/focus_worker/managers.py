@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 import keyword
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from focus_rollouts.context import (
@@ -23,11 +23,15 @@ from .adapters import BadArgument
 from .calls import Unsupported
 from .dialogue import Frame
 from .files import Signature, is_async
-from .hints import is_enum
+from .hints import class_of, hints_of, options_of, written_hints
 from .methods import definition_of
-from .tools import SIMPLE_TYPES
+from .records import classes_in, is_enum
+from .rules import Rules
+from .tools import SIMPLE_TYPES, type_schema
 from .typed_tools import TypedTool
+from .values import native
 
+COLLECTIONS = (set, Iterable, Mapping, Sequence)  # the model can write these, although they get no schema
 GO_ONLY = ("prepare", "record_reply", "apply", "check_policy")
 # The other methods of a ContextManager that focus calls beside `compact`, with their parameters.
 HOOKS = {
@@ -57,7 +61,7 @@ def keys_of(trigger: Trigger) -> Frame | None:
         return {"counter": vars(trigger)}
     if type(trigger) not in (PromptTokens, Turns):
         return None
-    (number,) = vars(trigger).values()
+    (number,) = map(native, vars(trigger).values())
     if not isinstance(number, (int, float)) or not 1 <= number < 2**31:
         raise Unsupported(f"`trigger` has {trigger}, whose number must be at least 1")
     return {"tokens" if type(trigger) is PromptTokens else "turns": int(number)}
@@ -102,50 +106,56 @@ def checked_arguments(text: str, mistake_in: Callable[[Any], str]) -> Any:
     return arguments
 
 
-class Tool:
-    """A method that the model can call. A parameter `c` or `compaction` gets the Compaction."""
+def tool_of(name: str, method: object) -> TypedTool:
+    """Describes a method of a manager, or a function of a sub-agent."""
+    if name.endswith("_") and keyword.iskeyword(name[:-1]):
+        name = name[:-1]
+    return TypedTool(name, method, type(getattr(method, "__self__", None)), hidden=own_parameters(method))
 
-    def __init__(self, name: str, method: Any) -> None:
-        self.method = method
-        self.own = [
-            p
-            for p in Signature.of(method).names
-            if p in ("c", "compaction") or "Compaction" in str(method.__annotations__.get(p))
-        ]
-        if name.endswith("_") and keyword.iskeyword(name[:-1]):
-            name = name[:-1]
-        self.types = TypedTool(name, method, type(getattr(method, "__self__", None)), hidden=self.own)
-        self.schema: Frame = self.types.schema
-        parameters = self.schema["parameters"]
-        self.properties = parameters["properties"] = {
-            p: schema for p, schema in parameters["properties"].items() if p not in self.own
-        }
-        self.required = [p for p in parameters.pop("required", ()) if p not in self.own]
-        if self.required:
-            parameters["required"] = self.required
 
-    def call(self, text: str, c: object) -> Any:
-        """Calls the method with the arguments that the model has written."""
-        arguments = checked_arguments(text, self.mistake_in)
-        try:
-            arguments = self.types.convert(arguments)
-        except BadArgument as error:
-            raise ContextError(f"Nothing changed: {error}.") from None
-        return self.method(**dict.fromkeys(self.own, c), **arguments)
+def own_parameters(method: object) -> list[str]:
+    """Returns the parameters that get the Compaction: `c`, `compaction`, and those with that hint."""
+    written, hints = written_hints(method), hints_of(method)
+    names = [p for p in Signature.of(method).names if p in ("c", "compaction") or "Compaction" in str(written.get(p))]
+    if Rules.before_plain_loops:
+        return names
+    # A hint comes before a name, so the model fills all of `solve(a: float, b: float, c: float)`.
+    return [name for name in names if not is_for_model(hints.get(name))]
 
-    def mistake_in(self, arguments: Any) -> str:
-        """Returns what is wrong with the model's arguments. An exception would cost the rollout its reward, and teach nothing."""
-        if not isinstance(arguments, dict):
-            return "the arguments must be an object"
-        for name in self.required:
-            if name not in arguments:
-                return f"the argument {name} is missing"
-        for name, value in arguments.items():
-            if name not in self.properties:
-                return f"there is no argument {name}"
-            if name not in self.types.typed and not fits(value, self.properties[name]):
-                return f"the argument {name} does not fit its schema"
-        return ""
+
+def is_for_model(hint: object) -> bool:
+    """Says whether a hint names only types that the model can write."""
+    options = [one for one in options_of(hint) if one is not type(None)]
+    return all(type_schema(one) or classes_in(one) or class_of(one) in COLLECTIONS for one in options)
+
+
+def use_tool(tool: TypedTool, text: str, c: object) -> Any:
+    """Calls a tool with the arguments that the model has written. The call of the manager has the time limit already."""
+    arguments = checked_arguments(text, lambda given: mistake_in(tool, given))
+    try:
+        return tool.call(run_now, tool.method, {**dict.fromkeys(tool.hidden, c), **arguments})
+    except BadArgument as error:
+        raise ContextError(f"Nothing changed: {error}.") from None
+
+
+def run_now(function: Callable[..., object], /, *args: object, **named: object) -> object:
+    return function(*args, **named)
+
+
+def mistake_in(tool: TypedTool, arguments: object) -> str:
+    """Checks the arguments against the schema, which focus itself does for the tools of an environment."""
+    if not isinstance(arguments, dict):
+        return "the arguments must be an object"
+    parameters = tool.schema["parameters"]
+    for name in parameters.get("required", ()):
+        if name not in arguments:
+            return f"the argument {name} is missing"
+    for name, value in arguments.items():
+        if name not in parameters["properties"]:
+            return f"there is no argument {name}"
+        if name not in tool.typed and not fits(value, parameters["properties"][name]):
+            return f"the argument {name} does not fit its schema"
+    return ""
 
 
 def is_mistake(error: Exception) -> bool:

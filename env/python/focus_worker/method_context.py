@@ -25,12 +25,13 @@ from .manager_choice import built_in_section, find_manager
 from .manager_hooks import Hooks
 from .manager_operations import Operation, operations_of
 from .manager_surprises import surprises
-from .managers import Tool, is_mistake, keys_of, leaves, refuse_hooks, tool_names
+from .managers import is_mistake, keys_of, leaves, refuse_hooks, tool_names, tool_of, use_tool
 from .messages import is_chat
 from .method_reads import declaration, names_used
 from .methods import UNKNOWN, bind
 from .questions import NoRoom
 from .results import describe
+from .typed_tools import TypedTool
 from .unshared import Unshared
 
 MOST_BRANCHES = 256  # of one task whose conversations are kept; focus sends an older one again
@@ -47,7 +48,7 @@ class Adapter:
         if getattr(self.compact, "__func__", None) is ContextManager.compact:
             self.compact = None
         self.hooks = Hooks(owner, self.compact)
-        tools: list[Tool | Operation] = [Tool(name, getattr(owner, name)) for name in tool_names(type(owner))]
+        tools: list[TypedTool | Operation] = [tool_of(name, getattr(owner, name)) for name in tool_names(type(owner))]
         tools += operations_of(owner)
         self.tools = {tool.schema["name"]: tool for tool in tools}
         if not self.compact and not tools and not any(self.hooks.about.values()):
@@ -148,7 +149,7 @@ class Adapter:
         return visit.dialogue.then(self.compact(c), finish)
 
 
-def call_tool(visit: Visit, tool: Tool | Operation) -> Frame | Awaitable[Frame]:
+def call_tool(visit: Visit, tool: TypedTool | Operation) -> Frame | Awaitable[Frame]:
     if isinstance(tool, Operation):
         return tool.call(visit)
 
@@ -162,7 +163,7 @@ def call_tool(visit: Visit, tool: Tool | Operation) -> Frame | Awaitable[Frame]:
             result["messages"] = visit.describe(messages, "c.messages", visit.line)
         return result
 
-    return visit.dialogue.then(tool.call(visit.given["tool"]["arguments"], visit.c), finish)
+    return visit.dialogue.then(use_tool(tool, visit.given["tool"]["arguments"], visit.c), finish)
 
 
 def as_result(visit: Visit, error: Exception) -> Frame:

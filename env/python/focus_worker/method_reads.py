@@ -15,6 +15,7 @@ from .calls import Unsupported
 from .dialogue import Frame
 from .files import root_of
 from .methods import code_object, code_of
+from .values import native
 
 
 def declaration(name: str, function: Any, owner: object, module: types.ModuleType, frame: Frame) -> bool | None:
@@ -37,7 +38,7 @@ def declared_value(name: str, function: Any, owner: object, module: types.Module
     if frame["object"]:  # the digest of a file has its declarations already
         digests, path = frame["object"].digests, frame["path"]
         digests[path] = hashlib.sha256(f"{digests[path]} {value}".encode()).hexdigest()
-    return value
+    return native(value)
 
 
 def globals_of(function: Any) -> dict[str, Any]:

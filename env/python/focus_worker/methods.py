@@ -14,6 +14,7 @@ from . import versions
 from .calls import Call, Unsupported
 from .dialogue import Dialogue, Frame
 from .files import import_module, locate, read_tree, root_of, short
+from .hints import signature_of
 from .provided import provide
 
 
@@ -105,14 +106,14 @@ def bind(found: Any, frame: Frame, name: str, offered: str = "") -> tuple[Any, A
 
 def required(function: Any, name: str) -> Frame:
     """Returns {name: None} if the function has this parameter after its first one, without a default. Else it is empty."""
-    later = list(inspect.signature(function).parameters.values())[1:]
+    later = list(signature_of(function).parameters.values())[1:]
     named = [one for one in later if one.kind in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)]
     return {one.name: None for one in named if one.name == name and one.default is one.empty}
 
 
 def check_call(function: Any, positional: tuple[Any, ...], args: Frame) -> None:
     try:
-        inspect.signature(function).bind(*positional, **args)
+        signature_of(function).bind(*positional, **args)
     except TypeError as error:
         gets = "one argument of focus, and then " if positional else ""
         raise Unsupported(f"{definition_of(function)}: {error}. It gets {gets}the job's `args` by name") from None

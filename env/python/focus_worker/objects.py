@@ -37,6 +37,12 @@ class Object:
             )
         OBJECT_CODE.update(self.reach.codes)
         self.digests = {path: self.reach.code_digest(), f"{path} (variables)": self.reach.variables_digest()}
+        # A function in `args` is code of the job too, and the config hash has only its name.
+        for name, value in (frame.get("args") or {}).items():
+            if (reach := Reach(value, None)).codes:
+                OBJECT_CODE.update(reach.codes)
+                self.digests[f"{path} (args.{name})"] = reach.code_digest()
+                self.digests[f"{path} (args.{name}) (variables)"] = reach.variables_digest()
 
 
 def trigger_beside(manager: Any) -> object:

@@ -1,11 +1,11 @@
-"""Puts the caller's own values into the rows of a frame, in the place of their JSON."""
+"""Puts the caller's own values into the rows and the `args` of a frame, in the place of their JSON."""
 
 from __future__ import annotations
 
 import contextlib
 import copy
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, Protocol
 
 Row = dict[str, Any]
 
@@ -23,6 +23,21 @@ TRUTHS = (
     "expected_answer",
     "output",
 )
+
+
+class Arguments(Protocol):
+    """The `args` that the caller has kept. focus_rollouts/_arguments.py describes the methods."""
+
+    def restore(self, path: str, args: Row) -> Row: ...
+
+    def has_stand_ins(self) -> bool: ...
+
+
+def restore_args(frame: dict[str, Any], arguments: Arguments) -> None:
+    """Changes the frame `load`."""
+    # Release 0.6.0 passed JSON. It refused a value that has none, so a job with such a value only reuses its run.
+    if frame.get("args") and (not frame.get("before_plain_loops") or arguments.has_stand_ins()):
+        frame["args"] = arguments.restore(frame["path"], frame["args"])
 
 
 def restore(frame: dict[str, Any], values_at: Callable[[str], Mapping[str, Any]]) -> None:

@@ -11,6 +11,8 @@ from importlib.machinery import ModuleSpec
 from importlib.util import find_spec, module_from_spec
 from typing import Any
 
+from . import hints
+
 PACKAGE = "focus_rollouts"
 MODULES: dict[str, types.ModuleType] = {}  # by their names in the package
 OFFERED: list[Sent] = []  # at most one
@@ -28,6 +30,7 @@ def offer(texts: dict[str, str]) -> None:
 def provide() -> None:
     """Runs the offered modules. It does not import an installed package, which takes long."""
     for sent in OFFERED:
+        sys.modules.setdefault(f"{PACKAGE}._hints", hints)  # the package has a copy of it, which is not sent
         # The private modules come last, because they import public ones.
         for name in sorted((name for name in sent.texts if name.count(".") == 1), key=lambda n: ("._" in n, n)):
             if name not in sys.modules:

@@ -12,7 +12,9 @@ from focus_rollouts.context import IncompleteCompactionError, Reply
 from focus_rollouts.scoring import Call
 
 from .dialogue import BadValue, Dialogue, Frame
-from .managers import Tool, is_mistake
+from .managers import is_mistake, tool_of, use_tool
+from .typed_tools import TypedTool
+from .values import native
 
 DEFAULT_STEPS = 8
 MOST_STEPS = 1024
@@ -33,14 +35,14 @@ class Question:
         self.name = name
         self.line = line
         self.need = need
-        self.tools: dict[str, Tool] = {}
+        self.tools: dict[str, TypedTool] = {}
 
     def require(self, condition: object, message: str) -> None:
         if not condition:
             raise BadValue(f"{self.name}: {message}", self.line)
 
     def set_reply(self, begin: object, stop: Any) -> None:
-        most = self.need["max_tokens"]
+        most = self.need["max_tokens"] = native(self.need["max_tokens"])
         self.require(
             most is None or type(most) is int and 0 < most < 2**31,
             f"max_tokens is {most!r}, and must be a whole number above 0",
@@ -58,18 +60,18 @@ class Question:
         if not tools:
             self.require(not steps, "a question without `tools` has one reply: remove `steps`")
             return
-        steps = DEFAULT_STEPS if steps is None else steps
+        steps = DEFAULT_STEPS if steps is None else native(steps)
         self.require(
             type(steps) is int and 0 <= steps <= MOST_STEPS,
             f"steps is {steps!r}, and must be a whole number from 0 to {MOST_STEPS}",
         )
-        entries = [True] if tools is True else tools
+        entries = [True] if native(tools) is True else tools
         self.require(
             isinstance(entries, (list, tuple)) and all(map(is_tool, entries)),
             f"tools is {tools!r:.80}, and must be True for the tools of the task, "
             "or a list of their names, True, and functions with docstrings",
         )
-        own = [Tool(entry.__name__, entry) for entry in entries if callable(entry)]
+        own = [tool_of(entry.__name__, entry) for entry in entries if callable(entry)]
         self.tools = {tool.schema["name"]: tool for tool in own}
         self.need.update(
             steps=steps,
@@ -106,7 +108,7 @@ class Question:
 
     async def result_of(self, call: Frame, argument: object) -> str:
         try:
-            returned = self.tools[call["name"]].call(call["arguments"], argument)
+            returned = use_tool(self.tools[call["name"]], call["arguments"], argument)
             if inspect.isawaitable(returned):
                 returned = await returned
         except Exception as error:

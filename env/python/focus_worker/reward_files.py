@@ -11,14 +11,13 @@ from typing import Any
 from . import swift
 from .bodies import MESSAGES
 from .calls import Call, Unsupported
-from .declarations import layers_of
 from .episode_rewards import EpisodeReward, episodes_asked
 from .files import Signature, import_module, locate, read_tree, short
 from .forms import Form, declared_form, mentions_messages
+from .hints import captured, layers_of
 from .parts import ASKED
 from .reward_names import CONVENTIONS, convention_of
 from .rewards import Reward, asks_for_episode
-from .shared import captured
 from .trainers import easyr1_type
 
 

@@ -7,7 +7,7 @@ import inspect
 import json
 import re
 import types
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 from focus_rollouts.scoring import Node, Rollout, Score, Segment, TreeNode, Turn
@@ -21,6 +21,7 @@ from .methods import bind, definition_of, find, required
 from .results import describe, text_of
 from .scores import Sampled, allow_scores
 from .unshared import Unshared
+from .values import StoredState, plain, read_state
 
 TYPES: dict[str, Any] = {kind.__name__: kind for kind in (Node, Rollout, Score, Segment, TreeNode, Turn)}
 LARGEST = 1e20  # times a weight, it still fits the float32 of the files
@@ -65,7 +66,7 @@ class Scorer:
     ) -> Frame | Awaitable[Frame]:
         """Calls the function with the first of the lists, which holds the others. read checks the result."""
         before = [list(one) for one in lists]
-        more = {self.offered: given.get("state", {})} if self.keeps_state else {}
+        more = {self.offered: read_state(json.dumps(given.get("state", {})))} if self.keeps_state else {}
 
         def finish(returned: Any) -> Frame:
             numbers = read(returned)
@@ -76,7 +77,7 @@ class Scorer:
                     self.line,
                 )
             self.unshared.check(self.function, self.advice)
-            return {"result": {"numbers": numbers, **{name: self.as_json(state) for name, state in more.items()}}}
+            return {"result": {"numbers": numbers, **(self.for_wire(more[self.offered]) if more else {})}}
 
         async def later(answer: Awaitable[Frame]) -> Frame:
             if self.waits:  # only then does focus send the answers to the same worker
@@ -93,19 +94,17 @@ class Scorer:
             return as_doubt(given, error)
         return later(answer) if inspect.isawaitable(answer) else answer
 
-    def as_json(self, state: Frame) -> str:
+    def for_wire(self, state: Frame) -> Frame:
         try:
-            text = json.dumps(state, allow_nan=False)
+            stored = StoredState(state)
         except TypeError as error:
             raise BadValue(f"`state` must be JSON: {error}", self.line) from None
         except ValueError as error:
             raise BadData(f"`state` must be JSON: {error}", self.line) from None
-        # The key 1 would come back as "1", and state.get(1, 0) would begin anew in each group.
-        if json.loads(text) != state:
-            raise BadValue("`state` must be JSON: use texts as its keys, and lists in the place of tuples", self.line)
-        if len(text) > LARGEST_STATE:
-            raise BadData(f"`state` has {len(text)} bytes of JSON, and may have {LARGEST_STATE}: keep less", self.line)
-        return text
+        size = len(stored.text)
+        if size > LARGEST_STATE:
+            raise BadData(f"`state` has {size} bytes of JSON, and may have {LARGEST_STATE}: keep less", self.line)
+        return {"state": stored.text, **stored.warnings()}
 
     def one_for_each(self, returned: Any, count: int, what: str, wrong: type[BadValue] = BadValue) -> list[Any]:
         entries = plain(returned)
@@ -131,13 +130,6 @@ class Scorer:
                 self.line,
             )
         return float(value)
-
-
-def plain(value: Any) -> Any:
-    """Turns arrays and numbers of NumPy and torch, tuples and generators into lists and numbers."""
-    if hasattr(value, "tolist"):
-        return value.tolist()
-    return list(value) if isinstance(value, (tuple, range, Iterator)) else value
 
 
 def as_doubt(given: Frame, error: Exception) -> Frame:

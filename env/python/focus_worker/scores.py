@@ -11,6 +11,7 @@ from focus_rollouts.scoring import _SCORER, Score, TooLongError
 
 from .conversations import BadMessage, checked
 from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
+from .values import native
 
 MOST_TOP = 1000  # as for a teacher
 
@@ -30,6 +31,7 @@ def allow_scores(dialogue: Dialogue, find: Callable[[Any], Sampled | None]) -> N
     """Makes `score` work in the running task, and in those that it starts."""
 
     def score(messages: Any, reply: Any, top: Any, begin: Any, tools: Any) -> Coroutine[Any, Any, Score]:
+        top, tools = native(top), native(tools)
         if isinstance(top, bool) or not isinstance(top, numbers.Integral) or not 0 <= int(top) <= MOST_TOP:
             refuse(f"top is {top!r:.80}, and must be a whole number from 0 to {MOST_TOP}")
         if not isinstance(tools, bool):

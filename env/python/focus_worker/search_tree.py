@@ -17,6 +17,7 @@ from .given_text import hint_of
 from .questions import Question
 from .sampled import NO_NOTES, unpacked
 from .scores import Sampled
+from .values import native
 
 MOST_IDLE_CALLS = 10_000  # in a row that play nothing. They cost no budget, so nothing else would end their loop
 
@@ -178,6 +179,7 @@ class GivenTree(Tree):
         say: Sequence[dict[str, Any]] = (),
     ) -> Coroutine[Any, Any, list[list[Node]]]:
         starts = self._own(nodes)
+        steps = native(steps)
         if isinstance(steps, bool) or not isinstance(steps, numbers.Integral) or not 0 <= steps < 2**31:
             refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 runs to the end")
         if not train and (steps or apart):

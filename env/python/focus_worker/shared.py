@@ -16,10 +16,11 @@ import stat
 import sys
 import types
 import weakref
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from .files import MODULES, home_of
+from .hints import captured
 from .holders import CACHE, cached_state, hidden_parts, is_source
 
 CONTAINERS = (dict, list, set, bytearray, collections.deque, weakref.WeakValueDictionary, weakref.WeakKeyDictionary)
@@ -191,13 +192,6 @@ def held_by(value: Any) -> str:
                 "a file" if value.writable() and not appends and stat.S_ISREG(os.fstat(value.fileno()).st_mode) else ""
             )
     return next((what for base in kind.__mro__ if (what := HANDLES.get(f"{base.__module__}.{base.__name__}"))), "")
-
-
-def captured(function: types.FunctionType) -> Iterator[Any]:
-    """Yields the values that a function has from where it was made."""
-    yield from gc.get_referents(*function.__closure__ or ())
-    yield from function.__defaults__ or ()
-    yield from (function.__kwdefaults__ or {}).values()
 
 
 def separate_copy(state: Any) -> Any:

@@ -2,11 +2,15 @@
 
 import inspect
 import re
+import sys
 import textwrap
 import types
 import typing
+from collections.abc import Container
+from contextlib import suppress
 
 from .files import Signature
+from .hints import UNIONS, hints_of, signature_of, union_of, variables_of, written_hints
 from .rules import Rules
 
 
@@ -17,15 +21,49 @@ def is_method(member: object) -> bool:
     return inspect.isfunction(member)
 
 
-def tool_schema(name, method):
+def shown_hints(method: object) -> dict[str, object]:
+    """Returns the hints from which the schema of a tool is made."""
+    if Rules.before_plain_loops:  # in the prompts of such a run, one unreadable hint has removed all types
+        try:
+            return typing.get_type_hints(method)
+        except Exception:  # a hint that this version of Python cannot read
+            return {}
+    # Before Python 3.11, a default of None makes a hint optional, also for transformers.
+    return hints_of(method) if sys.version_info >= (3, 11) else parameter_hints(method)
+
+
+def parameter_hints(method: object) -> dict[str, object]:
+    """Returns the types that the arguments of a tool can have. A default of None allows None."""
+    hints = earlier_hints(method) if Rules.before_plain_loops else hints_of(method)
+    parameters = signature_of(method).parameters if hints else {}
+    return {
+        name: union_of(hints[name], None) if one.default is None and is_type(hints[name]) else hints[name]
+        for name, one in parameters.items()
+        if name in hints and name != "self"
+    }
+
+
+def is_type(hint: object) -> bool:
+    """Says whether a hint can be part of a union. One such as `[str]` cannot."""
+    return callable(hint) or typing.get_origin(hint) is not None
+
+
+def earlier_hints(method: object) -> dict[str, object]:
+    """Returns the hints that release 0.6.0 could read: it knew no alias, and no name that the module lacks."""
+    hints = {}
+    for name, hint in written_hints(method).items():
+        with suppress(Exception):
+            holder = types.SimpleNamespace(__annotations__={name: hint})
+            hints.update(typing.get_type_hints(holder, variables_of(method)))
+    return hints
+
+
+def tool_schema(name: str, method: object, hidden: Container[str]) -> dict[str, object]:
     """Returns what the model is told about a method, written as transformers and TRL write it."""
     description, about = read_docstring(inspect.getdoc(method) or "")
-    try:
-        hints = typing.get_type_hints(method)
-    except Exception:  # a hint that this version of Python cannot read
-        hints = {}
+    hints = shown_hints(method)
     signature = Signature.of(method)
-    names = [n for n in signature.names if n != "self"]
+    names = [n for n in signature.names if n != "self" and n not in hidden]
     needed = [n for n in names if n not in signature.optional]
     properties = {n: {**type_schema(hints.get(n)), **({"description": about[n]} if n in about else {})} for n in names}
     parameters = {"type": "object", "properties": properties, **({"required": needed} if needed else {})}
@@ -43,12 +81,12 @@ def read_docstring(text):
 SIMPLE_TYPES = {str: "string", int: "integer", float: "number", bool: "boolean", list: "array", tuple: "array", dict: "object"}
 
 
-def type_schema(hint):
+def type_schema(hint: object) -> dict[str, object]:
     """Returns the JSON schema of a type hint; {} if there is none for it."""
     origin, args = typing.get_origin(hint), typing.get_args(hint)
-    if hint in SIMPLE_TYPES:
+    if isinstance(hint, type) and hint in SIMPLE_TYPES:
         return {"type": SIMPLE_TYPES[hint]}
-    if origin in (list, dict) and not args:  # a bare typing.List
+    if origin is list and not args or origin is dict and len(args) < 2:  # a bare typing.List, or dict[str]
         return {"type": SIMPLE_TYPES[origin]}
     if origin is typing.Literal:
         kinds = list(dict.fromkeys(SIMPLE_TYPES.get(type(value), "null") for value in args))
@@ -59,7 +97,7 @@ def type_schema(hint):
         return {"type": "array", "prefixItems": [type_schema(a) for a in args if a is not ...]}
     if origin is dict:
         return {"type": "object", "additionalProperties": type_schema(args[1])}
-    if origin is typing.Union or origin is getattr(types, "UnionType", typing.Union):
+    if origin in UNIONS:
         options = [type_schema(a) for a in args if a is not type(None)]
         schema = options[0] if len(options) == 1 else {"anyOf": options}
         if len(options) > 1 and all(list(o) == ["type"] for o in options):

@@ -1,17 +1,19 @@
-"""Gives a tool the enums, dataclasses, TypedDicts and pydantic models that its hints ask for."""
+"""Calls the tools of environments, managers and sub-agents, with the types that their hints ask for."""
 
 from __future__ import annotations
 
 import enum
 import inspect
-from collections.abc import Callable, Container
+from collections.abc import Awaitable, Callable, Collection
 from typing import Any
 
 from .adapters import Adapter, BadArgument, Schema
 from .calls import FRAME, Unsupported
-from .hints import classes_in, hints_of, is_enum, is_typed_dict
+from .hints import UNREAD, options_of, signature_of, written_hints
+from .records import classes_in, is_enum, is_typed_dict
 from .rules import Rules
-from .tools import tool_schema
+from .tools import parameter_hints, tool_schema
+from .values import native
 
 
 class Choice:
@@ -29,16 +31,54 @@ class Choice:
 
 
 class TypedTool:
-    """The schema of a tool, and the types of its parameters. The model does not fill those that are hidden."""
+    """A function that the model can call, with its schema. The model does not fill the parameters that are hidden."""
 
-    def __init__(self, name: str, function: Any, owner: type = object, hidden: Container[str] = ()) -> None:
-        self.schema: Schema = tool_schema(name, function)  # type: ignore[no-untyped-call]
+    def __init__(self, name: str, function: Any, owner: type = object, hidden: Collection[str] = ()) -> None:
+        self.method = function
+        self.hidden = hidden
+        self.schema: Schema = tool_schema(name, function, hidden)
         self.converters: dict[str, Callable[[object], object]] = {}
-        hints = {} if Rules.before_declarations else hints_of(function)
+        hints = {} if Rules.before_declarations else parameter_hints(function)
         self.typed = [parameter for parameter in hints if parameter not in hidden and classes_in(hints[parameter])]
-        for parameter in self.typed:
-            self.add(function, owner, parameter, hints[parameter])
+        for parameter, hint in hints.items():
+            if parameter in self.typed:
+                self.add(function, owner, parameter, hint)
+            elif parameter not in hidden and UNREAD in options_of(hint):
+                why = f"focus cannot read {written_hints(function)[parameter]!r}"
+                self.warn(parameter, f"because {why}. Import or define its names at the top level of the module")
         self.fields = {} if Rules.before_declarations else fields_of(function)
+        # To read a signature and to bind it take longer than a quick tool, so the last results are kept.
+        self.last_function: object = None
+        self.signature = inspect.Signature()
+        self.last_names: set[str] | None = None
+
+    def call(self, run: Callable[..., Any], method: object, arguments: dict[str, object]) -> Any:
+        """Checks and converts the model's arguments, and returns `run(method, **arguments)`, or raises BadArgument.
+
+        run calls each piece of the user's code. If it is async, the result must be awaited.
+        """
+        self.check(method, arguments)
+        if not self.converters and not self.fields:
+            return run(method, **arguments)
+
+        async def later(typed: Awaitable[dict[str, object]]) -> object:
+            return await run(method, **await typed)
+
+        typed = run(self.convert, arguments)
+        return later(typed) if inspect.isawaitable(typed) else run(method, **typed)
+
+    def check(self, method: object, arguments: dict[str, object]) -> None:
+        """Refuses the names that Python would refuse. An object can have replaced its method."""
+        function = getattr(method, "__func__", method)
+        try:
+            if function is not self.last_function:
+                self.signature = signature_of(method)
+                self.last_function, self.last_names = function, None
+            if type(arguments) is not dict or arguments.keys() != self.last_names:
+                self.signature.bind(**arguments)
+                self.last_names = set(arguments)
+        except TypeError as error:
+            raise BadArgument(str(error)) from None
 
     def add(self, function: Any, owner: type, name: str, hint: Any) -> None:
         from .json_uses import json_use  # most jobs have no such parameter
@@ -46,7 +86,7 @@ class TypedTool:
         adapter = self.adapter_of(name, hint)
         if not adapter:
             return
-        declared = getattr(function, "typed_arguments", getattr(owner, "typed_arguments", None))
+        declared = native(getattr(function, "typed_arguments", getattr(owner, "typed_arguments", None)))
         if declared is not None and not isinstance(declared, bool):
             raise Unsupported(f"typed_arguments of {self.schema['name']} is {declared!r}; it must be True or False")
         # JSON is a TypedDict already. A check would refuse or change values that the tool has accepted.
@@ -95,7 +135,7 @@ class TypedTool:
 
 def fields_of(function: Any) -> dict[str, Any]:
     """Returns the defaults that are a `Field` of pydantic 2. A call that leaves one out would get that object."""
-    defaults = {name: one.default for name, one in inspect.signature(function).parameters.items()}
+    defaults = {name: one.default for name, one in signature_of(function).parameters.items()}
     return {
         name: one for name, one in defaults.items() if type(one).__name__ == "FieldInfo" and hasattr(one, "is_required")
     }

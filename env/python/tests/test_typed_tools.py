@@ -12,9 +12,9 @@ from focus_worker.adapters import BadArgument
 from focus_worker.calls import FRAME, Unsupported
 from focus_worker.declarations import Guesses
 from focus_worker.games import methods_beside_step
-from focus_worker.hints import hints_of
 from focus_worker.json_uses import json_use
 from focus_worker.rules import Rules
+from focus_worker.tools import parameter_hints
 from focus_worker.typed_tools import TypedTool
 
 SHOP = '''
@@ -123,7 +123,7 @@ class Plain(Case):
 
     def use(self, *code):
         kind = self.shop(*code)
-        return json_use(kind.buy, kind, "x", hints_of(kind.buy)["x"], rows_are_json=True)
+        return json_use(kind.buy, kind, "x", parameter_hints(kind.buy)["x"], rows_are_json=True)
 
     def test_uses_as_json(self):
         for code in (

@@ -153,5 +153,6 @@ func (t creditTerm) ask(ctx context.Context, input creditInput, leaves []credit.
 	if err := t.score(ctx, asks, given, &out); err != nil {
 		return nil, "", err
 	}
+	t.warnOfChanges(out.Changes)
 	return results, out.State, nil
 }

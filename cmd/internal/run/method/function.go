@@ -162,3 +162,10 @@ func (e badValue) Cause() string { return e.section + "_bad_result" }
 
 // Temporary returns false, because the code would get the same again.
 func (badValue) Temporary() bool { return false }
+
+// warnOfChanges names the values of a state that the next call gets with another type.
+func (f *function) warnOfChanges(changes []string) {
+	for _, text := range changes {
+		f.warn(notice.StateValues, text)
+	}
+}

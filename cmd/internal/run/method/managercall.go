@@ -60,6 +60,8 @@ type managerResult struct {
 	Messages []item
 	State    stateChange
 	Writes   []giventext.Write
+	// Changes has a warning for each type that the state does not keep.
+	Changes []string
 	// Unreturned says that `compact` has edited c.messages, and returned None.
 	Unreturned bool
 	// Idle says that no trigger has fired.
@@ -152,6 +154,7 @@ func (v *visit) call(ctx context.Context) (out managerResult, err error) {
 	if out.Doubt != "" {
 		return out, doubt(out.Doubt)
 	}
+	v.warnOfChanges(out.Changes)
 	if out.Writes != nil && !v.c.Agent.Abilities().ExactTokens {
 		return out, v.badValueAt(v.path, fmt.Errorf("c.write: %w", giventext.ErrNoTokenIDs))
 	}

@@ -28,6 +28,8 @@ type scorer struct {
 type scorerResult struct {
 	Numbers      any
 	State, Doubt string
+	// Changes has a warning for each type that the state does not keep.
+	Changes []string
 }
 
 // errNeedsTask says that a function has called score for a list that belongs to no task.

@@ -1,0 +1,135 @@
+"""Sends each odd hint through every entrance. The oracle is the same function with a plain hint.
+
+dataset/python/tests/test_boundary.py does that for values, which need whole jobs.
+"""
+
+import functools
+import itertools
+import json
+import pathlib
+import sys
+from importlib import import_module
+from unittest import mock
+
+from focus_worker import hints, provided
+from focus_worker.calls import FRAME
+from focus_worker.episode_rewards import episodes_asked
+from focus_worker.forms import hinted_form
+from focus_worker.games import GAME, hinted_role
+from focus_worker.rules import Rules
+from focus_worker.typed_tools import TypedTool
+from focus_worker.values import StoredState, read_state
+from played import Played, defined
+
+PACKAGE = pathlib.Path(__file__).parents[3] / "dataset/python/focus_rollouts"
+HEAD = "import typing\nfrom typing import Annotated\nfrom focus_rollouts.scoring import Episode\n"
+FUTURE = "from __future__ import annotations\n"
+# Each has the first line of a module, further lines, and the hint for the type T. Nothing defines Missing.
+SPELLINGS = {
+    "plain": ("", "", "T"),
+    "quoted": ("", "", "'T'"),
+    "postponed": (FUTURE, "", "T"),
+    "quoted twice": (FUTURE, "", "'T'"),
+    "annotated": ("", "", "Annotated[T, []]"),
+    "quoted inside": ("", "", "Annotated['T', 1]"),
+    "a variable": (FUTURE, "Own = T", "Own"),
+    "optional": ("", "", "typing.Optional['T']"),
+    "optional with a bar": (FUTURE, "", "T | None"),
+    "optional with a bar after quotes": (FUTURE, "", "'T' | None"),
+    "optional without its import": (FUTURE, "", "Optional[T]"),
+}
+NEIGHBOURS = ["int", "'Missing'", "'missing.Type[int]'", "'any words'", "'Literal[Missing]'", "[str]"]
+if sys.version_info >= (3, 12):
+    SPELLINGS["an alias"] = ("", "type Own = T", "Own")
+if sys.version_info >= (3, 14):
+    NEIGHBOURS.append("Missing")
+WRAPPERS = {
+    "none": lambda f: f,
+    "partial": lambda f: functools.partial(f, other=1),
+    "decorated": lambda f: functools.wraps(f)(lambda *args, **named: f(*args, **named)),
+    "cached": functools.cache,
+    "a partial of a cached one": lambda f: functools.partial(functools.cache(f), other=1),
+}
+STORE = """
+class True_:
+    ndim = 0
+    def item(self): return True
+class Store:
+    def reset(self): return "Go."
+    def order(self, count: int, size: "Missing" = 1, function=None) -> "Missing":
+        self.done = True_()
+        return function
+    def get_reward(self): return 1
+"""
+
+
+class Boundary(Played):
+    def setUp(self):
+        super().setUp()
+        # The package comes as it does in a process of focus, which needs no pyarrow.
+        files = [*PACKAGE.glob("context/*.py"), *(PACKAGE / f"{name}.py" for name in ("_episodes", "scoring"))]
+        texts = {".".join(file.relative_to(PACKAGE.parent).with_suffix("").parts): file.read_text() for file in files}
+        self.enterContext(mock.patch.dict(sys.modules))
+        self.enterContext(mock.patch("sys.meta_path", list(sys.meta_path)))
+        self.enterContext(mock.patch.multiple(provided, OFFERED=[], MODULES={}))
+        provided.offer(texts)
+        provided.provide()
+        self.managers = import_module("focus_worker.managers")
+        self.addCleanup(FRAME.reset, FRAME.set({}))
+
+    def test_the_package_has_the_same_reader(self):
+        same = (PACKAGE / "_hints.py").read_text() == pathlib.Path(hints.__file__).read_text()
+        self.assertTrue(same, "run `go generate ./dataset/python`")
+
+    def test_each_hint_at_each_entrance(self):
+        def shown(tool):
+            return json.loads(json.dumps(tool.schema))["parameters"]["properties"]["completion"]
+
+        numbers = {"type": "array", "items": {"type": "integer"}}
+        entrances = {
+            "an environment's tool": ("list[int]", lambda f: shown(TypedTool("f", f)), numbers),
+            "a manager's or a sub-agent's tool": ("list[int]", lambda f: shown(self.managers.tool_of("f", f)), numbers),
+            "step": ("tuple[str, float, bool]", hinted_role, GAME),
+            "a reward of messages": ("list[dict]", lambda f: hinted_form(f, "completion"), "messages"),
+            "a reward of an episode": ("Episode", lambda f: episodes_asked(f, by_name=True)[0], "one"),
+            "a reward of a group": ("list[Episode]", lambda f: episodes_asked(f, by_name=True)[0], "group"),
+        }
+        for entrance, spelling, other in itertools.product(entrances, SPELLINGS, NEIGHBOURS):
+            kind, read, want = entrances[entrance]
+            first, more, hint = (text.replace("T", kind) for text in SPELLINGS[spelling])
+            function = defined(f"{first}{HEAD}{more}\ndef f(completion: {hint}, other: {other} = None) -> {hint}: ...")
+            if want is numbers and spelling.startswith("optional"):
+                want = {**numbers, "nullable": True}
+            for wrapper, wrap in WRAPPERS.items():
+                self.assertEqual(read(wrap(function["f"])), want, (entrance, spelling, other, wrapper))
+
+    def test_a_hint_comes_before_the_name_c(self):
+        for hint in ("float", "'float | None'", "typing.Literal[3]", "'CompactionSize'"):
+            solve = defined(f"{HEAD}CompactionSize = int\ndef f(a, b, c: {hint}): return a, b, c")["f"]
+            got = self.managers.use_tool(self.managers.tool_of("f", solve), '{"a": 1, "b": 2, "c": 3}', self)
+            self.assertEqual(got, solve(1, 2, 3), hint)
+            with mock.patch.object(Rules, "before_plain_loops", True):
+                self.assertEqual(self.managers.own_parameters(solve), ["c"])
+        for own in ("c", "c: object", "c: 'Missing | None'", "compaction: typing.Any", "x: 'Compaction'"):
+            tool = self.managers.tool_of("f", defined(f"{HEAD}def f({own}): return list(locals().values())")["f"])
+            self.assertEqual(self.managers.use_tool(tool, "{}", self), [self], own)
+
+    def test_each_call_is_checked(self):
+        self.load("environment", STORE, "Store")
+        self.ask("open", row={}, messages=[])
+        for arguments, refused in [({}, True), ({"count": 1}, None), ({"cont": 1}, True), ({"cont": 1}, True)]:
+            self.assertEqual(self.ask("step", call={"name": "order", "arguments": arguments}).get("refused"), refused)
+        self.ask("close")
+
+    def test_a_resumed_run_keeps_its_rules(self):
+        error = str({"error": "Call.run() got multiple values for argument 'function'"})
+        for before, want in {False: [{"type": "integer"}, 1, "sin", (1, 2)], True: [{}, 0, error, [1, 2]]}.items():
+            loaded = self.load("environment", STORE, "Store", before_plain_loops=before)
+            schema = loaded["tools"][0]["parameters"]["properties"]["count"]
+            reward, _ = self.play(STORE, "Store", {}, [("order", {"count": 1})], before_plain_loops=before)
+            self.play(STORE, "Store", {}, [("order", {"count": 1, "function": "sin"})], before_plain_loops=before)
+            self.assertEqual([schema, reward, self.seen[-1]["content"], read_state(StoredState((1, 2)).text)], want)
+
+    def test_an_unreadable_parameter_gives_a_warning(self):
+        (warning,) = self.load("environment", STORE, "Store")["untyped"]
+        self.assertRegex(warning, "parameter size .* cannot read 'Missing'")
