@@ -94,7 +94,7 @@ class Compaction(_Subscriptable, ABC):
     folds: int
     """How often this manager has changed the conversation."""
     state: Any
-    """A JSON value that belongs to this branch. It starts as `{}`."""
+    """A JSON value that belongs to this branch, and can have tuples. It starts as `{}`."""
     open_ids: list[int]
     """What the model sees of its unfinished reply, or `[]`. Declare `reads_open_reply = True` to read it."""
     open_text: str
