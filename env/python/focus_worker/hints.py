@@ -24,7 +24,7 @@ PASSES_ALL = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS
 UNIONS: tuple[Any, ...] = (typing.Union, getattr(types, "UnionType", typing.Union))
 # This stands for each part of a hint that cannot be read. A type variable fits wherever a type does.
 Unread = typing.TypeVar("Unread")
-UNREAD: object = Unread  # type: ignore[misc]
+UNREAD: object = Unread
 
 
 def hints_of(function: object, known: Mapping[str, object] | None = None) -> dict[str, Any]:
