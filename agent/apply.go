@@ -17,6 +17,9 @@ import (
 func (st *step) apply(ctx context.Context, parsed *Taken) error {
 	a, s := st.agent, st.state
 	t := parsed.Turn
+	if err := st.chooseText(parsed); err != nil {
+		return applyError(s, err)
+	}
 	var done contexts.Applied
 	st.record(&done.Rollout, parsed)
 

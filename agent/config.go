@@ -159,7 +159,7 @@ func New(cfg Config) (*Agent, error) {
 	a.manager = abilitiesOf(cfg.Context)
 	a.tools = slices.Concat(a.envCan.Tools, a.manager.tools)
 	a.fill()
-	if err := a.chooseParser(); err != nil {
+	if err := cmp.Or(a.chooseParser(), a.checkEnvText()); err != nil {
 		return nil, fmt.Errorf("agent: %w", err)
 	}
 	return a, a.check()

@@ -29,6 +29,9 @@ type Abilities struct {
 	// OneMove says that the first move always ends the episode. Rewards then read it as they read a reply in a
 	// job without an environment.
 	OneMove bool
+	// Text says which text of a reply without a tool call the environment reads. Empty means [TextAnswer]. With
+	// [TextReply] or [TextPromptAndReply], the agent sets the field Chosen of the action, which a [ToolEnv] reads.
+	Text string
 	// Immutable says that Session.State is an immutable value. Any checkpoint can
 	// then be continued any number of times, and the state needs no Close.
 	Immutable bool

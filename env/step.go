@@ -1,6 +1,7 @@
 package env
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -48,10 +49,10 @@ func (e *ToolEnv[S]) apply(ctx context.Context, s Session, a rollout.Action, p p
 		}
 		ep, err = e.runCalls(ctx, ep, s.Workspace, tr, a.Calls, p)
 	case rollout.Text:
-		ep, err = e.applyText(ctx, ep, s.Workspace, tr, a.Content, p)
+		ep, err = e.applyText(ctx, ep, s.Workspace, tr, *cmp.Or(a.Chosen, &a.Content), p)
 	case rollout.TokenChunk:
 		if a.Final || p == finishing {
-			ep, err = e.applyText(ctx, ep, s.Workspace, tr, a.Reply, p)
+			ep, err = e.applyText(ctx, ep, s.Workspace, tr, *cmp.Or(a.Chosen, &a.Reply), p)
 		}
 	case rollout.Invalid:
 		e.observe(tr, a.Feedback)

@@ -19,7 +19,11 @@ const (
 type Action interface{ Kind() ActionKind }
 
 // Text is a reply without tool calls.
-type Text struct{ Content string }
+type Text struct {
+	Content string
+	// Chosen is the text that the environment has asked for in place of Content, or nil.
+	Chosen *string `json:",omitempty"`
+}
 
 // Calls are tool calls, in the order of the reply.
 type Calls struct {
@@ -36,6 +40,8 @@ type TokenChunk struct {
 	Final  bool
 	// Reasoning is the text of the think block, which the agent takes out of a final Reply.
 	Reasoning string
+	// Chosen is the text that the environment has asked for in place of a final Reply, or nil.
+	Chosen *string `json:",omitempty"`
 }
 
 // Invalid is a reply that the parser refused. Feedback tells the model what was

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"focus/env"
 )
@@ -21,6 +22,10 @@ type EnvConfig struct {
 	// its method `step` gets the reply. Default: gymnasium if `step` returns three or more values, which a type hint can declare.
 	// With trl `close` is a tool too; with gymnasium only the methods in the attribute `tools` are.
 	Convention string `yaml:"convention"`
+	// Text says what `step` gets of a reply: `answer` is the reply without its reasoning, `reply` is all of it without
+	// special tokens, and `prompt_and_reply` is the first prompt and the reply, with special tokens.
+	// Default: `reply` for SkyRL-Gym and GEM, and else `answer`.
+	Text string `yaml:"text,omitempty"`
 	// Threads is how many calls may run at the same time in threads, at most 4096. Set it for
 	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
 	// runs one call at a time unless the code is async.
@@ -60,6 +65,9 @@ func (c EnvConfig) Validate() error {
 	}
 	if c.Convention != "" && c.Convention != "trl" && c.Convention != "gymnasium" {
 		errs = append(errs, fmt.Errorf("convention: %q is neither trl nor gymnasium", c.Convention))
+	}
+	if !slices.Contains([]string{"", env.TextAnswer, env.TextReply, env.TextPromptAndReply}, c.Text) {
+		errs = append(errs, fmt.Errorf("text: %q is not answer, reply or prompt_and_reply", c.Text))
 	}
 	if c.Path == "" {
 		errs = append(errs, errors.New("path: is missing: name your Python file, such as env.py"))

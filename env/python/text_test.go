@@ -54,7 +54,7 @@ def create_dataset(name, seed, size=5):
 
 utils = types.ModuleType("reasoning_gym.utils")
 utils.SYSTEM_PROMPTS = {"default": "Answer."}
-utils.extract_answer = lambda text: None
+utils.extract_answer = str
 sys.modules["reasoning_gym.utils"] = utils
 `
 

@@ -41,6 +41,8 @@ type World struct {
 	// StepRewardsOnly continues a run of an earlier release with the rewards that it had: get_reward is not
 	// called in a class that has `step` and no tools.
 	StepRewardsOnly bool
+	// TasksWanted is how many tasks an endless task set must have at least.
+	TasksWanted int
 
 	*code
 	cfg  EnvConfig
@@ -58,7 +60,9 @@ type World struct {
 		Convention, Name string
 		// Replies is "text" or "tools".
 		Replies string
-		Tools   []rollout.ToolSchema
+		// Text is [EnvConfig].Text, or the default of the convention.
+		Text  string
+		Tools []rollout.ToolSchema
 		// Relays, unless it is nil, are the tools that the model sees in place of Tools.
 		Relays *[]rollout.ToolSchema
 		// Tasks is "rows", "own" or "seeds".
@@ -105,6 +109,7 @@ func (w *World) Abilities() env.Abilities {
 	a.Metrics = w.metrics
 	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"
+	a.Text = w.loaded.Text
 	a.OneMove = w.loaded.Convention == "reasoning-gym" || w.loaded.Convention == "verifiers"
 	if w.copies || w.Folds && !w.Whole {
 		a.Fork = w.fork
@@ -133,6 +138,8 @@ func (w *World) probe(ctx context.Context) (err error) {
 	f.Watch, f.Earlier = !w.Whole && w.cfg.Branching == "", w.Earlier
 	f.Watch = f.Watch && !w.host.inCaller() // the hooks of the watch would stay in the user's process
 	f.StepRewardsOnly = w.StepRewardsOnly
+	f.Text = &w.cfg.Text
+	f.Count = w.TasksWanted
 	if err := w.load(ctx, f, &w.loaded); err != nil {
 		return err
 	}

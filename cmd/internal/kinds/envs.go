@@ -51,6 +51,7 @@ func registerEnvs(r *job.Registry) {
 		w.Folds = d.Folds
 		w.Earlier = d.Earlier
 		w.StepRewardsOnly = d.StepRewardsOnly
+		w.TasksWanted = d.TasksWanted
 		return w, nil
 	})
 

@@ -6,13 +6,15 @@ import functools
 from contextlib import suppress
 from typing import Any
 
+from .arena_games import named_game
 from .calls import Call, Limit, Unsupported
-from .environments import Trl, WithTools, packages_of, sample
+from .environments import Environment, Trl, WithTools, packages_of, sample
 from .files import import_module, locate, read_tree, short
-from .games import GAME, role_of_step
+from .games import GAME, gem_bases, role_of_step
 from .gym_environments import Gymnasium
 from .object_environments import complete, parts_of_object
 from .package_environments import ReasoningGym, SkyRL, TextArena, Verifiers
+from .rules import Rules
 
 KINDS = {
     "reasoning_gym": ReasoningGym,
@@ -48,6 +50,16 @@ def choose_environment(module: Any, file: str) -> str:
     )
 
 
+def text_for(environment: Environment, chosen: str) -> str:
+    """Returns which text of a reply `step` gets. chosen is the key env.text."""
+    if chosen and environment.replies != "text":
+        raise Unsupported(f"env.text: {environment.kind.__name__} has no `step` that gets the replies; remove the key")
+    # The trainers of SkyRL and GEM pass all that was sampled, and text2sql gives -1 without <think>. The other
+    # packages pass the `content` of a chat API. In TextArena, the first [move] of the reasoning would count.
+    reads_all = isinstance(environment, SkyRL) or gem_bases(environment.kind)
+    return chosen or ("reply" if reads_all and not Rules.before_plain_loops else "answer")
+
+
 async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]:
     name: Any = frame.get("name")
     options = frame.get("args") or {}
@@ -64,11 +76,13 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
         )
     elif package == "skyrl_gym":
         make, options = module.make, {**options, "env_class": name}  # without a name, the row names it
+    elif package == "gem" and name and not hasattr(module, name) and hasattr(module, "make"):
+        make, package = functools.partial(module.make, name), "gymnasium"
     elif package in KINDS:
         if not name:
             raise Unsupported(f"set `name` to an environment of {package}")
-        raw = "-raw" * (package == "textarena" and not name.endswith("-raw"))  # else each turn repeats the whole game
-        make = functools.partial(module.make if package != "reasoning_gym" else module.create_dataset, name + raw)
+        create = module.create_dataset if package == "reasoning_gym" else module.make
+        make = functools.partial(named_game if package == "textarena" else create, name)
         if package == "reasoning_gym":
             options = {"seed": frame["seed"], **options}  # all workers must make the same data set
     else:
@@ -93,4 +107,5 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
     for made in frame.get("samples", []):
         with suppress(Exception, Limit):  # it may miss what `reset` makes
             await environment.release(Call(call.limit, call.randomness), made)
+    environment.text = text_for(environment, frame.get("text") or "")
     return name, environment

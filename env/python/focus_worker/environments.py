@@ -28,6 +28,7 @@ class Environment:
 
     convention = ""
     replies = "text"  # or "tools": the model calls them
+    text = "answer"  # what `step` gets of a reply, as the key env.text names it
     tasks = "rows"  # or "own", or "seeds"; see wire.md
     tools: Sequence[Frame] = ()
     count: int | None = None  # of own tasks

@@ -9,7 +9,7 @@ from .calls import FRAME, Call, Unsupported
 from .declarations import Guesses
 from .environments import Frame, WithTools, as_written, columns_for, packages_of, sample
 from .files import Signature, is_async
-from .games import adds_get_reward, declared_adding, methods_beside_step, with_suffix
+from .games import adds_get_reward, declared_adding, gem_bases, methods_beside_step, with_suffix
 from .messages import add_observation, observation_for_wire, prompt_of
 from .metrics import metrics_of
 from .pictures import has_picture
@@ -45,7 +45,8 @@ class Gymnasium(WithTools):
         self.has_outcome = own_reward and not self.ignores_reward
         self.adds_reward = self.has_outcome and declared_adding(made) is None
         actions = getattr(made, "action_space", None)
-        if actions is not None and type(actions).__name__ != "Text":
+        # Every environment of GEM takes text. Its Sokoban keeps a list of words under this name.
+        if actions is not None and type(actions).__name__ != "Text" and not gem_bases(self.kind):
             raise Unsupported(
                 f"the actions of this environment are {actions}; focus sends text, so they must be a Text space"
             )
@@ -64,8 +65,8 @@ class Gymnasium(WithTools):
             return await self.use(call, state, tool)
         # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
         # But the indentation of a function's body stays, as in Tidy of internal/content.
-        indented = INDENTED.match(text)
-        result = await call.run(state.step, text if indented else text.strip())
+        keeps_blanks = self.text != "answer" or INDENTED.match(text)
+        result = await call.run(state.step, text if keeps_blanks else text.strip())
         if not isinstance(result, tuple) or len(result) < 3:
             raise TypeError(
                 f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends"

@@ -76,6 +76,7 @@ async def load_code(frame: Frame) -> Frame:
             "convention": e.convention,
             "name": name,
             "replies": e.replies,
+            "text": e.text,
             "tools": e.tools,
             "relays": getattr(e.kind, "_focus_relays", None),
             "tasks": e.tasks,

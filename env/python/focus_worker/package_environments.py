@@ -5,13 +5,21 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from .calls import Call, Unsupported
+from .arena_games import news_of
+from .calls import FRAME, Call, Unsupported
 from .environments import Environment, Frame, sample
 from .files import Signature
 from .messages import for_wire, prompt_of
 from .metrics import metrics_of
-from .pictures import has_picture, is_picture
 from .results import as_number, as_score
+from .rules import Rules
+
+ENDLESS_TASKS = 1000  # of verifiers, unless the job asks for more
+
+
+def tasks_wanted() -> int:
+    """Returns how many tasks the job needs. They are made while loading, where all workers have the same seed."""
+    return int(FRAME.get().get("count", 0))
 
 
 class SkyRL(Environment):
@@ -50,7 +58,8 @@ class TextArena(Environment):
 
     def __init__(self, make: Any, options: Frame) -> None:
         super().__init__(make, options)
-        self.kind = type(sample(make, options))  # word games load their words here, and fail without a network
+        game = sample(make, options)  # word games load their words here, and fail without a network
+        self.kind = type(getattr(game, "bare_game", game))
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
@@ -65,12 +74,7 @@ class TextArena(Environment):
         return {"messages": [], "done": True, "outcome": as_number(state.step, rewards[0]), **metrics_of(infos[0])}
 
     def events(self, state: Any) -> list[Frame]:
-        """Returns what is new, without the player's own move: the model knows it."""
-        _, events = state.get_observation()
-        if not isinstance(events, str) and not is_picture(events):
-            said = [text for _, text, kind in events if kind.name != "PLAYER_ACTION"]
-            events = [part for one in said for part in ("\n", one)][1:] if has_picture(said) else "\n".join(said)
-        return [{"role": "user", "content": events}]
+        return [{"role": "user", "content": news_of(state)}]
 
 
 class ReasoningGym(Environment):
@@ -81,6 +85,9 @@ class ReasoningGym(Environment):
     def __init__(self, make: Any, options: Frame) -> None:
         super().__init__(make, options)
         self.dataset = make(**options)
+        # Some data sets have other entries at another size, so the default size stays if it is enough.
+        if len(self.dataset) < tasks_wanted() and "size" not in options:
+            self.dataset = make(**options, size=tasks_wanted())
         self.count = len(self.dataset)
 
     def task(self, index: int) -> Frame:
@@ -94,10 +101,12 @@ class ReasoningGym(Environment):
         return frame["row"]["index"], frame["messages"]
 
     async def step(self, call: Call, state: Any, text: str, tool: Any) -> Frame:
-        """Scores what is between <answer> and </answer>, or all of the reply if these tags are missing."""
+        """Scores what is between <answer> and </answer>. Without these tags, the package's loops score None."""
         from reasoning_gym.utils import extract_answer
 
-        answer = extract_answer(text) or text.strip()
+        answer = extract_answer(text)
+        if Rules.before_plain_loops:
+            answer = answer or text.strip()
         score = await call.run(lambda: self.dataset.score_answer(answer, self.dataset[state]))
         outcome = as_number(self.dataset.score_answer, score)
         return {"messages": [], "done": True, "outcome": outcome}
@@ -121,7 +130,7 @@ class Verifiers(Environment):
         if any(c.__module__ == make.__module__ for c in players):
             raise Unsupported(f"{make.__name__} comes with an Env that calls the model itself; focus cannot run it")
         taskset = make((concrete_type(make, TasksetConfig, origin=Taskset) or TasksetConfig)(**options))
-        self.items = list(taskset if taskset.bounded else taskset.take(1000))
+        self.items = list(taskset if taskset.bounded else taskset.take(max(ENDLESS_TASKS, tasks_wanted())))
         self.count = len(self.items)
         for task in self.items[:1]:
             signatures = {f.__name__: Signature.of(f) for f in task.hooks("reward")}

@@ -88,7 +88,7 @@ class Sums(list):
     def score_answer(self, answer, entry):
         return 0.0
 
-def create_dataset(name, seed):
+def create_dataset(name, seed, size=4):
     return Sums({"question": f"{i}+1?"} for i in range(4))
 
 utils = types.ModuleType("reasoning_gym.utils")

@@ -4,14 +4,15 @@ import (
 	"slices"
 	"strings"
 
+	"focus/env"
 	"focus/env/reward"
 )
 
 // The values of a reward's key `text`.
 const (
-	TextAnswer         = "answer"
-	TextReply          = "reply"
-	TextPromptAndReply = "prompt_and_reply"
+	TextAnswer         = env.TextAnswer
+	TextReply          = env.TextReply
+	TextPromptAndReply = env.TextPromptAndReply
 )
 
 // samplesFor returns the samples as one reward gets them.

@@ -168,6 +168,7 @@ func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error)
 	ctx = p.Hiding(ctx)
 	l, d := p.newLive(ctx)
 	defer func() { err = errors.Join(err, l.Close()) }()
+	d.TasksWanted = p.tasksWanted()
 	e, err := p.registry.Envs.Build(d, p.Config.Env)
 	if err != nil {
 		return err

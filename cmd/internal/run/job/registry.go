@@ -36,6 +36,8 @@ type Deps struct {
 	Starts bool
 	// Rewards says that the job has rewards of its own, and Driven is [Plan.Driven]. They too are set only for an environment.
 	Rewards, Driven bool
+	// TasksWanted is how many of its own tasks an environment must have for the job. It is 0 if the job takes all.
+	TasksWanted int
 	// Python runs the Python files of the job. It is nil while the job file is checked.
 	Python *python.Host
 	// Interpreter and Sandbox are the sections python and sandbox, for what runs Python in a sandbox.

@@ -63,6 +63,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	d.StepRewardsOnly = p.Rules < rundir.RulesOfGetReward
 	d.Rewards = len(c.Reward) > 0
 	d.Driven = p.Driven()
+	d.TasksWanted = p.tasksWanted()
 	d.Starts = c.Tasks.Start.On()
 	var errEnv, errParser error
 	s.Env, errEnv = r.Envs.Build(d, c.Env)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/starts"
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -208,6 +209,16 @@ func (p *Plan) enough(from string, have int) error {
 		return fmt.Errorf("tasks.count: %d is too large: %s has %d tasks after the offset %d", t.Count, from, have, t.Offset)
 	}
 	return nil
+}
+
+// tasksWanted is [Deps].TasksWanted. An evaluation of an earlier release may have got fewer tasks than it asked
+// for, and must resume with those.
+func (p *Plan) tasksWanted() int {
+	t := p.Config.Tasks
+	if t.Count == 0 || p.Rules < rundir.RulesOfPlainLoops {
+		return 0
+	}
+	return t.Offset + t.Count
 }
 
 // madeTasks are the tasks that the environment makes itself.

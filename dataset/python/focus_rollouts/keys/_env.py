@@ -271,6 +271,10 @@ class EnvPython(TypedDict, total=False):
     effect if a reward reads the objects of the environment, because they are gone after a kill."""
     result_bytes: int
     """A short form of `limits.result_bytes`."""
+    text: _forms.Text
+    """Says what `step` gets of a reply: `answer` is the reply without its reasoning, `reply` is all of it without
+    special tokens, and `prompt_and_reply` is the first prompt and the reply, with special tokens. Default:
+    `reply` for SkyRL-Gym and GEM, and else `answer`."""
     threads: int
     """How many calls may run at the same time in threads, at most 4096. Set it for thread-safe code that waits,
     for example for a service. Default (0): no threads, and each worker runs one call at a time unless the code

@@ -1,0 +1,74 @@
+package agent
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/env"
+	"focus/rollout"
+)
+
+// checkEnvText refuses a value of [env.Abilities].Text that the agent cannot serve.
+func (a *Agent) checkEnvText() error {
+	switch text := a.envCan.Text; text {
+	case "", env.TextAnswer, env.TextPromptAndReply:
+		return nil
+	case env.TextReply:
+		if a.can.Text == nil {
+			return fmt.Errorf("the environment reads the text %q, and the abilities of the policy have no function Text: set env.text to answer", text)
+		}
+		return nil
+	default:
+		return fmt.Errorf("the environment asks for the text %q, which is not answer, reply or prompt_and_reply", text)
+	}
+}
+
+// chooseText adds the text that the environment asks for to the action of a whole reply. The turn keeps its action,
+// so a replay sends the same text.
+func (st *step) chooseText(taken *Taken) (err error) {
+	if text := st.agent.envCan.Text; text == "" || text == env.TextAnswer {
+		return nil
+	}
+	if calls, ok := taken.Action.(rollout.Calls); ok && len(calls.Calls) == 0 {
+		taken.Action = rollout.Text{Content: calls.Content}
+	}
+	switch action := taken.Action.(type) {
+	case rollout.Text:
+		action.Chosen, err = st.textForEnv(taken)
+		taken.Action = action
+	case rollout.TokenChunk:
+		if action.Final || st.wantsAnswer() {
+			action.Chosen, err = st.textForEnv(taken)
+			taken.Action = action
+		}
+	}
+	return err
+}
+
+// textForEnv decodes the ids that the parser has read: a prefill, all segments, and what managers have written.
+func (st *step) textForEnv(taken *Taken) (*string, error) {
+	a, s := st.agent, st.state
+	ids := joinIDs(st.reply.soFar(), taken.Turn.Sampled())
+	if a.envCan.Text == env.TextReply {
+		return new(upToStop(a.can.Text(ids), taken.Stop)), nil
+	}
+	// With the present prompt, or with the tools of a manager, the context would change the reward of the same replies.
+	tools := a.ToolsOf(s.Task)
+	first, err := a.cfg.Policy.Prepare(s.Seed, tools[:len(tools)-len(a.manager.tools)])
+	if err != nil {
+		return nil, fmt.Errorf("render the prompt for env.text: %w", err)
+	}
+	prompt := first.Tokens.Truncate(first.Tokens.Len() - first.Prefill)
+	text, _ := a.can.Decode(slices.Concat(prompt.Slice(), ids))
+	return new(upToStop(text, taken.Stop)), nil
+}
+
+// upToStop ends a text with its stop string, as a server does. The last id can have more, such as ">." for "</sql>".
+func upToStop(text, stop string) string {
+	at := strings.LastIndex(text, stop)
+	if at < 0 {
+		return text
+	}
+	return text[:at+len(stop)]
+}
