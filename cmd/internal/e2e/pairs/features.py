@@ -59,6 +59,8 @@ VALUES = {
     "loops": ["no", "yes"],
     # With replay, the first continuation of a node takes over its environment.
     "branching": ["default", "replay"],
+    # The key env.text.
+    "step_text": ["answer", "reply"],
 }
 PLAIN = {name: values[0] for name, values in VALUES.items()}
 
@@ -100,6 +102,9 @@ IDLE = {
     # Without segments it never acts inside a reply. A job that the stage repeats has this pair.
     *between("context=python", "segments=no"),
     *between("branching=replay", "env=single,program,agents"),
+    *between("step_text=reply", "env=single,tools,program,agents"),
+    # The template writes a given reply anew, so the checksum of the game would turn down a success with a cut reply.
+    *between("step_text=reply", "start=own"),
     # These follow from the pairs above.
     *between("in_place=yes,guided", "env=program,agents"),
     *between("no_step=yes", "env=program,agents"),

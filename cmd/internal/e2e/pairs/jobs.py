@@ -107,13 +107,13 @@ def task_picture(luck: int) -> bytes:
     return game.png(48, luck)
 
 
-def solution(env: str, *, shows: bool) -> list[Json]:
-    """Returns the messages of a game that is won."""
+def solution(env: str, *, shows: bool, before: str = "") -> list[Json]:
+    """Returns the messages of a game that is won. The game is told `before` in front of each move."""
     state = game.Game()
     move = {"role": "assistant", "content": "<m>1</m>"}
     messages: list[Json] = []
     while not state.over():
-        text, picture = state.play("<m>1</m>")
+        text, picture = state.play(before + "<m>1</m>")
         seen = game.parts(text, picture) if shows else text
         if env == "tools":
             call = {
@@ -151,7 +151,8 @@ def task(f: Features, source: str, env: str, luck: int, folder: Path) -> Json:
         row["image"] = f"{luck}.png"
         (folder / PICTURE_FOLDER / row["image"]).write_bytes(task_picture(luck))
     if f["start"] == "column" and source == "a":
-        row["solved"] = solution(env, shows=row["shows"])
+        reads_closing = f["step_text"] == "reply" and f["think"] == "open"
+        row["solved"] = solution(env, shows=row["shows"], before="\n</think>\n\n" if reads_closing else "")
     return row
 
 
@@ -214,6 +215,9 @@ def source_keys(f: Features, source: str, env: str, context: Managers) -> Json:
     keys: Json = {"tasks": tasks_keys(f, source), "agent": agent_keys(f, env, context)}
     if env == "step":
         keys["env"] = STEPS[f["env"]]
+    if env == "step" and f["step_text"] == "reply":
+        section = keys["env"] if isinstance(keys["env"], dict) else {"path": keys["env"]}
+        keys["env"] = section | {"text": "reply"}
     if env == "tools":
         keys["env"] = "tools.py"
     if "env" in keys and f["branching"] == "replay":

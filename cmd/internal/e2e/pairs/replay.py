@@ -51,6 +51,11 @@ def move_of(rollout: Rollout, reply: Reply) -> str | None:
     return tokens.answer(reply.text)
 
 
+def whole_text(job: Job, reply: Reply) -> str:
+    """Returns the text of `env.text: reply`. A tag that the template has written belongs to the prompt."""
+    return tokens.without_special(reply.text).removeprefix("<think>\n" if job.features["think"] == "open" else "")
+
+
 def has_bugs(job: Job, rollout: Rollout) -> bool:
     """Says whether the game is one of broken_step.py, which also have `get_reward`."""
     return rollout.env == "step" and job.features["env"] != "step"
@@ -63,6 +68,9 @@ def play(found: Findings, job: Job, rollout: Rollout) -> game.Game:
         move = move_of(rollout, reply)
         if move is None:
             continue
+        if job.features["step_text"] == "reply":
+            move = whole_text(job, reply)
+            found.met["steps that read the reasoning"] += "</think>" in move
         if has_bugs(job, rollout) and game.breaks_step(move):
             rollout.broke = True
             found.met["broken steps scored 0" if job.features["env"] == "step_zero" else "broken steps"] += 1

@@ -42,9 +42,14 @@ def unreadable(text: str) -> bool:
     return text[2:3] in ("a", "b", "c", "d")
 
 
+def letter(text: str) -> str:
+    """Returns one of the random letters of a reply."""
+    return text.removeprefix("<think>\n")[2:3]
+
+
 def breaks_step(text: str) -> bool:
     """Chooses one reply in 24, for which the broken `step` raises."""
-    return text[2:3] == "e"
+    return letter(text) == "e"
 
 
 def effort(text: str) -> float:
@@ -83,7 +88,7 @@ class Game:
 
     def breaks_score(self) -> bool:
         """Chooses one game in eight, for which the broken `get_reward` raises."""
-        return bool(self.told) and self.told[-1][2:3] in ("f", "g", "h")
+        return bool(self.told) and letter(self.told[-1]) in ("f", "g", "h")
 
     def scores_of_two(self) -> dict[str, float]:
         """Returns the scores of two agents that take turns."""
