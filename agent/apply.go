@@ -35,6 +35,7 @@ func (st *step) apply(ctx context.Context, parsed *Taken) error {
 	}
 	if asked != nil {
 		done.Rollout = private.WithoutAsked(&done.Rollout)
+		t.SubAgents = asked.SubAgents
 	}
 	return st.appendTurn(ctx, parsed, &done, asked)
 }

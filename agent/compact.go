@@ -55,6 +55,9 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 		c.Rollout = c.Rollout.WithContextData(private.ForcedFoldKey, true)
 	}
 	res, err := m.Compact(ctx, *c)
+	if n := len(asked.Turns); n > 0 {
+		asked.Turns[n-1].SubAgents = asked.SubAgents
+	}
 	if err := st.takeSession(asked); err != nil {
 		return err
 	}

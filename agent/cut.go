@@ -22,11 +22,16 @@ func (a *Agent) MarkCut(s *rollout.State) {
 	if s.Reason() != rollout.StopAnswered || last == nil || last.Finish != rollout.FinishLength {
 		return
 	}
-	s.Stop = rollout.StopMaxTokens
-	if !last.Looped && !a.reachedMaxTokens(last) {
-		// Servers report "length" for both limits. A reply that is shorter than it may be has met the end of the window.
-		s.Stop = rollout.StopContextFull
+	s.Stop = a.LimitOf(last)
+}
+
+// LimitOf returns the limit that has cut the reply of t.
+func (a *Agent) LimitOf(t *rollout.Turn) rollout.StopReason {
+	if t.Looped || a.reachedMaxTokens(t) {
+		return rollout.StopMaxTokens
 	}
+	// Servers report "length" for both limits. A reply that is shorter than it may be has met the end of the window.
+	return rollout.StopContextFull
 }
 
 // reachedMaxTokens reports whether a reply has all the tokens that its request allowed.

@@ -53,7 +53,7 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	}
 	if end.Len() == len(earlier) {
 		why := fmt.Sprintf("a limit leaves no room for a reply to a question of %d tokens", prompt.Tokens.Len())
-		return earlier, &IncompleteError{Turns: earlier, Reasons: []string{why}, Truncated: true}
+		return earlier, &IncompleteError{Turns: earlier, Reasons: []string{why}, Truncated: true, Stop: stopWithoutReply(end)}
 	}
 	t := *end.Last()
 	if !facts.Apart {

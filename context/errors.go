@@ -19,6 +19,8 @@ type IncompleteError struct {
 	// Truncated says that the window or a limit of tokens is the cause. The rollout is then
 	// marked as truncated.
 	Truncated bool
+	// Stop says why [Compaction.Ask] has got no reply. It is empty for other errors.
+	Stop rollout.StopReason
 }
 
 func (e *IncompleteError) Error() string {

@@ -57,3 +57,11 @@ func endedByLimit(end rollout.State) bool {
 	}
 	return end.Failure != nil && rollout.StopReason(end.Failure.Cause).Truncated()
 }
+
+// stopWithoutReply returns why a question has got no reply. Before the first turn, only the failure names the limit.
+func stopWithoutReply(end rollout.State) rollout.StopReason {
+	if end.Reason() == rollout.StopFailed && end.Failure != nil {
+		return rollout.StopReason(end.Failure.Cause)
+	}
+	return end.Reason()
+}

@@ -79,6 +79,9 @@ type Turn struct {
 	Conversation *Conversation
 	// Fold is set on a turn that a context manager has sampled for a fold.
 	Fold *FoldConversation `json:",omitempty"`
+	// SubAgents has the stop reasons of the sub-agents that the calls of this turn have started. The last turn of a
+	// fold has those of that fold. They are only counted for the summary.
+	SubAgents []StopReason `json:"-"`
 	// Arrays has the rows that came with this reply.
 	Arrays Arrays
 	// Earlier has the rows before those, for arrays of the prompt; see [Held].

@@ -10,7 +10,7 @@
 //     written as 1, and keys whose value is null are left out.
 //  4. Row and Original have the values as the file has them. Row has every column of the data
 //     set; one that this row does not have is null. The bytes of a picture are a data URL.
-//     NaN and other bytes that are no text are null. Meta has sha256:HASH for a picture's bytes.
+//     NaN, Infinity and other bytes that are no text are null. Meta has sha256:HASH for a picture's bytes.
 //  5. An error about a row is a [RowError]. It names the file and the line, or the number of
 //     the row, from 1. The other rows can still be read.
 //  6. A guess that changes what the model sees is in [Set.Notes], with the key that decides.

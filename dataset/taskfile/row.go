@@ -87,6 +87,7 @@ func (r *row) read(from rowfile.Row, f file) (err error) {
 	case r.text[0] != '{':
 		return r.bad(clip(text)+", want an object", "write one JSON object per row")
 	case r.template == nil || !gjson.Valid(text): // a template shows objects with the spaces of the file
+		r.noteInfinities(text)
 		text = r.text
 	}
 	if r.whole = r.text; r.config.Solved != "" {

@@ -100,7 +100,7 @@ func (s *Set) someRowHas(ctx context.Context, name string) bool {
 }
 
 // notes has the guesses and warnings of a set.
-type notes struct{ channel notice.Channel }
+type notes struct{ channel, infinities notice.Channel }
 
 // add keeps a note with the first place where it applies.
 func (n *notes) add(place, text string) { n.channel.WarnAbout(notice.TaskGuess, text, place+": "+text) }

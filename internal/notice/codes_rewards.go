@@ -14,6 +14,9 @@ var (
 	RewardConstant = define("reward-constant",
 		"A reward gave the same value to all of the first rollouts.",
 		"If the warning names another cause, fix that. Otherwise check that the reward gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
+	EnvRewardConstant = define("env-reward-constant",
+		"The environment or the agent program gave the same reward to all of the first rollouts. A job that ignores `reward-constant` ignores this warning too.",
+		"If the warning names another cause, fix that. Otherwise read a rollout with `focus inspect`, and check that the replies have the form that the environment expects. If they do, the tasks are too hard or too easy.")
 	RewardForm = define("reward-form",
 		"What a reward gets depends on how its code is written, or does not fit its type hint or its code.",
 		"Write the type hint, the attribute, the parameter or the key that the warning names.")

@@ -20,6 +20,9 @@ var (
 	TaskGuess = define("task-guess",
 		"focus has guessed how to read the task file, or a row looks wrong.",
 		"Look at the rows with `focus tasks`, and confirm or correct the guess with the key that the warning names.")
+	TaskInfinity = define("task-infinity",
+		"A task has an infinite number. JSON has no such number, so it is read as null.",
+		"Store a large number or the text `inf`. If the tasks and all code that reads the value are Python objects, that code gets the infinity, and you can ignore this warning.")
 	TaskForm = define("task-form",
 		"A terminal task has a key that is ignored, or needs what the job does not allow.",
 		"Change the task or the job as the warning says.")
@@ -41,6 +44,9 @@ var (
 	ReplyCut = define("reply-cut",
 		"A limit truncated a reply in more than a tenth of the rollouts.",
 		"Raise the limit that the warning names, which is mostly `agent.max_tokens`.")
+	LimitReached = define("limit-reached",
+		"Limits ended more than half of the rollouts or of the sub-agents, or nested questions reached their limit. Truncated replies, folds and time limits have their own warnings.",
+		"Change what the warning names. If the rollouts are meant to end there, ignore this warning.")
 	FoldBad = define("fold-bad",
 		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts.",
 		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says.")

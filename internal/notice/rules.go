@@ -37,7 +37,13 @@ func (r Rules) Validate() error {
 }
 
 // Ignores reports whether the warnings of a code are dropped.
-func (r Rules) Ignores(code Code) bool { return r[code.Name] == Ignore }
+func (r Rules) Ignores(code Code) bool {
+	// The two have separate codes only so that `reward-constant: error` stops no job that an earlier release ran.
+	if code == EnvRewardConstant && r[code.Name] == "" {
+		code = RewardConstant
+	}
+	return r[code.Name] == Ignore
+}
 
 // FatalError is a warning that the rules make an error.
 type FatalError struct{ Warning Warning }

@@ -56,6 +56,8 @@ type Asked struct {
 	Spent int
 	// Turns has their turns, in order.
 	Turns []*rollout.Turn
+	// SubAgents has the stop reason of each sub-agent among them.
+	SubAgents []rollout.StopReason
 	// Env and Workspace are the session after their calls, if HasActed.
 	HasActed  bool
 	Env       any
@@ -63,6 +65,12 @@ type Asked struct {
 	// HasEnded says that the last of the turns ends the rollout.
 	HasEnded bool
 }
+
+// Only a nested question has these stop reasons. It was not asked, because there were too many, or it was too deep.
+const (
+	StopMaxQuestions rollout.StopReason = "max_questions"
+	StopMaxDepth     rollout.StopReason = "max_depth"
+)
 
 const askedKey = "focus.asked"
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/rollout"
 )
@@ -81,7 +82,11 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		}
 	}
 	if float64(sum.Truncated) > cutShare*float64(sum.Rollouts) {
-		say(alarm{Query: "is:truncated"}, "A limit truncated %s (%s); see agent.max_tokens and agent.max_steps", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts))
+		limit, ended := tally.MainLimit(sum.Stops)
+		if 2*ended < sum.Truncated {
+			limit = rollout.StopMaxTokens // most of them went on after a cut reply
+		}
+		say(alarm{Query: "is:truncated"}, "A limit truncated %s (%s), most often %s. %s", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts), limit, s.Last.Limits.Cure(limit))
 	}
 	if float64(mistakes) > badShare*float64(f.turns) {
 		say(alarm{Show: "mistakes"}, "In %s the model made a mistake and was told so (%s)", plural(mistakes, "turn"), percent(mistakes, f.turns))

@@ -76,6 +76,7 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
         yield "truncated", f"{truncated} of {counts['rollouts']} rollouts"
     for name, key in (
         ("stops", "stops"),
+        ("sub-agents", "sub_agent_stops"),
         ("unscored", "unscored"),
         ("mistakes", "failures_shown_to_policy"),
         ("failures", "failures"),

@@ -70,6 +70,7 @@ class Dialogue:
         self.sent: list[Need] = []
         self.unawaited: dict[Coroutine[Any, Any, Any], str] = {}  # with the lines that made them
         self.has_tasks = self.ended = False
+        self.too_deep = 0  # counts the questions that were refused since the last needs
         self.changes = 0  # counts what may lead to a further need
         self.tasks: Tasks | None = (
             None  # if an adapter sets it, needs are sent only when all these tasks wait for focus
@@ -187,7 +188,10 @@ class Dialogue:
         if not self.task.done():
             self.sent = self.tasks.ordered(self.unsent) if self.tasks else self.unsent
             self.unsent = []
-            report = {"report": self.report()} if self.report else {}
+            report: Frame = {"report": self.report()} if self.report else {}
+            if self.too_deep:
+                report["too_deep"] = self.too_deep
+                self.too_deep = 0
             return {"needs": [need.what for need in self.sent], "lines": [need.line for need in self.sent], **report}
         answer, error = self.task.result()
         if error:

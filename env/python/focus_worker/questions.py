@@ -91,6 +91,7 @@ class Question:
     async def play(self, argument: object) -> Reply:
         within = WITHIN.get()
         if len(within) >= MOST_DEPTH:
+            self.dialogue.too_deep += 1
             raise NoRoom(f"questions are {MOST_DEPTH} deep here, which is the limit")
         need = {**self.need, "within": within} if within else self.need
         while True:
@@ -130,6 +131,7 @@ def as_reply(answer: Frame) -> Reply:
     reply = Reply(answer["text"])
     reply.reasoning = answer["reasoning"]
     reply.truncated = answer["truncated"]
+    reply.stop_reason = answer["stop"]
     reply.calls = calls_in([*answer.get("earlier", ()), {"role": "assistant", "tool_calls": answer.get("calls", ())}])
     return reply
 

@@ -285,7 +285,8 @@ func TestUnreadCallsAreReported(t *testing.T) {
 	srv, err := fake.Start(c)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, srv.Close()) }()
-	code, out, errs := focus(t, append(append([]string{"run"}, overServer(srv.URL)...), "--quiet", "--out", newDir(t), "--set", "tasks.count=2")...)
+	code, out, errs := focus(t, append(append([]string{"run"}, overServer(srv.URL)...), "--quiet", "--out", newDir(t), "--set", "tasks.count=2",
+		"--set", "warnings={env-reward-constant: ignore, limit-reached: ignore}")...)
 	require.Equal(t, cmd.ExitDone, code, "%s%s", out, errs)
 	require.Equal(t, 1, strings.Count(errs, "warning: "), errs)
 	require.Contains(t, errs, `One such reply: "[submit(answer=1)]<|im_end|>"`)

@@ -41,6 +41,8 @@ type RewardValues struct {
 	OtherForm string
 	// TakesEpisode says that no key chooses its text.
 	TakesEpisode bool
+	// OfEnv says that the values come from the environment or the agent program. They have no Text.
+	OfEnv bool
 }
 
 // earlyReward is a reward for which a group is one of the first.
@@ -50,13 +52,41 @@ type earlyReward struct {
 	constant bool
 }
 
+// isOfEnv reports whether a part of the rewards is that of the environment. A job without rewards has only that one.
+func (s *source) isOfEnv(part int) bool {
+	return len(s.Rewards) == 0 || s.Rewards[part].Input == nil && private.RewardOf(&s.Rewards[part]).ReadsEnv
+}
+
+func (s *source) isWatched(part int) bool {
+	if len(s.Rewards) == 0 {
+		return s.Teacher == nil // a game without rewards still returns 0 from `step`, and a teacher needs none
+	}
+	return s.Rewards[part].Input != nil || s.isOfEnv(part)
+}
+
+// partOf returns one part of the rewards of a rollout. It has no value if the rollout has none.
+func (s *source) partOf(end *rollout.State, part int) rollout.Part {
+	if part < len(end.Parts) {
+		return end.Parts[part]
+	}
+	value, scored := end.Reward()
+	if len(s.Rewards) > 0 || !scored || !end.Done() || !end.Reason().Scored() || end.BrokenEnd() != nil {
+		return rollout.Part{}
+	}
+	got := rollout.Part{Value: &value}
+	if end.Settled != nil {
+		got.Agents = end.Settled.Agents
+	}
+	return got
+}
+
 // countValued counts a group, and returns the rewards for which it is one of the first.
 func (s *source) countValued(t *search.Tree) (rewards []earlyReward) {
-	for i, p := range s.Rewards {
-		if p.Input == nil || s.valued[i].groups >= firstGroups {
+	for i := range s.valued {
+		if !s.isWatched(i) || s.valued[i].groups >= firstGroups {
 			continue
 		}
-		if v, _ := p.valuesIn(t, i); v.Rollouts > 0 {
+		if v, _ := s.valuesIn(t, i); v.Rollouts > 0 {
 			s.valued[i].add(v)
 			rewards = append(rewards, earlyReward{index: i, constant: !s.valued[i].Works})
 		}
@@ -68,8 +98,12 @@ func (s *source) countValued(t *search.Tree) (rewards []earlyReward) {
 // the chat template.
 func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardValues) {
 	for _, r := range rewards {
+		v, first := s.valuesIn(t, r.index)
+		if v.OfEnv {
+			all = append(all, v)
+			continue
+		}
 		p := s.Rewards[r.index]
-		v, first := p.valuesIn(t, r.index)
 		if !v.Works {
 			sample, err := s.scorer.sample(first[0])
 			if err != nil {
@@ -102,13 +136,15 @@ func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
 }
 
 // valuesIn reads one part of the rewards in a tree, and returns the first few rollouts that have a value.
-func (p Reward) valuesIn(t *search.Tree, part int) (v RewardValues, first []rollout.State) {
-	v = RewardValues{Reward: p.Name, Key: p.Text}
+func (s *source) valuesIn(t *search.Tree, part int) (v RewardValues, first []rollout.State) {
+	var p Reward
+	if len(s.Rewards) > 0 {
+		p = s.Rewards[part]
+	}
+	v = RewardValues{Reward: p.Name, Key: p.Text, OfEnv: s.isOfEnv(part)}
+	findsAnswer := p.FindsAnswer || v.OfEnv && s.EnvFindsAnswer
 	for n := range t.Leaves() {
-		if part >= len(n.State.Parts) {
-			continue
-		}
-		got := n.State.Parts[part]
+		got := s.partOf(&n.State, part)
 		if got.Value == nil || got.Failure != nil {
 			continue // a broken reward has a warning of its own
 		}
@@ -120,7 +156,7 @@ func (p Reward) valuesIn(t *search.Tree, part int) (v RewardValues, first []roll
 		}
 		v.Rollouts++
 		// If one agent wins what the other loses, all rollouts have the same value.
-		v.Works = v.Works || *got.Value != v.Value || len(got.Agents) > 0 || p.FindsAnswer && v.Value > 0
+		v.Works = v.Works || *got.Value != v.Value || len(got.Agents) > 0 || findsAnswer && v.Value > 0
 	}
 	return v, first
 }
@@ -186,30 +222,43 @@ func (c *ConstantRewards) warn(to *notice.Channel, due func(*watchedReward) bool
 	defer c.mu.Unlock()
 	for _, w := range c.watched {
 		if !w.Works && due(w) {
-			to.WarnAbout(notice.RewardConstant, w.source+" "+w.Reward, w.warning())
+			to.WarnAbout(w.code(), w.source+" "+w.Reward, w.warning())
 		}
 	}
 }
 
+func (w *watchedReward) code() notice.Code {
+	if w.OfEnv {
+		return notice.EnvRewardConstant
+	}
+	return notice.RewardConstant
+}
+
 func (w *watchedReward) warning() string {
-	name, key := w.Reward, "reward.text"
+	name, key := "reward "+w.Reward, "reward.text"
+	if w.Reward == "" {
+		name = "the environment"
+	}
 	if w.source != "" {
 		name += " of " + w.source
 	}
 	// Another form with other values proves a fault of the reward, and no obstacle explains a success.
 	if obstacle := w.count.Obstacle(); obstacle != "" && w.OtherForm == "" && w.Value <= 0 {
-		return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts, but need not be the cause: %s", name, w.Value, w.Rollouts, obstacle)
+		return fmt.Sprintf("%s gave %g to each of the first %d rollouts, but need not be the cause: %s", name, w.Value, w.Rollouts, obstacle)
+	}
+	if w.OfEnv {
+		return fmt.Sprintf("%s gave %g to each of the first %d rollouts. Read one with `focus inspect`, and check that its replies have the expected form", name, w.Value, w.Rollouts)
 	}
 	if w.TakesEpisode {
-		return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts. In task %s, episode.answer was %.300q. Try the reward on Run.episodes()", name, w.Value, w.Rollouts, w.task, w.Text)
+		return fmt.Sprintf("%s gave %g to each of the first %d rollouts. In task %s, episode.answer was %.300q. Try the reward on Run.episodes()", name, w.Value, w.Rollouts, w.task, w.Text)
 	}
 	if w.OtherForm != "" {
-		return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts. %s", name, w.Value, w.Rollouts, w.OtherForm)
+		return fmt.Sprintf("%s gave %g to each of the first %d rollouts. %s", name, w.Value, w.Rollouts, w.OtherForm)
 	}
 	if w.Key != "" {
 		key += " (now " + w.Key + ")"
 	}
-	return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts. In task %q it got the text %s. If it needs another text, set %s "+
+	return fmt.Sprintf("%s gave %g to each of the first %d rollouts. In task %q it got the text %s. If it needs another text, set %s "+
 		"to answer (without the reasoning), reply (with it) or prompt_and_reply; see `focus help reference/rewards`",
 		name, w.Value, w.Rollouts, w.task, quotedEnds(w.Text), key)
 }

@@ -178,6 +178,7 @@ func (e *engine) countReward(a *active, s rollout.State, origin figures.Rollout)
 		a.count.RewardApart(role, s, e.Strategy.SolvedAbove())
 	} else {
 		a.count.Reward(s, e.Strategy.SolvedAbove())
+		a.count.Limit(s, a.can.MaxSteps)
 		if a.DropsEnvReward {
 			a.count.UnusedReward(s)
 		}

@@ -22,6 +22,8 @@ type Source struct {
 	Rewards []Reward
 	// DropsEnvReward says that there are some, and that none of them reads the reward of the environment.
 	DropsEnvReward bool
+	// EnvFindsAnswer says that a reward above 0 proves that the environment has read the replies rightly.
+	EnvFindsAnswer bool
 	// Single says that there is no environment, so that each rollout is one reply.
 	Single bool
 	// Manager is what the context manager leaves in the prompts.
@@ -60,6 +62,8 @@ type Abilities struct {
 	Branching   env.Branching
 	PlayOnce    bool
 	MaxSessions func() int
+	// MaxSteps is that of the agent's loop. It is 0 for a player that counts its steps in another way.
+	MaxSteps int
 	// Parser is the name of the parser that reads the replies.
 	Parser string
 	// Code has the SHA-256 of the user's files that the player runs, by their paths. A run is not
@@ -110,7 +114,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 		scorer:  judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*active](c.GiveUp, before),
 
-		valued: make([]watchedReward, len(s.Rewards)),
+		valued: make([]watchedReward, max(1, len(s.Rewards))),
 	}
 	out.scorer.warnings = c.Warnings
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}

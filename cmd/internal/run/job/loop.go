@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 
 	"focus/agent"
@@ -13,17 +14,18 @@ import (
 // loop is the agent loop as a player.
 type loop struct {
 	*agent.Agent
-	can env.Abilities
+	can      env.Abilities
+	maxSteps int
 }
 
 func newLoop(c agent.Config) (loop, error) {
 	a, err := agent.New(c)
-	return loop{a, c.Env.Abilities()}, err
+	return loop{a, c.Env.Abilities(), cmp.Or(c.MaxSteps, agent.DefaultMaxSteps)}, err
 }
 
 func (p loop) Abilities() engine.Abilities {
 	return engine.Abilities{
-		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions,
+		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.maxSteps,
 		Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next, Follow: p.Follow,
 	}
 }

@@ -98,7 +98,7 @@ func (p *Plan) eachOf(ctx context.Context, use func(*taskfile.Set, int, rollout.
 	if errors.Is(err, errSeenEnough) {
 		err = nil
 	}
-	p.Warnings.WarnEach(notice.TaskGuess, set.Notes()...)
+	gatherFromTasks(set, p.Warnings)
 	return p.named(errors.Join(err, set.Close()))
 }
 

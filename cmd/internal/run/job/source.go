@@ -186,6 +186,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		from.needs = from.needs.and(needsOfReward(r.Reward))
 	}
 	from.DropsEnvReward = from.dropsEnvReward()
+	from.EnvFindsAnswer = !from.inPython() && !p.hasProgram() && !KindOf(&p.registry.Envs, p.Config.Env).Service
 	return nil
 }
 

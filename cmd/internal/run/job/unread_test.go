@@ -29,7 +29,9 @@ func TestARunWarnsOnceAboutUnreadCalls(t *testing.T) {
 		"too few to tell": {script: says(foreign), set: []string{"tasks.count=1", "agent.max_steps=1", "agent.final_answer=false"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			sum, err := open(t, c.script, job, c.set...).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
+			// A model whose calls never run also uses up its steps, and earns nothing.
+			set := append(c.set, "warnings={env-reward-constant: ignore, limit-reached: ignore}")
+			sum, err := open(t, c.script, job, set...).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
 			warnings := sum.Warnings
 			require.NoError(t, err)
 			require.Equal(t, c.want != "", sum.PoorlyRead())

@@ -27,8 +27,6 @@ const (
 	enoughEnds = 20
 	// The run warns if more than one in unscoredShare of them has no reward.
 	unscoredShare = 10
-	// It also warns if more than one in cutShare has a cut reply.
-	cutShare = 10
 )
 
 // firstError returns a warning with the first error of its kind. It is empty if there was none.
@@ -99,6 +97,7 @@ func (r *running) warn(p rundir.Progress) {
 	r.live.warnOfUnusedRewards(&p.Tally)
 	to.Warn(notice.ServerGone, GoneWarning(r.outageWait))
 	if r.Evaluates {
+		r.warnOfLimits(p)
 		return
 	}
 	to.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
@@ -108,7 +107,7 @@ func (r *running) warn(p rundir.Progress) {
 	to.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
 	to.WarnAbout(notice.ServerUnused, "down", replicaWarning(p))
 	to.Warn(notice.TaskSkipped, r.skipWarning())
-	to.Warn(notice.ReplyCut, r.cutWarning(p))
+	r.warnOfLimits(p)
 	to.Warn(notice.CallsUnread, r.unreadWarning(p))
 	to.Warn(notice.NoReward, r.unscoredWarning(p))
 	to.Warn(notice.TimeLimit, lateWarning(p))
@@ -210,49 +209,6 @@ func (r *running) skipWarning() string {
 	return fmt.Sprintf("rows are skipped; %s lists them. The first: %s", filepath.Join(r.Out, rundir.SkippedName), first)
 }
 
-// cutWarning warns if many rollouts of a source have a cut reply. It is empty if only a few have one.
-func (r *running) cutWarning(p rundir.Progress) string {
-	for _, s := range r.live.Sources {
-		t, of := &p.Tally, ""
-		if name := s.Plan.Source; name != "" {
-			t = p.Sources[name]
-			of = " of " + name
-		}
-		if t == nil || t.Cut*cutShare <= t.Finished || t.Finished < enoughEnds && p.InFlight > 0 {
-			continue
-		}
-		limits := s.needs.limit(s.Plan.Config.Agent)
-		if a, isLoop := s.Player.(loop); isLoop {
-			limits.MaxTokens = a.MaxReplyTokens()
-		}
-		advice := "Raise " + replyLimits(limits)
-		if path := method.ManagerWithLimit(s.agent.Context, limits.MaxTokens); path != "" {
-			advice = fmt.Sprintf("Raise max_tokens of the context manager %s (now %d)", path, limits.MaxTokens)
-		}
-		if limits.MaxRolloutTokens > 0 {
-			advice += fmt.Sprintf(" or agent.max_rollout_tokens (now %d)", limits.MaxRolloutTokens)
-		}
-		if limits.MaxResponseTokens > 0 {
-			advice += fmt.Sprintf(" or agent.max_response_tokens (now %d; TRL sets both from max_completion_length)", limits.MaxResponseTokens)
-		}
-		if s.Plan.hasProgram() {
-			advice += " or the max_tokens that the program asks for"
-		}
-		advice += ": a model that reasons needs thousands"
-		if 2*t.Stops[rollout.StopContextFull] > t.Cut {
-			advice = "They fill the model's window, so a larger agent.max_tokens does not help"
-		}
-		if 2*t.Loops.Replies > t.Cut {
-			advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help reference/jobs`", t.Loops.Replies)
-		}
-		if p.InFlight > 0 {
-			of += " so far" // the run keeps this text, and its counts do not grow
-		}
-		return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
-	}
-	return ""
-}
-
 // Gather brings the warnings of the parts that keep lists into the job's channel: the policy, the rows and the
 // environments. It also works if the job is only partly open.
 func (l *Live) Gather() {
@@ -262,13 +218,19 @@ func (l *Live) Gather() {
 	to.WarnEach(notice.PolicyOwn, l.Can.Warnings...)
 	for _, s := range l.Sources {
 		if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
-			to.WarnEach(notice.TaskGuess, set.Notes()...)
+			gatherFromTasks(set, to)
 		}
 		if s.Env != nil {
 			gatherFrom(s.Env.Abilities(), to)
 		}
 		l.warnOfTeacher(s)
 	}
+}
+
+// gatherFromTasks brings the warnings of task files into a channel.
+func gatherFromTasks(set *taskfile.Set, to *notice.Channel) {
+	to.WarnEach(notice.TaskGuess, set.Notes()...)
+	to.WarnEach(notice.TaskInfinity, set.Infinities()...)
 }
 
 // gatherFrom brings the warnings of an environment into a channel.
@@ -327,19 +289,4 @@ func staleWarning(p rundir.Progress) string {
 		}
 	}
 	return ""
-}
-
-// replyLimits names the keys that limit one reply. MaxTokens is 0 where each segment is a step.
-func replyLimits(a Agent) string {
-	steps := fmt.Sprintf("agent.max_steps (now %d segments)", a.MaxSteps)
-	whole := fmt.Sprintf("agent.max_reply_tokens (now %d)", a.MaxReplyTokens)
-	switch {
-	case a.MaxTokens == 0 && a.MaxReplyTokens == 0:
-		return steps
-	case a.MaxTokens == 0:
-		return steps + " or " + whole
-	case a.MaxReplyTokens > 0 && a.MaxReplyTokens <= a.MaxTokens:
-		return whole
-	}
-	return fmt.Sprintf("agent.max_tokens (now %d)", a.MaxTokens)
 }

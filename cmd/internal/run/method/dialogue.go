@@ -28,6 +28,8 @@ type step struct {
 	Line  string   `json:"line,omitempty"`
 	// Report is what the adapter says besides. Unlike the needs, it may differ when the function runs again.
 	Report json.RawMessage `json:"report,omitempty"`
+	// TooDeep counts the questions since the last step that were nested too deep, and so have become no need.
+	TooDeep int `json:"too_deep,omitempty"`
 	// After is the digest of the answers that have led to this step.
 	After string `json:"after,omitempty"`
 	// Unknown says that the worker lacks what the frame builds on.
@@ -53,6 +55,8 @@ type dialogue struct {
 	// steps are those so far, and answers has a list for the needs of each.
 	steps   []step
 	answers []json.RawMessage
+	// after is the digest of the last answers.
+	after string
 	// logged has the steps of an earlier life, for as long as this one has gone the same way.
 	logged []step
 	// session names the function while a worker holds it.
@@ -62,13 +66,10 @@ type dialogue struct {
 // next returns the next step. After an error other than [errDiverged] it can be called again.
 func (d *dialogue) next(ctx context.Context) (step, error) {
 	n := len(d.steps)
-	after := ""
-	if n > 0 {
-		after = digestOf(d.answers[n-1])
-	} else if !d.log.Get(d.key, &d.logged) {
+	if n == 0 && !d.log.Get(d.key, &d.logged) {
 		d.logged = nil
 	}
-	if n < len(d.logged) && d.logged[n].After == after {
+	if n < len(d.logged) && d.logged[n].After == d.after {
 		d.steps = append(d.steps, d.logged[n])
 		return d.logged[n], nil
 	}
@@ -78,7 +79,7 @@ func (d *dialogue) next(ctx context.Context) (step, error) {
 		d.close()
 		return s, err
 	}
-	s.After = after
+	s.After = d.after
 	d.steps = append(d.steps, s)
 	return s, nil
 }
@@ -87,6 +88,10 @@ func (d *dialogue) next(ctx context.Context) (step, error) {
 func (d *dialogue) answer(list any) error {
 	text, err := json.Marshal(list)
 	d.answers = append(d.answers, text)
+	if bare, differs := withoutStops(list); differs {
+		text, err = json.Marshal(bare)
+	}
+	d.after = digestOf(text)
 	return err
 }
 

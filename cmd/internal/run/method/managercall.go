@@ -215,6 +215,7 @@ func (v *visit) converse(ctx context.Context, d *dialogue) (step, error) {
 		if err != nil || s.Needs == nil {
 			return s, err
 		}
+		qs.SubAgents = append(qs.SubAgents, s.refusedQuestions()...)
 		answers, err := v.meet(ctx, &qs, s)
 		if err != nil {
 			return s, err

@@ -53,6 +53,8 @@ type answer struct {
 	Truncated bool       `json:"truncated"`
 	NoRoom    string     `json:"no_room,omitempty"`
 	Calls     []chatCall `json:"calls,omitempty"`
+	// Stop is empty while the question goes on.
+	Stop rollout.StopReason `json:"stop,omitempty"`
 	// Earlier has the messages between the question and that reply.
 	Earlier []chatMessage[any] `json:"earlier,omitempty"`
 	// Paused is the number of a question that needs the results of Calls.
@@ -166,14 +168,14 @@ func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, e
 	}
 	logged := qs.record(th, s.turn)
 	if s.err != nil && qs.affords != nil {
-		return th.answer(), nil // a search has no rollout that a token of pictures could end
+		return th.endedAs(rollout.StopPictureToken), nil // a search has no rollout that a token of pictures could end
 	}
 	if s.err != nil {
 		qs.HasEnded = true
-		return answer{}, s.err
+		return answer{Stop: rollout.StopPictureToken}, s.err
 	}
 	if len(th.turns) > th.Steps || action.Kind() == rollout.ActionText {
-		return th.answer(), nil
+		return th.endedAs(qs.stopAfter(th, action)), nil
 	}
 	calls, _ := action.(rollout.Calls)
 	own := 0
@@ -197,12 +199,16 @@ func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, e
 func (qs *questions) withoutTurn(th *thread, err error) (answer, error) {
 	full, isFull := errors.AsType[*contexts.IncompleteError](err)
 	_, refused := errors.AsType[*policy.TemplateError](err)
+	stop := rollout.StopRefused
+	if isFull {
+		stop = full.Stop
+	}
 	switch {
 	case len(th.turns) > 0 && (isFull || refused):
 		// The model's own turns have led here, so the rollout must keep its reward.
-		return answer{Truncated: true, Earlier: forPython(th.messages[th.asked:])}, nil
+		return answer{Truncated: true, Stop: stop, Earlier: forPython(th.messages[th.asked:])}, nil
 	case isFull:
-		return answer{NoRoom: full.Reasons[0]}, nil
+		return answer{NoRoom: full.Reasons[0], Stop: stop}, nil
 	}
 	return answer{}, qs.blameRefusal(th.line, err)
 }

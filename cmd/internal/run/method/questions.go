@@ -66,6 +66,10 @@ func (qs *questions) answerAll(ctx context.Context, needs []need) ([]any, error)
 		ready := qs.sampleTogether(ctx, together)
 		for i, th := range together {
 			a, err := qs.play(ctx, th, ready[i], threads)
+			if errors.Is(err, errEpisodeOver) {
+				a.Stop = rollout.StopEnvDone
+			}
+			qs.countEnd(th, a.Stop)
 			if err != nil {
 				return nil, err
 			}
@@ -209,10 +213,13 @@ func (qs *questions) begin(ctx context.Context, th *thread, round []*thread) (a 
 		err = qs.badValueAt(th.line, fmt.Errorf("one call may ask at most %d times: give its loop an end", maxQuestions))
 	case isInner && qs.inner > maxInnerQuestions:
 		a.NoRoom = fmt.Sprintf("the tools have asked %d times, which is the limit", maxInnerQuestions)
+		a.Stop = private.StopMaxQuestions
 	case qs.input.Rehearsal:
 		a, err = qs.makeUpAnswer(th)
+		a.Stop = rollout.StopAnswered
 	case th.Model != "":
 		a, err = qs.askOther(ctx, th)
+		a.Stop = stopOfOtherModel(a)
 	default:
 		return a, false, nil
 	}

@@ -38,6 +38,7 @@ func (p *planner) ask(ctx context.Context, with engine.Access, needs []need) ([]
 	}
 	if !p.isRehearsal {
 		with.Count.Step(qs.Turns)
+		with.Count.SubAgents(qs.SubAgents)
 		with.Count.Steered()
 	}
 	return answers, cost, err

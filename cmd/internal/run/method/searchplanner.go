@@ -117,6 +117,9 @@ func (p *planner) Plan(ctx context.Context, with engine.Access, turns int) (pick
 	if err == nil {
 		err = p.serve(ctx, with, p.unserved)
 	}
+	if err == nil && p.unserved.TooDeep > 0 && !p.isRehearsal {
+		with.Count.SubAgents(p.unserved.refusedQuestions())
+	}
 	if err == nil {
 		err = p.take(*p.unserved)
 		p.unserved = nil

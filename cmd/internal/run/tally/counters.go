@@ -47,6 +47,7 @@ func (c *Counters) Step(added []*rollout.Turn) {
 				count(&c.t.Accepted, l, 1)
 			}
 		}
+		c.t.countSubAgents(t.SubAgents)
 		if isEmptyReply(t) {
 			c.t.EmptyReplies++
 		}

@@ -14,6 +14,7 @@ func (t Tally) EndedAtFold() int {
 // Obstacle says what has kept most rollouts from a proper answer, so that no advice blames their reward. It is
 // empty if nothing has.
 func (t Tally) Obstacle() string {
+	limit, limited := MainLimit(t.Limits.Ended)
 	switch half := t.Finished / 2; {
 	case t.Notes.Rollouts > half:
 		return fmt.Sprintf("%d of %d rollouts had a fold with bad notes; see `focus help fold-bad`", t.Notes.Rollouts, t.Finished)
@@ -25,6 +26,8 @@ func (t Tally) Obstacle() string {
 		return fmt.Sprintf("%d of %d rollouts ended as parse_failures; `focus inspect` shows their replies", t.Stops[rollout.StopParseFailures], t.Finished)
 	case t.Unread > half && 2*t.Unread > t.Calls:
 		return fmt.Sprintf("%d of %d replies with a tool call could not be read; see `focus help calls-unread`", t.Unread, t.Calls)
+	case limited > half:
+		return fmt.Sprintf("%d of %d rollouts ended at the limit %s", t.Limits.Ended[limit], t.Finished, limit)
 	}
 	return ""
 }

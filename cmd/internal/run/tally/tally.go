@@ -87,6 +87,10 @@ type Tally struct {
 	Malformed int `json:"replies_with_calls_malformed,omitempty"`
 	// Stops counts the rollouts by stop reason.
 	Stops map[rollout.StopReason]int `json:"stops"`
+	// SubAgents does the same for the sub-agents of managers and searches. One that branches share counts once.
+	SubAgents map[rollout.StopReason]int `json:"sub_agent_stops,omitempty"`
+	// Limits has the rollouts that a limit of the job has ended between two replies.
+	Limits Limits `json:"limits,omitzero"`
 	// Failures counts failed attempts by cause. Visible counts the mistakes of the policy, about
 	// which it got a message, and [CallInFold].
 	Failures map[string]int `json:"failures"`
@@ -137,6 +141,8 @@ func (t *Tally) Add(o *Tally) {
 	t.Valued, t.Unvalued = t.Valued+o.Valued, t.Unvalued+o.Unvalued
 	sum(&t.Unscored, o.Unscored)
 	sum(&t.Stops, o.Stops)
+	sum(&t.SubAgents, o.SubAgents)
+	t.Limits.add(o.Limits)
 	sum(&t.Hacks, o.Hacks)
 	sum(&t.Failures, o.Failures)
 	sum(&t.Visible, o.Visible)

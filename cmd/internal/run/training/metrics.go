@@ -7,6 +7,7 @@ import (
 
 	"focus/cmd/internal/run/order"
 	"focus/cmd/internal/run/tally"
+	"focus/rollout"
 )
 
 // batchMetrics returns the numbers of a batch and of the groups that were dropped for it. The caller holds the lock.
@@ -82,6 +83,7 @@ func metricsWith(all *tally.Tally, groups []*group, updates int, d dropCounts) m
 	m["loops/tokens"] = float64(all.Loops.Tokens + d.count.Loops.Tokens)
 	// A group in which each rollout hacks has zero variance, so the dropped groups count too.
 	m.hacks(all.Hacks, d.count.Hacks)
+	m.subAgents(all.SubAgents, d.count.SubAgents)
 	// These come first, so that a reward with the name a/b replaces the key b of the reward a.
 	for _, mean := range all.Means() {
 		m[mean.Name] = mean.Value
@@ -195,6 +197,16 @@ func (m metrics) hacks(counts ...map[string]int) {
 		for name, n := range byName {
 			m["hacks"] += float64(n)
 			m["hacks/"+name] += float64(n)
+		}
+	}
+}
+
+// subAgents adds the stop reasons of sub-agents, if there are any.
+func (m metrics) subAgents(counts ...map[rollout.StopReason]int) {
+	for _, stops := range counts {
+		for stop, n := range stops {
+			m["sub_agents/count"] += float64(n)
+			m["sub_agents/"+string(stop)] += float64(n)
 		}
 	}
 }

@@ -43,6 +43,8 @@ class Reply(str):
     """What the model has thought before it."""
     truncated: bool
     """Says that a limit of tokens has ended the reply."""
+    stop_reason: str
+    """Why the question has ended, as for a rollout: mostly `answered`, `max_steps`, `max_tokens` or `context_full`."""
     calls: list[Call]
     """The tool calls of all replies to this `ask`, in order. A call in the last reply has not run, and has no result."""
 

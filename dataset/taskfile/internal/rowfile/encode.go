@@ -131,8 +131,8 @@ func sequence(a array.ListLike, brackets string, item encoder) encoder {
 	}
 }
 
-// scalar encodes values without parts. Bytes that are no text, and numbers that
-// JSON does not have become null. Times become texts. Task ids depend on these forms.
+// scalar encodes values without parts. Bytes that are no text, and NaN
+// become null. Times become texts. Task ids depend on these forms.
 func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
 	switch a := a.(type) {
 	case interface{ Value(int) string }:
@@ -174,6 +174,9 @@ func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
 
 func appendJSONText(dst []byte, s string) []byte {
 	if value, err := jsontext.Compact(s); err == nil {
+		if jsontext.InfiniteMembers(s) != nil {
+			value = s // as in appendFloat
+		}
 		return append(dst, value...)
 	}
 	return jsontext.AppendText(dst, s)
@@ -181,7 +184,10 @@ func appendJSONText(dst []byte, s string) []byte {
 
 // appendFloat writes a number that Python reads as a float: 2.0, and not 2.
 func appendFloat(dst []byte, v float64, bits int) []byte {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
+	if math.IsInf(v, 0) {
+		return append(dst, "Infinity"...) // the reader of the row warns, and makes it null
+	}
+	if math.IsNaN(v) {
 		return append(dst, "null"...)
 	}
 	from := len(dst)

@@ -1,0 +1,78 @@
+package jobs
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"focus/internal/notice"
+	"focus/internal/slowtest"
+	"focus/rollout"
+)
+
+// walkingJob writes a job of two rollouts, whose game answers each move with a Python expression.
+func walkingJob(t *testing.T, step, keys string) string {
+	slowtest.Mark(t)
+	slowtest.NeedPython(t)
+	file := jobFile(t, "tasks: rows.jsonl\nenv: walk.py\npython: {workers: 1}\nsearch: {kind: group, size: 2}\n"+
+		"policy: {kind: scripted, path: replies.yaml}\n"+keys)
+	writeFile(t, filepath.Dir(file), "rows.jsonl", []byte(`{"prompt": "Walk."}`))
+	writeFile(t, filepath.Dir(file), "walk.py", []byte(`moves = iter(range(1000))
+class Walk:
+    def reset(self, **row):
+        self.n = 0
+    def step(self, reply: str):
+        self.n += 1
+        return `+step))
+	return withReplies(t, file, []string{"I go north."})
+}
+
+func TestAConstantRewardOfAnEnvironmentIsNamed(t *testing.T) {
+	const loses = `"", -1.0, True`
+	for name, c := range map[string]struct{ step, keys, want string }{
+		"it stops no older job": {loses, "warnings: {reward-constant: error}", "^the environment gave -1 to each of the first 2 rollouts"},
+		"as a part":             {loses, "reward: [env]", "^reward env gave -1"},
+		"ignored with others":   {loses, "warnings: {reward-constant: ignore}", "^$"},
+		"it varies":             {`"", -1.0 - next(moves), True`, "", "^$"},
+		"a limit is the cause":  {`"On.", 0.0, False`, "", "need not be the cause: 2 of 2 rollouts ended at the limit max_steps"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sum := ran(t, walkingJob(t, c.step, c.keys), "--out", newDir(t))
+			assert.Regexp(t, c.want, warningOf(sum.Notices, notice.EnvRewardConstant))
+		})
+	}
+}
+
+func TestTheLimitThatEndsMostRolloutsIsNamed(t *testing.T) {
+	const unpaid, paid = `"On.", 0.0, False`, `"On.", 1.0, False`
+	for name, c := range map[string]struct{ step, keys, want string }{
+		"the default steps":      {paid, "", `^2 of 2 rollouts ended at the limit max_steps \(now 16\). Raise agent.max_steps$`},
+		"too few steps":          {unpaid, "agent: {max_steps: 3}", `now 3`},
+		"a forced answer":        {`"On.", 0.0, self.n == 4`, "agent: {max_steps: 3, final_answer: true}", `now 3`},
+		"folds take steps":       {paid, "agent: {max_steps: 4}\ncontext: {kind: summarize, trigger: turns}", "no_step"},
+		"free folds":             {unpaid, "agent: {max_steps: 4}\ncontext: {kind: summarize, trigger: turns, no_step: true}", "Raise agent.max_steps$"},
+		"long observations":      {`"On. " * 200, 0.0, False`, "agent: {max_response_tokens: 100}", `Raise agent.max_response_tokens \(now 100`},
+		"a full context":         {`"On. " * 300000, 0.0, False`, "agent: {max_steps: 200}", "context_full.*let `context` fold"},
+		"a single step":          {unpaid, "agent: {max_steps: 1}", "^$"},
+		"a chosen horizon":       {paid, "agent: {max_steps: 3}", "^$"},
+		"the game's own horizon": {`"On.", 0.0, False, self.n == 2, {}`, "", "^$"},
+		"done in the last step":  {`"On.", 0.0, self.n == 3`, "agent: {max_steps: 3}", "^$"},
+		"reply-cut says it":      {unpaid, "agent: {max_rollout_tokens: 2}", "^$"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sum := ran(t, walkingJob(t, c.step, c.keys), "--out", newDir(t))
+			assert.Regexp(t, c.want, warningOf(sum.Notices, notice.LimitReached))
+		})
+	}
+}
+
+func TestTheStopsOfSubAgentsAreCountedAndKept(t *testing.T) {
+	file := buyerJob(t, "{path: notes.py, trigger: turns}", orderCall)
+	writeManager(t, file, "notes = await c.ask(request, tools=True, steps=1)")
+	out := newDir(t)
+	sum := ran(t, file, "--out", out)
+	assert.Equal(t, map[rollout.StopReason]int{rollout.StopMaxSteps: 2}, sum.SubAgents)
+	assert.Regexp(t, "^2 of 2 sub-agents.* max_steps.*`steps` of `ask`", warningOf(sum.Notices, notice.LimitReached))
+	assert.Equal(t, sum.SubAgents, ran(t, file, "--out", out, "--resume").SubAgents)
+}

@@ -1,0 +1,162 @@
+package job
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"focus/cmd/internal/run/method"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/internal/notice"
+	"focus/internal/private"
+	"focus/rollout"
+)
+
+// The run warns if more than one in cutShare of its rollouts has a cut reply.
+const cutShare = 10
+
+// warnOfLimits names the limits that cut the replies of a source, or end its rollouts or sub-agents.
+func (r *running) warnOfLimits(p rundir.Progress) {
+	to := r.live.Plan.Warnings
+	areEnough := func(n int) bool { return n >= enoughEnds || p.InFlight == 0 }
+	for _, s := range r.live.Sources {
+		t, of := &p.Tally, ""
+		if name := s.Plan.Source; name != "" {
+			t = p.Sources[name]
+			of = " of " + name
+		}
+		if t == nil {
+			continue
+		}
+		if p.InFlight > 0 {
+			of += " so far" // the run keeps this text, and its counts do not grow
+		}
+		// An evaluation reports each cut reply itself.
+		if areEnough(t.Finished) && !r.Evaluates {
+			to.Warn(notice.ReplyCut, s.cutWarning(t, of))
+		}
+		if areEnough(t.Scored + t.WithoutScore()) {
+			to.WarnAbout(notice.LimitReached, "rollouts "+s.Plan.Source, s.limitWarning(t, of))
+		}
+		if areEnough(t.SubAgentCount()) {
+			to.WarnAbout(notice.LimitReached, "sub-agents "+s.Plan.Source, s.subAgentWarning(t, of))
+		}
+		to.WarnAbout(notice.LimitReached, "nesting "+s.Plan.Source, nestingWarning(t, of))
+	}
+}
+
+// cutWarning is empty unless many rollouts have a cut reply.
+func (s *Source) cutWarning(t *tally.Tally, of string) string {
+	if t.Cut*cutShare <= t.Finished {
+		return ""
+	}
+	limits := s.needs.limit(s.Plan.Config.Agent)
+	if a, isLoop := s.Player.(loop); isLoop {
+		limits.MaxTokens = a.MaxReplyTokens()
+	}
+	advice := "Raise " + replyLimits(limits)
+	if path := method.ManagerWithLimit(s.agent.Context, limits.MaxTokens); path != "" {
+		advice = fmt.Sprintf("Raise max_tokens of the context manager %s (now %d)", path, limits.MaxTokens)
+	}
+	for _, key := range tokenBudgets(limits) {
+		advice += " or " + key
+	}
+	if s.Plan.hasProgram() {
+		advice += " or the max_tokens that the program asks for"
+	}
+	advice += ": a model that reasons needs thousands"
+	if 2*t.Stops[rollout.StopContextFull] > t.Cut {
+		advice = t.Limits.Cure(rollout.StopContextFull)
+	}
+	if 2*t.Loops.Replies > t.Cut {
+		advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help reference/jobs`", t.Loops.Replies)
+	}
+	return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
+}
+
+// limitWarning is empty unless limits have ended most rollouts between two replies.
+func (s *Source) limitWarning(t *tally.Tally, of string) string {
+	ended := maps.Clone(t.Limits.Ended)
+	if s.hasFixedHorizon(t.Limits) {
+		delete(ended, rollout.StopMaxSteps)
+	}
+	limit, limited := tally.MainLimit(ended)
+	all := t.Scored + t.WithoutScore()
+	if 2*limited <= all {
+		return ""
+	}
+	keys := s.needs.limit(s.Plan.Config.Agent)
+	name, cure := string(limit), t.Limits.Cure(limit)
+	switch budgets := tokenBudgets(keys); {
+	case limit == rollout.StopMaxSteps:
+		name += fmt.Sprintf(" (now %d)", keys.MaxSteps)
+	case limit == rollout.StopMaxTokens && budgets != nil:
+		cure = "Raise " + strings.Join(budgets, " or ")
+	case limit == rollout.StopContextFull && s.Plan.hasProgram():
+		cure = "Let the program compact its conversation earlier, or give the model a larger window"
+	}
+	return fmt.Sprintf("%d of %d rollouts%s ended at the limit %s. %s", ended[limit], all, of, name, cure)
+}
+
+// hasFixedHorizon reports whether rollouts are meant to use all of their steps. That is so with a single step, and if
+// the job has chosen their number, gives all of them to replies, and pays for such an end.
+func (s *Source) hasFixedHorizon(l tally.Limits) bool {
+	steps := s.needs.limit(s.Plan.Config.Agent).MaxSteps
+	isChosen := steps != s.needs.limit(Agent{}).MaxSteps
+	return steps == 1 || isChosen && l.FoldSteps == 0 && l.Rewarded > 0
+}
+
+// subAgentWarning is empty unless limits have ended most sub-agents.
+func (s *Source) subAgentWarning(t *tally.Tally, of string) string {
+	limit, limited := tally.MainLimit(t.SubAgents)
+	if 2*limited <= t.SubAgentCount() {
+		return ""
+	}
+	var cure string
+	switch limit {
+	case rollout.StopMaxSteps:
+		cure = "Raise `steps` of `ask`"
+	case rollout.StopContextFull:
+		cure = "Nothing folds inside a sub-agent: give it a smaller task, or lower env.limits.result_bytes"
+	default:
+		cure = strings.Join(append([]string{"Raise `max_tokens` of `ask`"}, tokenBudgets(s.Plan.Config.Agent)...), " or ")
+	}
+	return fmt.Sprintf("%d of %d sub-agents%s ended at the limit %s, without a whole answer. %s", t.SubAgents[limit], t.SubAgentCount(), of, limit, cure)
+}
+
+// nestingWarning needs only one refused question, because thousands of replies can come before it.
+func nestingWarning(t *tally.Tally, of string) string {
+	for _, limit := range []rollout.StopReason{private.StopMaxQuestions, private.StopMaxDepth} {
+		if n := t.SubAgents[limit]; n > 0 {
+			return fmt.Sprintf("the limit %s has refused %d of the nested questions%s, and no key raises it. Give the deepest sub-agents no tool that asks, or lower `steps` of `ask`", limit, n, of)
+		}
+	}
+	return ""
+}
+
+// tokenBudgets names the keys of a job that limit the tokens of several replies.
+func tokenBudgets(a Agent) (keys []string) {
+	if a.MaxRolloutTokens > 0 {
+		keys = append(keys, fmt.Sprintf("agent.max_rollout_tokens (now %d)", a.MaxRolloutTokens))
+	}
+	if a.MaxResponseTokens > 0 {
+		keys = append(keys, fmt.Sprintf("agent.max_response_tokens (now %d; TRL sets both from max_completion_length)", a.MaxResponseTokens))
+	}
+	return keys
+}
+
+// replyLimits names the keys that limit one reply. MaxTokens is 0 where each segment is a step.
+func replyLimits(a Agent) string {
+	steps := fmt.Sprintf("agent.max_steps (now %d segments)", a.MaxSteps)
+	whole := fmt.Sprintf("agent.max_reply_tokens (now %d)", a.MaxReplyTokens)
+	switch {
+	case a.MaxTokens == 0 && a.MaxReplyTokens == 0:
+		return steps
+	case a.MaxTokens == 0:
+		return steps + " or " + whole
+	case a.MaxReplyTokens > 0 && a.MaxReplyTokens <= a.MaxTokens:
+		return whole
+	}
+	return fmt.Sprintf("agent.max_tokens (now %d)", a.MaxTokens)
+}

@@ -1,0 +1,98 @@
+package tally
+
+import (
+	"maps"
+	"slices"
+
+	"focus/rollout"
+)
+
+// Limits counts the rollouts that a limit of the job has ended between two replies. [Tally].Cut and CutInFold have
+// those that ended in a reply or at a fold.
+type Limits struct {
+	// Ended counts them by their limit. A rollout that was told to answer, because no step was left, is among them.
+	Ended map[rollout.StopReason]int `json:"ended"`
+	// FoldSteps adds up the steps that folds have taken from those at max_steps. Rewarded counts those at max_steps
+	// with a reward above 0.
+	FoldSteps int `json:"steps_of_folds,omitempty"`
+	Rewarded  int `json:"rewarded_at_max_steps,omitempty"`
+}
+
+func (l *Limits) add(o Limits) {
+	sum(&l.Ended, o.Ended)
+	l.FoldSteps += o.FoldSteps
+	l.Rewarded += o.Rewarded
+}
+
+// Limit counts the limit of a rollout that [Counters.Reward] gets. maxSteps is 0 unless the agent's loop has played it.
+func (c *Counters) Limit(s rollout.State, maxSteps int) {
+	limit := limitOf(&s, maxSteps)
+	if limit == "" || cutInFold(s) || s.CutReplies() > 0 && s.Last().Finish == rollout.FinishLength {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	count(&c.t.Limits.Ended, limit, 1)
+	if limit != rollout.StopMaxSteps {
+		return
+	}
+	if maxSteps > 0 {
+		c.t.Limits.FoldSteps += stepsOfFolds(&s)
+	}
+	if reward, _ := s.Reward(); reward > 0 {
+		c.t.Limits.Rewarded++
+	}
+}
+
+func limitOf(s *rollout.State, maxSteps int) rollout.StopReason {
+	switch reason := s.Reason(); {
+	case reason == rollout.StopMaxTokens, reason == rollout.StopContextFull:
+		return reason
+	case s.Stop == rollout.StopMaxSteps, maxSteps > 0 && s.Steps() > maxSteps:
+		// An environment can report max_steps too, for a horizon of its own that no key of the agent moves.
+		return rollout.StopMaxSteps
+	}
+	return ""
+}
+
+func stepsOfFolds(s *rollout.State) int {
+	steps := s.Steps() - len(s.Given)
+	for t := range s.Backward() {
+		if t.IsReply() && !t.LeavesReplyOpen() {
+			steps--
+		}
+	}
+	return min(max(0, steps), s.Compactions)
+}
+
+// MainLimit returns the most frequent limit among stop reasons, and the count of all limits.
+func MainLimit(stops map[rollout.StopReason]int) (limit rollout.StopReason, all int) {
+	for _, reason := range slices.Sorted(maps.Keys(stops)) {
+		if !reason.Truncated() {
+			continue
+		}
+		all += stops[reason]
+		if stops[reason] > stops[limit] {
+			limit = reason
+		}
+	}
+	return limit, all
+}
+
+// Cure says in one sentence what lets rollouts get past a limit. Warnings and the viewer share it.
+func (l Limits) Cure(limit rollout.StopReason) string {
+	switch limit {
+	case rollout.StopMaxSteps:
+		if l.FoldSteps > 0 {
+			return "Folds use steps too: raise agent.max_steps, or set no_step in `context`"
+		}
+		return "Raise agent.max_steps"
+	case rollout.StopContextFull:
+		return "They fill the model's window, so a larger agent.max_tokens does not help: let `context` fold before that, as in `focus help context`"
+	case rollout.StopFoldStuck:
+		return "Let `context` keep less after a fold"
+	case rollout.StopTimeLimit:
+		return "Raise the limit that the warning time-limit names"
+	}
+	return "Raise agent.max_tokens, or agent.max_rollout_tokens or agent.max_response_tokens if the job has them"
+}
