@@ -36,6 +36,9 @@ func (st *step) appendAsked(asked *private.Asked, t *rollout.Turn) error {
 		own.ContextVersion = t.ContextVersion // a rewrite by the tool comes after them
 	}
 	*s = s.WithTurn(turns...)
+	if s.ContextVersion > t.ContextVersion {
+		st.markNotes(turns, nil)
+	}
 	s.Compactions++
 	s.FreeSteps++
 	return st.takeSession(asked)

@@ -8,6 +8,8 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/foldnotes"
+	"focus/internal/giventext"
 	"focus/internal/private"
 	"focus/rollout"
 )
@@ -39,9 +41,23 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 		messages = append(messages, st.agent.unparsed(res.OpenIDs))
 	}
 	*s = s.Rewritten(messages)
+	writes, _ := res.Data[giventext.WritesKey].([]giventext.Write)
+	st.markNotes(turns, writes)
 	prompt := st.recordRewrite(rewrite)
 	st.setAside(turns, prompt)
 	return nil
+}
+
+// markNotes marks the turns of the fold that has just rewritten the conversation. No other branch has them yet.
+func (st *step) markNotes(turns []*rollout.Turn, writes []giventext.Write) {
+	if len(turns) == 0 || private.JobOf(&st.agent.cfg).EarlierEpisodes {
+		return
+	}
+	added := foldnotes.Added(st.state)
+	for _, w := range writes {
+		added = append(added, w.Text)
+	}
+	foldnotes.Mark(turns, added, st.agent.can.Decode)
 }
 
 // rewriteOf describes the result of a compaction, as far as that is known before it is applied.

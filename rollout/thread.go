@@ -124,11 +124,12 @@ func (th *thread) addFold(t *Turn) {
 		notes = new(history.At(history.Len() - 1))
 		th.readFoldRequest(history.Truncate(history.Len() - 1))
 	}
-	if !t.Accepted || notes == nil {
+	isKept := t.Notes == NotesKept || t.Notes == NotesUnmarked && t.Accepted
+	if !isKept || notes == nil {
 		return
 	}
-	// A fold can take several turns, and the last one has the notes.
-	if th.fold != nil && th.fold.ContextVersion == t.ContextVersion {
+	// A fold can take several turns, and without marks the last one has the notes.
+	if t.Notes == NotesUnmarked && th.fold != nil && th.fold.ContextVersion == t.ContextVersion {
 		th.last.Notes = th.last.Notes[:len(th.last.Notes)-1]
 	}
 	th.last.Notes = append(th.last.Notes, notes.Content)

@@ -66,6 +66,8 @@ type Turn struct {
 	// Accepted says that the fold of this turn replaced the context. It has no
 	// meaning on a task turn.
 	Accepted bool
+	// Notes says whether the conversation has gone on with this reply of a fold.
+	Notes NotesMark `json:"-"`
 	// InPlace says that this fold turn was asked within the conversation of the task. It is in one region with the task
 	// turn whose ids it continues.
 	InPlace bool `json:",omitempty"`
@@ -87,6 +89,18 @@ type Turn struct {
 	// Earlier has the rows before those, for arrays of the prompt; see [Held].
 	Earlier *Turn
 }
+
+// NotesMark tells the notes of a fold from its other replies, such as a verdict on them.
+type NotesMark uint8
+
+const (
+	// NotesUnmarked is the zero value. If no turn of an accepted fold has a mark, its last reply counts as its notes.
+	NotesUnmarked NotesMark = iota
+	// NotesKept marks the notes. A fold has at most one such turn.
+	NotesKept
+	// NotesNotKept marks its other turns.
+	NotesNotKept
+)
 
 // Timing says how long the policy and the environment took.
 type Timing struct {

@@ -117,11 +117,11 @@ func notesBeforeReplies(s *rollout.State) (notes []string) {
 		if t.Tag != rollout.TagFold {
 			break
 		}
-		if !t.Accepted || t.Reply == nil {
+		if !t.Accepted || t.Reply == nil || t.Notes == rollout.NotesNotKept {
 			continue
 		}
-		if t.ContextVersion == version {
-			notes = notes[:len(notes)-1] // the last turn of a fold has its notes
+		if t.Notes == rollout.NotesUnmarked && t.ContextVersion == version {
+			notes = notes[:len(notes)-1] // without marks, the last turn of a fold has its notes
 		}
 		notes = append(notes, t.Reply.Content)
 		version = t.ContextVersion

@@ -45,6 +45,8 @@ type Facts struct {
 	EarlierRewards bool
 	// BeforePlainLoops says that the run began before rundir.RulesOfPlainLoops, or reuses such a run.
 	BeforePlainLoops bool
+	// EarlierEpisodes says that it began before those rules itself, so the notes of a fold are its last reply.
+	EarlierEpisodes bool
 	// MayFuse lets the embedded engine use fused multiply-add. Only code that knows the rules of its run sets it: a
 	// policy that a user's Go program has built may resume a run from before rundir.RulesOfFusedArithmetic.
 	MayFuse bool

@@ -29,9 +29,9 @@ type Assignment struct {
 	NoValue bool
 	// Rules and Trainer are those of the [job.Plan].
 	Rules int
-	// EarlierRewards is that of the [job.Plan].
-	EarlierRewards bool
-	Trainer        string
+	// EarlierRewards and EarlierEpisodes are copied from the [job.Plan].
+	EarlierRewards, EarlierEpisodes bool
+	Trainer                         string
 	// WorkDir is the working directory of the owner.
 	WorkDir string
 }
@@ -40,6 +40,7 @@ func assignmentOf(l *job.Live, m python.Machine) (a Assignment, err error) {
 	p := l.Plan
 	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Rules: p.Rules, Trainer: p.Trainer}
 	a.EarlierRewards = p.EarlierRewards
+	a.EarlierEpisodes = p.EarlierEpisodes
 	a.Part, err = l.Part()
 	if err != nil {
 		return a, err
@@ -117,6 +118,7 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	p.Warnings.Forward(at.Warnings)
 	p.Rules = a.Rules
 	p.EarlierRewards = a.EarlierRewards
+	p.EarlierEpisodes = a.EarlierEpisodes
 	p.Trainer = a.Trainer
 	if a.NoValue {
 		p.Config.Value = config.Section{}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/foldnotes"
 	"focus/rollout"
 )
 
@@ -39,7 +40,7 @@ const (
 
 // judge reads a reply as notes.
 func (c *check) judge(t *rollout.Turn, reply *rollout.Message) Notes {
-	text := c.ownText(t, reply)
+	text := foldnotes.OwnText(t, reply, c.decode)
 	n := Notes{Turn: t, Text: text}
 	for _, call := range reply.ToolCalls {
 		n.Text = strings.TrimSpace(n.Text + "\n" + callText(call))
@@ -66,27 +67,6 @@ func callText(call rollout.ToolCall) string {
 	return "calls " + call.Name + " " + string(call.Arguments)
 }
 
-// ownText returns the text of a reply without the beginning that the model was given.
-func (c *check) ownText(t *rollout.Turn, reply *rollout.Message) string {
-	text := strings.TrimSpace(reply.Content)
-	given := len(reply.Sampled) - (t.Context.Len() - t.PrefixLen)
-	if given <= 0 {
-		return text
-	}
-	begin, _ := c.decode(reply.Sampled[:given])
-	// The beginning can first close the reasoning, as with "</think>". The text has only what follows such a tag.
-	for {
-		if own, found := strings.CutPrefix(text, strings.TrimSpace(begin)); found {
-			return strings.TrimSpace(own)
-		}
-		tagEnd := strings.IndexAny(begin, ">]")
-		if tagEnd < 0 {
-			return text
-		}
-		begin = begin[tagEnd+1:]
-	}
-}
-
 // isBlank also holds for the marks of an empty list.
 func isBlank(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsSpace(r) && !strings.ContainsRune("-*.:", r) })
@@ -103,9 +83,9 @@ func (c *check) isRefusal(text string) bool {
 	var ofTask []string
 	for _, m := range c.state.Seed {
 		delete(learnt, m.Content)
-		ofTask = append(ofTask, wordsOf(m.Content)...)
+		ofTask = append(ofTask, foldnotes.Words(m.Content)...)
 	}
-	words := wordsOf(text)
+	words := foldnotes.Words(text)
 	isNewNumber := func(word string) bool { return hasDigit(word) && !slices.Contains(ofTask, word) }
 	return !slices.ContainsFunc(words, isNewNumber) && countTrue(copiedFrom(words, slices.Collect(maps.Keys(learnt)))) == 0
 }
@@ -123,7 +103,7 @@ func (c *check) isEcho(text string, asked *rollout.FoldConversation) bool {
 			}
 		}
 	}
-	words := wordsOf(text)
+	words := foldnotes.Words(text)
 	own := vocabulary(request)
 	needed := max(phraseWords, len(words)*echoPercent/100)
 	shared := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return !own[word] })
@@ -158,7 +138,7 @@ func copiedFrom(words, sources []string) []bool {
 		found[p] = false
 	}
 	for _, source := range sources {
-		rest := wordsOf(source)
+		rest := foldnotes.Words(source)
 		for n := max(1, min(phraseWords, len(rest))); len(rest) >= n; rest = rest[1:] {
 			p := newPhrase(rest[:n])
 			if _, wanted := found[p]; wanted {
@@ -207,14 +187,10 @@ func countTrue(marks []bool) (n int) {
 	return n
 }
 
-func wordsOf(text string) []string {
-	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-}
-
 func vocabulary(texts []string) map[string]bool {
 	all := map[string]bool{}
 	for _, text := range texts {
-		for _, word := range wordsOf(text) {
+		for _, word := range foldnotes.Words(text) {
 			all[word] = true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/foldnotes"
 	"focus/internal/private"
 	"focus/rollout"
 )
@@ -34,8 +35,6 @@ const (
 	summaryTool = "summarise_messages"
 	// notRun begins the result of each call that focus refuses.
 	notRun = "Not run:"
-	// probeTokens is the longest limit of a reply that leaves room only for a verdict, such as "yes".
-	probeTokens = 8
 )
 
 // check reads one rollout from its beginning.
@@ -76,7 +75,7 @@ func Of(s *rollout.State, decode Decode, tools []rollout.ToolSchema) Result {
 		case t.Fold == nil:
 			c.checkProgram(t)
 		case rewritten[i+1]:
-			c.checkUsed(c.repliesIn(log[from:i+1]), c.conversationBefore(log[i+1:]))
+			c.checkUsed(c.repliesIn(log[from : i+1]))
 		case isLast && s.Reason() == rollout.StopFoldFailed:
 			c.checkRejected(c.repliesIn(log[from:]))
 		case isLast || log[i+1].Fold == nil:
@@ -117,17 +116,6 @@ func (c *check) remember(messages ...rollout.Message) {
 			c.said[callText(call)] = true
 		}
 	}
-}
-
-// conversationBefore returns the conversation with which the task goes on in the rest of the log.
-func (c *check) conversationBefore(rest []*rollout.Turn) rollout.List[rollout.Message] {
-	for _, t := range rest {
-		if t.Tag == rollout.TagTask {
-			messages, _ := c.state.Conversation(t.ContextVersion)
-			return messages.Truncate(min(t.Covers, messages.Len()))
-		}
-	}
-	return c.state.Messages
 }
 
 // repliesIn judges the turns of one fold that could be its notes, and records the calls that it has refused.
@@ -182,31 +170,14 @@ func offers(tools []rollout.ToolSchema, call rollout.ToolCall) bool {
 	return slices.ContainsFunc(tools, func(tool rollout.ToolSchema) bool { return tool.Name == call.Name })
 }
 
-// checkUsed finds the notes among the replies before a rewrite.
-func (c *check) checkUsed(replies []Notes, after rollout.List[rollout.Message]) {
-	replies = slices.DeleteFunc(replies, func(n Notes) bool { return n.Turn.Sampling.MaxTokens <= probeTokens })
-	if len(replies) == 0 {
-		return
-	}
-	var added []string
-	for _, m := range after.All() {
-		isEmptyNotes := m.Content == "" && m.Role == rollout.RoleUser && len(m.Pictures) == 0
-		if !c.said[m.Content] && !m.Masked || m.Summary || isEmptyNotes {
-			added = append(added, m.Content)
-		}
-	}
-	if len(added) == 0 {
-		return // the manager has only asked what to drop
-	}
-	// A question about the notes may follow them. A short reply proves nothing: "no" is also found in "Your notes".
+// checkUsed takes the notes among the replies before a rewrite.
+func (c *check) checkUsed(replies []Notes) {
 	for _, n := range slices.Backward(replies) {
-		isQuoted := slices.ContainsFunc(added, func(text string) bool { return strings.Contains(text, n.Text) })
-		if isQuoted && len(strings.Fields(n.Text)) >= phraseWords {
+		if n.Turn.Notes != rollout.NotesNotKept && !foldnotes.IsVerdict(n.Turn) {
 			c.add(n)
 			return
 		}
 	}
-	c.add(replies[len(replies)-1])
 }
 
 // checkRejected takes the replies of a fold that has ended its rollout.

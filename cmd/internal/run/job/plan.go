@@ -45,6 +45,8 @@ type Plan struct {
 	Rules int
 	// EarlierRewards is [rundir.File.EarlierRewards] of a run that is resumed or replayed.
 	EarlierRewards bool
+	// EarlierEpisodes is [rundir.File.EarlierEpisodes] of such a run.
+	EarlierEpisodes bool
 	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.
 	Source string
 	// Mode says where the tasks come from. Default: [Batch].

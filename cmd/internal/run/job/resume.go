@@ -57,6 +57,7 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	p.predecessors = old.Predecessors
 	p.keepRootWeights(old)
 	p.EarlierRewards = old.EarlierRewards()
+	p.EarlierEpisodes = old.EarlierEpisodes()
 	p.keepsReusedDecisions = old.Reused != "" && !old.ReusedOnlyReplies
 	run, err := dataset.Read(dir)
 	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest

@@ -85,6 +85,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		UniqueCallIDs:    p.Rules >= rundir.RulesOfDeclarations,
 		EarlierRules:     p.Rules < rundir.RulesOfOneLoop,
 		BeforePlainLoops: p.Rules < rundir.RulesOfPlainLoops,
+		EarlierEpisodes:  l.Plan.EarlierEpisodes,
 		ForcesFolds:      l.Plan.ForcesFolds,
 		BuiltInEnv:       KindOf(&r.Envs, c.Env).Needs != nil,
 	}

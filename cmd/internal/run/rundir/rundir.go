@@ -98,6 +98,12 @@ type File struct {
 // only the replies of an older one does not, because a new reward is the usual reason to reuse them.
 func (f File) EarlierRewards() bool { return f.Rules < RulesOfDeclarations && !f.ReusedOnlyReplies }
 
+// EarlierEpisodes reports whether rewards and estimators get their episodes as before [RulesOfPlainLoops]. A later run
+// that reuses the replies of such a run does not. It has the same Rules, but only it has RootWeights.
+func (f File) EarlierEpisodes() bool {
+	return f.Rules < RulesOfPlainLoops && (f.Reused == "" || f.RootWeights == nil)
+}
+
 // RootWeight is the stored form of engine.RootWeight.
 type RootWeight struct {
 	Planned    int  `json:"planned"`
