@@ -9,6 +9,6 @@ import "embed"
 // Modules need only the standard library of Python 3.9. A worker never runs __init__.py: it reads there which of
 // their names the package has at its top level.
 //
-//go:embed focus_rollouts/__init__.py focus_rollouts/_episodes.py
+//go:embed focus_rollouts/__init__.py focus_rollouts/_absent_env.py focus_rollouts/_episodes.py
 //go:embed focus_rollouts/context/*.py focus_rollouts/scoring.py focus_rollouts/search.py
 var Modules embed.FS

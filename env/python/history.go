@@ -39,7 +39,9 @@ func opening(w *World, task rollout.Task) frame {
 // frameOf returns the frame that repeats an event.
 func (s *session) frameOf(e *event) frame {
 	if e.op == "open" {
-		return opening(s.world, s.task)
+		f := opening(s.world, s.task)
+		f.Keep = len(s.lateReaders) > 0
+		return f
 	}
 	return frame{Op: e.op, Text: e.text, Call: e.call}
 }

@@ -18,6 +18,8 @@ type sessions struct {
 	// readers is how many rewards read sessions.
 	readers int
 	open    map[string]*session
+	// late has further readers, which were not known before they read. It only grows.
+	late []*scorer
 	// kept are the names of those that are closed, oldest first.
 	kept []string
 	// reviving is held while sessions are replayed for a reward.
@@ -29,6 +31,33 @@ func (k *sessions) expect() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.readers++
+}
+
+// expectLate adds a reader for the sessions that open from now on.
+func (k *sessions) expectLate(reader *scorer) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !slices.Contains(k.late, reader) {
+		k.late = append(k.late, reader)
+	}
+}
+
+func (k *sessions) lateReaders() []*scorer {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.late
+}
+
+// keptFor returns the sessions of those samples that wait for a late reader.
+func (k *sessions) keptFor(reader *scorer, samples []reward.Sample) (kept []*session) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for i := range samples {
+		if s := k.open[samples[i].Session]; s != nil && slices.Contains(s.lateReaders, reader) {
+			kept = append(kept, s)
+		}
+	}
+	return kept
 }
 
 // read reports whether rewards read sessions.
@@ -52,7 +81,7 @@ func (k *sessions) close(s *session) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s.closed = true
-	if !s.over || s.broken || s.reads >= k.readers {
+	if !s.over || s.broken || s.reads >= k.readers+len(s.lateReaders) {
 		k.release(s)
 		return
 	}
@@ -122,7 +151,7 @@ func (k *sessions) scored(read []*session) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, s := range read {
-		if s.reads++; s.closed && s.reads >= k.readers {
+		if s.reads++; s.closed && s.reads >= k.readers+len(s.lateReaders) {
 			k.kept = slices.DeleteFunc(k.kept, func(name string) bool { return name == s.name })
 			k.release(s)
 		}

@@ -21,7 +21,8 @@ func (w *World) Reset(ctx context.Context, task rollout.Task) (env.Start, error)
 // open starts a session in the worker of the task.
 func (w *World) open(ctx context.Context, task rollout.Task) (*session, []rollout.Message, error) {
 	s := &session{world: w, name: w.host.name("s"), task: task, home: w.host.homeOf(task)}
-	a, err := s.play(ctx, opening(w, task))
+	s.lateReaders = w.host.sessions.lateReaders()
+	a, err := s.play(ctx, s.frameOf(&event{op: "open"}))
 	if err != nil {
 		s.send(frame{Op: "close"}) // the worker may have opened it after the caller gave up
 		return nil, nil, err

@@ -49,6 +49,8 @@ type RewardConfig struct {
 	Compares *bool `yaml:"compares"`
 	// OfProgram says that an agent program plays the rollouts, so the function can ask for its `output`.
 	OfProgram bool `yaml:"-"`
+	// OfPythonEnv says that their environment is in Python, so an Episode has its object.
+	OfPythonEnv bool `yaml:"-"`
 }
 
 // Validate reports every problem at once.
@@ -70,6 +72,8 @@ type scorer struct {
 	// ofProgram says that an agent program plays, and outputIsColumn that the rows have a column `output` too.
 	ofProgram      bool
 	outputIsColumn atomic.Bool
+	// ofPythonEnv is [RewardConfig].OfPythonEnv.
+	ofPythonEnv bool
 	// These say that the rows have a column `pictures`, `notes` or `turn_agents`.
 	picturesIsColumn, notesIsColumn, turnAgentsIsColumn atomic.Bool
 	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
@@ -113,13 +117,16 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	if err := c.Validate(); err != nil {
 		return reward.Reward{}, err
 	}
-	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward"), ofProgram: c.OfProgram}
+	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward"), ofProgram: c.OfProgram, ofPythonEnv: c.OfPythonEnv}
 	f := frame{Fn: s.fn, Kind: "reward", Name: c.Name, Convention: c.Convention, Args: c.Args, Trainer: h.Trainer}
 	if err := s.load(ctx, f, s); err != nil {
 		return reward.Reward{}, err
 	}
 	s.async = s.Async
 	s.warnOfUnusedLimit()
+	if s.Convention == partEpisode && s.checkReader() != nil {
+		s.Sessions = false // it may only print `episode.env`, so the worker decides
+	}
 	if !s.Async && c.Threads == 0 && !s.Sessions {
 		s.turn = make(chan struct{}, 2*ahead*s.host.cfg.Workers)
 	}
@@ -159,9 +166,8 @@ func (s *scorer) score(ctx context.Context, samples []reward.Sample) []reward.Sc
 	}
 	s.report(ctx, out)
 	// After an outage the job asks again, so the sessions must stay.
-	if s.Sessions && !slices.ContainsFunc(out, func(one reward.Score) bool { return one.Failure != nil && blame.Of(one.Failure) == blame.Outage }) {
-		read, _ := s.host.sessions.find(samples) // the scores have the error
-		s.host.sessions.scored(read)
+	if !slices.ContainsFunc(out, func(one reward.Score) bool { return one.Failure != nil && blame.Of(one.Failure) == blame.Outage }) {
+		s.releaseSessions(samples)
 	}
 	return out
 }
@@ -224,7 +230,7 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 		for try := 0; (errors.Is(err, timelimit.ErrCrowded) || isLost(err)) && try < maxCrowded; try++ {
 			scores, err = s.send(ctx, samples, limit)
 		}
-		if s.Sessions && blame.IsShortage(err) {
+		if blame.IsShortage(err) && (s.Sessions || s.host.sessions.keptFor(s, samples) != nil) {
 			// The sandbox that has ended can be that of the session, so the whole group must be played again.
 			return blame.Mark(blame.Outage, err)
 		}
@@ -296,14 +302,12 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	if err != nil {
 		return nil, err
 	}
-	var read []*session
-	if s.readsSessions(samples) {
-		if read, err = s.host.sessions.find(samples); err != nil {
-			return nil, err
-		}
-		for _, one := range read {
-			f.Sessions = append(f.Sessions, one.name)
-		}
+	read, err := s.sessionsOf(samples)
+	if err != nil {
+		return nil, err
+	}
+	for _, one := range read {
+		f.Sessions = append(f.Sessions, one.name)
 	}
 	c, err := s.call(f, limit, rowOf(samples[0].Task))
 	if err != nil {
@@ -325,11 +329,16 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 		}
 	}
 	var a struct {
-		Scores  []score
-		Guesses []string
+		Scores   []score
+		Guesses  []string
+		NeedsEnv bool `json:"needs_env"`
 	}
 	err = s.do(ctx, c, timelimit.Call{Tool: f.Op, Input: c.body}, &a)
 	s.warnOfGuesses(notice.RewardForm, a.Guesses)
+	if a.NeedsEnv {
+		s.host.sessions.expectLate(s)
+		return nil, fmt.Errorf("%s: %w", s.path, scoring.ErrNeedsEnv)
+	}
 	return a.Scores, err
 }
 

@@ -41,6 +41,8 @@ type session struct {
 	// outcomeMetrics are the numbers beside the last result of [session.outcome].
 	outcomeMetrics rollout.Metrics
 
+	// lateReaders are the late readers that were known when it was opened, or its original if it is a copy.
+	lateReaders []*scorer
 	// closed and reads belong to [sessions].
 	closed bool
 	reads  int

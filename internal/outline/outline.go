@@ -1,5 +1,6 @@
 // Package outline writes a [rollout.Episode] as the JSON from which Python makes its type Episode. A reward gets it
-// with all messages and logprobs. A run stores it with references to its rows in their place. So both read the same.
+// with all messages and logprobs. A run stores it with references to its rows in their place, and an estimator gets it
+// with references to the tables of its group. So all read the same.
 // focus_rollouts/_episodes.py is the reader.
 package outline
 
@@ -32,6 +33,16 @@ type Outline struct {
 	Row json.RawMessage `json:"row,omitempty"`
 }
 
+// Ended is an outline with the end of its rollout, which a run has in its columns.
+type Ended struct {
+	Outline *Outline           `json:"outline"`
+	Stop    rollout.StopReason `json:"stop"`
+	Output  *string            `json:"output,omitempty"`
+}
+
+// EndOf adds the end of s to its outline.
+func EndOf(s *rollout.State, o *Outline) Ended { return Ended{o, s.Reason(), s.Output} }
+
 // Piece is a Message, or else the messages of a Row of the rollout from Start to before End.
 type Piece struct {
 	Message *rollout.Message `json:"message,omitempty"`
@@ -47,6 +58,8 @@ type Turn struct {
 	Observations int    `json:"observations,omitempty"`
 	Agent        string `json:"agent,omitempty"`
 	Delegated    bool   `json:"delegated,omitempty"`
+	// Kind is empty for a reply to the task.
+	Kind rollout.Tag `json:"kind,omitempty"`
 	// Text has the sampled text. If it has three texts, they stand around the reasoning and the content of the
 	// message. If it has none, the content is the text.
 	Text     []string  `json:"text,omitempty"`
@@ -99,7 +112,7 @@ func (Whole) Pieces(messages []rollout.Message) []Piece {
 
 // Segment returns a segment with its logprobs.
 func (Whole) Segment(t *rollout.Turn) Segment {
-	return Segment{Tokens: sampled(t), Logprobs: Logprobs(t)}
+	return Segment{Tokens: sampled(t), Logprobs: Packed(t.Logprobs)}
 }
 
 // Literal returns a piece that has a message. Arguments become texts, because they need not be JSON.
@@ -114,7 +127,11 @@ func Literal(m rollout.Message) Piece {
 // Of returns the outline of a rollout.
 func (w *Writer) Of(s *rollout.State, form Form) *Outline {
 	episode := s.Episode()
-	main := Main(s, episode)
+	return w.OfReplies(s, Main(s, episode), episode.Replies, form)
+}
+
+// OfReplies returns an outline whose turns are the given replies. An estimator gets those that can be trained.
+func (w *Writer) OfReplies(s *rollout.State, main rollout.Episode, replies []rollout.Reply, form Form) *Outline {
 	messages := slices.Concat(main.Prompt, Completion(main))
 	inMain := len(messages)
 	o := &Outline{Prompt: PromptLen(main), Answer: answerAt(main), Notes: Notes(s, main), Folds: Folds(s)}
@@ -123,9 +140,9 @@ func (w *Writer) Of(s *rollout.State, form Form) *Outline {
 	for at, r := range positions(main) {
 		places[r.Turns[0]] = at
 	}
-	o.Turns = make([]Turn, len(episode.Replies))
-	for i := range episode.Replies {
-		r := &episode.Replies[i]
+	o.Turns = make([]Turn, len(replies))
+	for i := range replies {
+		r := &replies[i]
 		at, found := places[r.Turns[0]]
 		if !found {
 			at = len(messages)
@@ -143,6 +160,9 @@ func (w *Writer) Of(s *rollout.State, form Form) *Outline {
 func (w *Writer) turn(r *rollout.Reply, message *rollout.Message, form Form) Turn {
 	out := Turn{Observations: len(r.Observations), Agent: r.Agent, Given: Given(r, w.Text)}
 	out.Delegated = private.HasActed(r.Turns[0])
+	if tag := r.Turns[0].Tag; tag != rollout.TagTask && !out.Delegated {
+		out.Kind = tag
+	}
 	for _, t := range r.Turns {
 		out.Reward += stepReward(t)
 	}
@@ -162,14 +182,14 @@ func (w *Writer) turn(r *rollout.Reply, message *rollout.Message, form Form) Tur
 // divide returns the text of a reply, and gives each of several segments its part.
 func (w *Writer) divide(turns []*rollout.Turn, segments []Segment) string {
 	if len(turns) == 1 {
-		return w.textOf(turns[0])
+		return w.TextOf(turns[0])
 	}
 	var ids []rollout.TokenID
 	parts := make([]string, len(turns))
 	isValid := true
 	for i, t := range turns {
 		ids = append(ids, t.Sampled()...)
-		parts[i] = w.textOf(t)
+		parts[i] = w.TextOf(t)
 		isValid = isValid && utf8.ValidString(parts[i])
 	}
 	text := w.Text(ids)
@@ -184,7 +204,8 @@ func (w *Writer) divide(turns []*rollout.Turn, segments []Segment) string {
 	return text
 }
 
-func (w *Writer) textOf(t *rollout.Turn) string {
+// TextOf returns what the policy has sampled in t.
+func (w *Writer) TextOf(t *rollout.Turn) string {
 	if text, known := w.texts[t]; known {
 		return text
 	}

@@ -85,15 +85,6 @@ func answerAt(main rollout.Episode) int {
 	return last
 }
 
-// Answer returns the content of the last reply to the task.
-func Answer(main rollout.Episode) string {
-	at := answerAt(main)
-	if at < 0 {
-		return ""
-	}
-	return Completion(main)[at-len(main.Prompt)].Content
-}
-
 // Folds counts the compactions of a context manager or of a program.
 func Folds(s *rollout.State) int { return max(s.Rewrites.Len(), s.Folds()) }
 
@@ -177,10 +168,10 @@ func sampled(t *rollout.Turn) int { return t.Context.Len() - t.PrefixLen }
 // HasLogprobs reports whether each sampled token of t has a logprob.
 func HasLogprobs(t *rollout.Turn) bool { return len(t.Logprobs) == sampled(t) }
 
-// Logprobs returns those of t as little-endian float32.
-func Logprobs(t *rollout.Turn) []byte {
-	data := make([]byte, 0, 4*len(t.Logprobs))
-	for _, logprob := range t.Logprobs {
+// Packed returns logprobs as little-endian float32.
+func Packed(logprobs []float32) []byte {
+	data := make([]byte, 0, 4*len(logprobs))
+	for _, logprob := range logprobs {
 		data = binary.LittleEndian.AppendUint32(data, math.Float32bits(logprob))
 	}
 	return data

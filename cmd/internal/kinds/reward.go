@@ -140,6 +140,7 @@ func registerRewards(r *job.Registry) {
 		Needs: nothing, Faster: fasterPython("reward"), PathIsFile: true,
 	}, func(d job.Deps, c python.RewardConfig) (reward.Reward, error) {
 		c.OfProgram = d.Program != nil
+		c.OfPythonEnv = d.EnvInPython
 		return d.Python.Reward(d.Context, c)
 	})
 

@@ -9,33 +9,45 @@ import struct
 import types
 import typing
 from collections.abc import Callable
-from typing import Any, Literal, NoReturn
+from typing import Any, Literal, TypeVar
 
 from ._hints import UNIONS, UNREAD, hints_of, signature_of
-from .scoring import Episode, Rollout, Segment, TreeNode, Turn, _object_in, _turn_of
+from .scoring import Episode, Rollout, Segment, TreeNode, Turn, _object_in, _text_of, _turn_of
 
 Json = dict[str, Any]
 # Returns the number of tokens, the logprobs and the node of a segment of an outline.
 Sampled = Callable[[Json], tuple[int, list[float], TreeNode]]
 _GROUPS = (list, tuple, collections.abc.Sequence, collections.abc.Collection, collections.abc.Iterable)
+Built = TypeVar("Built", bound=Episode)
 
 
-def from_outline(outline: Json, messages: list[Json], sampled: Sampled, **fields: Any) -> Episode:
-    """messages: those that the pieces of the outline stand for."""
+def from_outline(kind: type[Built], outline: Json, messages: list[Json], sampled: Sampled, **fields: Any) -> Built:
+    """Builds the episodes of rewards, estimators, batches and runs. `messages_in` returns the messages."""
     chat = [as_chat(message) for message in messages]
-    episode = Episode(
+    episode = kind(
         prompt=chat[: outline.get("prompt", 0)],
         turns=[_turn(one, chat, sampled) for one in outline.get("turns", ())],
         notes=list(outline.get("notes", ())),
         folds=outline.get("folds", 0),
-        question_tokens=outline.get("question_tokens", []),
+        question_tokens=[list(tokens) for tokens in outline.get("question_tokens", ())],
         **fields,
     )
     # The constructor would derive from these what is rightly empty.
     episode.messages = chat[: len(chat) - outline.get("aside", 0)]
     episode.tokens = outline.get("tokens", 0)
-    episode.answer = messages[outline["answer"]]["content"] if outline["answer"] >= 0 else ""
+    episode.answer = _text_of(chat[outline["answer"]]) if outline["answer"] >= 0 else ""
     return episode
+
+
+def messages_in(outline: Json, messages_of: Callable[[int], list[Json]]) -> list[Json]:
+    """Returns the messages that the pieces of an outline stand for. messages_of returns those of a row."""
+    messages = []
+    for piece in outline["messages"]:
+        if "message" in piece:
+            messages.append(piece["message"])
+        else:
+            messages += messages_of(piece.get("row", 0))[piece.get("start", 0) : piece["end"]]
+    return messages
 
 
 def from_sample(sample: Json, env: object) -> Episode:
@@ -43,6 +55,7 @@ def from_sample(sample: Json, env: object) -> Episode:
     sent = sample["episode"]
     root = TreeNode(0, None, None)
     return from_outline(
+        Episode,
         sent["outline"],
         [piece["message"] for piece in sent["outline"]["messages"]],
         lambda segment: (segment.get("tokens", 0), floats(segment.get("logprobs", "")), root),
@@ -55,39 +68,6 @@ def from_sample(sample: Json, env: object) -> Episode:
     )
 
 
-def withhold_env(episode: Episode, error: Callable[[], Exception]) -> None:
-    """Makes each read of `episode.env` raise the error. Any value would give `env is None` a wrong answer."""
-    episode.env = _Withheld(error)
-    episode.__class__ = EpisodeWithoutEnv
-
-
-class _Withheld:
-    """Takes the place of the environment in `vars(episode)` and in copies."""
-
-    def __init__(self, error: Callable[[], Exception]) -> None:
-        self._focus_error = error
-
-    def __getattr__(self, name: str) -> NoReturn:
-        if name.startswith("__"):  # copy and pickle look for their hooks
-            raise AttributeError(name)
-        raise self._focus_error()
-
-
-class EpisodeWithoutEnv(Episode):
-    """An episode whose environment was not kept."""
-
-    @property
-    def env(self) -> Any:
-        held = vars(self)["env"]
-        if isinstance(held, _Withheld):
-            raise held._focus_error()
-        return held
-
-    @env.setter
-    def env(self, value: Any) -> None:
-        vars(self)["env"] = value
-
-
 def floats(*texts: str) -> list[float]:
     """Reads little-endian float32 in base64."""
     data = b"".join(map(binascii.a2b_base64, texts))
@@ -97,6 +77,7 @@ def floats(*texts: str) -> list[float]:
 def _turn(outlined: Json, messages: list[Json], sampled: Sampled) -> Turn:
     at = outlined["at"]
     turn = _turn_of(messages[at], messages[at + 1 : at + 1 + outlined.get("observations", 0)])
+    turn.kind = outlined.get("kind", "task")
     turn.agent = outlined.get("agent", "")
     turn.delegated = outlined.get("delegated", False)
     turn.given = outlined.get("given", "")

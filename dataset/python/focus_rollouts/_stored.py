@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 
 import pyarrow as pa
 
-from ._episodes import Json, from_outline
+from ._episodes import Json, from_outline, messages_in
 from ._stored_earlier import outline_of
 from .scoring import Episode, TreeNode
 
@@ -56,19 +56,14 @@ class _Group:
         outline = volatile.get("outline") or outline_of(rows, messages_of)
         self.columns = outline.get("row", self.columns)
         self._add_nodes(last["branch"], info)
-        messages = []
-        for piece in outline["messages"]:
-            if "message" in piece:
-                messages.append(piece["message"])
-            else:
-                messages += messages_of(piece.get("row", 0))[piece.get("start", 0) : piece["end"]]
         # With scores for agents, the column `reward` and the values of the parts are those of the row's agent.
         has_agents = "agent_rewards" in info
         reward = info.get("rollout_reward") if has_agents else last["reward"]
         parts = info.get("rewards", ())
         return from_outline(
+            Episode,
             outline,
-            messages,
+            messages_in(outline, messages_of),
             functools.partial(self._sampled, rows),
             row=self._row(info["task"].get("meta")),
             truth=info["task"].get("truth"),

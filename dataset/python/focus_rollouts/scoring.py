@@ -146,7 +146,7 @@ class Episode:
     answer: str = ""
     """The last reply, without its reasoning and its calls."""
     notes: list[str] = field(default_factory=list, repr=False)
-    """The summaries that the model has written in folds."""
+    """The notes that the model has written in folds, and that were kept."""
     truth: Any = None
     """The correct answer of the task, if it has one."""
     output: str = ""
@@ -163,7 +163,7 @@ class Episode:
     Questions share an inner list if the main agent has sampled nothing between them. Each reply to a built-in manager is one question."""
     env: Any = field(default=None, repr=False)
     """The object of an environment in Python. It is None without such an environment, in an estimator and in a stored
-    episode. A reward gets the object only if its own code names `.env`. Otherwise, reading it stops the job."""
+    episode. All rewards of a rollout get the same object."""
     hinted: bool = False
     """Says that a search has given text or messages to the rollout. A reward always sees False."""
     extras: dict[str, dict[str, Any]] = field(default_factory=dict, repr=False)

@@ -264,17 +264,10 @@ assert Same is Episode"""
         def with_column(episode: Episode, level):
             return 1
 
-        def hidden(episode: Episode):
-            return vars(episode)["ENV".lower()].count
-
-        def by_a_library(episode: Episode):
-            return isinstance(operator.attrgetter("env")(episode), Counter)
-
         def unfit(response: Episode | str):
             return 1
 
         for reward, advice in [
-            ({"path": by_a_library, "on_error": "zero"}, "reads `episode.env`"),
             (unfit, "write `Episode`"),
             (lambda messages: 1, "`episode: Episode`"),
             (lambda trajectory: 1, "`episode: Episode`"),
@@ -282,13 +275,9 @@ assert Same is Episode"""
             (with_column, "nothing fills level. Read a column from episode.row"),
             ({"path": plain, "text": "reply"}, "remove the key"),
             ({"path": plain, "convention": "trl"}, "remove `convention`"),
-            ({"path": hidden, "on_error": "zero"}, "reads `episode.env`"),
         ]:
             with self.subTest(advice), self.assertRaisesRegex(JobError, advice):
                 play(JOB, env=Counter, reward=reward)
-        for _ in range(2):  # the second call has the steps from the log
-            with self.assertRaisesRegex(JobError, "reads `episode.env`"):
-                play(JOB, env=Counter, reward=by_a_library, out="resumed")
 
 
 class Stored(unittest.TestCase):

@@ -150,6 +150,8 @@ def checked_parts(content: Any) -> list[dict[str, Any]]:
 def checked_call(call: Any) -> dict[str, Any]:
     try:
         name, arguments = call["function"]["name"], call["function"]["arguments"]
+        if isinstance(arguments, Respelled):
+            arguments = arguments.written
         text = arguments if isinstance(arguments, str) else json.dumps(arguments, ensure_ascii=False, allow_nan=False)
         if isinstance(name, str) and isinstance(json.loads(text), dict):
             return {"id": str(call.get("id") or ""), "function": {"name": name, "arguments": text}}
@@ -158,3 +160,17 @@ def checked_call(call: Any) -> dict[str, Any]:
     raise BadMessage(
         f'has the call {call!r:.80}, which must be {{"id": ..., "function": {{"name": ..., "arguments": a JSON object}}}}'
     )
+
+
+class Respelled(str):
+    """The arguments of a call as an `Episode` spells them. `score` needs the model's own blanks to find its tokens."""
+
+    written: str
+
+    @classmethod
+    def of(cls, shown: str, written: str) -> str:
+        if written in (shown, ""):
+            return shown
+        text = cls(shown)
+        text.written = written
+        return text

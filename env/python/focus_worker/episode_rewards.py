@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import dis
-import functools
 import sys
-from typing import Any
+from importlib import import_module
+from typing import Any, NoReturn
 
 from .blame import fatal
 from .calls import Call, Unsupported
@@ -13,12 +12,12 @@ from .declarations import Guesses
 from .files import Signature, is_async
 from .hints import layers_of, written_hints
 from .provided import provide
-from .reach import Reach
 from .results import as_list
 from .reward_texts import Named, Sample
 from .rewards import result_of
 
 READER = "focus_rollouts._episodes"
+STAND_IN = "focus_rollouts._absent_env"
 
 
 def episodes_asked(function: Any, *, by_name: bool) -> tuple[str, Signature]:
@@ -39,19 +38,48 @@ def mentions_episode(function: Any, signature: Signature) -> bool:
     return "episode" in f"{signature}{hints}".lower() or "Rollout" in str(hints)
 
 
-def names_env(reach: Reach) -> bool:
-    """Only saves work: if it misses a use, the job stops when `episode.env` is read."""
-    if "env" in reach.names() or "getattr" in reach.names() and "env" in reach.texts():
-        return True
-    # `case Episode(env=…)` has the name in a tuple.
-    codes = [code for code in reach.codes if any(type(one) is tuple and "env" in one for one in code.co_consts)]
-    return any(step.opname == "MATCH_CLASS" for code in codes for step in dis.get_instructions(code))
+class EnvNeeded(BaseException):
+    """Ends a call that cannot give a right score. It is no Exception, so `except Exception` does not catch it."""
+
+
+class Released:
+    """The absence of objects that were not kept. If the reward reads one, focus plays its group again."""
+
+    why = "the environment, which focus keeps once the code of the reward reads `episode.env`"
+    is_needed = False
+
+    def use(self) -> NoReturn:
+        self.is_needed = True
+        raise EnvNeeded
+
+    read = use
+
+
+class Elsewhere:
+    """The absence of objects that are in another process."""
+
+    why = "the environment, which is in another process"
+
+    def __init__(self, name: str, guesses: Guesses) -> None:
+        self.guesses = guesses
+        self.advice = (
+            f"{name} reads `episode.env`, which is in another process. "
+            "Give the reward and the environment both as objects, or both as files"
+        )
+
+    def read(self) -> None:
+        self.guesses.add(self.advice)
+
+    def use(self) -> NoReturn:
+        raise fatal(self.advice)
 
 
 class EpisodeReward:
     """Such a function, and the way to call it."""
 
-    def __init__(self, function: Any, name: str, asked: str, signature: Signature, options: Named) -> None:
+    def __init__(
+        self, function: Any, name: str, asked: str, signature: Signature, options: Named, names: set[str]
+    ) -> None:
         self.function, self.name, self.signature, self.options = function, name, signature, options
         self.batch = asked == "group"
         self.guesses = Guesses()
@@ -63,8 +91,9 @@ class EpisodeReward:
             )
         if not signature.keywords and (unknown := sorted(options.keys() - signature.names[1:])):
             raise Unsupported(f"{name}{signature} has no parameter {', '.join(unknown)}: remove it from reward.args")
-        # To keep the objects has a price: a resumed run must play each rollout again that has no reward yet.
-        self.reads_env = names_env(Reach(function, None))
+        # A kept object closes late, and a resumed run repeats its calls. So objects are kept from the start only if
+        # the code has one of these names, and else from the first time that it reads one.
+        self.reads_env = not names.isdisjoint(("env", "breakpoint", "set_trace"))
 
     def about(self) -> Named:
         """Returns the answer to the frame `load`."""
@@ -85,11 +114,19 @@ class EpisodeReward:
     async def score(self, call: Call, samples: list[Sample], environments: list[Any], step: int) -> list[Named]:
         reader = sys.modules[READER]
         episodes = list(map(reader.from_sample, samples, environments or [None] * len(samples)))
-        if not environments and not self.reads_env:
-            advice = f"{self.name} gets the environment only if its own code reads `episode.env`: read it there"
-            for episode, sample in zip(episodes, samples):
-                if sample["episode"].get("has_env"):
-                    reader.withhold_env(episode, functools.partial(fatal, advice))
+        released = Released()
+        sent = samples[0]["episode"]
+        if not environments and sent.get("has_env"):
+            absence = Elsewhere(self.name, self.guesses) if sent.get("env_is_elsewhere") else released
+            for episode in episodes:
+                import_module(STAND_IN).withhold_env(episode, absence)
+        try:
+            return await self.scores_of(call, episodes, samples)
+        finally:
+            if released.is_needed:  # also if the reward has caught the error, or has raised another one
+                raise EnvNeeded
+
+    async def scores_of(self, call: Call, episodes: list[object], samples: list[Sample]) -> list[Named]:
         named = dict(self.options)
         if self.reads_pictures:
             pictures = [sample.get("pictures", sample["row"].get("pictures")) for sample in samples]

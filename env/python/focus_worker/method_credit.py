@@ -7,9 +7,10 @@ from collections.abc import Awaitable
 from itertools import accumulate
 from typing import Any
 
-from focus_rollouts._episodes import floats
-from focus_rollouts.scoring import Rollout, Segment, TreeNode, Turn, _calls_of
+from focus_rollouts._episodes import floats, from_outline, messages_in
+from focus_rollouts.scoring import Rollout, TreeNode
 
+from .conversations import Respelled
 from .dialogue import Dialogue, Frame
 from .scorers import BadData, Scorer
 from .scores import Sampled
@@ -80,10 +81,7 @@ class Group:
 
     def __init__(self, given: Frame) -> None:
         self.given = given
-        self.texts: list[str] = given["texts"]
-        self.messages = {
-            at: json.loads(self.texts[at]) for at in {at for r in given["rollouts"] for at in r["messages"] or ()}
-        }
+        self.messages = [json.loads(text) for text in given["messages"]["texts"] or ()]
         self.nodes: list[TreeNode] = []
         for number, node in enumerate(given["nodes"]):
             parent = self.nodes[node["parent"]] if number else None
@@ -93,60 +91,37 @@ class Group:
 
     def rollouts(self) -> list[Rollout]:
         rollouts = [self.rollout(r) for r in self.given["rollouts"]]
-        for rollout, details in zip(rollouts, self.given["details"]["rollouts"] or ()):  # a rehearsal has none
-            self.add_details(rollout, details)
+        if earlier := self.given.get("earlier"):
+            for rollout, r in zip(rollouts, earlier["rollouts"]):
+                rollout.messages = [json.loads(earlier["texts"][at]) for at in r["messages"] or ()]
+                rollout.prompt = rollout.messages[: r["prompt"]]
         return rollouts
 
-    def add_details(self, rollout: Rollout, details: Frame) -> None:
-        texts = self.given["details"]["texts"]
-        rollout.answer = texts[details["answer"]]
-        rollout.notes = [texts[at] for at in details.get("notes", ())]
-        rollout.output = details.get("output", "")
-        rollout.stop_reason = details["stop"]
-        rollout.hinted = any(turn.node.hinted for turn in rollout.turns)
-        rollout.folds = details["folds"]
-        rollout.tokens = details.get("tokens", 0)
-        rollout.question_tokens = details.get("question_tokens", [])
-        for turn, own in zip(rollout.turns, details.get("turns", ())):
-            turn.given = own.get("given", "")
-            turn.delegated = own.get("delegated", False)
-            if "logprobs" in own:
-                turn.logprobs = floats(*(texts[at] for at in own["logprobs"]))
-            if "calls" in own:
-                reply, *observations = (json.loads(texts[at]) for at in own["calls"])
-                turn.calls = _calls_of(reply, observations)
-
     def rollout(self, r: Frame) -> Rollout:
-        messages = [dict(self.messages[at]) for at in r["messages"] or ()]
-        rollout = Rollout(
+        messages = messages_in(r["outline"], lambda _: self.messages)
+        rollout = from_outline(
+            Rollout,
+            r["outline"],
+            messages,
+            self.sampled,
             reward=float(r["reward"]),
-            turns=[self.turn(t) for t in r["turns"] or ()],
             rewards={name: as_float(value) for name, value in r["rewards"].items()},
-            prompt=messages[: r["prompt"]],
             row=self.given["row"],
+            truth=self.given["truth"],
             truncated=r["truncated"],
             probe=r["probe"],
-            truth=self.given["details"].get("truth"),
-            stop_reason="env_done",  # the details have the real one
+            stop_reason=r["stop"],
+            output=r.get("output", ""),
         )
-        # The constructor would derive from these what is rightly empty.
-        rollout.messages = messages
-        rollout.answer = messages[-1]["content"] if self.given["rehearsal"] else ""
+        rollout.hinted = any(turn.node.hinted for turn in rollout.turns)
+        for shown, written in zip(rollout.messages, messages):
+            for call, own in zip(shown.get("tool_calls", ()), written.get("tool_calls", ())):
+                call["function"]["arguments"] = Respelled.of(call["function"]["arguments"], own["arguments"])
         return rollout
 
-    def turn(self, t: Frame) -> Turn:
-        segments = [Segment(self.texts[s["text"]], s["tokens"], self.nodes[s["node"]]) for s in t["segments"]]
-        return Turn(
-            kind=t["kind"],
-            text=self.texts[t["text"]],
-            observation=self.texts[t["observation"]],
-            reward=float(t["reward"]),
-            tokens=sum(s.tokens for s in segments),
-            node=segments[-1].node,
-            segments=segments,
-            agent=t["agent"],
-            logprobs=[-1 / (i + 1) for i in range(segments[0].tokens)] if self.given["rehearsal"] else None,
-        )
+    def sampled(self, reference: Frame) -> tuple[int, list[float], TreeNode]:
+        segment = self.given["segments"][reference.get("turn", 0)]
+        return segment.get("tokens", 0), floats(segment.get("logprobs", "")), self.nodes[segment["node"]]
 
 
 def as_float(number: float | None) -> float | None:

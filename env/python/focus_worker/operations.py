@@ -12,6 +12,7 @@ from .calls import Call, Limit, Randomness
 from .columns import open_picture
 from .common_seed import SeedWatch
 from .environment_loading import load_environment
+from .episode_rewards import EnvNeeded
 from .files import files_of_job
 from .objects import GIVEN, Object
 from .outside import Watch
@@ -129,7 +130,10 @@ async def score(frame: Frame) -> Frame:
     reward: Reward = LOADED[frame["fn"]]
     if "form" in frame:
         return await reward.try_form(call, samples, frame["form"], frame.get("step", 0))
-    scores = await reward.score(call, samples, environments, frame.get("step", 0))
+    try:
+        scores = await reward.score(call, samples, environments, frame.get("step", 0))
+    except EnvNeeded:
+        return {"needs_env": True}
     return {"scores": scores, **reward.guesses.news()}
 
 
@@ -166,6 +170,7 @@ async def probe(frame: Frame) -> Frame:
 
 
 async def open_session(frame: Frame) -> Frame:
+    Watch.logs_are_read |= frame.get("keep", False)
     session = SESSIONS[frame["s"]] = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
     session.settings = {key: frame[key] for key in ("limit", "threads") if key in frame}
     return await session.watched(lambda: session.open(frame))

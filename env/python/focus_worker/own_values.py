@@ -48,8 +48,9 @@ def restore(frame: dict[str, Any], values_at: Callable[[str], Mapping[str, Any]]
         if not own or not row:
             continue
         restored = {name: visible(copy.deepcopy(value), row[name]) for name, value in own.items() if name in row}
-        if "truth" in part:
-            part["truth"] = copy.deepcopy(truth_of(part, {**row, **restored}))
+        given = part["input"] if part.get("op") == "begin" else part
+        if "truth" in given and "earlier" not in given:  # an estimator of release 0.6.0 got the truth as JSON
+            given["truth"] = copy.deepcopy(truth_of(given, {**row, **restored}))
         row.update(restored)
 
 

@@ -16,6 +16,7 @@ from .files import Signature, import_module, locate, read_tree, short
 from .forms import Form, declared_form, mentions_messages
 from .hints import captured, layers_of
 from .parts import ASKED
+from .reach import Reach
 from .reward_names import CONVENTIONS, convention_of
 from .rewards import Reward, asks_for_episode
 from .trainers import easyr1_type
@@ -155,7 +156,9 @@ async def load_reward(call: Call, frame: dict[str, Any]) -> Reward | EpisodeRewa
         raise Unsupported(f"{short(file)}: {name} takes an Episode, which no convention passes: remove `convention`")
     if asked:
         check_returns(file, name, node)
-        return EpisodeReward(function, name, asked, parameters, options)
+        reach = Reach(function, None)
+        names = reach.names() | reach.texts() if "getattr" in reach.names() else reach.names()
+        return EpisodeReward(function, name, asked, parameters, options, names)
     trainer = frame.get("trainer") or {}
     under_trl = "parses_replies" in trainer and "completions" in signature.names
     declared = declared_form(function, named)

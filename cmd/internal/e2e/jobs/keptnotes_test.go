@@ -19,7 +19,7 @@ func TestARewardGetsTheNotesThatWereKept(t *testing.T) {
 	writeFile(t, filepath.Dir(file), "score.py", []byte(rewardOfNotes))
 	now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, file)
 	reusing := ran(t, file, "--reuse", before.Dir, "--out", newDir(t))
-	assert.Equal(t, []float64{1, 0, 1}, []float64{now.Reward, before.Reward, reusing.Reward})
+	assert.Equal(t, []float64{2, 0, 2}, []float64{now.Reward, before.Reward, reusing.Reward}, "the sums of two rollouts")
 
 	about, err := rundir.Read(reusing.Dir)
 	require.NoError(t, err)
@@ -42,6 +42,6 @@ func TestAToolOfAManagerCanAskForTheNotes(t *testing.T) {
         return "Done."
 `))
 	sum := ran(t, file, "--out", newDir(t))
-	assert.Equal(t, 1.0, sum.Reward)
+	assert.Equal(t, 2.0, sum.Reward)
 	assert.Equal(t, 2, sum.Notes.Count)
 }

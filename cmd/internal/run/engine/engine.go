@@ -229,6 +229,7 @@ func (e *engine) start(ctx context.Context) {
 		from := tree.Node(x.From)
 		at := &start{source: a.source, group: a, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
 		at.origin = originOf(tree, x)
+		at.needsSession = a.tries.forEnv > 0
 		if e.handOver(at, from) {
 			e.play(ctx, at)
 		} else {

@@ -24,6 +24,12 @@ func (e *engine) finish(ctx context.Context, a *active) {
 		if a.scorer.together() {
 			a.scorer.tree(ctx, tree)
 		}
+		if a.treeNeedsEnv() {
+			return func() {
+				a.tries.forEnv++
+				e.restart(ctx, a)
+			}
+		}
 		found := e.findForCredit(ctx, a)
 		if !e.willBeDropped(tree) {
 			e.askCredit(ctx, a)

@@ -94,7 +94,7 @@ func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, er
 	var steps *replies.Steps
 	// Logged answers come without a session, so they do not help rollouts that start from a copy of it.
 	copiesSession := at.can.Branching == env.ByValue || at.can.Branching == env.ByFork
-	if at.can.PlayOnce && !copiesSession {
+	if at.playsOnce() && !copiesSession {
 		steps = log.RecordSteps(givenBranch)
 	}
 	first, end, err := at.followWith(ctx, log)

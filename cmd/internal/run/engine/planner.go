@@ -31,7 +31,11 @@ type planner interface {
 }
 
 // planTries counts the failures of a task's planner, over all its trees.
-type planTries struct{ retries, restarts int }
+type planTries struct {
+	retries, restarts int
+	// forEnv counts the trees that were given up because of [active.needsEnv].
+	forEnv int
+}
 
 // planBranch names the decisions of a planner in the log.
 const planBranch = "search"

@@ -34,6 +34,8 @@ type start struct {
 	// replay is the number of tool calls that rebuild the environment of that state.
 	replay int
 	x      search.Expansion
+	// needsSession says that a reward reads the environment, so the log cannot answer in its place.
+	needsSession bool
 	// count counts for the group of the edge.
 	count *tally.Counters
 	given *givenStart
@@ -235,7 +237,7 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 // recordSteps makes the log of an expansion keep its steps. It returns nil if the player may play them again.
 func (at *start) recordSteps(x *agent.Expansion) *replies.Steps {
 	switch {
-	case !at.can.PlayOnce:
+	case !at.playsOnce():
 		return nil
 	case x.From == nil:
 		return x.Log.RecordSteps(stepsName(x.Branch, x.Start))

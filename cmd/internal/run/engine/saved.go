@@ -10,10 +10,15 @@ import (
 )
 
 // restarts reports whether a group is played again from its start, because the files of a logged branch
-// point are lost. That happens when its last result has arrived. The log answers all that is still valid.
+// point are lost, or a reward needs its environments.
+// That happens when its last result has arrived. The log answers all that is still valid.
 func (e *engine) restarts(ctx context.Context, a *active, p played) bool {
 	if f := p.result.Failure; f != nil && errors.Is(f, replies.ErrStale) {
 		a.stale = true
+	}
+	if !a.stale && a.needsEnv(new(p.result.End().State)) {
+		a.stale = true
+		a.tries.forEnv++
 	}
 	a.playing--
 	if a.stale && a.playing == 0 {

@@ -100,6 +100,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	}
 	l.methods = &method.Job{Python: l.python, Seed: p.Config.Seed, Notice: p.notices(), Reuses: p.reused != nil, ReusesDecisions: p.reusesDecisions()}
 	l.closers = append(l.closers, l.methods.Close)
+	l.methods.EarlierEpisodes = p.EarlierEpisodes
 	l.methods.HidesNotes = p.Rules < rundir.RulesOfOneLoop
 	p.Mode.prepare(l)
 	l.sandboxes.Hide(p.file, p.Config.Output.Dir)

@@ -59,6 +59,8 @@ type Deps struct {
 	Program *Program
 
 	live *Live
+	// EnvInPython tells a reward that the environment of its rollouts is in Python.
+	EnvInPython bool
 }
 
 // MethodsOf returns what the user's methods in Python share. It is nil while the job file is checked.

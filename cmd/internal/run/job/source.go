@@ -165,6 +165,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		return p.missingReward()
 	}
 	d.Program = p.program()
+	d.EnvInPython = from.inPython()
 	for _, s := range c.Reward {
 		r, err := p.registry.Rewards.Build(d, s)
 		if err != nil {

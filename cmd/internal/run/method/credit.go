@@ -99,13 +99,16 @@ type Rehearsal struct {
 // group returns rollouts that have the rewards 1 and worst in turns.
 func (r Rehearsal) group(worst float64) creditInput {
 	in := creditInput{Rehearsal: true, Row: rowOf(&r.Task), Nodes: []creditNode{{Parent: search.NoParent}}}
-	in.details.Truth = r.Task.OriginalTruth()
+	in.episodes = newCreditEpisodes(&r.Task)
+	in.episodes.Rehearsal = true
 	prompt := r.Task.Messages
 	if len(prompt) == 0 {
 		prompt = []rollout.Message{rollout.User(madeUp)}
 	}
+	messages := slices.Concat(prompt, slices.Repeat([]rollout.Message{rollout.Assistant(madeUp), rollout.User(madeUp)}, r.Turns))
 	for i := range r.Rollouts {
-		one := creditRollout{Reward: []float64{1, worst}[i%2], Rewards: map[string]*float64{}, Prompt: len(prompt), Messages: in.addMessages(prompt...)}
+		one := creditRollout{Prompt: len(prompt), Messages: in.addMessages(prompt...)}
+		one.creditResult = creditResult{Reward: []float64{1, worst}[i%2], Rewards: map[string]*float64{}}
 		for _, name := range r.Rewards {
 			one.Rewards[name] = &one.Reward
 		}
@@ -122,6 +125,8 @@ func (r Rehearsal) group(worst float64) creditInput {
 		}
 		in.Nodes = append(in.Nodes, end)
 		in.Rollouts = append(in.Rollouts, one)
+		in.episodes.addMadeUp(&one, messages)
 	}
+	in.episodes.Nodes = in.Nodes
 	return in
 }

@@ -145,6 +145,7 @@ func (t creditTerm) ask(ctx context.Context, input creditInput, leaves []credit.
 		}
 		return end, turns
 	}
+	input.episodes.State = t.before
 	given := struct {
 		creditInput
 		State json.RawMessage `json:"state,omitempty"`

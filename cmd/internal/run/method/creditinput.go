@@ -13,7 +13,8 @@ import (
 	"focus/search/credit"
 )
 
-// creditInput is what method_credit.py gets.
+// creditInput names the input of an estimator. Its seed and its key in the log are a hash of this JSON, which must
+// stay as releases have written it. A new field of an Episode belongs into package outline.
 type creditInput struct {
 	// Task gives each group random numbers of its own.
 	Task      rollout.TaskID  `json:"task"`
@@ -23,8 +24,11 @@ type creditInput struct {
 	Rollouts  []creditRollout `json:"rollouts"`
 	textTable
 
-	details creditDetails
+	// episodes is what Python gets.
+	episodes *creditEpisodes
 }
+
+func (in creditInput) sent() any { return in.episodes }
 
 type textTable struct {
 	// Texts has each text, and the JSON of each message, once. The rollouts of a tree share most of them.
@@ -42,13 +46,17 @@ type creditNode struct {
 	hintCall
 }
 
-type creditRollout struct {
+type creditResult struct {
 	Reward    float64             `json:"reward"`
 	Rewards   map[string]*float64 `json:"rewards"`
 	Truncated bool                `json:"truncated"`
 	Probe     bool                `json:"probe"`
-	Turns     []creditTurn        `json:"turns"`
-	Messages  []textID            `json:"messages"`
+}
+
+type creditRollout struct {
+	creditResult
+	Turns    []creditTurn `json:"turns"`
+	Messages []textID     `json:"messages"`
 	// Prompt counts the messages before the first sampled reply.
 	Prompt int `json:"prompt"`
 
@@ -99,6 +107,7 @@ type groupWriter struct {
 	Group
 	creditInput
 	job      *Job
+	outlines outline.Writer
 	segments map[*rollout.Turn]creditSegment
 }
 
@@ -106,7 +115,8 @@ func (j *Job) describeGroup(g Group, leaves []credit.Leaf, nodes []credit.Node) 
 	w := groupWriter{Group: g, job: j, segments: map[*rollout.Turn]creditSegment{}}
 	w.Task = g.Tree.Task.Key()
 	w.Row = rowOf(&g.Tree.Task)
-	w.details.Truth = g.Tree.Task.OriginalTruth()
+	w.outlines.Text = j.textOf
+	w.episodes = newCreditEpisodes(&g.Tree.Task)
 	for n := range g.Tree.Nodes() {
 		w.Nodes = append(w.Nodes, creditNode{n.Parent, n.Estimate, hintInto(n)})
 	}
@@ -117,7 +127,8 @@ func (j *Job) describeGroup(g Group, leaves []credit.Leaf, nodes []credit.Node) 
 		if g.Agent != "" {
 			state = state.ScoredAs(g.Agent)
 		}
-		r := creditRollout{Reward: l.Outcome, Rewards: map[string]*float64{}, Truncated: nodes[id].Truncated, Probe: l.Probe}
+		var r creditRollout
+		r.creditResult = creditResult{Reward: l.Outcome, Rewards: map[string]*float64{}, Truncated: nodes[id].Truncated, Probe: l.Probe}
 		for _, part := range state.Parts {
 			r.Rewards[part.Name] = part.Value
 		}
@@ -125,9 +136,17 @@ func (j *Job) describeGroup(g Group, leaves []credit.Leaf, nodes []credit.Node) 
 		main := outline.Main(&state, episode)
 		r.Messages = w.addMessages(slices.Concat(main.Prompt, main.Completion())...)
 		r.Prompt = outline.PromptLen(main)
-		w.details.addRollout(&state, main)
-		w.addTurns(&r, &state, episode, *nodes[id].Reward)
+		shown := w.addTurns(&r, &state, episode, *nodes[id].Reward)
 		w.Rollouts = append(w.Rollouts, r)
+		o := w.outlines.OfReplies(&state, main, shown, w.episodes)
+		for i := range o.Turns {
+			o.Turns[i].Reward = r.Turns[i].Reward
+		}
+		w.episodes.Rollouts = append(w.episodes.Rollouts, creditEpisode{r.creditResult, outline.EndOf(&state, o)})
+	}
+	w.episodes.Nodes = w.Nodes
+	if j.EarlierEpisodes {
+		w.episodes.Earlier = &w.creditInput
 	}
 	return w.creditInput
 }
@@ -140,14 +159,15 @@ func (w *groupWriter) addSegments(end search.NodeID) {
 			if _, known := w.segments[t]; known {
 				return
 			}
-			w.segments[t] = creditSegment{w.addText(w.job.sampledText(t)), t.Context.Len() - t.PrefixLen, n.ID}
+			w.segments[t] = creditSegment{w.addText(w.outlines.TextOf(t)), t.Context.Len() - t.PrefixLen, n.ID}
+			w.episodes.addSegment(t, n.ID)
 		}
 	}
 }
 
-// addTurns adds the replies that can be trained. The last one for the task gets the reward of the end and of all
+// addTurns adds and returns the replies that can be trained. The last one for the task gets the reward of the end and of all
 // turns that are not shown, so that the rewards of the turns add up to that of the rollout.
-func (w *groupWriter) addTurns(r *creditRollout, s *rollout.State, episode rollout.Episode, endReward float64) {
+func (w *groupWriter) addTurns(r *creditRollout, s *rollout.State, episode rollout.Episode, endReward float64) (shown []rollout.Reply) {
 	position := map[*rollout.Turn]int{}
 	for t := range s.Turns() {
 		position[t] = r.logLength
@@ -178,11 +198,12 @@ func (w *groupWriter) addTurns(r *creditRollout, s *rollout.State, episode rollo
 			last = len(r.Turns)
 		}
 		r.Turns = append(r.Turns, turn)
-		w.details.addTurn(&reply, w.job.textOf)
+		shown = append(shown, reply)
 	}
 	if len(r.Turns) > 0 {
 		r.Turns[last].Reward += endReward
 	}
+	return shown
 }
 
 // shows reports whether the advantage of a turn would be used.
@@ -198,7 +219,7 @@ func repliesAndNotes(s *rollout.State, episode rollout.Episode) []rollout.Reply 
 	all := slices.DeleteFunc(slices.Clone(episode.Replies), func(r rollout.Reply) bool { return r.At < 0 })
 	for at, t := range slices.Collect(s.Turns()) {
 		if t.Tag != rollout.TagTask && t.Unused() == "" && !private.HasActed(t) {
-			all = append(all, rollout.Reply{Message: cmp.Or(t.Reply, &rollout.Message{}).Whole(), At: at, Turns: []*rollout.Turn{t}})
+			all = append(all, rollout.Reply{Message: cmp.Or(t.Reply, &rollout.Message{}).Whole(), Agent: t.AgentName(), At: at, Turns: []*rollout.Turn{t}})
 		}
 	}
 	// The log of a program has its turns row by row.

@@ -31,6 +31,8 @@ type Job struct {
 	Prepare func(rollout.Task, []rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
 	// HidesNotes leaves the notes out of nodes, so that an older run finds its decisions in its log.
 	HidesNotes bool
+	// EarlierEpisodes gives an estimator its messages and its truth as release 0.6.0 did, for a run that it began.
+	EarlierEpisodes bool
 	// Notice gets lines and warnings before the start.
 	Notice io.Writer
 	// Reuses says that another run may have all replies, so no model has to be up.

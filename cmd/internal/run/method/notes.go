@@ -1,10 +1,9 @@
 package method
 
 import (
-	"encoding/binary"
-	"math"
 	"strings"
 
+	"focus/internal/outline"
 	"focus/rollout"
 )
 
@@ -37,9 +36,7 @@ func packedLogprobs(turns []*rollout.Turn) []byte {
 		if len(t.Logprobs) < t.Context.Len()-t.PrefixLen {
 			return nil
 		}
-		for _, logprob := range t.Logprobs {
-			packed = binary.LittleEndian.AppendUint32(packed, math.Float32bits(logprob))
-		}
+		packed = append(packed, outline.Packed(t.Logprobs)...)
 	}
 	return packed
 }

@@ -42,7 +42,10 @@ func (s *scorer) score(ctx context.Context, asks *scores, input any, out *scorer
 		return fmt.Errorf("write the input of %s: %w", s.path, err)
 	}
 	name := fmt.Sprint(s.job.Seed, " ", digestOf(given))
-	given, err = withDetails(given, input)
+	// An estimator gets more than the input that names its call.
+	if named, ok := input.(interface{ sent() any }); ok {
+		given, err = json.Marshal(named.sent())
+	}
 	if err != nil {
 		return fmt.Errorf("write the input of %s: %w", s.path, err)
 	}

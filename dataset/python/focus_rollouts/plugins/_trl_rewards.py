@@ -69,7 +69,10 @@ async def score(generation: Generation, place: int, rollouts: list[Rollout]) -> 
 
     def episodes() -> list[scoring.Episode]:
         return [
-            from_sample(one.sample | {"row": copy.deepcopy(row)}, one.episode.environment if one.episode else None)
+            from_sample(
+                one.sample | copy.deepcopy({"row": row, "truth": one.sample["truth"]}),
+                one.episode.environment if one.episode else None,
+            )
             for one in rollouts
         ]
 
