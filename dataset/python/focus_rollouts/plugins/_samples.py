@@ -43,6 +43,7 @@ class Sample:
     teacher: dict[str, Any] = dataclasses.field(default_factory=dict)  # its arrays, for prompt and response
     pictures: Entries = ()  # with positions in prompt and response together
     sampling: _sampling.Parameters | None = None  # of `logprobs`
+    weights: Sequence[float] = ()  # times the mask; empty if each trained token has the weight 1
 
     @property
     def shown(self) -> Shown:
@@ -159,7 +160,7 @@ def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:
 
 def _sample(row: Row) -> Sample:
     n = row["prompt_len"]
-    weight = sum(w * m for w, m in zip(row["weights"] or [], row["loss_mask"]))
+    weights = [w * m for w, m in zip(row["weights"] or [], row["loss_mask"])]
     experts, kept = replayed(row)
     return Sample(
         row["token_ids"][:n],
@@ -167,10 +168,11 @@ def _sample(row: Row) -> Sample:
         row["loss_mask"][n:],
         old_logprobs(row)[n:],
         weighted(row)[n:],
-        weight,
+        sum(weights),
         experts=experts,
         kept=kept,
         teacher=taught(row),
         pictures=row.get("pictures") or (),
         sampling=_sampling.of_tokens(row)[n:],
+        weights=() if weights == row["loss_mask"] else weights[n:],
     )

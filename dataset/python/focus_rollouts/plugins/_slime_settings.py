@@ -153,7 +153,5 @@ def follow(args: Any, file: JobFile) -> dict[str, object]:
             > args.n_samples_per_prompt,
             f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {HOOK}": args.custom_reward_post_process_path
             != HOOK,
-            "with folds, slime's ranks cannot divide the training sequences evenly: add --use-dynamic-batch-size": file.split
-            and args.use_dynamic_batch_size is False,
         }
     )

@@ -38,7 +38,10 @@ def install(trainer_class: Any, manager_class: Any) -> None:
     @functools.wraps(compute_metrics)
     def compute_and_add(trainer: Any, batch: Any, metrics: dict[str, Any], *args: Any, **more: Any) -> Any:
         metrics.update(played(trainer, "train", ""))
-        return compute_metrics(trainer, batch, metrics, *args, **more)
+        result = compute_metrics(trainer, batch, metrics, *args, **more)
+        if isinstance(trainer.agent_loop_manager, manager_class):
+            metrics.update(trainer.agent_loop_manager._updates.mean_rewards(batch.keys))
+        return result
 
     @functools.wraps(validate)
     def validate_and_add(trainer: Any, *args: Any, **more: Any) -> Any:

@@ -1,18 +1,37 @@
-"""Spreads verl's padding over its optimizer steps.
-
-verl fills a batch up to whole mini-batches, puts the padding last, and divides the loss of each mini-batch by its own
-tokens. Trees, folds and failures change the number of rows, so a few leftover rows would get a whole step.
-"""
+"""Places the padding of verl's batches. Each rank takes an equal part of a batch, and cuts it into its updates in order."""
 
 from __future__ import annotations
 
-import functools
 import itertools
+import math
 from collections.abc import Sequence
 from typing import Any
 
+import torch
+from verl.trainer.ppo.padding_utils import upsample_batch_to_divisible_size
+from verl.utils.seqlen_balancing import (
+    calculate_workload,
+    get_seqlen_balanced_partitions,
+    log_seqlen_unbalance,
+)
 
-def spread(real: Sequence[bool], ranks: int, steps: int) -> list[int]:
+
+def mini_batch_size(trainer: Any) -> int:
+    """Returns the rollouts of one update, as the user has set them."""
+    settings = trainer.config.actor_rollout_ref
+    return int(settings.actor.ppo_mini_batch_size * settings.rollout.n)
+
+
+def spread(trainer: Any, batch: Any) -> None:
+    """Spreads the padding that verl has put last. After a failed rollout, a few leftover rows would else get a whole update."""
+    real = [not tag.get("is_padding") for tag in batch.tags]
+    steps, rest = divmod(len(real), mini_batch_size(trainer))
+    ranks = max(_ranks_of_workers(trainer)) + 1
+    if not all(real) and not rest and len(real) % (ranks * steps) == 0:  # otherwise verl does not update the actor
+        batch.reorder(_spread_order(real, ranks, steps))
+
+
+def _spread_order(real: Sequence[bool], ranks: int, steps: int) -> list[int]:
     """Returns a new order of a batch that has the rows of one rank after the other. Each row stays on its rank."""
     own, order, turns = len(real) // ranks, [], itertools.cycle(range(steps))
     for start in range(0, len(real), own):
@@ -25,18 +44,43 @@ def spread(real: Sequence[bool], ranks: int, steps: int) -> list[int]:
     return order
 
 
-def install(trainer_class: Any) -> None:
-    """Wraps the method that pads a batch, because verl has no hook between its choice of groups and the update."""
-    balance = trainer_class._balance_batch
+def filled(trainer: Any, batch: Any, updates: Sequence[list[int]], metrics: dict[str, float]) -> Any:
+    """Returns a batch with these updates, which are lists of places. Untrained rows and padding give them one size."""
+    ranks = max(_ranks_of_workers(trainer)) + 1
+    unit = math.lcm(ranks, _unit(trainer))
+    needed = max(len(batch) / len(updates), *map(len, updates))
+    size = unit * math.ceil(needed / unit)
+    batch = upsample_batch_to_divisible_size(batch, size * len(updates), trainer.tokenizer.eos_token_id)
+    spare = iter(sorted(set(range(len(batch))).difference(*updates)))
+    lengths = torch.tensor([tag["seq_len"] for tag in batch.tags])
+    of_ranks: list[list[int]] = [[] for _ in range(ranks)]
+    for update in updates:
+        places = [*update, *itertools.islice(spare, size - len(update))]
+        work = calculate_workload(lengths[places]).tolist()
+        for own, share in zip(of_ranks, get_seqlen_balanced_partitions(work, ranks, equal_size=True)):
+            own.extend(places[i] for i in share)
+    metrics.update(log_seqlen_unbalance(lengths.tolist(), of_ranks, "global_seqlen"))
+    batch.reorder([place for own in of_ranks for place in own])
+    return batch
 
-    @functools.wraps(balance)
-    def balance_and_spread(trainer: Any, *args: Any, **more: Any) -> Any:
-        batch, parts = balance(trainer, *args, **more), trainer.config.actor_rollout_ref
-        real = [not tag.get("is_padding") for tag in batch.tags]
-        steps, rest = divmod(len(real), parts.actor.ppo_mini_batch_size * parts.rollout.n)
-        ranks = max(trainer.actor_rollout_wg._dispatch_info["actor"]) + 1
-        if not all(real) and not rest and len(real) % (ranks * steps) == 0:  # otherwise verl does not update the actor
-            batch.reorder(spread(real, ranks, steps))
-        return batch
 
-    trainer_class._balance_batch = balance_and_spread
+def _unit(trainer: Any) -> int:
+    """Returns a number of rows whose multiples the actor and the reference can cut into micro-batches.
+
+    They can cut the user's mini-batch, and also a micro-batch for each worker, however the workers divide the model.
+    So they can cut the greatest common divisor, which needs less padding.
+    """
+    settings = trainer.config.actor_rollout_ref
+    sizes = [
+        settings.actor.ppo_micro_batch_size_per_gpu,
+        settings.rollout.log_prob_micro_batch_size_per_gpu,
+        settings.ref.log_prob_micro_batch_size_per_gpu,
+    ]
+    workers = len(_ranks_of_workers(trainer))
+    return math.gcd(mini_batch_size(trainer), workers * math.lcm(*filter(None, sizes)))
+
+
+def _ranks_of_workers(trainer: Any) -> list[int]:
+    """Returns the data-parallel rank of each worker."""
+    group = trainer.actor_rollout_wg
+    return list(group._dispatch_info.get("actor") or group._query_dispatch_info("actor"))

@@ -159,6 +159,14 @@ def overlong_buffer(settings: Mapping[str, Any]) -> Buffer | None:
     return Buffer(longest - length, round(length / factor, 6))
 
 
+def unweighted_term(settings: Mapping[str, Any], file: JobFile) -> str | None:
+    """Returns a warning if the policy loss has a term that is not multiplied by the advantages, which carry the weights."""
+    name = f"{_ACTOR}.policy_loss.loss_mode"
+    if not file.tree or settings.get(name) not in ("kl_cov", "dro"):
+        return None
+    return f"the weights of a tree do not reach the penalty within {name}={settings[name]}: use vanilla with use_kl_loss, which gets them"
+
+
 def follow(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
     """Gives the job verl's settings for advantages. Returns the problems, for `refuse`."""
     found = KNOWN.problems(settings, file)

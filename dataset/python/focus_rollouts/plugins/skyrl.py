@@ -29,6 +29,7 @@ with _releases.checked(_releases.SKYRL):
 from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
+from . import _skyrl_updates
 from ._jobfile import JobFile, refuse
 from ._metrics import Means
 from ._player import Player
@@ -42,6 +43,7 @@ from ._samples import (
     with_a_picture,
 )
 from ._skyrl_settings import follow, sampling, wants_masks
+from ._updates import count_rollouts
 from ._workers import Workers
 
 _WORKERS = "focus.workers."  # begins the keys of the command line that are not SkyRL's
@@ -62,6 +64,8 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
         file = JobFile(job, set, program)
         refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
+        if file.split:
+            _skyrl_updates.warn_of_penalties(cfg, self._player)
         if wants_masks(cfg):  # SkyRL's own generator gets them from a route of its own
             engine = cfg.generator.inference_engine
             engine.engine_init_kwargs = {**engine.engine_init_kwargs, "return_sampling_mask": True}
@@ -135,6 +139,7 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
             "trajectory_ids": [name for name, rows in rollouts for _ in rows],
             "is_last_step": [s is rows[-1] for _, rows in rollouts for s in rows],
             "focus_advantages": [s.advantages for s in samples],
+            "focus_weights": [s.weight for s in samples],
             "focus_pictures": [s.pictures for s in samples],
             "rollout_metrics": metrics,
         } | (self._arrays(samples) if phase == "train" else {})
@@ -228,7 +233,21 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
 
     def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> Any:
         self._focus_advantages = generator_output["focus_advantages"]
+        self._focus_parts = _skyrl_updates.parts_of(generator_output)
+        if count_rollouts(self._focus_parts) < len(self._focus_parts):  # a chat template can divide rollouts too
+            _skyrl_updates.warn_of_penalties(self.cfg, self.generator._player)
         return super().convert_to_training_input(generator_output | self._pixels(generator_output), uids)
+
+    def _normalize_advantages(
+        self, data: Any, mini_batch_boundaries: list[tuple[int, int]], *args: Any, **more: Any
+    ) -> Any:
+        """SkyRL averages its policy loss here, by dividing the advantages of each update."""
+        data = super()._normalize_advantages(data, mini_batch_boundaries, *args, **more)
+        advantages = data["advantages"]
+        for start, stop in mini_batch_boundaries:
+            factors = _skyrl_updates.factors(self.cfg, self.generator._player.file, self._focus_parts[start:stop])
+            advantages[start:stop] *= advantages.new_tensor(factors)[:, None]
+        return data
 
     def _pixels(self, out: dict[str, Any]) -> dict[str, Any]:
         """Returns the tensors of the pictures. They are made this late so that groups that a filter drops cost none."""

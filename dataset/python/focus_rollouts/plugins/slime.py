@@ -27,6 +27,7 @@ with _releases.checked(_releases.SLIME):
 
 from .. import _pixels, _teacher
 from .._replay import for_slime
+from . import _slime_updates
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
 from ._prompts import task_prompt
@@ -103,16 +104,20 @@ class _Rounds:
             groups = [scored(group) for group in played]
             lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
             kept += [
-                (places, [completed(rows, played) for rows in group + lost])
+                (places, [completed(rows, played) for rows in (group + lost)[: how.size]])
                 for places, group in zip(given, groups)
                 if not filtered or _has_spread(group)
             ]
         kept = kept[: args.rollout_batch_size]
+        rollouts = [rows for _, group in kept for rows in group]
+        for rows, missing in zip(rollouts, _slime_updates.missing(args, [len(rows) for rows in rollouts])):
+            rows[:0] = completed([blank(rows[0].reward)] * missing, played)
         shown = [s for _, group in kept for rows in group for s in rows if s.pictures]
         samples = [
             [self._trained(place, s, shown) for place, rows in zip(places, group) for s in rows]
             for places, group in kept
         ]
+        _slime_updates.log_each_rollout_once([sample for group in samples for sample in group])
         return RolloutFnTrainOutput(samples=samples, metrics=metrics)
 
     def _trained(self, place: Any, sample: Sample, shown: list[Sample]) -> Any:

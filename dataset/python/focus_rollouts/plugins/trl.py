@@ -201,6 +201,12 @@ class FocusTrainer(RowsTrainer):
         self._check = Check(self, self._warn, stops=check_logprobs)
         if scores_several_tasks(args, reward_funcs):
             self._warn("reward-per-group", _PER_GROUP)
+        terms = [name for name in ("beta", "entropy_coef", "use_adaptive_entropy") if getattr(args, name, None)]
+        if file.tree and terms:
+            self._warn(
+                "loss-unweighted",
+                f"the weights of a tree do not reach TRL's terms for KL and entropy: remove {' and '.join(terms)} when you compare trees with groups",
+            )
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
         # The states of the job before and after the newest generation.

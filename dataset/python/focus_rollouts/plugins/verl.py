@@ -29,7 +29,8 @@ with _releases.checked(_releases.VERL):
     from verl.utils.tensordict_utils import list_of_dict_to_tensordict
 
 from .. import _pictures, _pixels, _teacher
-from . import _verl_hooks, _verl_padding
+from ..credit import CreditWarning
+from . import _verl_hooks, _verl_updates
 from ._jobfile import JobFile, Sampling, refuse
 from ._metrics import Means
 from ._player import Player
@@ -37,7 +38,7 @@ from ._prompts import task_prompt
 from ._rehearsal import rehearse
 from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat
-from ._verl_settings import follow, overlong_buffer
+from ._verl_settings import follow, overlong_buffer, unweighted_term
 
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
 
@@ -59,7 +60,6 @@ def _estimate(response_mask: Any, index: Sequence[str], **_: object) -> tuple[An
 
 
 register_adv_est("focus")(_estimate)
-_verl_padding.install(PPOTrainer)
 
 
 class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
@@ -96,6 +96,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             own.get("program"),
             own.get("workers"),
         )
+        if text := unweighted_term(settings, file):
+            self._player.warn("loss-unweighted", text, CreditWarning)
+        self._updates = _verl_updates.Updates(file)
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
         self._metrics = {"train": Means(), "val": Means()}
@@ -117,6 +120,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         if step != self._step:
             self._step = step
             _advantages.clear()
+            self._updates.clear()
         if self._must_rehearse:  # only now are the servers sure to be awake, with the trainer's weights
             self._rehearse()
         job = self._player.job(partition, self._keys(partition), version)
@@ -212,12 +216,12 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                         outputs, partition == "val", session_id=session, **prompt
                     )
                 )
-                added.update(
-                    {f"{prompt['uid']}_{session}_{i}": torch.tensor(sample.advantages) for i, sample in enumerate(rows)}
-                )
+                added.update({f"{prompt['uid']}_{session}_{i}": sample for i, sample in enumerate(rows)})
         ray.get(calls)
         if added and partition == "train":
-            _advantages.update(added)
+            for key, sample in added.items():
+                _advantages[key] = torch.tensor(sample.advantages)
+                self._updates.add(key, sample)
             tq.kv_batch_put(
                 keys=list(added),
                 partition_id=partition,
@@ -228,6 +232,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
 
 
 _verl_hooks.install(PPOTrainer, FocusManager)
+_verl_updates.install(PPOTrainer, FocusManager)
 
 
 def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Any:

@@ -93,6 +93,7 @@ class SlimeRoundTest(PluginTest):
             **columns,
             rollout_batch_size=3,
             n_samples_per_prompt=4,
+            global_batch_size=12,
             rollout_max_response_len=12,
             rollout_temperature=0.9,
             rollout_top_p=1.0,
@@ -315,8 +316,6 @@ class SlimePluginTest(SlimeRoundTest):
         ):
             with self.subTest(flag), self.assertRaisesRegex(ValueError, flag.split("=")[0]):
                 plugin.generate_rollout(self.flags(line=[flag]), 0, None)
-        with self.assertRaisesRegex(ValueError, "add --use-dynamic-batch-size"):
-            plugin.generate_rollout(self.flags(*FOLDS, line=[]), 0, None)
 
     def test_more_rollouts_than_places_are_refused(self):
         with self.assertRaisesRegex(ValueError, "lower search.until_spread"):

@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import dataclasses
+import importlib.util
 import pathlib
 import re
 from types import SimpleNamespace
@@ -37,7 +38,7 @@ class KVBatchMeta:
     keys: list
     tags: list
     fields: object = None
-    extra_info: object = None
+    extra_info: dict = dataclasses.field(default_factory=dict)
 
     def __len__(self):
         return len(self.keys)
@@ -46,9 +47,10 @@ class KVBatchMeta:
         self.keys, self.tags = [self.keys[i] for i in places], [self.tags[i] for i in places]
 
 
-with without(
-    "ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp"
-):
+# Only verl's real workers need these, and test_reward_texts.py imports this file without them.
+UNINSTALLED = [name for name in ("hydra", "codetiming", "cachetools") if not importlib.util.find_spec(name)]
+
+with without("ray", "transfer_queue", "uvicorn", "fastapi", "torchdata", "aiohttp", *UNINSTALLED):
     import transfer_queue
 
     transfer_queue.KVBatchMeta = KVBatchMeta
@@ -84,6 +86,7 @@ class Queue:
         for i, key in enumerate(keys):
             self.tags[partition_id].setdefault(key, {}).update(tags[i] if tags else {})
             self.fields[key].update({} if fields is None else {name: fields[name][i] for name in fields.sorted_keys})
+        return KVBatchMeta(partition_id, keys, [self.tags[partition_id][key] for key in keys])
 
     async def async_kv_batch_put(self, **given):
         self.kv_batch_put(**given)
@@ -134,6 +137,8 @@ def dapo_reward(config, row):
 
 
 class VerlTrainerTest(PluginTest):
+    tasks = (*TASKS[:3], BROKEN)
+
     def trainer(self, *overrides, set=(), server=None):
         """Returns verl's trainer at step 3, with its default settings and the lines of the docs."""
         self.queue = Queue()
@@ -162,9 +167,7 @@ class VerlTrainerTest(PluginTest):
             [server] if server else [self.serve(), self.serve()]
         )
         data = [
-            collate_fn(
-                [task | {"raw_prompt": task["prompt"], "dummy_tensor": torch.zeros(1)} for task in (*TASKS[:3], BROKEN)]
-            )
+            collate_fn([task | {"raw_prompt": task["prompt"], "dummy_tensor": torch.zeros(1)} for task in self.tasks])
         ]
         vars(trainer).update(
             agent_loop_manager=runner.agent_loop_manager,
@@ -388,19 +391,6 @@ class VerlPluginTest(VerlTrainerTest):
         trainer = self.trainer("algorithm.filter_groups={enable: true, metric: score}", set=self.game(), server=server)
         self.addCleanup(trainer.agent_loop_manager._player.close)
         self.assertRaisesRegex(ValueError, "filter_groups compares whole rollouts", trainer._add_prompts_to_generate, 4)
-
-    def test_each_optimizer_step_gets_its_share_of_the_rows(self):
-        trainer = self.trainer("actor_rollout_ref.actor.ppo_mini_batch_size=2", set=[TREE, *FOLDS])
-        trainer._add_prompts_to_generate(4)
-        trainer.agent_loop_manager._player.close()
-        batch, _ = trainer.replay_buffer.sample(global_steps=3, partition_id="train", batch_size=4)
-        for ranks, count in (1, 9), (2, 17), (4, 18), (8, 25):
-            trainer.actor_rollout_wg = SimpleNamespace(_dispatch_info={"actor": list(range(ranks))})
-            out = trainer._balance_batch(KVBatchMeta("train", batch.keys[:count], batch.tags[:count]), {})
-            self.assertCountEqual([key for key in out.keys if key in batch.keys], batch.keys[:count])
-            # Each rank takes its part of the batch, and cuts it into mini-batches in order.
-            steps = numpy.array([key in batch.keys for key in out.keys]).reshape(ranks, -1, 8 // ranks).sum(axis=(0, 2))
-            self.assertEqual((steps.sum(), steps.max() - steps.min() <= 1), (count, True), steps)
 
     def test_a_length_above_the_window_of_the_servers(self):
         self.step(self.trainer("actor_rollout_ref.rollout.prompt_length=100000"))

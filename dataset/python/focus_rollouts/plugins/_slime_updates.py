@@ -1,0 +1,44 @@
+"""Gives slime's updates the rules of `_updates`. slime itself deals a fixed number of whole rollouts to each, in their order."""
+
+from __future__ import annotations
+
+import statistics
+from collections.abc import Sequence
+from typing import Any
+
+
+def missing(args: Any, sizes: Sequence[int]) -> list[int]:
+    """Returns the number of blank sequences to add to each rollout. sizes: the sequences that each has.
+
+    slime needs equally many micro-batches on all ranks. If sequences are too long to share one, it cannot make more.
+    """
+    blanks = [0] * len(sizes)
+    if max(sizes) == 1 or args.debug_rollout_only:
+        return blanks
+    for start in range(0, len(sizes), args.global_batch_size):
+        blanks[start] = -sum(sizes[start : start + args.global_batch_size]) % _unit(args)
+    return blanks
+
+
+def _unit(args: Any) -> int:
+    """Returns a number of sequences whose multiples slime can schedule, whatever their lengths are."""
+
+    def size(name: str) -> int:
+        return getattr(args, name, None) or 1  # Megatron's flags differ between its versions
+
+    unit: int = args.actor_num_nodes * args.actor_num_gpus_per_node
+    stages = size("pipeline_model_parallel_size")
+    if not args.megatron_config_path:  # that file can give the actor other sizes, but all of them divide the GPUs
+        unit //= stages * size("tensor_model_parallel_size") * size("context_parallel_size")
+    if size("virtual_pipeline_model_parallel_size") > 1:
+        unit *= getattr(args, "microbatch_group_size_per_vp_stage", None) or stages
+    return unit if args.use_dynamic_batch_size else unit * size("micro_batch_size")
+
+
+def log_each_rollout_once(samples: Sequence[Any]) -> None:
+    """slime's curve `raw_reward` is a mean over sequences. So all but the last of a rollout get a value that does not move it."""
+    last = {sample.rollout_id: sample for sample in samples}
+    mean = statistics.fmean(sample.reward for sample in last.values())
+    for sample in samples:
+        if sample is not last[sample.rollout_id]:
+            sample.metadata["raw_reward"] = mean

@@ -1,0 +1,127 @@
+"""Gives verl's updates the rules of `_updates`. verl itself makes an update for each fixed number of sequences."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import math
+import statistics
+from collections.abc import Callable, Iterable
+from typing import Any
+
+import torch
+
+from . import _verl_loss, _verl_padding
+from ._jobfile import JobFile
+from ._samples import Sample
+from ._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
+
+# The other modes divide by the user's number of rollouts or by nothing, so they need no factor.
+_FACTORS = {"token-mean": by_weight, "seq-mean-token-mean": by_rollout}
+
+
+@dataclasses.dataclass(frozen=True)
+class _Row:
+    part: Part
+    reward: float
+    weights: torch.Tensor  # for each token of the response
+
+
+class Updates:
+    """Knows the rows of one step of verl by their keys, and which update trains them."""
+
+    def __init__(self, file: JobFile) -> None:
+        self._file = file
+        self._rows: dict[str, _Row] = {}
+        self._dealt: list[list[str]] = []  # empty if the batch is left to verl
+
+    def add(self, key: str, sample: Sample) -> None:
+        group, session, _ = key.rsplit("_", 2)
+        part = Part(group, int(session), sum(sample.mask), sample.weight)
+        self._rows[key] = _Row(part, sample.reward, torch.tensor(sample.weights or sample.mask, dtype=torch.float32))
+
+    def clear(self) -> None:
+        self._rows.clear()
+
+    def mean_rewards(self, keys: Iterable[str]) -> dict[str, float]:
+        """Returns verl's curves as means over rollouts. In its own means, a rollout counts once more for each fold."""
+        rewards = {row.part.rollout: row.reward for key in keys if (row := self._rows.get(key))}
+        if not rewards:
+            return {}
+        return dict.fromkeys(("critic/score/mean", "critic/rewards/mean"), statistics.fmean(rewards.values()))
+
+    def balance(self, trainer: Any, batch: Any, metrics: dict[str, float], usual: Callable[[], Any]) -> Any:
+        """Returns the batch with its padding, in the order of its ranks and updates."""
+        parts = [self._rows[key].part for key in batch.keys]
+        rollouts = count_rollouts(parts)
+        if self._file.tree:
+            rollouts = count_as_groups(parts, trainer.config.actor_rollout_ref.rollout.n)
+        elif rollouts == len(parts):
+            self._dealt = []
+            batch = usual()
+            _verl_padding.spread(trainer, batch)
+            return batch
+        count = math.ceil(rollouts / _verl_padding.mini_batch_size(trainer))
+        places = deal(parts, count) or [[]]  # verl calls its workers also if no token is trained
+        self._dealt = [[batch.keys[place] for place in update] for update in places]
+        return _verl_padding.filled(trainer, batch, places, metrics)
+
+    def train(self, trainer: Any, batch: Any, usual: Callable[[Any], Any]) -> Any:
+        """Makes the updates that `balance` has dealt."""
+        if not self._dealt:
+            return usual(batch)
+        factors = self._factors(trainer.config.actor_rollout_ref.actor.loss_agg_mode)
+        batch = _verl_loss.weigh(trainer, batch, factors, {key: self._rows[key].weights for key in factors})
+        workers = trainer.actor_rollout_wg
+        trainer.actor_rollout_wg = _SizedWorkers(workers, len(batch) // len(self._dealt))
+        try:
+            return usual(batch)
+        finally:
+            trainer.actor_rollout_wg = workers
+
+    def _factors(self, mode: str) -> dict[str, float]:
+        found: dict[str, float] = {}
+        for keys in self._dealt:
+            parts = [self._rows[key].part for key in keys]
+            factors = _FACTORS[mode](parts) if mode in _FACTORS else [1.0] * len(parts)
+            found.update(zip(keys, factors))
+        return found
+
+
+class _SizedWorkers:
+    """Stands for the workers during an update, because verl sets the size of a mini-batch right before it calls them."""
+
+    def __init__(self, workers: Any, size: int) -> None:
+        self._workers = workers
+        self._size = size
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._workers, name)
+
+    def update_actor(self, batch: Any) -> Any:
+        # global_batch_size stays the user's number of rollouts, by which the modes seq-mean-* divide.
+        batch.extra_info["mini_batch_size"] = self._size
+        batch.extra_info["dataloader_kwargs"]["shuffle"] = False  # it would move rows to other updates
+        return self._workers.update_actor(batch)
+
+
+def install(trainer_class: Any, manager_class: Any) -> None:
+    """Wraps two methods of the trainer, because verl has no hook between its choice of groups and the update."""
+    balance, update = trainer_class._balance_batch, trainer_class._update_actor
+
+    @functools.wraps(balance)
+    def deal_and_balance(trainer: Any, batch: Any, metrics: dict[str, float], *args: Any, **more: Any) -> Any:
+        usual = functools.partial(balance, trainer, batch, metrics, *args, **more)
+        if not isinstance(trainer.agent_loop_manager, manager_class):
+            return usual()
+        return trainer.agent_loop_manager._updates.balance(trainer, batch, metrics, usual)
+
+    @functools.wraps(update)
+    def update_as_dealt(trainer: Any, batch: Any, metrics: dict[str, float]) -> Any:
+        usual = functools.partial(update, trainer, metrics=metrics)
+        if not isinstance(trainer.agent_loop_manager, manager_class):
+            return usual(batch)
+        return trainer.agent_loop_manager._updates.train(trainer, batch, usual)
+
+    trainer_class._balance_batch = deal_and_balance
+    trainer_class._update_actor = update_as_dealt
