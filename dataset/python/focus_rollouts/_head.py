@@ -30,10 +30,10 @@ PLAIN = (
 CAPPED = ("gemma2", "gemma3_text")
 SCALED = ("granite",)
 FIRST = 8  # the tokens whose logits the model still computes itself
-_KNOWN_PACKAGES = ("transformers", "peft", "accelerate", "torch")
+KNOWN_PACKAGES = ("transformers", "peft", "accelerate", "torch")
 
 
-def separable(model: Any, inner: Any) -> bool:
+def separable(model: Any, inner: Any, packages: tuple[str, ...] = KNOWN_PACKAGES) -> bool:
     """Says whether the output layer may run outside the forward pass of `model`, which is `inner` or wraps it."""
     if model is not inner and not isinstance(model, torch.nn.parallel.DistributedDataParallel):
         return False
@@ -48,7 +48,7 @@ def separable(model: Any, inner: Any) -> bool:
     layer = inner.get_output_embeddings()
     # Other code can change the gradient and leave the logits equal, as a learned temperature does that starts at 1.
     around = [part for part in model.modules() if part is not layer and layer in part.modules()]
-    if any(part._forward_hooks or not _known(part.forward) for part in around):
+    if any(part._forward_hooks or not _known(part.forward, packages) for part in around):
         return False
     return (
         type(layer) is torch.nn.Linear
@@ -57,14 +57,14 @@ def separable(model: Any, inner: Any) -> bool:
     )
 
 
-def _known(forward: Any) -> bool:
-    """Says whether a function and all that it wraps come from known packages."""
+def _known(forward: Any, packages: tuple[str, ...]) -> bool:
+    """Says whether a function and all that it wraps come from these packages."""
     code = getattr(forward, "func", forward)  # with a device_map, it is a partial
     # functools.wraps copies __module__, so only the globals tell where a function comes from.
     module = code.__globals__.get("__name__", "") if hasattr(code, "__globals__") else type(code).__module__
-    if module.partition(".")[0] not in _KNOWN_PACKAGES:
+    if module.partition(".")[0] not in packages:
         return False
-    return not hasattr(forward, "__wrapped__") or _known(forward.__wrapped__)
+    return not hasattr(forward, "__wrapped__") or _known(forward.__wrapped__, packages)
 
 
 class Head:
@@ -89,6 +89,10 @@ class Head:
         # accelerate switches autocast on only within the forward pass.
         self._autocast = device, torch.get_autocast_dtype(device), torch.is_autocast_enabled(device)
         return self.hidden[None, :FIRST]
+
+    def reproduces(self, first: torch.Tensor) -> bool:
+        """Says whether `logits` gives the model's own first logits. Another version of transformers may scale them."""
+        return torch.equal(first.float(), self.logits(self.hidden[:FIRST]).float())
 
     def logits(self, hidden: torch.Tensor) -> torch.Tensor:
         """Returns the model's logits for a part of `hidden`."""

@@ -105,8 +105,7 @@ def logprobs(model: Any, packed: Pack, temperature: float | None = None, process
         head = _head.Head(inner, keep)
         with head:
             first = _logits(model, packed, processor, keep)
-        # Another version of transformers may scale the logits, and then only the model's own forward pass is right.
-        if torch.equal(first.float(), head.logits(head.hidden[: _head.FIRST]).float()):
+        if head.reproduces(first):
             return _in_chunks(packed, head, first, at, _temperatures(packed, temperature))
         del head, first  # frees the activations
     return picked([packed], *distributions(model, packed, temperature, processor))

@@ -11,8 +11,6 @@ from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 
 from ._sampler_requests import Distribution, Request, Token
 
-_SCORED_AT_ONCE = 256
-
 
 def sampled(logits: Any, requests: Sequence[Request], *, masks: bool) -> list[Token]:
     """Returns the next token of each request. logits: a row for each."""
@@ -32,8 +30,7 @@ def sampled(logits: Any, requests: Sequence[Request], *, masks: bool) -> list[To
 
 def scored(logits: Any, ids: Any, top: int) -> list[Token]:
     """Returns the ids with their logprobs at temperature 1. logits: a row for each."""
-    parts = zip(logits.split(_SCORED_AT_ONCE), ids.to(logits.device).split(_SCORED_AT_ONCE), strict=True)
-    return [token for rows, own in parts for token in _tokens(rows.float().log_softmax(-1), own, top)]
+    return _tokens(logits.float().log_softmax(-1), ids.to(logits.device), top)
 
 
 def _logprobs(logits: Any, how: Distribution) -> Any:

@@ -66,12 +66,15 @@ class Server:
 
         That wait raises the errors of the engine. No request outlives the block, because the weights change after it.
         """
+        batch_size = self._engine.batch_size
         try:
             self._serves = True
             with _caller.chore(self._work):
                 yield
         finally:
             self._serves = False
+            # An engine lowers its size when the memory runs out. The next generation has other prompts.
+            self._engine.batch_size = batch_size
             for request in self._queue.pending():
                 request.end("unavailable", _NOT_NOW)
 

@@ -13,6 +13,7 @@ from transformers import LogitsProcessorList, StoppingCriteriaList
 from . import _sampler_logits, _sampler_pictures
 from ._modes import evaluating, without_sampling_defaults
 from ._sampler_requests import Queue, Refused, Request, Token
+from ._sampler_scores import AT_ONCE, logits_in_chunks
 
 _UNLIMITED_WINDOW = 2**20  # for a model without positions, such as Mamba
 # A batch begins again to take in new requests, but only after it has run this many times as long as that costs.
@@ -91,9 +92,8 @@ class TransformersEngine:
 
     def _score(self, request: Request) -> None:
         inputs = self._inputs([request])
-        # Prompt tuning adds rows in front.
-        logits = self._model(**inputs, use_cache=False).logits[0, -len(request.prompt) : -1]
-        request.tokens = _sampler_logits.scored(logits, inputs["input_ids"][0, 1:], request.top)
+        chunks = zip(logits_in_chunks(self._model, inputs), inputs["input_ids"][0, 1:].split(AT_ONCE), strict=True)
+        request.tokens = [token for logits, ids in chunks for token in _sampler_logits.scored(logits, ids, request.top)]
         request.end("length")
 
     def _generate(self, batch: Sequence[Request], queue: Queue) -> None:

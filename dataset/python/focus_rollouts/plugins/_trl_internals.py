@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from typing import Any
 
 from trl import GRPOTrainer
@@ -25,6 +26,7 @@ from trl.trainer.grpo_trainer import (
 
 from .. import _attention
 from . import _releases
+from ._trl_width import Forward
 
 __all__ = [
     "CASTS_ARGUMENTS",
@@ -128,9 +130,10 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         self, model: Any, input_ids: Any, attention_mask: Any, logits_to_keep: int, *args: Any, **more: Any
     ) -> Any:
         usual = super()._get_per_token_logps_and_entropies
-        return self._scores(
-            model, logits_to_keep, lambda: usual(model, input_ids, attention_mask, logits_to_keep, *args, **more)
-        )
+        # A subclass may pass options by position.
+        names = list(inspect.signature(GRPOTrainer._get_per_token_logps_and_entropies).parameters)
+        options = dict(zip(names[names.index("logits_to_keep") + 1 :], args)) | more
+        return self._scores(model, Forward(partial(usual, model), input_ids, attention_mask, logits_to_keep, options))
 
     def _save_checkpoint(self, model: Any, trial: Any) -> None:
         self._before_checkpoint(self._get_output_dir(trial=trial))
@@ -144,8 +147,8 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         """Returns the loss of one forward pass. usual: TRL's own computation."""
         raise NotImplementedError
 
-    def _scores(self, model: Any, width: int, usual: Callable[[], Any]) -> Any:
-        """Returns the logprobs and entropies of the last `width` tokens, and the load-balancing loss."""
+    def _scores(self, model: Any, usual: Forward) -> Any:
+        """Returns the logprobs and entropies of the responses, and the load-balancing loss."""
         raise NotImplementedError
 
     def _before_checkpoint(self, output_dir: str) -> None:

@@ -29,6 +29,7 @@ from ._trl_internals import (
 )
 from ._trl_packing import Packed, bound_to_passes
 from ._trl_settings import parallelism_problems
+from ._trl_width import Forward, narrowed
 
 Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
@@ -104,11 +105,16 @@ class RowsTrainer(Hooked):
         finally:
             self._part = None
 
-    def _scores(self, model: Any, width: int, usual: Callable[[], Any]) -> Any:
+    def _scores(self, model: Any, usual: Forward) -> Any:
         part = self._part or {}
 
         def forward() -> Any:
-            return (*part["packed"].scores(model, self.accelerator, width), None) if "packed" in part else usual()
+            if "packed" in part:
+                return (*part["packed"].scores(model, self.accelerator, usual.responses), None)
+            # A plain script keeps even the rounding of TRL. The noise of NEFTune depends on the width.
+            if self._whole_rollouts or self.args.neftune_noise_alpha:
+                return usual.run()
+            return narrowed(usual, self.pad_to_multiple_of or 1)
 
         # A pass without gradients may be that of the reference model.
         return self._check.scores(model, part, forward) if "samples" in part and torch.is_grad_enabled() else forward()
