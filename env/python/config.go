@@ -12,8 +12,8 @@ type Config struct {
 	// .venv/bin/python. It needs the packages that your files import. Default: that of
 	// FOCUS_PYTHON, or python3.
 	Interpreter string `yaml:"interpreter"`
-	// Workers is the number of Python processes. Each uses one CPU core. Default: the
-	// number of cores.
+	// Workers is the number of Python processes. Each uses one CPU core, and imports your files. Default: the
+	// number of cores, but at most one for each rollout of the job, and 1 if an import starts CUDA.
 	Workers int `yaml:"workers"`
 	// Limit is the time limit of one call of your code, such as 30s. Default 10s.
 	Limit time.Duration `yaml:"limit"`

@@ -76,7 +76,7 @@ func (h *Host) alone(ctx context.Context, c *call) (a answer) {
 	h.mu.Unlock()
 	own.LogTo(&h.printed)
 	defer func() { _ = own.Close() }()
-	if err := own.start(); err != nil {
+	if err := own.start(1); err != nil {
 		return answer{err: err}
 	}
 	send := func(f frame) answer {

@@ -56,6 +56,9 @@ type Host struct {
 	// Caller leads to the Python process that has started focus, which runs each path such as object:score; see wire.md.
 	// With nil, such paths are refused. Set it before the first use of the host.
 	Caller *net.UnixConn
+	// Staged lets one worker load the files until [Host.StartWorkers], unless the Config has a number of workers.
+	// Set it before the first use of the host.
+	Staged bool
 
 	fromJob
 
@@ -85,6 +88,11 @@ type Host struct {
 	// owned are the goroutines of the slots.
 	owned   sync.WaitGroup
 	closing sync.Once
+
+	// loading keeps workers from being added during a load. It protects wanted, which is the number of
+	// workers after [Host.StartWorkers], and 0 before.
+	loading sync.Mutex
+	wanted  int
 
 	mu     sync.Mutex
 	slots  []*slot
@@ -131,14 +139,14 @@ func New(c Config) *Host {
 	return h
 }
 
-// start starts the workers side by side, unless they run already.
-func (h *Host) start() error {
+// start starts workers side by side, until there are n.
+func (h *Host) start(n int) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
 		return errClosed
 	}
-	if h.slots != nil {
+	if len(h.slots) >= n {
 		return nil
 	}
 	run := h.runCaller
@@ -149,7 +157,7 @@ func (h *Host) start() error {
 		}
 		run = func(s *slot) { h.run(s, program) }
 	}
-	for range h.cfg.Workers {
+	for len(h.slots) < n {
 		s := &slot{life: 1, plays: map[uint64]*call{}}
 		h.slots = append(h.slots, s)
 		h.owned.Go(func() { run(s) })

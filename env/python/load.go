@@ -17,12 +17,23 @@ import (
 // seconds.
 const importLimit = 120 * time.Second
 
-// load loads a file in all workers at the same time. It decodes the answer, which is the same
-// in all of them, into out.
+// load loads a file, and decodes the answer into out.
 func (h *Host) load(ctx context.Context, f frame, out any) error {
-	if err := h.start(); err != nil {
+	h.loading.Lock()
+	defer h.loading.Unlock()
+	if err := h.start(h.firstWorkers()); err != nil {
 		return err
 	}
+	if err := h.loadInAll(ctx, f, out); err != nil {
+		return err
+	}
+	// The job of a trainer can load its first file after [Host.StartWorkers], when its first tasks come.
+	return h.startOthers(ctx)
+}
+
+// loadInAll loads a file in all workers at the same time. It decodes the answer, which is the same
+// in all of them, into out.
+func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
 	f.Op, f.Owner = "load", h.owner
 	f.BeforeDeclarations = private.JobOf(h.job).BeforeDeclarations
 	f.BeforePlainLoops = private.JobOf(h.job).BeforePlainLoops

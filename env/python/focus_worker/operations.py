@@ -114,6 +114,14 @@ async def machine(frame: Frame) -> Frame:
     return owner.machine()
 
 
+async def gpu(frame: Frame) -> Frame:
+    """Says whether the user's code has started CUDA. It does not import torch."""
+    try:
+        return {"used": sys.modules["torch"].cuda.is_initialized() is True}
+    except (KeyError, AttributeError):
+        return {"used": False}
+
+
 async def score(frame: Frame) -> Frame:
     samples = [{"ids": [], "prompt_ids": [], **s, "completion": s["completion"] or []} for s in frame["samples"]]
     for sample in samples:
@@ -217,6 +225,7 @@ async def retire(frame: Frame) -> Frame:
 
 
 OPERATIONS = {
-    f.__name__: f for f in (load, machine, score, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)
+    f.__name__: f
+    for f in (load, machine, gpu, score, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)
 }
 OPERATIONS["open"] = open_session

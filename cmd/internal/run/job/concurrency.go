@@ -22,6 +22,15 @@ func (l *Live) fixedBy() tally.Fixed {
 	return ""
 }
 
+// mostRollouts returns the number of rollouts of the whole job. It is 0 if a search, a trainer or another
+// machine decides that.
+func (l *Live) mostRollouts() int {
+	if _, isBatch := l.Plan.Mode.(Batch); !isBatch {
+		return 0
+	}
+	return l.Planned * l.Strategy.Rollouts
+}
+
 // usesService reports whether the sessions of the source may lie on another machine, whose load and price
 // focus cannot see.
 func (s *Source) usesService() bool {

@@ -84,6 +84,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.python.Notice = p.notices()
 	l.python.SetNoText = true
+	l.python.Staged = true
 	private.JobOf(l.python).EarlierRewards = p.EarlierRewards
 	private.JobOf(l.python).BeforeDeclarations = p.Rules < rundir.RulesOfDeclarations
 	private.JobOf(l.python).BeforePlainLoops = p.Rules < rundir.RulesOfPlainLoops
@@ -174,6 +175,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		return nil, err
 	}
 	if err := l.checkArrays(ctx); err != nil {
+		return nil, err
+	}
+	if err := l.python.StartWorkers(ctx, l.mostRollouts()); err != nil {
 		return nil, err
 	}
 	for _, s := range l.Sources {
