@@ -173,7 +173,7 @@ func (p *Policy) send(ctx context.Context, r *replica, s *probeResult, o *dialec
 	defer cancel()
 	r.running.Store(o.ID, cancel)
 	defer r.running.Delete(o.ID)
-	part, err := s.id.Dialect.Send(limited, r.conn, o)
+	part, err := s.id.Dialect.Send(limited, r.conn, s.withoutDeadlyStops(o))
 	if kindOf(err) == policy.KindUnreachable && !neverSent(err) {
 		p.abort(r, s, o.ID)
 		if ctx.Err() == nil && errors.Is(limited.Err(), context.DeadlineExceeded) {

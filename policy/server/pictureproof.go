@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"image"
 	"image/png"
 	"slices"
@@ -149,6 +150,9 @@ func (p *Policy) checkPictureRoute(r *replica, s *probeResult) error {
 	switch {
 	case d.TakesPictures() && s.Echo:
 		return nil
+	case predatesPictures(d.Engine, s.id.Version):
+		return noPictures("server %s has %s %s, which is too old for images; use vLLM 0.32 or SGLang 1.0, or newer. "+
+			"If your trainer needs this release, as verl 0.9.1 does, train with TRL's FocusTrainer instead", name, d.Engine, s.id.Version)
 	case d.TakesPictures():
 		return noPictures("server %s does not return its prompt, which is the proof for an image; use a newer %s, and list the workers of a router in policy.urls", name, d.Engine)
 	case d.Engine != "vLLM":
@@ -157,4 +161,18 @@ func (p *Policy) checkPictureRoute(r *replica, s *probeResult) error {
 		return noPictures("the route of dialect vllm ignores them; use kind: server without policy.dialect, and start vLLM with --enable-scale-out")
 	}
 	return noPictures("server %s lacks the route /inference/v1/generate; start vLLM with --enable-scale-out, and list the workers of a router in policy.urls", name)
+}
+
+// predatesPictures reports whether no flag can make this release take pictures. The route of vLLM 0.24 has no
+// content_parts, and SGLang 0.5.12 cannot return its prompt. The result only chooses the advice of a refusal.
+func predatesPictures(engine, version string) bool {
+	var minor, patch int
+	_, err := fmt.Sscanf(version, "0.%d.%d", &minor, &patch)
+	if err != nil {
+		return false
+	}
+	if engine == "SGLang" {
+		return minor < 5 || minor == 5 && patch <= 12
+	}
+	return engine == "vLLM" && minor <= 24
 }

@@ -62,7 +62,7 @@ type Policy struct {
 	continues atomic.Bool
 	watching  atomic.Bool // true after the probe
 
-	refusesStops atomic.Bool // a server has refused a request for its stop strings
+	refusesStops atomic.Bool // a server has no tokenizer, or has refused a request for its stop strings
 
 	teaching teaching
 	pictures pictures

@@ -102,6 +102,9 @@ func (b *probe) identify(ctx context.Context) error {
 	b.NoPrefixCache = b.id.NoPrefixCache
 	b.Offloads = b.id.Offloads
 	b.ExternalCache = b.id.ExternalCache
+	if b.id.NoTokenizer {
+		b.p.refusesStops.Store(true)
+	}
 	if b.id.Adapter != "" {
 		b.Adapter = b.Model
 	}

@@ -34,7 +34,7 @@ func (p *Policy) requestToStop(ctx context.Context, conv *conversation, o *diale
 	if kindOf(err) != policy.KindRefused || errors.Is(err, policy.ErrContextFull) || !strings.Contains(strings.ToLower(err.Error()), "stop") {
 		return part, from, err
 	}
-	// vLLM with --tokens-only and SGLang with --skip-tokenizer-init refuse stop strings.
+	// vLLM with --tokens-only refuses stop strings. So does SGLang 1.0 without a tokenizer, behind a router.
 	part, from, err = p.requestUnwatched(ctx, conv, o, len(sofar))
 	if err == nil {
 		p.refusesStops.Store(true)
@@ -49,6 +49,17 @@ func (p *Policy) requestUnwatched(ctx context.Context, conv *conversation, o *di
 	plain.Sampling.StopStrings = nil
 	plain.Max = min(o.Max, max(shortPart, sampled/4))
 	return p.request(ctx, conv, &plain)
+}
+
+// withoutDeadlyStops leaves out the stop strings for a server without a tokenizer, because they end the scheduler
+// of SGLang 0.5.12. A request still has them if such a server has joined while it waited.
+func (s *probeResult) withoutDeadlyStops(o *dialect.Request) *dialect.Request {
+	if !s.id.NoTokenizer {
+		return o
+	}
+	plain := *o
+	plain.Sampling.StopStrings = nil
+	return &plain
 }
 
 // hasStopString reports whether the last n of ids complete one of the stop strings.

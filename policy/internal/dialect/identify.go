@@ -45,6 +45,8 @@ type Identity struct {
 	ExternalCache bool
 	// NoPrefixCache says that the server was started without a prefix cache.
 	NoPrefixCache bool
+	// NoTokenizer says that the server was started without a tokenizer, so it cannot look for a stop string.
+	NoTokenizer bool
 	// Sources are folders or names that may have the tokenizer, the most likely first.
 	Sources []string
 }

@@ -110,6 +110,7 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 		Weights   string `json:"weight_version"`
 		Cache     int    `json:"max_total_num_tokens"`
 		Uncached  bool   `json:"disable_radix_cache"`
+		OnlyIDs   bool   `json:"skip_tokenizer_init"`
 		Spills    bool   `json:"enable_hierarchical_cache"`
 		LMCache   bool   `json:"enable_lmcache"`
 		FlexKV    bool   `json:"enable_flexkv"`
@@ -128,6 +129,7 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 	id.ExternalCache = got.Spills && got.Storage != "" || got.LMCache || got.FlexKV || got.Linked
 	id.Offloads = got.Spills || id.ExternalCache
 	id.NoPrefixCache = got.Uncached
+	id.NoTokenizer = got.OnlyIDs
 	if !got.Uncached && !got.Spills {
 		id.Cache = got.Cache // it is that of one rank
 	}

@@ -10,6 +10,7 @@ from typing import Any
 
 from ._jobfile import JobFile, Sampling
 from ._settings import PART_OF_A_ROLLOUT, Known, Only
+from ._slime_masks import mask_problems
 
 HOOK = "focus_rollouts.trainers.slime_advantages"
 ONE_ADVANTAGE = "slime takes one advantage for each training sequence: use `search: group` without a proposal, and the advantage estimator grpo, drgrpo or rloo; or train with TRL, verl or SkyRL"
@@ -130,6 +131,7 @@ def follow(args: Any, file: JobFile) -> dict[str, object]:
     how = Sampling(1, None, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)
     return (
         found
+        | mask_problems(args)
         | file.follow_arrays(
             how,
             how.top_p < 1,

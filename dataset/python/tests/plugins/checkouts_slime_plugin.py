@@ -221,6 +221,11 @@ class SlimePluginTest(SlimeRoundTest):
         with self.assertRaisesRegex(ValueError, "add --rollout-top-k"):
             self.train(args)
         args.rollout_top_k = 3
+        with (
+            mock.patch("focus_rollouts.plugins._slime_masks._sglang_lacks_masks", lambda: True),
+            self.assertRaisesRegex(ValueError, "set --rollout-top-p 1"),
+        ):
+            self.train(args)
         samples = [sample for group in self.train(args) for sample in group]
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
         given = {
