@@ -85,5 +85,6 @@ class ReleasesTest(unittest.TestCase):
         }
         declared = {{"pillow": "PIL", "TransferQueue": "transfer_queue"}.get(name, name) for name in packages}
         standard = sys.stdlib_module_names | {"annotationlib"}  # since Python 3.14
+        declared -= {"cachetools", "fastapi", "uvicorn"}  # verl imports these, but does not require them
         # slime is not on PyPI.
         self.assertEqual(imported - standard - {"focus_rollouts"}, declared | {"slime"})

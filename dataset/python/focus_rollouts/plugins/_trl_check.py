@@ -14,7 +14,7 @@ from .._drift import Drift
 from ._modes import evaluating
 from ._samples import Sample
 
-_PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1"
+_PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1 and pad_to_multiple_of=None"
 # Each kind of row is judged by itself, so that many right rows of text do not hide a few whose pictures are lost.
 _WITH_PICTURES, _PACKED, _SINGLE = range(3)
 _CAUSES = (

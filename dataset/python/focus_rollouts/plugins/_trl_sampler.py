@@ -23,7 +23,7 @@ T = TypeVar("T")
 _USUAL_CONNECTIONS = 512
 _USE_A_SERVER = (
     "Set use_vllm=True and vllm_mode='server', and start the server on a GPU that the trainer does not use (`focus new trl` writes a recipe):\n"
-    "    CUDA_VISIBLE_DEVICES=0 VLLM_SERVER_DEV_MODE=1 vllm serve {model} --host 127.0.0.1 --port 8000 "
+    "    CUDA_VISIBLE_DEVICES=0 VLLM_SERVER_DEV_MODE=1 vllm serve {model} --host 127.0.0.1 --port 8000 --gpu-memory-utilization 0.8 "
     """--weight-transfer-config '{{"backend": "nccl"}}' --logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out"""
 )
 _USE_THE_CPU = "Or sample on the CPU, with set={'policy.kind': 'tinylm'}"
