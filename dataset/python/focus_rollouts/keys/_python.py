@@ -14,4 +14,5 @@ class Python(TypedDict, total=False):
     limit: _forms.Text
     """The time limit of one call of your code, such as 30s. Default 10s."""
     workers: int
-    """The number of Python processes. Each uses one CPU core. Default: the number of cores."""
+    """The number of Python processes. Each uses one CPU core, and imports your files. Default: the number of
+    cores, but at most one for each rollout of the job, and 1 if an import starts CUDA."""
