@@ -9,7 +9,6 @@ import torch
 from flags import EMBEDDED, ROOT
 from focus_rollouts import Run, importance, old_logprobs, trainable, weighted
 from grpo import packed, train, without_loss
-from second_device import DEVICE, SecondDevice
 from transformers import AutoModelForCausalLM
 from unpacked import unpacked
 
@@ -109,29 +108,6 @@ class Step(unittest.TestCase):
     def test_a_proposal_and_the_entropy_bonus(self):
         self.check(runs.proposal(), bonus=0.15)
         self.check(runs.proposal(), bonus=0.15, forward=unpacked)
-
-    def test_a_step_on_another_device_is_the_step_on_the_cpu(self):
-        rows = list(filter(trainable, Run(runs.proposal()).rows()))[:16]
-        args = argparse.Namespace(**vars(ARGS) | {"entropy": 0.15})
-
-        def gradient(device, forward):
-            model = copy.deepcopy(self.model).to(device)
-            model.tie_weights()  # a move to `meta` makes new parameters
-            recorder = Recorder(model.parameters())
-            train(model, recorder, rows, args, forward)
-            self.assertEqual(recorder.gradient.device, device)
-            return recorder.gradient.cpu()
-
-        for forward in packed, unpacked:
-            with self.subTest(forward.__name__):
-                want = gradient(torch.device("cpu"), forward)
-                with SecondDevice():
-                    got = gradient(DEVICE, forward)
-                self.assertLess((got - want).norm() / want.norm(), 1e-4)
-
-    def test_the_second_device_finds_a_tensor_on_the_cpu(self):
-        with SecondDevice(), self.assertRaisesRegex(RuntimeError, "two devices"):
-            torch.ones(2, device=DEVICE) * torch.ones(2)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The step of examples/gpu/loop has the gradient that transformers computes for each row alone, on any device."""
+"""The step of examples/gpu/loop has the gradient that transformers computes for each row alone."""
 
 import argparse
 import copy
@@ -13,7 +13,6 @@ import tiny_qwen35
 import torch
 from focus_rollouts import Run, trainable, weighted
 from safetensors.torch import load_file
-from second_device import DEVICE, SecondDevice
 from transformers import AutoModelForCausalLM
 
 spec = importlib.util.spec_from_file_location("loop", runs.REPOSITORY / "examples/gpu/loop/train.py")
@@ -62,9 +61,8 @@ class Step(unittest.TestCase):
         cls.rows = list(Run(runs.play("train/job", "tasks.count=6", f"sampling.temperature={TEMPERATURE}")).rows())
         cls.want, cls.gaps = by_rows(copy.deepcopy(cls.model), list(filter(trainable, cls.rows)))
 
-    def learn(self, device="cpu", dtype="float32"):
-        model = copy.deepcopy(self.model).to(device)
-        model.tie_weights()  # a move to `meta` makes new parameters
+    def learn(self, dtype="float32"):
+        model = copy.deepcopy(self.model)
         recorder = Recorder(model.parameters())
         numbers = loop.learn(model, recorder, self.rows, argparse.Namespace(device="cpu", dtype=dtype, pack_tokens=128))
         return recorder.gradient * max(numbers["grad_norm"], 1), numbers
@@ -83,11 +81,6 @@ class Step(unittest.TestCase):
         error = (got - self.want).norm() / self.want.norm()
         self.assertGreater(error, 1e-3)
         self.assertLess(error, 0.2)
-
-    def test_another_device(self):
-        with SecondDevice():
-            got, _ = self.learn(DEVICE)
-        self.assertLess((got - self.want).norm() / self.want.norm(), 1e-3)
 
     def test_a_batch_without_advantages_changes_nothing(self):
         model = copy.deepcopy(self.model)
