@@ -92,7 +92,7 @@ class Head:
 
     def reproduces(self, first: torch.Tensor) -> bool:
         """Says whether `logits` gives the model's own first logits. Another version of transformers may scale them."""
-        return torch.equal(first.float(), self.logits(self.hidden[:FIRST]).float())
+        return bool(torch.equal(first.float(), self.logits(self.hidden[:FIRST]).float()))
 
     def logits(self, hidden: torch.Tensor) -> torch.Tensor:
         """Returns the model's logits for a part of `hidden`."""

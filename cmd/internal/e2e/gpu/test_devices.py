@@ -47,7 +47,10 @@ RANDOM = {
     "initializer_range": 0.05,
     "dtype": torch.float32,
 }
+# Only the first task folds. With all three in a batch, one pass has a long prompt and a long response.
+TASKS = [{"prompt": [{"role": "user", "content": "Tell a story."}], "turns": turns} for turns in (3, 2, 2)]
 ONE_STEP = {
+    "shuffle_dataset": False,
     "max_steps": 1,
     "optim": "sgd",
     "learning_rate": 1.0,
@@ -84,14 +87,13 @@ def setUpModule() -> None:
 
 
 class Story:
-    def reset(self) -> None:
+    def reset(self, turns: int) -> None:
+        self.turns = turns
         self.replies: list[str] = []
 
     def step(self, reply: str) -> tuple[str, float, bool]:
         self.replies.append(reply)
-        # Only some rollouts fold, so a pass mixes long prompts with long responses.
-        turns = 2 + zlib.crc32(self.replies[0].encode()) % 2
-        return "And then?", zlib.crc32(reply.encode()) / 2**32, len(self.replies) == turns
+        return "And then?", zlib.crc32(reply.encode()) / 2**32, len(self.replies) == self.turns
 
 
 def weights(model: torch.nn.Module) -> torch.Tensor:
@@ -105,7 +107,7 @@ def update(device: str, config: dict[str, object], **more: object) -> torch.Tens
         trainer = FocusTrainer(
             AutoModelForCausalLM.from_config(AutoConfig.from_pretrained(MODEL, **RANDOM)),
             args=GRPOConfig(out, use_cpu=device == "cpu", **ONE_STEP | config),
-            train_dataset=Dataset.from_list([{"prompt": [{"role": "user", "content": "Tell a story."}]}]),
+            train_dataset=Dataset.from_list(TASKS),
             processing_class=AutoTokenizer.from_pretrained(MODEL),
             **more,
         )
@@ -123,7 +125,7 @@ def folds(device: str, config: dict[str, object], **more: object) -> torch.Tenso
 
 
 def single_rows(device: str) -> torch.Tensor:
-    return folds(device, {"top_k": 4}, pack_tokens=0)
+    return folds(device, {"top_k": 4, "num_generations": 2, "per_device_train_batch_size": 6}, pack_tokens=0)
 
 
 def packs(device: str) -> torch.Tensor:
@@ -144,7 +146,6 @@ class DevicesTest(unittest.TestCase):
     def check(self, train: Callable[[str], torch.Tensor]) -> torch.Tensor:
         want = train("cpu")
         error = (train(pretend.DEVICE) - want).norm() / want.norm()
-        print("ERR", self.id(), error, os.times()[:4], flush=True)
         self.assertLess(error, 1e-4)
         return want
 

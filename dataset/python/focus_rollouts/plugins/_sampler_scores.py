@@ -25,4 +25,4 @@ def logits_in_chunks(model: Any, inputs: Mapping[str, torch.Tensor]) -> Iterable
             first = model(**inputs, use_cache=False).logits[0]
         if head.reproduces(first):
             return map(head.logits, torch.split(head.hidden, AT_ONCE))
-    return torch.split(model(**inputs, use_cache=False).logits[0, -len(ids) : -1], AT_ONCE)
+    return list(torch.split(model(**inputs, use_cache=False).logits[0, -len(ids) : -1], AT_ONCE))
