@@ -32,6 +32,9 @@ type Abilities struct {
 	// Text says which text of a reply without a tool call the environment reads. Empty means [TextAnswer]. With
 	// [TextReply] or [TextPromptAndReply], the agent sets the field Chosen of the action, which a [ToolEnv] reads.
 	Text string
+	// WritesPrompt says that Reset adds a first observation to the messages of the task. Rows then need no prompt,
+	// and a task may have only the job's system message, or no message.
+	WritesPrompt bool
 	// Immutable says that Session.State is an immutable value. Any checkpoint can
 	// then be continued any number of times, and the state needs no Close.
 	Immutable bool

@@ -11,6 +11,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/internal/defaults"
+	"focus/internal/opening"
 	"focus/rollout"
 )
 
@@ -190,7 +191,9 @@ func (e *ToolEnv[S]) Reset(ctx context.Context, task rollout.Task) (Start, error
 	if err != nil {
 		return Start{}, fmt.Errorf("%s: open task %s: %w", e.cfg.Name, task.ID, err)
 	}
-	messages = firstMessages(messages, task.Messages)
+	if opening.OnlySystem(messages) {
+		messages = opening.Of(opening.Parts{System: messages, Prompt: task.Messages})
+	}
 	ws, err := e.cfg.Workspaces.Open(ctx, task)
 	if err != nil {
 		return Start{}, fmt.Errorf("%s: workspace of task %s: %w", e.cfg.Name, task.ID, err)
@@ -212,19 +215,6 @@ func Opening(task rollout.Task, system, user string) []rollout.Message {
 		return []rollout.Message{rollout.System(system)}
 	}
 	return []rollout.Message{rollout.System(system), rollout.User(user)}
-}
-
-// firstMessages returns the messages that a rollout begins with; the comment of
-// [ToolConfig].Open has the rule.
-func firstMessages(own, row []rollout.Message) []rollout.Message {
-	complete := slices.ContainsFunc(own, func(m rollout.Message) bool { return m.Role != rollout.RoleSystem })
-	switch {
-	case complete || len(row) == 0:
-		return own
-	case row[0].Role == rollout.RoleSystem:
-		return slices.Clone(row)
-	}
-	return slices.Concat(own, row)
 }
 
 var (

@@ -20,6 +20,9 @@ type Config struct {
 	Quotes *bool
 	// System is the system message of each row that has none.
 	System string
+	// PromptOptional says that the environment can write the prompt. If the files have no column for it, their
+	// tasks then have only the system message, or no message.
+	PromptOptional bool
 	// Choices is the column with the options that are added to the prompt, or "none". Empty
 	// means that they are added if the row looks like a multiple-choice question without them.
 	Choices string

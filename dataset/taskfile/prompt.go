@@ -27,6 +27,9 @@ func (r *row) conversation(from *Columns) (out []rollout.Message, reply gjson.Re
 			return r.withSystem(out, from), reply, nil
 		}
 	}
+	if r.withoutPrompt {
+		return nil, reply, r.checkWithoutPrompt(*from)
+	}
 	v, err := r.prompt(from)
 	switch {
 	case err != nil:
@@ -204,7 +207,7 @@ func (r *row) withSystem(messages []rollout.Message, from *Columns) []rollout.Me
 	name, v := r.pick(r.config.Columns.System, usual.system)
 	text := cmp.Or(v.Str, r.config.System)
 	// A system message in the prompt itself wins over both, so that no task has two.
-	if text == "" || messages[0].Role == rollout.RoleSystem {
+	if text == "" || len(messages) > 0 && messages[0].Role == rollout.RoleSystem {
 		return messages
 	}
 	if v.Str != "" {

@@ -30,6 +30,8 @@ type row struct {
 	config   *Config
 	template template
 	notes    *notes
+	// withoutPrompt is the result of [Set.leavesPromptOut].
+	withoutPrompt bool
 
 	origin string
 	kind   rowfile.Kind
@@ -167,6 +169,9 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	r.noteChatTemplate(t.Messages)
 	r.noteUnseen(t.Messages, from)
 	r.noteUnreadTests()
+	if len(t.Messages) == 0 && r.config.PromptOptional {
+		t.Messages = r.systemAlone(&from)
+	}
 	if t.Tools, from.Tools, err = r.tools(); err != nil {
 		return t, from, err
 	}

@@ -76,6 +76,7 @@ func Open(ctx context.Context, c Config) (*Set, error) {
 	if err := s.load(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("read tasks: %w", err), s.Close())
 	}
+	s.row.withoutPrompt = s.leavesPromptOut()
 	if err := s.survey(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

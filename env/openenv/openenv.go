@@ -11,9 +11,9 @@ import (
 	"slices"
 
 	"focus/env"
-	"focus/env/internal/opening"
 	"focus/env/internal/toolpicture"
 	"focus/env/remote"
+	"focus/internal/opening"
 	"focus/internal/scoring"
 	"focus/rollout"
 )
@@ -61,12 +61,12 @@ func (p *protocol) open(ctx context.Context, task rollout.Task) (*remote.Session
 		}
 		return nil, errors.Join(err, s.close())
 	}
-	prompt := task.Messages
-	if p.cfg.System != "" && (len(prompt) == 0 || prompt[0].Role != rollout.RoleSystem) {
-		prompt = append([]rollout.Message{rollout.System(p.cfg.System)}, prompt...)
+	parts := opening.Parts{Prompt: task.Messages, Observation: p.cfg.Limits.CutMessage(p.contentOf(first))}
+	if p.cfg.System != "" {
+		parts.System = []rollout.Message{rollout.System(p.cfg.System)}
 	}
-	messages := opening.Of(p.cfg.Limits, prompt, p.contentOf(first))
-	if !slices.ContainsFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleUser }) {
+	messages := opening.Of(parts)
+	if len(task.Messages) == 0 && opening.OnlySystem(messages) {
 		err := fmt.Errorf("task %s has no prompt, and the first observation is empty: take the tasks from a file with prompts", task.ID)
 		return nil, errors.Join(&remote.Error{Why: remote.Refused, Server: p.cfg.URL, Err: err}, s.close())
 	}

@@ -32,7 +32,7 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	if w.Starts && requested == byCopy {
 		w.Whole = false
 	}
-	f := opening(w, task)
+	f := openFrame(w, task)
 	f.Op = "probe"
 	unwatched := w.host.inCaller() && requested == ""
 	f.Whole = w.Whole || requested == byReplay || unwatched

@@ -31,15 +31,15 @@ func (e *event) events() (all []*event) {
 	return all
 }
 
-// opening returns the frame that opens a session.
-func opening(w *World, task rollout.Task) frame {
+// openFrame returns the frame that opens a session.
+func openFrame(w *World, task rollout.Task) frame {
 	return frame{Op: "open", Fn: w.fn, Row: columns(task), Origin: w.host.origin(task.Origin), Messages: whole(task.Messages), Seed: task.Seed}
 }
 
 // frameOf returns the frame that repeats an event.
 func (s *session) frameOf(e *event) frame {
 	if e.op == "open" {
-		f := opening(s.world, s.task)
+		f := openFrame(s.world, s.task)
 		f.Keep = len(s.lateReaders) > 0
 		return f
 	}

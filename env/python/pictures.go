@@ -19,6 +19,8 @@ import (
 type message struct {
 	rollout.Message
 	Parts []part
+	// Joins marks a first observation that is no message of its own yet.
+	Joins bool
 }
 
 // part is a text, a picture in base64, or the reason why the worker could not write a picture.

@@ -3,8 +3,11 @@ package python
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"focus/env"
+	"focus/internal/notice"
+	"focus/internal/opening"
 	"focus/rollout"
 )
 
@@ -14,7 +17,13 @@ func (w *World) Reset(ctx context.Context, task rollout.Task) (env.Start, error)
 	if err != nil {
 		return env.Start{}, err
 	}
-	start.Session.State = state{start.Session.State.(env.Episode[*session])}
+	episode := start.Session.State.(env.Episode[*session])
+	start.Session.State = state{episode}
+	// The rules put the row's system message in place of a lone one, which can have the first observation.
+	if first := episode.State.first; len(first) > 0 && opening.OnlySystem(task.Messages) && !w.beforePlainLoops() {
+		start.Messages = slices.Clip(first)
+	}
+	episode.State.first = nil
 	return start, nil
 }
 
@@ -23,12 +32,16 @@ func (w *World) open(ctx context.Context, task rollout.Task) (*session, []rollou
 	s := &session{world: w, name: w.host.name("s"), task: task, home: w.host.homeOf(task)}
 	s.lateReaders = w.host.sessions.lateReaders()
 	a, err := s.play(ctx, s.frameOf(&event{op: "open"}))
+	if err == nil {
+		s.first, err = w.firstMessages(task, a)
+	}
 	if err != nil {
 		s.send(frame{Op: "close"}) // the worker may have opened it after the caller gave up
 		return nil, nil, err
 	}
 	w.host.sessions.add(s)
-	return s, a.Messages, nil
+	w.warnOfGuesses(notice.EnvConvention, a.Guesses)
+	return s, s.first, nil
 }
 
 func (w *World) stateOf(s env.Session) (state, error) {

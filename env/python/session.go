@@ -26,6 +26,8 @@ type session struct {
 	home *slot
 	// life is 0 while no worker has an object for the session.
 	life atomic.Int64
+	// first has the opening until [World.Reset] takes it.
+	first []rollout.Message
 	// past is the last event of its history.
 	past *event
 	// replayed counts the steps that it has repeated since its last transition.

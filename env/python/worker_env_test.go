@@ -19,7 +19,12 @@ func call(session, tool string, arguments object) object {
 
 // content returns the text of the first message of an answer.
 func content(answer object) string {
-	return answer["messages"].([]any)[0].(object)["content"].(string)
+	messages := answer["messages"].([]any)
+	text := messages[0].(object)["content"].(string)
+	if len(messages) == 2 && messages[1].(object)["joins"] == true {
+		text += messages[1].(object)["content"].(string)
+	}
+	return text
 }
 
 func TestToolsOfAClass(t *testing.T) {

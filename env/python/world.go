@@ -68,6 +68,10 @@ type World struct {
 		// Tasks is "rows", "own" or "seeds".
 		Tasks string
 		Count int
+		// Either says that `reset` takes columns and also works without any, so both rows and seeds are tasks.
+		Either bool
+		// Observes says that the environment can give a first observation.
+		Observes bool
 		// Scored says that the environment gives rewards.
 		Scored bool
 		Async  bool
@@ -89,6 +93,8 @@ type World struct {
 	paidByStep, paidAtEnd atomic.Bool
 	// copyRefused says that a worker has found state outside the objects, or could not copy one.
 	copyRefused atomic.Bool
+	// openingChecked says that a row without a prompt was not refused.
+	openingChecked atomic.Bool
 
 	mu sync.Mutex
 	// tried says that a task was opened, and copies that a fork asks the worker for a copy.
@@ -116,13 +122,15 @@ func (w *World) Abilities() env.Abilities {
 		a.ForkReplays = w.forkReplays
 	}
 	a.PlayOnce = *w.cfg.PlayOnce && !w.host.sessions.read()
-	switch w.loaded.Tasks {
-	case "rows":
-		a.CheckTask = w.try
-	case "own":
-		a.List = w.list
-	case "seeds":
+	a.WritesPrompt = w.loaded.Observes
+	if w.loaded.Tasks == "rows" || w.loaded.Either {
+		a.CheckTask = w.checkTask
+	}
+	if w.loaded.Tasks == "seeds" || w.loaded.Either {
 		a.Task = w.seeded
+	}
+	if w.loaded.Tasks == "own" {
+		a.List = w.list
 	}
 	return a
 }
@@ -179,7 +187,11 @@ func (w *World) probe(ctx context.Context) (err error) {
 		}
 		return w.try(ctx, first[0])
 	case "seeds":
-		return w.try(ctx, w.seeded(0, 0))
+		err := w.try(ctx, w.seeded(0, 0))
+		if e, ok := errors.AsType[*Error](err); ok && e.kind == kindRaised && w.loaded.Either {
+			return nil // `reset` may miss a column, so the first task of the job decides
+		}
+		return err
 	}
 	return nil // the first task from a file is tried
 }

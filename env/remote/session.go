@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/env/internal/opening"
 	"focus/internal/blame"
 	"focus/internal/content"
+	"focus/internal/opening"
 	"focus/rollout"
 )
 
@@ -132,5 +132,5 @@ func (h *held) record(tr *rollout.Transition, r content.Sampled) {
 // because some chat templates refuse two of them in a row. The observation is cut as the result of
 // a tool is.
 func Opening(limits env.Limits, prompt []rollout.Message, observation string) []rollout.Message {
-	return opening.Of(limits, prompt, rollout.Message{Content: observation})
+	return opening.Of(opening.Parts{Prompt: prompt, Observation: limits.CutMessage(rollout.Message{Content: observation})})
 }

@@ -42,7 +42,7 @@ func registerEnvs(r *job.Registry) {
 
 	job.Register(&r.Envs, job.Kind{
 		Name: "python", Doc: "an environment that is written in Python: your own class, or one of a package such as textarena",
-		Needs: nothing, Faster: fasterPython("env"), InPython: true, PathIsFile: true,
+		Needs: &job.Needs{WritesPrompt: true}, Faster: fasterPython("env"), InPython: true, PathIsFile: true,
 		UnscoredHint: "focus takes the methods of the class for tools and finds no get_reward; if `step` takes the model's reply as text, set env.convention to gymnasium",
 	}, func(d job.Deps, c python.EnvConfig) (env.Env, error) {
 		w := d.Python.Env(c, d.Seed)
@@ -62,7 +62,7 @@ func registerEnvs(r *job.Registry) {
 
 	job.Register(&r.Envs, job.Kind{
 		Name: openenv.Name, Doc: "an OpenEnv server",
-		Needs: nothing, Service: true,
+		Needs: &job.Needs{WritesPrompt: true}, Service: true,
 	}, func(d job.Deps, c openenv.Config) (env.Env, error) {
 		c.Config = inJob(d, c.Config)
 		return openenv.New(c)

@@ -23,6 +23,10 @@ from .values import native
 Frame = dict[str, Any]
 
 
+class OpenAgain(Exception):
+    """Says that `open` has learnt how to call `reset`, and needs a new state for that."""
+
+
 class Environment:
     """One kind of environment. A state belongs to one session, and is all that a copy of the session copies."""
 
@@ -30,6 +34,8 @@ class Environment:
     replies = "text"  # or "tools": the model calls them
     text = "answer"  # what `step` gets of a reply, as the key env.text names it
     tasks = "rows"  # or "own", or "seeds"; see wire.md
+    either = False  # both rows and seeds are tasks
+    observes = False  # it can give a first observation, so a task needs no prompt
     tools: Sequence[Frame] = ()
     count: int | None = None  # of own tasks
     scored = True  # it gives rewards
@@ -84,6 +90,8 @@ def has_aclose(kind: type) -> bool:
 
 class WithTools(Environment):
     """An environment whose states can have methods that the model calls."""
+
+    observes = True
 
     def offer(self, names: list[str]) -> None:
         if has_aclose(self.kind) and not as_written():

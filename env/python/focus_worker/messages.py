@@ -34,20 +34,13 @@ def is_chat(observation: object) -> bool:
 
 
 def add_observation(messages: list[Message], observation: Any) -> list[Message]:
-    """Returns the messages with the first observation at the end of the last one, as TRL does it."""
+    """Returns the messages and then the first observation. focus joins them, unless it is a chat."""
     if observation is None:
         return messages
     if is_chat(observation):
         return [*messages, *observation]
-    *before, last = messages or [{"role": "user", "content": ""}]
-    start = last.get("content") or ""
-    end = observation if has_picture(observation) else content_text(observation)
-    both = start + end if isinstance(start, str) and isinstance(end, str) else [*items_of(start), *items_of(end)]
-    return [*before, {**last, "content": both}]
-
-
-def items_of(content: Any) -> list[Any]:
-    return list(content) if isinstance(content, (list, tuple)) else [content]
+    content = observation if has_picture(observation) else content_text(observation)
+    return [*messages, {"role": "user", "content": content, "joins": True}]
 
 
 def for_wire(messages: Any) -> Any:

@@ -35,6 +35,8 @@ def complete(environment: Any, functions: tuple[Any, ...], convention: str | Non
     """Checks a loaded environment, and gives it the functions. convention is the one that the job names."""
     if environment.convention == "trl" and not convention:
         check_step(environment.kind)
+    if environment.kind is OnlyFunctions:
+        environment.observes = False
     if functions:
         add_functions(environment, functions)
 

@@ -81,6 +81,8 @@ async def load_code(frame: Frame) -> Frame:
             "tools": e.tools,
             "relays": getattr(e.kind, "_focus_relays", None),
             "tasks": e.tasks,
+            "either": e.either,
+            "observes": e.observes,
             "count": e.count,
             "scored": e.scored,
             "async": e.waits,
@@ -181,7 +183,8 @@ async def open_session(frame: Frame) -> Frame:
     Watch.logs_are_read |= frame.get("keep", False)
     session = SESSIONS[frame["s"]] = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
     session.settings = {key: frame[key] for key in ("limit", "threads") if key in frame}
-    return await session.watched(lambda: session.open(frame))
+    answer = await session.watched(lambda: session.open(frame))
+    return answer if "replay" in answer else {**answer, **session.environment.guesses.news()}
 
 
 async def step(frame: Frame) -> Frame:

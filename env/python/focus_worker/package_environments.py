@@ -55,6 +55,7 @@ class TextArena(Environment):
     """A game of textarena for one player."""
 
     convention, tasks = "textarena", "seeds"
+    observes = True
 
     def __init__(self, make: Any, options: Frame) -> None:
         super().__init__(make, options)
@@ -64,7 +65,9 @@ class TextArena(Environment):
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
         await call.run(state.reset, num_players=1, seed=frame["seed"])
-        return state, await call.run(self.events, state)
+        # The game states its task itself. Rows that `focus tasks` has written have that text as their prompt too.
+        system = [m for m in prompt_of(frame) if m["role"] == "system" and not Rules.before_plain_loops]
+        return state, [*system, *await call.run(self.events, state)]
 
     async def step(self, call: Call, state: Any, text: str, tool: Any) -> Frame:
         done, _ = await call.run(state.step, text)

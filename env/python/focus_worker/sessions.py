@@ -9,6 +9,7 @@ from typing import Any
 
 from .blame import is_starved
 from .calls import Call, Limit, Randomness, Scope
+from .environments import OpenAgain
 from .messages import for_wire
 from .results import text_of
 from .rules import Rules
@@ -61,7 +62,11 @@ class Session:
     async def open(self, frame: Frame) -> Frame:
         call, self.opening = self.call(frame), True
         try:
-            self.state, messages = await self.environment.open(call, frame)
+            while True:
+                with suppress(OpenAgain):
+                    self.state, messages = await self.environment.open(call, frame)
+                    break
+                call = await self.start_anew(call, frame)
             messages = for_wire(messages)
         except BaseException:
             self.state, self.closed = call.made, True
@@ -72,6 +77,14 @@ class Session:
                 with suppress(Exception, Limit):  # it may miss what `reset` was to make
                     await self.close(frame)
         return {"messages": messages}
+
+    async def start_anew(self, spoilt: Call, frame: Frame) -> Call:
+        """Releases the state of a failed try. Later sessions need only one, and must draw the same numbers."""
+        state, spoilt.made = spoilt.made, None
+        with suppress(Exception, Limit):  # it may miss what `reset` was to make
+            await self.environment.release(self.call(frame), state)
+        self.randomness = Randomness(frame["seed"])
+        return self.call(frame)
 
     async def copy_to(self, other: Session, frame: Frame) -> Frame:
         if why := self.why_not_copied():

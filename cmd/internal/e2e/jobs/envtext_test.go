@@ -27,12 +27,17 @@ func TestTheKeyTextChoosesWhatStepGets(t *testing.T) {
 	}
 }
 
-// packageJob writes a job of single rollouts with one reply, whose Python has the real packages.
-func packageJob(t *testing.T, keys, reply string) string {
+func packagePython(t *testing.T) string {
 	interpreter := os.Getenv("FOCUS_WORLDS_PYTHON")
 	if interpreter == "" {
 		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/pins/worlds.txt")
 	}
+	return interpreter
+}
+
+// packageJob writes a job of single rollouts with one reply, whose Python has the real packages.
+func packageJob(t *testing.T, keys, reply string) string {
+	interpreter := packagePython(t)
 	replies := textFile(t, "replies.yaml", fmt.Sprintf("[{turns: [[%q]]}]", reply))
 	return jobFile(t, fmt.Sprintf("{%s, python: {workers: 1, limit: 10m, interpreter: %s}, search: {size: 1}, agent: {max_steps: 1}, policy: {kind: scripted, path: %s}}", keys, interpreter, replies))
 }

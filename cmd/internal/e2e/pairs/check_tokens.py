@@ -135,6 +135,10 @@ def check_conversation(found: Findings, job: Job, rollout: Rollout, row: Json) -
     text = tokens.decode(row["token_ids"])
     source, luck = row["task_id"].split("/")[-1].split("-")
     found.equal("task in prompt", text.count(f"Play {source} with luck {luck}!"), 1)
+    if job.features["opening"] == "reset" and source == "a":
+        rules, _, rest = text.partition("<|im_start|>user")
+        found.need("opening", rules.count(jobs.SYSTEM) == 1 and f"luck {luck}!" in rest, repr(text[:300]))
+        found.met["openings by reset"] += 1
     if job.features["pictures"] == "yes":
         pictures = [jobs.task_picture(int(luck)), *game.pictures_of(text)]
         found.equal("pictures", pictures_of(row), [hashlib.sha256(picture).hexdigest() for picture in pictures])

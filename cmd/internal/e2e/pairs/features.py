@@ -61,6 +61,8 @@ VALUES = {
     "branching": ["default", "replay"],
     # The key env.text.
     "step_text": ["answer", "reply"],
+    # With reset, the rows have no prompt: the environment writes it, after tasks.system.
+    "opening": ["row", "reset"],
 }
 PLAIN = {name: values[0] for name, values in VALUES.items()}
 
@@ -103,6 +105,11 @@ IDLE = {
     *between("context=python", "segments=no"),
     *between("branching=replay", "env=single,program,agents"),
     *between("step_text=reply", "env=single,tools,program,agents"),
+    *between("opening=reset", "env=single,program,agents"),
+    # These are parts of a row's prompt, or bring one.
+    *between("opening=reset", "prefill=yes"),
+    *between("opening=reset", "rows=column,source"),
+    *between("opening=reset", "start=column"),
     # The template writes a given reply anew, so the checksum of the game would turn down a success with a cut reply.
     *between("step_text=reply", "start=own"),
     # These follow from the pairs above.

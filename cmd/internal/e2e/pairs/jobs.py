@@ -14,6 +14,7 @@ from server import WINDOW, Json
 from user import game, plans
 
 HINT = "Hint: always 1."
+SYSTEM = "Win!"
 PREFILL = "HM"
 TAG = "</tool_call>"
 PICTURE_FOLDER = "shots"
@@ -153,6 +154,10 @@ def task(f: Features, source: str, env: str, luck: int, folder: Path) -> Json:
     if f["start"] == "column" and source == "a":
         reads_closing = f["step_text"] == "reply" and f["think"] == "open"
         row["solved"] = solution(env, shows=row["shows"], before="\n</think>\n\n" if reads_closing else "")
+    if f["opening"] == "reset" and source == "a":
+        row["first"] = row.pop("prompt")[0]["content"]
+        if row.pop("image", None):
+            row["shade"] = luck
     return row
 
 
@@ -162,6 +167,8 @@ def tasks_keys(f: Features, source: str) -> Json:
         keys["epochs"] = 8
     if f["prefill"] == "yes":
         keys["prefill"] = True
+    if f["opening"] == "reset" and source == "a":
+        keys["system"] = SYSTEM
     if f["rows"] != "plain":
         keys["chat_template_kwargs"] = {"given": f["rows"] == "source"}
         keys["picture_folder"] = PICTURE_FOLDER

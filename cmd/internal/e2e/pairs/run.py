@@ -97,6 +97,7 @@ EVENTS = [
     "segments that end at a text",
     "sub-agents without steps",
     "tags after a rewrite",
+    "openings by reset",
     "texts appended to a reply",
     "texts written into a reply",
     "trained side questions",

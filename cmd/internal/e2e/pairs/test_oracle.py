@@ -377,6 +377,11 @@ class StepsTest(ListTest):
     damages = STEP_DAMAGES + ROW_DAMAGES
 
 
+class OpeningTest(ListTest):
+    job_features = features.PLAIN | {"opening": "reset"}
+    damages = (("opening", shown("Win!")),)
+
+
 class StartsTest(ListTest):
     job_features = features.PLAIN | {"env": "tools", "context": "summarize", "start": "column", "episode": "trl"}
     damages = START_DAMAGES

@@ -101,10 +101,12 @@ type Needs struct {
 	MaxSteps, MaxTokens int
 	// Terminal and Code are the fields of taskfile.Config.
 	Terminal, Code bool
+	// WritesPrompt is that of env.Abilities. The description of a kind says whether it can be true after the probe.
+	WritesPrompt bool
 }
 
 func needsOfEnv(can env.Abilities) Needs {
-	return Needs{MaxSteps: can.MaxSteps, MaxTokens: can.MaxTokens, Terminal: can.Terminal != nil}
+	return Needs{MaxSteps: can.MaxSteps, MaxTokens: can.MaxTokens, Terminal: can.Terminal != nil, WritesPrompt: can.WritesPrompt}
 }
 
 func needsOfReward(r reward.Reward) Needs { return Needs{MaxTokens: r.MaxTokens, Code: r.CodeTasks} }
@@ -115,6 +117,7 @@ func (n Needs) and(other Needs) Needs {
 	return Needs{
 		MaxSteps: max(n.MaxSteps, other.MaxSteps), MaxTokens: max(n.MaxTokens, other.MaxTokens),
 		Terminal: n.Terminal || other.Terminal, Code: n.Code || other.Code,
+		WritesPrompt: n.WritesPrompt || other.WritesPrompt,
 	}
 }
 

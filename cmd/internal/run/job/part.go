@@ -104,7 +104,7 @@ func (a Part) checkFirst(ctx context.Context, s *Source) error {
 	s.first = a.Sources[s.Plan.Source].First
 	can := s.Env.Abilities()
 	makesTasks := s.Plan.Config.Tasks.Path == nil && (can.Task != nil || can.List != nil)
-	if can.CheckTask != nil && !makesTasks {
+	if can.CheckTask != nil && (!makesTasks || can.WritesPrompt) {
 		return can.CheckTask(ctx, s.first)
 	}
 	return nil

@@ -43,7 +43,7 @@ func (p *Plan) Preview(ctx context.Context, count int) (*taskfile.Table, error) 
 	return table, short.withEnv(ctx, func(e env.Env) (err error) {
 		table.Tasks, err = short.madeTasks(ctx, e)
 		for i, task := range table.Tasks {
-			table.Tasks[i].Messages, err = opening(ctx, e, task)
+			table.Tasks[i].Messages, err = firstMessages(ctx, e, task)
 			if err != nil {
 				return err
 			}
@@ -122,7 +122,7 @@ func (p *Plan) Rows(ctx context.Context, use func(row []byte) error) error {
 		for _, task := range tasks {
 			// If the environment adds its first observation to a row's prompt, the row must not have it too.
 			if complete {
-				task.Messages, err = opening(ctx, e, task)
+				task.Messages, err = firstMessages(ctx, e, task)
 				if err != nil {
 					return err
 				}
@@ -142,17 +142,17 @@ func (p *Plan) Rows(ctx context.Context, use func(row []byte) error) error {
 // keepsPrompt reports whether a task begins in the same way if its row has the first messages. Some
 // environments add their first observation to the prompt of a row.
 func keepsPrompt(ctx context.Context, e env.Env, task rollout.Task) (bool, error) {
-	first, err := opening(ctx, e, task)
+	first, err := firstMessages(ctx, e, task)
 	if err != nil {
 		return false, err
 	}
 	task.Messages = first
-	again, err := opening(ctx, e, task)
+	again, err := firstMessages(ctx, e, task)
 	return reflect.DeepEqual(first, again), err
 }
 
-// opening returns the first messages of a task.
-func opening(ctx context.Context, e env.Env, task rollout.Task) ([]rollout.Message, error) {
+// firstMessages starts a task to get its opening.
+func firstMessages(ctx context.Context, e env.Env, task rollout.Task) ([]rollout.Message, error) {
 	start, err := e.Reset(ctx, task)
 	if err != nil {
 		return nil, fmt.Errorf("start task %s: %w", task.ID, err)

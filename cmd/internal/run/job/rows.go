@@ -101,18 +101,20 @@ func (s *Source) checkFirstRows(ctx context.Context, scorable func(...rollout.Ta
 	return err
 }
 
-// playable refuses a row that the environment cannot play. Its own tasks are trusted.
+// playable refuses a row that the environment cannot play. Its own tasks are trusted, unless it
+// takes rows without a prompt too: then it may need their columns.
 func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 	can := s.Env.Abilities()
-	if s.Plan.Config.Tasks.Path == nil {
+	if s.Plan.Config.Tasks.Path == nil && !can.WritesPrompt {
 		return nil
 	}
-	if len(t.Messages) == 0 && can.Task == nil && can.List == nil {
+	writesPrompt := can.Task != nil || can.List != nil || can.WritesPrompt && s.Plan.promptIsOptional()
+	if len(t.Messages) == 0 && !writesPrompt {
 		return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none: name the column with the question in tasks.columns.prompt", t.Origin, t.ID)
 	}
 	if can.CheckTask != nil {
 		if err := blame.Await(ctx, func() error { return can.CheckTask(ctx, t) }); err != nil {
-			return fmt.Errorf("%s: task %s cannot run in this environment: %w", t.Origin, t.ID, err)
+			return fmt.Errorf("%s: task %s cannot run in this environment: %w", cmp.Or(t.Origin, "without tasks.path"), t.ID, err)
 		}
 	}
 	return nil

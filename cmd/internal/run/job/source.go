@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/teacher"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/opening"
 	"focus/internal/private"
 	"focus/internal/throttle"
 	"focus/policy"
@@ -113,6 +114,7 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	if err := l.openRewards(s, d); err != nil {
 		return err
 	}
+	s.needs.WritesPrompt = s.Env.Abilities().WritesPrompt
 	s.Plan.opened = &s.needs
 	// Without a key or a default of a kind these stay 0, so that a user's player can have defaults of its own.
 	s.agent.MaxSteps = cmp.Or(c.Agent.MaxSteps, s.needs.MaxSteps)
@@ -271,6 +273,9 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 	s, err := can.Start(ctx, from.first, "rehearsal")
 	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
 		return c.underContext(bad)
+	}
+	if errors.Is(err, opening.ErrEmpty) {
+		return err
 	}
 	if err != nil {
 		return nil

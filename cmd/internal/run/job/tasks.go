@@ -18,6 +18,7 @@ import (
 	"focus/env"
 	"focus/internal/config"
 	"focus/internal/notice"
+	"focus/internal/opening"
 	"focus/rollout"
 )
 
@@ -99,9 +100,9 @@ func (t Tasks) epochs() int { return max(1, t.Epochs) }
 func (t Tasks) prefills() bool { return t.Prefill != nil && *t.Prefill }
 
 // misplaced returns the keys that are set although they need a data set.
-func (t Tasks) misplaced() (keys []string) {
+func (t Tasks) misplaced(can env.Abilities) (keys []string) {
 	for key, set := range map[string]bool{
-		"columns": t.Columns != taskfile.Columns{}, "system": t.System != "", "subset": t.Subset != "", "split": t.Split != "",
+		"columns": t.Columns != taskfile.Columns{}, "system": t.System != "" && !can.WritesPrompt, "subset": t.Subset != "", "split": t.Split != "",
 		"json_columns": t.JSONColumns != nil, "choices": t.Choices != "", "prefill": t.Prefill != nil, "ignore_media": t.IgnoreMedia,
 		"header": t.Header != nil, "quotes": t.Quotes != nil, "download_pictures": t.DownloadPictures, "picture_folder": t.PictureFolder != "",
 	} {
@@ -112,6 +113,17 @@ func (t Tasks) misplaced() (keys []string) {
 	slices.Sort(keys)
 	return keys
 }
+
+// withSystem gives tasks.system to a task that the environment has made.
+func (t Tasks) withSystem(can env.Abilities, task rollout.Task) rollout.Task {
+	if t.System != "" && can.WritesPrompt {
+		task.Messages = opening.Of(opening.Parts{System: []rollout.Message{rollout.System(t.System)}, Prompt: task.Messages})
+	}
+	return task
+}
+
+// promptIsOptional is false for a run of an earlier release, which may have skipped rows without a prompt.
+func (p *Plan) promptIsOptional() bool { return p.Rules >= rundir.RulesOfPlainLoops }
 
 // hubDataset matches a name as load_dataset takes it, such as openai/gsm8k.
 var hubDataset = regexp.MustCompile(`^\w[\w.-]*/[\w-]+$`)
@@ -132,6 +144,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.notices(),
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.Terminal, Code: kinds.Code,
 		DownloadPictures: t.DownloadPictures, PictureFolder: cmp.Or(t.PictureFolder, p.PictureFolder),
+		PromptOptional: kinds.WritesPrompt && p.promptIsOptional(),
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(t.Path) == 1 && hubDataset.MatchString(t.Path[0]):
@@ -169,13 +182,13 @@ func (l taskList) HasTools() bool {
 // tasks reads the tasks from the file, or lets the environment make them.
 func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
 	t := p.Config.Tasks
-	if keys := t.misplaced(); keys != nil {
+	can := environment.Abilities()
+	if keys := t.misplaced(can); keys != nil {
 		return nil, fmt.Errorf("tasks.%s: is only for a dataset: name it with tasks.path", strings.Join(keys, ", tasks."))
 	}
 	if t.Path == nil {
-		can := environment.Abilities()
 		if can.List == nil && can.Task != nil && t.Count > maxListed {
-			return generate(ctx, t.Count, func(i int) rollout.Task { return can.Task(p.Config.Seed, t.Offset+i) })
+			return generate(ctx, t.Count, func(i int) rollout.Task { return t.withSystem(can, can.Task(p.Config.Seed, t.Offset+i)) })
 		}
 		made, err := p.madeTasks(ctx, environment)
 		if err != nil {
@@ -233,17 +246,21 @@ func (p *Plan) madeTasks(ctx context.Context, environment env.Env) ([]rollout.Ta
 		if err != nil {
 			return nil, fmt.Errorf("list the tasks of the environment %s: %w", p.Config.Env.Kind, err)
 		}
+		rows = slices.Clone(rows)
+		for i, row := range rows {
+			rows[i] = t.withSystem(can, row)
+		}
 		return rows, nil
 	}
 	if can.Task == nil {
 		return nil, fmt.Errorf("tasks.path: is missing: the environment %q does not make tasks, so they must come from a file", p.Config.Env.Kind)
 	}
 	if t.Count < 1 {
-		return nil, fmt.Errorf("tasks.count: is missing: set how many tasks the environment %s makes", p.Config.Env.Kind)
+		return nil, fmt.Errorf("tasks.count: is missing: set how many tasks the environment %s makes, or name a dataset with tasks.path", p.Config.Env.Kind)
 	}
 	out := make([]rollout.Task, t.Count)
 	for i := range out {
-		out[i] = can.Task(p.Config.Seed, t.Offset+i)
+		out[i] = t.withSystem(can, can.Task(p.Config.Seed, t.Offset+i))
 	}
 	return out, nil
 }

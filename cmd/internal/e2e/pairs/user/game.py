@@ -93,3 +93,9 @@ class Game:
     def scores_of_two(self) -> dict[str, float]:
         """Returns the scores of two agents that take turns."""
         return {name: float(all(map(good, self.told[first::2]))) for first, name in enumerate("xo")}
+
+
+def first_observation(row: dict[str, object]) -> object:
+    """Returns None if the row has a prompt."""
+    shade = row.get("shade")
+    return [png(48, shade), row["first"]] if isinstance(shade, int) else row.get("first")

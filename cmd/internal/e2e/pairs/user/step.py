@@ -5,10 +5,11 @@ import service
 
 
 class Steps:
-    def reset(self, shows: bool, outages: str, **row: object) -> None:
+    def reset(self, shows: bool, outages: str, **row: object) -> object:
         self.game = game.Game()
         self.shows = shows
         self.outages = outages
+        return game.first_observation(row)
 
     def step(self, reply: str) -> tuple[object, float, bool, bool, dict[str, str]]:
         text, picture = self.game.play(reply)

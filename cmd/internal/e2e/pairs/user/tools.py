@@ -10,12 +10,13 @@ GAME: contextvars.ContextVar[game.Game] = contextvars.ContextVar("game")
 
 
 class Tools:
-    def reset(self, shows: bool, outages: str, **row: object) -> None:
+    def reset(self, shows: bool, outages: str, **row: object) -> object:
         self.game = game.Game()
         GAME.set(self.game)
         self.shows = shows
         self.outages = outages
         self.task = row["id"]
+        return game.first_observation(row)
 
     def move(self, value: int) -> dict[str, object]:
         """Moves."""
