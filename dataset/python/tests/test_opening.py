@@ -1,5 +1,7 @@
 """What the model reads first, when the environment writes all or a part of it."""
 
+import contextlib
+import io
 import os
 import tempfile
 import unittest
@@ -39,12 +41,12 @@ class NeedsColumn(Game):
         return str(row["door"])
 
 
-@unittest.skipUnless(os.environ.get("FOCUS"), "FOCUS is not set to the program")
 class Opening(unittest.TestCase):
+    def setUp(self) -> None:
+        self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+
     def out(self) -> str:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        return os.path.join(folder.name, "run")
+        return os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "run")
 
     def first(self, env: type, tasks: Any) -> str:
         episode = next(play(env=env, tasks=tasks, out=self.out(), **SMALL).episodes())

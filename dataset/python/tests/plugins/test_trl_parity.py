@@ -118,6 +118,21 @@ class ParityTest(ScriptTest):
         self.compare(scripts, [short], {"max_completion_length": 400}, tools=[double], environment_factory=Counter)
         self.assertLessEqual(Counter.made, 2 * 8)
 
+    def test_an_environment_that_writes_the_question(self):
+        class Asks(Quiz):
+            def reset(self, level, **_):
+                return level
+
+        def length(completion_ids, **_):
+            return [len(ids) for ids in completion_ids]
+
+        scripts = {"First": ANSWERS["First"], "Second": ANSWERS["First"]}
+        for columns in ({"prompt": [{"role": "system", "content": "Rules. "}]}, {}):
+            with self.subTest(columns):
+                self.groups.clear()
+                rows = [columns | {"level": level} for level in scripts]
+                self.compare(scripts, [length], {"max_steps": 1}, rows, environment_factory=Asks)
+
     def test_several_environments(self):
         scripts = MOVES | {"Second": ANSWERS["First"]}
         rows = [row | {"environment": name} for row, name in zip(rows_for(scripts), ("counter", "quiz"))]
