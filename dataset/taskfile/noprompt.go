@@ -24,6 +24,9 @@ func (r *row) checkWithoutPrompt(from Columns) error {
 	hasMeaning := among(heads(slices.Concat(candidates(c.Columns.System, usual.system), candidates(c.Columns.ID, c.usualIDs()), []string{from.Truth})))
 	var texts []string
 	for _, m := range r.columns {
+		if isNumber(m.name) {
+			return r.noPrompt() // a table without a header would lose its first row, and the names of its columns
+		}
 		if hasMeaning(m.name) || !hasText(m.value) {
 			continue
 		}
@@ -45,9 +48,10 @@ func hasText(v gjson.Result) bool {
 	if v.Type == gjson.JSON {
 		return slices.ContainsFunc(children(v), func(m member) bool { return hasText(m.value) })
 	}
-	isNumber := gjson.Valid(v.Str) && gjson.Parse(v.Str).Type == gjson.Number
-	return v.Type == gjson.String && !isNumber
+	return v.Type == gjson.String && !isNumber(v.Str)
 }
+
+func isNumber(text string) bool { return gjson.Valid(text) && gjson.Parse(text).Type == gjson.Number }
 
 // systemAlone returns the messages of a row whose environment writes the prompt.
 func (r *row) systemAlone(from *Columns) []rollout.Message {

@@ -14,7 +14,7 @@ from server import WINDOW, Json
 from user import game, plans
 
 HINT = "Hint: always 1."
-SYSTEM = "Win!"
+SYSTEM = "WIN"
 PREFILL = "HM"
 TAG = "</tool_call>"
 PICTURE_FOLDER = "shots"

@@ -379,7 +379,7 @@ class StepsTest(ListTest):
 
 class OpeningTest(ListTest):
     job_features = features.PLAIN | {"opening": "reset"}
-    damages = (("opening", shown("Win!")),)
+    damages = (("opening", shown("WIN")),)
 
 
 class StartsTest(ListTest):

@@ -9,6 +9,7 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/shaping"
+	"focus/internal/opening"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -102,8 +103,8 @@ func (r Rehearsal) group(worst float64) creditInput {
 	in.episodes = newCreditEpisodes(&r.Task)
 	in.episodes.Rehearsal = true
 	prompt := r.Task.Messages
-	if len(prompt) == 0 {
-		prompt = []rollout.Message{rollout.User(madeUp)}
+	if opening.OnlySystem(prompt) {
+		prompt = append(slices.Clip(prompt), rollout.User(madeUp))
 	}
 	messages := slices.Concat(prompt, slices.Repeat([]rollout.Message{rollout.Assistant(madeUp), rollout.User(madeUp)}, r.Turns))
 	for i := range r.Rollouts {
