@@ -22,7 +22,7 @@ func (st *step) askedByTools(t *rollout.Turn) *private.Asked {
 	sampled := t.Context.Len() - t.PrefixLen
 	after := st.budget
 	after.tokens.used += sampled
-	return &private.Asked{Spent: sampled + after.reserve()}
+	return &private.Asked{Spent: sampled + after.reserve(), EnvIsClosed: st.isEnvClosed()}
 }
 
 // appendAsked appends the questions that tools have asked for the calls of t. They share the step of t.

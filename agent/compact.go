@@ -48,7 +48,7 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	if why == contexts.ReasonThreshold && !st.fires(m) {
 		return contexts.ErrDeclined
 	}
-	asked := &private.Asked{}
+	asked := &private.Asked{EnvIsClosed: st.isEnvClosed()}
 	c := st.compaction(m, why)
 	c.Rollout = private.WithAsked(&c.Rollout, asked)
 	if forced {

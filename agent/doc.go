@@ -34,7 +34,8 @@
 //
 //   - Between two requests each manager acts at most once, in the order of the list. One that declines costs nothing.
 //   - The built-in managers fold a tight context. One that is no [contexts.OverflowCompactor] waits until it is full.
-//   - A reply must follow. So a fold takes the last step only if FinalAnswer is on.
+//   - A reply that the environment can score must follow. So a fold takes the last step only if FinalAnswer is on,
+//     and the environment reads that answer. Otherwise only a tight context is folded there, and that costs no step.
 //   - When no step is left, only the trigger of a free manager counts. A tight context is still folded.
 //   - In the second half of MaxRolloutTokens, a summary whose notes could be cut waits until the context is full.
 //   - A tight window is folded again only when half of the room that this manager left last time is used.

@@ -143,8 +143,9 @@ func TestAFoldThatWasPutOffBeginsInAFullContext(t *testing.T) {
 	require.Equal(t, full.Len()+1, s.CompactedAt)
 
 	s = play(m, full.Len()+1, full.Generated()+200)
-	require.Equal(t, rollout.StopContextFull, s.Reason())
-	require.Zero(t, s.Compactions, "no step is left after it")
+	require.Equal(t, rollout.StopMaxSteps, s.Reason())
+	require.Equal(t, 1, s.Folds())
+	require.Equal(t, full.Len()+1, s.TurnsTaken(), "the fold has left the last step to a reply")
 }
 
 func TestAStateThatIsPassedOnHasNotChanged(t *testing.T) {

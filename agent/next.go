@@ -30,6 +30,10 @@ type situation struct {
 	folded bool
 	// refused says that the policy has found the prompt too long.
 	refused bool
+	// answerIgnored says that the environment does not score the final answer.
+	answerIgnored bool
+	// noFreeFold says that even a full context gets no fold without a step, as in a run of an earlier release.
+	noFreeFold bool
 	// candidates are the managers that may still act before this request, in order.
 	candidates []candidate
 }
@@ -133,17 +137,18 @@ func (at *situation) wantsAnswer() bool {
 
 // dueReason returns why c is offered a fold before the prompt is sent, or "".
 func (at *situation) dueReason(c *candidate) contexts.Reason {
+	isAffordable := c.price != oneStep || at.canSpareStep()
 	switch {
 	case c.passed || !at.leavesReply(c):
 		return ""
-	case at.open && c.inReply:
+	case at.open && c.inReply && isAffordable:
 		return contexts.ReasonThreshold
 	case at.open || at.notesMustWait(c):
 		return ""
 	case c.whenTight && at.isTightFor(c):
 		// An environment would take a cut reply for the answer, so waiting until no token is free is too late.
 		return contexts.ReasonOverflow
-	case at.wantsAnswer() && c.price == oneStep:
+	case !isAffordable, at.wantsAnswer() && c.price == oneStep:
 		return "" // no step is left for it
 	}
 	return contexts.ReasonThreshold
@@ -171,19 +176,33 @@ func (at *situation) whenFull() decision {
 // reward on which they had no effect.
 func (at *situation) leavesReply(c *candidate) bool {
 	hasTokens := c.notes == 0 || at.tokens.left() > at.reserve()
-	return hasTokens && (c.price != oneStep || at.canSpareStep())
+	takesLastStep := at.noFreeFold && c.price == oneStep && !at.canSpareStep()
+	return hasTokens && !takesLastStep
 }
 
-// canSpareStep reports whether a reply follows if a fold takes a step. An open reply needs its own step: it was not
-// asked for as the final answer.
+// canSpareStep reports whether a reply that the environment can score follows if a fold takes a step. Otherwise a
+// teacher, which switches the final answer on, would cost the model its last tool call. An open reply needs its own
+// step: it was not asked for as the final answer.
 func (at *situation) canSpareStep() bool {
+	if at.answerIgnored && at.steps.left() == 1 {
+		return false
+	}
 	return at.steps.left() > 1 || at.finalAnswer && !at.open
 }
 
 // costsStep reports whether a fold with so many turns uses a step.
 func (at *situation) costsStep(p price, turns int) bool {
-	return p == oneStep || p == stepIfAsked && turns > 0 && at.steps.left() > 0 && at.canSpareStep()
+	if p == oneStep {
+		// Only a full context, or a call of Compact, leads to a fold before the last step that can score.
+		isBeforeLastStep := at.steps.left() == 1 && !at.canSpareStep()
+		return at.noFreeFold || !isBeforeLastStep
+	}
+	return p == stepIfAsked && turns > 0 && at.steps.left() > 0 && at.canSpareStep()
 }
+
+// isEnvClosed reports whether the environment has had its last step. A sub-agent must not act in it before the final
+// answer, because without that turn it would never have been asked.
+func (at *situation) isEnvClosed() bool { return at.answerIgnored && at.wantsAnswer() }
 
 // notesMustWait reports whether the notes of c could be cut for the sake of the reply after them. Their limit can be
 // far above their length, and above the whole budget. So the first half of the budget always allows a fold.

@@ -85,6 +85,8 @@ func (s *simulation) play(t *testing.T, words []string) {
 		s.add(price(n["free"])*noStep+price(n["pays-if-asked"])*stepIfAsked, n["in-reply"] > 0, n["notes"])
 	case "start":
 		s.start(Config{MaxSteps: n["steps"], FinalAnswer: new(n["final"] > 0), MaxRolloutTokens: n["rollout"], MaxResponseTokens: n["response"]}, n["window"], n["prompt"])
+		s.answerIgnored = n["ignored"] > 0
+		s.noFreeFold = n["earlier"] > 0
 	case "segment":
 		s.segment(n["tokens"])
 	case "reply":
@@ -152,6 +154,7 @@ func simulate(t *rapid.T) {
 	c := Config{MaxSteps: draw("steps", 1, 6), FinalAnswer: new(draw("final", 0, 1) > 0), MaxRolloutTokens: maybe("rollout", 400), MaxResponseTokens: maybe("response", 400)}
 	window := draw("window", 50, 900)
 	s.start(c, window*draw("known", 0, 1), 10)
+	s.answerIgnored = draw("ignored", 0, 1) > 0
 	answering := false
 	// A reply has at most 100 segments, and before each a manager is asked a few times.
 	for range (c.MaxSteps + 1) * 100 * 30 {
@@ -166,7 +169,9 @@ func simulate(t *rapid.T) {
 			notes := s.candidates[d.candidate].notes
 			room := s.tokens.left() - s.reserve()
 			require.True(t, notes == 0 || room > 0, "a summary has no token")
+			hadStep := s.steps.left() > 0
 			s.fold(d, min(notes, room), draw("prompt", 1, window))
+			require.False(t, s.answerIgnored && hadStep && s.steps.left() < 1, "a fold has taken the last step that can score")
 		case s.window.used >= window:
 			require.False(t, s.refused, "a refused prompt is sent again")
 			s.refused = true

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	contexts "focus/context"
+	"focus/internal/private"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -30,6 +31,9 @@ func (a *Agent) newStep(s *rollout.State, d demand) *step {
 	st.demand = d
 	st.begun = len(s.Given)+s.Len() > 0
 	st.open = a.heldSegment(s) != nil
+	isEarlierRun := private.JobOf(&a.cfg).BeforePlainLoops
+	st.answerIgnored = a.envCan.IgnoresFinalAnswer && !isEarlierRun
+	st.noFreeFold = isEarlierRun
 	return st
 }
 

@@ -4,13 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"focus/rollout"
 )
 
 // RewardInfo is one reward of the job. Their sum, with the weights, is the column
-// `reward_outcome`.
+// `reward_outcome`, unless all weights are 0.
 type RewardInfo struct {
 	Name   string  `json:"name"`
 	Weight float64 `json:"weight"`
@@ -49,20 +50,33 @@ func rewards(parts []rollout.Part) (out []RewardInfo, details map[string]string,
 
 // checkParts compares the outcome of a row with its rewards.
 func checkParts(s *Sample, say say) {
-	if len(s.Info.Rewards) == 0 {
-		return
+	counted := slices.DeleteFunc(slices.Clone(s.Info.Rewards), func(r RewardInfo) bool { return r.Weight == 0 })
+	if len(counted) == 0 {
+		return // the outcome comes from the environment
 	}
-	parts := make([]rollout.Part, len(s.Info.Rewards))
-	for i, r := range s.Info.Rewards {
+	want, got := sumOf(counted), s.RewardOutcome
+	// Up to release 0.6.0, a reward of weight 0 also decided whether a rollout has a reward.
+	if !isSameSum(want, got) && !isSameSum(sumOf(s.Info.Rewards), got) {
+		say(ErrReward, NoTurn, "reward_outcome is %s, the rewards in info sum to %s", number(got), number(want))
+	}
+}
+
+func sumOf(rewards []RewardInfo) *float64 {
+	parts := make([]rollout.Part, len(rewards))
+	for i, r := range rewards {
 		parts[i] = rollout.Part{Weight: r.Weight, Value: r.Value}
 		if r.Failure != nil {
 			parts[i].Failure = &rollout.Failure{}
 		}
 	}
-	want, got := rollout.WeightedSum(parts), s.RewardOutcome
-	if (want == nil) != (got == nil) || want != nil && math.Abs(*want-*got) > 1e-9*max(1, math.Abs(*want)) {
-		say(ErrReward, NoTurn, "reward_outcome is %s, the rewards in info sum to %s", number(got), number(want))
+	return rollout.WeightedSum(parts)
+}
+
+func isSameSum(want, got *float64) bool {
+	if want == nil || got == nil {
+		return want == got
 	}
+	return math.Abs(*want-*got) <= 1e-9*max(1, math.Abs(*want))
 }
 
 // text describes a reward for a person.

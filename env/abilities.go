@@ -26,6 +26,9 @@ type Abilities struct {
 	// Moves says that each reply without a tool call is a move in a game or a chat. By default the model
 	// is then not asked for a final answer, which would be one more move.
 	Moves bool
+	// IgnoresFinalAnswer says that a step can change the score, and the reply to the final instruction cannot.
+	// The last step is then the last one that can score, and the agent gives it to no fold.
+	IgnoresFinalAnswer bool
 	// OneMove says that the first move always ends the episode. Rewards then read it as they read a reply in a
 	// job without an environment.
 	OneMove bool

@@ -163,8 +163,14 @@ func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 func (e *ToolEnv[S]) Abilities() Abilities {
 	return Abilities{
 		Tools: e.schemas(), Immutable: true, Score: e.Score, CheckTask: e.CheckTask,
-		Close: e.Close,
+		Close: e.Close, IgnoresFinalAnswer: e.scoresOnlyCalls(),
 	}
+}
+
+// scoresOnlyCalls reports whether there are tools, and no function gets the reply to the final instruction.
+func (e *ToolEnv[S]) scoresOnlyCalls() bool {
+	hasFinalTool := slices.ContainsFunc(e.cfg.Tools, func(t Tool[S]) bool { return t.Final })
+	return len(e.cfg.Tools) > 0 && !hasFinalTool && e.cfg.Answer == nil && e.cfg.Reply == nil
 }
 
 func (e *ToolEnv[S]) schemas() []rollout.ToolSchema {

@@ -23,12 +23,12 @@ func TestOtherWeightsUnderTheSameName(t *testing.T) {
 		want     string
 	}{
 		"nothing is known":               {},
-		"the same":                       {Weights{"a", scores(100, 0)}, Weights{"a", scores(100, 0)}, ""},
-		"rounding":                       {Weights{"a", scores(100, 0.03)}, Weights{"a", scores(100, 0.03)}, ""},
-		"another model":                  {Weights{"a", scores(100, 0)}, Weights{"a", scores(100, 1)}, "not its weights"},
-		"too few ids to say it":          {Weights{"a", scores(9, 0)}, Weights{"a", scores(9, 1)}, ""},
-		"another folder":                 {Weights{"step-1", scores(100, 0)}, Weights{"step-2", scores(100, 0)}, "step-2 instead of step-1"},
-		"a server that cannot score now": {Weights{"a", scores(100, 0)}, Weights{"a", nil}, ""},
+		"the same":                       {Weights{Root: "a", Logprobs: scores(100, 0)}, Weights{Root: "a", Logprobs: scores(100, 0)}, ""},
+		"rounding":                       {Weights{Root: "a", Logprobs: scores(100, 0.03)}, Weights{Root: "a", Logprobs: scores(100, 0.03)}, ""},
+		"another model":                  {Weights{Root: "a", Logprobs: scores(100, 0)}, Weights{Root: "a", Logprobs: scores(100, 1)}, "not its weights"},
+		"too few ids to say it":          {Weights{Root: "a", Logprobs: scores(9, 0)}, Weights{Root: "a", Logprobs: scores(9, 1)}, ""},
+		"another folder":                 {Weights{Root: "step-1", Logprobs: scores(100, 0)}, Weights{Root: "step-2", Logprobs: scores(100, 0)}, "step-2 instead of step-1"},
+		"a server that cannot score now": {Weights{Root: "a", Logprobs: scores(100, 0)}, Weights{Root: "a", Logprobs: nil}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, err := json.Marshal(c.old)

@@ -36,8 +36,8 @@ func (s State) AgentNames() []string {
 
 // HasAgentScores reports whether a reward that counts has given agents their own scores.
 func (s State) HasAgentScores() bool {
-	if s.Parts != nil {
-		return slices.ContainsFunc(s.Parts, func(p Part) bool { return p.Agents != nil })
+	if s.Judged() {
+		return slices.ContainsFunc(s.Parts, func(p Part) bool { return p.Agents != nil && !p.Uncounted })
 	}
 	return s.Settled != nil && s.Settled.Agents != nil
 }

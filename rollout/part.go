@@ -1,11 +1,16 @@
 package rollout
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"slices"
+)
 
 // Part is one reward of an ended rollout. A job can have several, each with a weight.
 type Part struct {
 	Name   string
 	Weight float64
+	// Uncounted says that the reward is only recorded, so the rollout is scored as if the job did not have it.
+	Uncounted bool `json:",omitempty"`
 	// Value is nil if the reward does not apply to the rollout, or if it broke.
 	Value *float64
 	// Agents is nil unless the reward gives agents their own values.
@@ -23,16 +28,24 @@ type Part struct {
 	Failure *Failure
 }
 
-// WeightedSum returns the sum of weight times value. Parts that do not apply are left out.
+// BreaksSum reports whether the rollout has no reward because this one broke.
+func (p Part) BreaksSum() bool { return p.Value == nil && p.Failure != nil && !p.Uncounted }
+
+// Judged reports whether the rewards of a job replace those of the environment.
+func (s State) Judged() bool {
+	return slices.ContainsFunc(s.Parts, func(p Part) bool { return !p.Uncounted })
+}
+
+// WeightedSum returns the sum of weight times value. Parts that do not apply or count are left out.
 // It is nil if no part applies or if one has no value because it broke: a sum without it
 // would be another reward.
 func WeightedSum(parts []Part) *float64 {
 	var sum *float64
 	for _, p := range parts {
-		if p.Value == nil && p.Failure != nil {
+		if p.BreaksSum() {
 			return nil
 		}
-		if p.Value != nil {
+		if p.Value != nil && !p.Uncounted {
 			v := p.Weight * *p.Value
 			sum = addPart(sum, &v)
 		}

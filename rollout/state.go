@@ -231,7 +231,7 @@ func (s State) Scores() Scores {
 	if last := s.Last(); last != nil && last.Transition.broke() {
 		out.Outcome, out.Step = nil, nil // the steps before it are only a part of the reward
 	}
-	if s.Parts != nil {
+	if s.Judged() {
 		out.Outcome, out.Step = WeightedSum(s.Parts), nil
 	}
 	// After a typing error in `step`, a reward would punish the reply that happened to reach it.

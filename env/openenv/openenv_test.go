@@ -103,6 +103,7 @@ func TestRolloutNeedsAPrompt(t *testing.T) {
 func TestToolsAreCalled(t *testing.T) {
 	e := open(t, &openenvtest.Server{Tools: true}, openenv.Config{})
 	require.Equal(t, "say", e.Abilities().Tools[0].Name)
+	require.True(t, e.Abilities().IgnoresFinalAnswer)
 	s := begin(t, e).Session
 	require.Equal(t, "a", step(t, e, s, say("a")).Observations[0].Content)
 	require.Equal(t, "error: no such word", step(t, e, s, say("raise")).Observations[0].Content)

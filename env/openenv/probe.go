@@ -29,7 +29,7 @@ func (p *protocol) probe(ctx context.Context) (env.Abilities, error) {
 			return env.Abilities{}, err
 		}
 	}
-	can := env.Abilities{Tools: p.tools, Moves: p.field != "", WritesPrompt: true}
+	can := env.Abilities{Tools: p.tools, Moves: p.field != "", WritesPrompt: true, IgnoresFinalAnswer: p.field == ""}
 	return can, p.addTasks(ctx, &can)
 }
 

@@ -115,6 +115,7 @@ func (w *World) Abilities() env.Abilities {
 	a.Metrics = w.metrics
 	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"
+	a.IgnoresFinalAnswer = !a.Moves && !a.Unscored // no tool runs in that turn, and get_reward gets no text
 	a.Text = w.loaded.Text
 	a.OneMove = w.loaded.Convention == "reasoning-gym" || w.loaded.Convention == "verifiers"
 	if w.copies || w.Folds && !w.Whole {

@@ -62,6 +62,7 @@ func TestWhatTheModelIsOffered(t *testing.T) {
 				assert.Equal(t, c.tools == 0, e.Abilities().WithoutToolCalls() != "", "a change is announced")
 			}
 			assert.Len(t, e.Abilities().Tools, c.tools)
+			assert.True(t, e.Abilities().IgnoresFinalAnswer)
 			start, err := e.Reset(t.Context(), taskOf(needsFile))
 			require.NoError(t, err)
 			assert.Equal(t, c.tools == 0, start.Messages[0].Content == fencedInstruction)

@@ -109,6 +109,7 @@ func (e *Env) Abilities() env.Abilities {
 		Notices:          e.runner.Warnings.All,
 		Close:            e.close,
 	}
+	can.IgnoresFinalAnswer = true // no command runs in that turn
 	if !e.fenced {
 		can.Tools = e.tools.Abilities().Tools
 	}

@@ -54,6 +54,8 @@ func QuestionTokens(window int) int {
 type Asked struct {
 	// Spent counts the ids that a tool's questions cannot use: those of the reply that calls it, and a reserve.
 	Spent int
+	// EnvIsClosed says that the rollout has used its last step, so the tools of the task run no more.
+	EnvIsClosed bool
 	// Turns has their turns, in order.
 	Turns []*rollout.Turn
 	// SubAgents has the stop reason of each sub-agent among them.

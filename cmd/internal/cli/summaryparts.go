@@ -98,6 +98,9 @@ func rewardText(r tally.RewardCount) string {
 	if r.Shortened > 0 {
 		text += fmt.Sprintf("; %d shortened to fit the judge's context", r.Shortened)
 	}
+	if r.Weight == 0 && r.Failed > 0 {
+		return text + fmt.Sprintf("; broke for %d", r.Failed) // the rollouts keep their other rewards
+	}
 	if n := r.Failed - r.AsZero; n > 0 {
 		text += fmt.Sprintf("; broke for %d, which have no score", n)
 	}

@@ -90,7 +90,8 @@ type rewardConfig[C any] struct {
 	// As is the name of this reward in the files of the run and in the summary. Default: the name of the function, or
 	// the kind.
 	As string `yaml:"as"`
-	// Weight is multiplied with the value before the rewards of a job are added up. Default 1.
+	// Weight is multiplied with the value before the rewards of a job are added up. With 0, the reward is only
+	// recorded. Default 1.
 	Weight float64 `yaml:"weight"`
 	// OnError says what a rollout gets if the reward raises an error or reaches its time limit
 	// on the model's text. With `zero` the value is 0. Default: the rollout has no reward.
@@ -99,6 +100,9 @@ type rewardConfig[C any] struct {
 	// reference/rewards`. Default: what the function's own trainer passes, or else the answer.
 	Text string `yaml:"text"`
 }
+
+// HasWeight reports whether the reward adds to the sum.
+func (c rewardConfig[C]) HasWeight() bool { return c.Weight != 0 }
 
 // Validate reports every problem of the keys.
 func (c rewardConfig[C]) Validate() error {

@@ -53,7 +53,8 @@ def may_ask_for_answer(job: Job, rollout: Rollout) -> bool:
     if rollout.env != "tools":
         return rollout.env == "single"
     f = job.features
-    has_reader = "reward" in job.sources["a"] or f["teacher"] != "no" or "value" in job.keys
+    has_reward = f["reward"] in ("sum", "raises") or f["episode"] != "no"
+    has_reader = has_reward or f["teacher"] != "no" or "value" in job.keys
     return has_reader or f["start"] != "no"
 
 
@@ -64,8 +65,14 @@ def check_steps(found: Findings, job: Job, rollout: Rollout, paid: int) -> None:
     rewrites = max(rollout.last["span_context_version"])
     final_answers = len(rollout.task_replies) - len(replies)
     found.need("final answers", final_answers <= may_ask_for_answer(job, rollout))
-    # A full context is compacted for the final answer too.
-    found.need("max_steps", steps + paid <= rollout.limits["max_steps"] + (final_answers if job.limits_context else 0))
+    # A full context is compacted for the final answer too, and for the last step that can score.
+    is_free_at_last_step = rollout.env != "single" and "python" not in rollout.managers
+    forced = final_answers + is_free_at_last_step if job.limits_context else 0
+    found.need("max_steps", steps + paid <= rollout.limits["max_steps"] + forced)
+    if final_answers and rollout.env == "tools" and paid_steps(rollout) and not job.limits_context:
+        is_built_in = "python" not in rollout.managers
+        found.need("a fold takes the last step that can score", not (is_built_in and rollout.task_replies[-1].fold))
+        found.met["last steps that no fold takes"] += is_built_in
     if final_answers or rollout.last["stop_reason"] == "max_steps":
         found.need("steps are left", steps + paid >= rollout.limits["max_steps"], f"after {steps} + {paid}")
         found.met["last steps after a paid rewrite"] += paid > 0

@@ -8,7 +8,7 @@ import check_questions
 import tokens
 from findings import Findings
 from jobs import Job
-from rollouts import FINAL_REQUEST, Reply, Rollout, Turn
+from rollouts import FINAL_REQUEST, NO_STEPS, Reply, Rollout, Turn
 from user import plans
 
 CALL = re.compile(r"<tool_call>\n.*}}\n</tool_call>")
@@ -199,8 +199,8 @@ class Branch:
             turn.accepted = True
 
     def costs_step(self) -> bool:
-        """Questions are free if no reply could follow otherwise."""
-        final_answer = check_context.may_ask_for_answer(self.job, self.rollout) and not self.open
+        """Questions are free if no reply that can score would follow otherwise."""
+        final_answer = self.rollout.env == "single" and not self.open
         left: int = self.rollout.limits["max_steps"] - self.replies - self.paid_steps
         return not self.keys["no_step"] and left + final_answer > 1
 
@@ -260,6 +260,12 @@ class Branch:
 
     def result_of(self, turn: Turn) -> str | None:
         """Returns None if the call of a sub-agent cannot run."""
+        if turn.is_late:
+            self.found.equal(
+                "steps before a late call", self.replies + self.paid_steps, self.rollout.limits["max_steps"]
+            )
+            self.found.met["calls of sub-agents after the last step"] += 1
+            return NO_STEPS if turn.ended and CALL.search(turn.text) else None
         if turn.acts:
             self.found.met["moves of sub-agents"] += 1
             return next(reply.observation for reply in self.rollout.replies if turn in reply.turns)

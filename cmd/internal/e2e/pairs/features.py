@@ -39,7 +39,8 @@ VALUES = {
     ],
     "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill", "python"],
     "think": ["none", "drop", "keep", "open"],
-    "reward": ["own", "sum", "raises"],
+    # With logged, the reward that raises has the weight 0.
+    "reward": ["own", "sum", "raises", "logged"],
     "episode": ["no", "verl", "trl", "texts"],
     "stop": ["no", "yes"],
     "limit": ["none", "response", "rollout", "steps", "window"],

@@ -22,6 +22,7 @@ REPLY_TOKENS = 120
 TRAINING_STEPS = 3
 BATCH_GROUPS = 2
 ADDED_WEIGHT = 0.25  # of each reward that adds to the first
+OBSERVER: Json = {"path": "last_reply.py", "name": "fragile", "weight": 0}
 TEXTS = ["answer", "reply", "prompt_and_reply"]
 LUCKS = {"a": [8, 10, 5], "b": [6]}  # the tasks of each source, by their good moves in ten
 
@@ -89,7 +90,7 @@ class Job:
 
 def lucks(f: Features, source: str) -> list[int]:
     """One task has only a few rollouts. If the reward raised for all of a source, focus would rightly give up."""
-    if source == "b" and f["reward"] == "raises":
+    if source == "b" and f["reward"] in ("raises", "logged"):
         return [*LUCKS[source], 7]
     return LUCKS[source]
 
@@ -206,7 +207,7 @@ def episode_reward(f: Features) -> str:
 def rewards(f: Features, env: str) -> list[Json | str]:
     last_reply = {"path": "last_reply.py", "name": "fragile" if f["reward"] == "raises" else "score"}
     found: list[Json | str] = [last_reply if env == "single" else "env"]
-    if env != "single" and f["reward"] != "own":
+    if env != "single" and f["reward"] in ("sum", "raises"):
         found.append({**last_reply, "weight": ADDED_WEIGHT})
     if f["episode"] != "no":
         # The search reads each reward when its rollout ends.
@@ -215,6 +216,8 @@ def rewards(f: Features, env: str) -> list[Json | str]:
         found.append({"path": "typed.py", "name": "one" if f["episode"] == "verl" else "group", **alone})
     if f["episode"] == "texts":
         found += [{"path": "texts.py", "name": text, "text": text} for text in TEXTS]
+    if f["reward"] == "logged":
+        return [OBSERVER] if found == ["env"] else [*found, OBSERVER]
     return found
 
 

@@ -100,7 +100,7 @@ def check_broken(found: Findings, job: Job, rollout: Rollout, state: game.Game) 
 def score(job: Job, rollout: Rollout, state: game.Game) -> None:
     last_is_good = game.good(tokens.answer(rollout.replies[-1].text))
     added = 0.0
-    if job.features["reward"] != "own" and rollout.env != "single":
+    if job.features["reward"] in ("sum", "raises") and rollout.env != "single":
         added += jobs.ADDED_WEIGHT * last_is_good
     if job.features["episode"] != "no":
         *earlier, last = rollout.main_replies
@@ -154,6 +154,7 @@ def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
     if not found.need("no reward", rollout.last["reward"] is not None, (info.get("failure"), info.get("volatile"))):
         return
     score(job, rollout, state)
+    found.met["rewards beside a broken observer"] += any("failure" in part for part in info.get("rewards", []))
     found.met["get_reward beside step"] += has_bugs(job, rollout)
     rollout.mistake = mistake_of(rollout, state)
     finished = rollout.last["stop_reason"] in ("answered", "env_done")

@@ -20,6 +20,7 @@ from user import plans
 
 SOLVED_ABOVE = 0.5
 FINAL_REQUEST = "No steps are left. Reply with your final answer now, in words and without calling a tool."
+NO_STEPS = "Not run: no steps are left."
 Item = TypeVar("Item")
 Key = TypeVar("Key")
 
@@ -45,6 +46,8 @@ class Turn:
     untrained: bool = False
     # It is False for notes after which a manager in Python has changed nothing.
     accepted: bool = True
+    # A sub-agent has sampled it after the last step of the rollout, when no tool of the game runs.
+    is_late: bool = False
 
     @property
     def is_of_sub_agent(self) -> bool:
@@ -59,7 +62,7 @@ class Turn:
     @property
     def acts(self) -> bool:
         """Says whether it is a sub-agent's reply that the game gets."""
-        return self.wants_result and model.offers(self.prompt, "move")
+        return self.wants_result and model.offers(self.prompt, "move") and not self.is_late
 
     @property
     def context_version(self) -> int:
@@ -267,7 +270,18 @@ def continues(turn: Turn, before: Turn, *, rewritable: bool) -> bool:
     return not before.ended and (same_ids or (rewritable and begun.removesuffix(plans.BEGIN) not in ("", "<think>\n")))
 
 
+def mark_late(turns: list[Turn]) -> None:
+    """Finds the sub-agents that a manager has started for the final answer. If a limit has prevented that answer,
+    only the refusal shows them."""
+    is_late = bool(turns) and NO_STEPS in turns[-1].prompt
+    for turn in reversed(turns):
+        if not turn.fold:
+            is_late = FINAL_REQUEST in turn.prompt
+        turn.is_late = is_late and model.offers(turn.prompt, "move") and plans.ORDER_OF_TOOL not in turn.prompt
+
+
 def replies_of(turns: list[Turn], context: Managers) -> list[Reply]:
+    mark_late(turns)
     replies: list[Reply] = []
     fold = []
     for turn in turns:

@@ -52,14 +52,15 @@ type earlyReward struct {
 	constant bool
 }
 
-// isOfEnv reports whether a part of the rewards is that of the environment. A job without rewards has only that one.
+// isOfEnv reports whether a part of the rewards comes from the environment. The part after the last reward stands
+// for the environment's own score.
 func (s *source) isOfEnv(part int) bool {
-	return len(s.Rewards) == 0 || s.Rewards[part].Input == nil && private.RewardOf(&s.Rewards[part]).ReadsEnv
+	return part == len(s.Rewards) || s.Rewards[part].Input == nil && private.RewardOf(&s.Rewards[part]).ReadsEnv
 }
 
 func (s *source) isWatched(part int) bool {
-	if len(s.Rewards) == 0 {
-		return s.Teacher == nil // a game without rewards still returns 0 from `step`, and a teacher needs none
+	if part == len(s.Rewards) {
+		return !s.Judged() && s.Teacher == nil // a game without rewards still returns 0 from `step`, and a teacher needs none
 	}
 	return s.Rewards[part].Input != nil || s.isOfEnv(part)
 }
@@ -70,7 +71,7 @@ func (s *source) partOf(end *rollout.State, part int) rollout.Part {
 		return end.Parts[part]
 	}
 	value, scored := end.Reward()
-	if len(s.Rewards) > 0 || !scored || !end.Done() || !end.Reason().Scored() || end.BrokenEnd() != nil {
+	if part < len(s.Rewards) || !scored || !end.Done() || !end.Reason().Scored() || end.BrokenEnd() != nil {
 		return rollout.Part{}
 	}
 	got := rollout.Part{Value: &value}
@@ -138,7 +139,7 @@ func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
 // valuesIn reads one part of the rewards in a tree, and returns the first few rollouts that have a value.
 func (s *source) valuesIn(t *search.Tree, part int) (v RewardValues, first []rollout.State) {
 	var p Reward
-	if len(s.Rewards) > 0 {
+	if part < len(s.Rewards) {
 		p = s.Rewards[part]
 	}
 	v = RewardValues{Reward: p.Name, Key: p.Text, OfEnv: s.isOfEnv(part)}

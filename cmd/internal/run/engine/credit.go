@@ -136,4 +136,4 @@ func compared(n *search.Node) bool {
 }
 
 // Shares divides the returns of the source's rollouts.
-func (s *Source) Shares() shaping.Shares { return shaping.Shares{Judged: len(s.Rewards) > 0} }
+func (s *Source) Shares() shaping.Shares { return shaping.Shares{Judged: s.Judged()} }

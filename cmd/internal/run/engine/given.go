@@ -133,7 +133,7 @@ func (at *start) followWith(ctx context.Context, log *replies.Answers) (first, e
 func (s *source) checkSuccess(ctx context.Context, end *rollout.State) error {
 	s.scorer.score(ctx, ofSolved, end)
 	for _, p := range end.Parts {
-		if p.Failure != nil && p.Value == nil {
+		if p.BreaksSum() {
 			// A broken reward is no proof that the conversation fails, so this error is tried again.
 			return fmt.Errorf("turn %d: the reward %s broke: %w", end.Replies()-1, p.Name, p.Failure)
 		}

@@ -24,6 +24,8 @@ type Reward struct {
 	reward.Reward
 	// Weight is multiplied with the value.
 	Weight float64
+	// Uncounted says that the values are only recorded; see [rollout.Part].
+	Uncounted bool
 	// OnError is [ZeroOnError] or empty.
 	OnError string
 	// Text is the key `text`: [TextAnswer], [TextReply], [TextPromptAndReply] or empty.
@@ -32,6 +34,11 @@ type Reward struct {
 	FindsAnswer bool
 	// NeedsSingle says that the reward would take an observation in its text for the answer.
 	NeedsSingle bool
+}
+
+// Judged reports whether the rewards of the source replace those of the environment.
+func (s *Source) Judged() bool {
+	return slices.ContainsFunc(s.Rewards, func(r Reward) bool { return !r.Uncounted })
 }
 
 // ZeroOnError gives the value 0 if the reward breaks because of the model's text.
@@ -156,7 +163,7 @@ func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []rewa
 }
 
 func (p Reward) part(end rollout.State, s reward.Score) rollout.Part {
-	out := rollout.Part{Name: p.Name, Weight: p.Weight, Value: s.Value, Report: s.Report, Hack: s.Hack, Failure: s.Failure}
+	out := rollout.Part{Name: p.Name, Weight: p.Weight, Uncounted: p.Uncounted, Value: s.Value, Report: s.Report, Hack: s.Hack, Failure: s.Failure}
 	out.MistakeTurn, out.Extra = scoring.CutMistake(s.Extra)
 	if out.Failure == nil && s.Value != nil && !(math.Abs(*s.Value*p.Weight) <= rollout.MaxReward) {
 		out.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseNotANumber, Detail: fmt.Sprintf("the value is %v", *s.Value)}

@@ -114,7 +114,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 		scorer:  judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*active](c.GiveUp, before),
 
-		valued: make([]watchedReward, max(1, len(s.Rewards))),
+		valued: make([]watchedReward, len(s.Rewards)+1),
 	}
 	out.scorer.warnings = c.Warnings
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}

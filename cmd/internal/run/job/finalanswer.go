@@ -16,15 +16,15 @@ func (s *Source) dropUnreadFinalTurn() {
 }
 
 // ignoresFinalTurn reports whether the environment has no use for a final turn. No tool of a Python class runs in
-// that turn, and get_reward gets no text. Other environments may read it. A manager, a search and an estimator give
-// no reward, so they are no reason for the turn.
+// that turn, and get_reward gets no text. Other environments may read it. A manager, a search, an estimator and
+// a reward of weight 0 add nothing to the reward, so they are no reason for the turn.
 func (s *Source) ignoresFinalTurn() bool {
 	return s.inPython() && !s.Env.Abilities().Moves
 }
 
 // wantsFinalTurn reports whether the keys of a source decide on the final turn, or name a part that may read it.
 func (p *Plan) wantsFinalTurn() bool {
-	c, r := p.Config, p.registry
+	c := p.Config
 	switch {
 	case p.Rules < rundir.RulesOfOneLoop, c.Agent.FinalAnswer != nil, c.Agent.FinalInstruction != "":
 		return true
@@ -33,7 +33,7 @@ func (p *Plan) wantsFinalTurn() bool {
 	case c.Tasks.Start.On():
 		return true // a solved conversation may end with that turn
 	}
-	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !KindOf(&r.Rewards, s).IsOutcome })
+	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !p.isOutcome(s) && !p.onlyObserves(s) })
 }
 
 // addsFinalTurns reports whether the job asks for final answers where an older run has dropped them.

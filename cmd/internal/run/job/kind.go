@@ -137,7 +137,7 @@ func (p *Plan) needs(ctx context.Context) (Needs, error) {
 	all, errs := p.envNeeds(ctx)
 	for _, section := range p.Config.Reward {
 		one, err := p.rewardNeeds(ctx, section)
-		all = all.and(one)
+		all = all.and(p.asNeeded(section, one))
 		errs = errors.Join(errs, err)
 	}
 	return all, errs

@@ -197,11 +197,10 @@ type PlayerDeps struct {
 }
 
 func (l *Live) playerDeps(s *Source) *PlayerDeps {
-	isOutcome := func(r config.Section) bool { return KindOf(&l.Plan.registry.Rewards, r).IsOutcome }
 	return &PlayerDeps{
 		Name:           s.Plan.Source,
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
-		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, isOutcome),
+		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, s.Plan.isOutcome),
 		Hint:           s.teacherKeys.Hint,
 		Tasks:          s.readableTasks,
 		WithPictures:   s.firstWithPictures,

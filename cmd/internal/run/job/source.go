@@ -186,8 +186,9 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		if slices.ContainsFunc(from.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
 			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
 		}
+		r.Uncounted = p.onlyObserves(s) && from.isScoredWithoutObservers()
 		from.Rewards = append(from.Rewards, r)
-		from.needs = from.needs.and(needsOfReward(r.Reward))
+		from.needs = from.needs.and(p.asNeeded(s, needsOfReward(r.Reward)))
 	}
 	from.DropsEnvReward = from.dropsEnvReward()
 	from.EnvFindsAnswer = !from.inPython() && !p.hasProgram() && !KindOf(&p.registry.Envs, p.Config.Env).Service

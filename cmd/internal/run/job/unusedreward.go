@@ -16,7 +16,7 @@ func (s *Source) dropsEnvReward() bool {
 	// If a reward looks for the answer, the 42 that a program returns is that answer, and no reward.
 	returnsAnswer := s.Plan.hasProgram() && !s.needs.Terminal
 	reads := func(r Reward) bool { return private.RewardOf(&r).ReadsEnv || returnsAnswer && r.FindsAnswer }
-	return len(s.Rewards) > 0 && !slices.ContainsFunc(s.Rewards, reads)
+	return s.Judged() && !slices.ContainsFunc(s.Rewards, reads)
 }
 
 // envScores reports whether it is known before any rollout that the environment gives a task a reward. A game, a

@@ -21,6 +21,7 @@ import (
 const (
 	mixedCalls  = "Not run: these tools cannot be called in one reply. Call them one after the other."
 	unknownTool = "Not run: there is no tool %q here."
+	noStepsLeft = "Not run: no steps are left."
 )
 
 // question is a call of `ask`, or the Results with which a Paused one goes on.
@@ -187,11 +188,14 @@ func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, e
 	switch {
 	case own > 0 && own == len(calls.Calls):
 		return answer{Paused: th.number, Calls: th.answer().Calls}, nil
-	case own == 0 && th.acts() && !th.lacksTool(calls):
+	case own > 0 || !th.acts() || th.lacksTool(calls):
+		th.refuse(action, mixedCalls)
+	case qs.EnvIsClosed:
+		th.refuse(action, noStepsLeft)
+	default:
 		// The environment also gets a broken call, since it may count those.
 		return answer{Paused: th.number}, qs.act(ctx, th, logged, action)
 	}
-	th.refuse(action)
 	return answer{Paused: th.number}, nil
 }
 
@@ -254,14 +258,13 @@ func (th *thread) lacksTool(calls rollout.Calls) bool {
 	return !th.AllTools && slices.ContainsFunc(calls.Calls, func(c rollout.ToolCall) bool { return !hasTool(th.tools, c.Name) })
 }
 
-// refuse tells the model why nothing of its reply has run.
-func (th *thread) refuse(action rollout.Action) {
+// refuse tells the model why nothing of its reply has run. A fault of the reply itself replaces the given reason.
+func (th *thread) refuse(action rollout.Action, why string) {
 	if invalid, ok := action.(rollout.Invalid); ok {
 		th.add(rollout.User(invalid.Feedback))
 		return
 	}
 	calls, _ := action.(rollout.Calls)
-	why := mixedCalls
 	for _, call := range calls.Calls {
 		if !hasTool(th.tools, call.Name) {
 			why = fmt.Sprintf(unknownTool, call.Name)

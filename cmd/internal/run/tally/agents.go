@@ -47,7 +47,7 @@ func (t *Tally) countAgents(s rollout.State) {
 	for _, p := range s.Parts {
 		unmatched = append(unmatched, scoring.UnmatchedAgents(s, p.Agents)...)
 	}
-	if s.Parts == nil && s.Settled != nil {
+	if !s.Judged() && s.Settled != nil {
 		unmatched = scoring.UnmatchedAgents(s, s.Settled.Agents)
 	}
 	for _, name := range unmatched {

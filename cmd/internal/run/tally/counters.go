@@ -270,12 +270,12 @@ func RewardFailure(s rollout.State) *rollout.Failure {
 		return end.Failure
 	}
 	for _, p := range s.Parts {
-		if p.Failure != nil && p.Value == nil {
+		if p.BreaksSum() {
 			return p.Failure
 		}
 	}
 	// Only one case is left: the environment ended the episode, and neither it nor a reward of the job gave a score.
-	if _, scored := s.Reward(); scored || s.Parts != nil || s.Reason() != rollout.StopEnvDone {
+	if _, scored := s.Reward(); scored || s.Judged() || s.Reason() != rollout.StopEnvDone {
 		return nil
 	}
 	if t := LastTransition(s); t != nil && t.Failure != nil && t.Failure.Class == rollout.FailureTask {
