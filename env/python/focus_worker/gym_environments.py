@@ -17,7 +17,9 @@ from .results import as_score, text_of
 from .rules import Rules
 
 INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
-REFUSED_KEYWORD = re.compile(r"got (?:an unexpected keyword|multiple values for(?: keyword)?) argument '(.*?)'(?:$|\. )")
+REFUSED_KEYWORD = re.compile(
+    r"got (?:an unexpected keyword|multiple values for(?: keyword)?) argument '(.*?)'(?:$|\. )"
+)
 
 
 class Gymnasium(WithTools):
