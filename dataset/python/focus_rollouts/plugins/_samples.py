@@ -44,6 +44,8 @@ class Sample:
     pictures: Entries = ()  # with positions in prompt and response together
     sampling: _sampling.Parameters | None = None  # of `logprobs`
     weights: Sequence[float] = ()  # times the mask; empty if each trained token has the weight 1
+    group: str = ""
+    number: int = 0  # of the rollout within its group
 
     @property
     def shown(self) -> Shown:
@@ -84,7 +86,7 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
     A rollout that the credit leaves out has one blank row, so that the trainer still logs its reward. In a tree, a
     rollout without a reward can own tokens that it shares with others. It is kept, and logged with the group's mean.
     """
-    found = []
+    found: list[list[Sample]] = []
     ends = [rollout_reward(row) for row in group if row["is_last_row"] and row["kind"] != "value-probe"]
     known = [reward for reward in ends if reward is not None]
     for rows in rollouts(group) if group else ():
@@ -110,6 +112,8 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
                     truncated=truncated,
                     ends_cut=ends_cut,
                     scored=own,
+                    group=last["group_id"],
+                    number=len(found),
                 )
                 for s in samples
             ]

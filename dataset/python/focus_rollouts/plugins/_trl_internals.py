@@ -80,6 +80,7 @@ class Internals:
     metrics = _Field("_metrics")
     logs = _Field("_logs")
     has_entropy_bonus = _Field("_entropy_bonus_enabled")
+    entropy_sums = _Field("_entropy_window_stats", needs="use_adaptive_entropy")
     standalone_tools = _Field("_standalone_tools")
     has_several_environments = _Field("_multi_environment")
     environment_pool = _Field("_environment_pool", needs="environment_factories")

@@ -8,7 +8,7 @@ import itertools
 import math
 import random
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import torch
@@ -29,7 +29,9 @@ from ._trl_internals import (
 )
 from ._trl_packing import Packed, bound_to_passes
 from ._trl_settings import parallelism_problems
+from ._trl_terms import Averaging, Terms, parts_of
 from ._trl_width import Forward, narrowed
+from ._updates import count_rollouts, deal
 
 Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
@@ -37,7 +39,7 @@ _FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat
 
 
 class RowsTrainer(Hooked):
-    """Deals the rows of a generation out to TRL's steps and ranks.
+    """Deals the rows of a generation out to TRL's steps and ranks, by the rules of `_updates`.
 
     A step with more rows than the batch size of a device makes several passes, equally many on each rank.
     Packing moves rows between passes and ranks, but never to another update of the weights.
@@ -46,8 +48,10 @@ class RowsTrainer(Hooked):
     model: Any  # its type in transformers allows None, which every script that uses the model would have to rule out
     _check: Check
     _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
+    _trains_trees = False
     _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
     _part: Tensors | None = None  # the pass that is being computed
+    _terms: Terms | None = None  # of the loss that is being computed, unless its batch is plain
     _told_of_packing = False
     _warns_of_repeats = True
 
@@ -84,13 +88,40 @@ class RowsTrainer(Hooked):
         """Returns the loss of a step. Only the backward pass of its last part is left to the caller."""
         earlier = 0.0
         for part in inputs[:-1]:
-            loss = super().compute_loss(model, part, return_outputs) * part["share"]
-            if loss.requires_grad:
-                self._accumulate(loss)
+            with self._before_the_last_pass():
+                loss = self._share_of_loss(model, part, return_outputs)
+                if loss.requires_grad:
+                    self.accelerator.backward(loss, **({"scale_wrt_gas": False} if self.is_deepspeed_enabled else {}))
             earlier += loss.detach()
-        last = super().compute_loss(model, inputs[-1], return_outputs) * inputs[-1]["share"]
+        last = self._share_of_loss(model, inputs[-1], return_outputs)
         self._check.end_of_loss()
         return earlier + last
+
+    @contextlib.contextmanager
+    def _before_the_last_pass(self) -> Iterator[None]:
+        """With sync_gradients, each pass would make DeepSpeed step the optimizer, and TRL adapt `entropy_coef`."""
+        before = self.accelerator.sync_gradients
+        self.accelerator.sync_gradients = False
+        try:
+            yield
+        finally:
+            self.accelerator.sync_gradients = before
+
+    def _share_of_loss(self, model: Any, part: Tensors, *more: Any) -> Any:
+        if "factors" not in part:
+            return super().compute_loss(model, part, *more) * part["share"]
+        terms = self._terms = Terms(self, part)
+        try:
+            with terms.weighing_kl():
+                loss = super().compute_loss(model, part | {"advantages": terms.advantages}, *more)
+        finally:
+            self._terms = None
+        for name in terms.missed():
+            self._warn(
+                "loss-unweighted",
+                f"the loss of {type(self).__name__} computes {name} in an unknown way, which folds and trees may change: remove that term when you compare them with plain groups",
+            )
+        return loss * part["share"]
 
     def _loss_of_part(self, part: Tensors, usual: Callable[[], Any]) -> Any:
         with self._reading(part):
@@ -117,50 +148,67 @@ class RowsTrainer(Hooked):
             return narrowed(usual, self.pad_to_multiple_of or 1)
 
         # A pass without gradients may be that of the reference model.
-        return self._check.scores(model, part, forward) if "samples" in part and torch.is_grad_enabled() else forward()
-
-    def _accumulate(self, loss: Any) -> None:
-        # DeepSpeed would step the optimizer in a backward pass with sync_gradients.
-        before, self.accelerator.sync_gradients = self.accelerator.sync_gradients, False
-        self.accelerator.backward(loss, **({"scale_wrt_gas": False} if self.is_deepspeed_enabled else {}))
-        self.accelerator.sync_gradients = before
+        is_checked = "samples" in part and torch.is_grad_enabled()
+        scores = self._check.scores(model, part, forward) if is_checked else forward()
+        return self._terms.weighted(scores) if self._terms else scores
 
     def _deal(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
         """Returns the parts of each step of this rank."""
-        if self._whole_rollouts and len(samples) == self.accelerator.num_processes * steps * size:
-            return self._deal_as_trl(samples, steps, size)
-        random.Random(f"{self.args.seed} {Internals(self).micro_step}").shuffle(samples)
         ranks = self.accelerator.num_processes
-        own = samples[self.accelerator.process_index :: ranks]
-        passes = max(1, math.ceil(len(samples) / (ranks * steps * size)))
+        plain = self._is_plain(samples)
+        if plain and self._whole_rollouts and len(samples) == ranks * steps * size:
+            return self._deal_as_trl(samples, steps, size)
+        runs = self._within_updates(steps)
+        length = len(runs[0])
+        # TRL divides each update by an equal part of the tokens of the whole generation.
         weight = sum(s.weight for s in samples)
         limit = self._pack_tokens or size * max((len(s.prompt) + len(s.response) for s in samples), default=1)
+        empty = with_a_picture(blank(), samples)
 
-        def scale(rows: int, count: int) -> Tensors:
-            share = 1 / count if self.loss_type in _MEANS_OVER_TOKENS else rows / size
-            return {"share": share, "num_items_in_batch": torch.tensor(weight / count, device=self.accelerator.device)}
-
-        def by_length(step: int) -> list[Tensors]:
-            rows = sorted(own[step::steps], key=lambda s: len(s.response))
-            most = len(samples[step * ranks :: steps * ranks])  # those of the first rank
-            parts = []
-            for start, stop in itertools.pairwise(most * i // passes for i in range(passes + 1)):
-                part = _filled(rows[start:stop] or [with_a_picture(blank(), samples)], stop - start)
-                parts.append(self._pass(part) | scale(stop - start, passes))
-            return parts
+        def scale(rows: list[Sample], count: int, averaging: Averaging | None) -> Tensors:
+            share = 1 / count if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
+            found = {"share": share, "num_items_in_batch": torch.tensor(weight / count, device=self.accelerator.device)}
+            return found | ({"factors": averaging.factors(rows or [empty], share, count)} if averaging else {})
 
         dealt: list[list[Tensors]] = []
-        for together in self._within_updates(steps):
-            of_all_ranks = [s for at, s in enumerate(samples) if at // ranks % steps in together]
-            packs = self._packs(of_all_ranks, limit, len(together))
-            for at, step in enumerate(together):
-                parts = packs[at :: len(together)]
-                dealt.append(
-                    [self._packed_pass(part) | scale(len(part), len(parts)) for part in parts]
-                    if packs
-                    else by_length(step)
-                )
+        for together in self._in_turn(samples, runs) if plain else self._in_whole_groups(samples, len(runs)):
+            averaging = None if plain else Averaging(together, ranks * length, self.loss_type)
+            packs = self._packs(together, limit, length)
+            tensors = self._packed_pass if packs else self._pass
+            for step in range(length):
+                passes = packs[step::length] or self._by_length(together, step, length, size, empty)
+                dealt.append([tensors(rows or [empty]) | scale(rows, len(passes), averaging) for rows in passes])
         return dealt
+
+    def _is_plain(self, samples: Sequence[Sample]) -> bool:
+        if self._trains_trees and self.model.training:  # an evaluation has independent rollouts
+            return False
+        return count_rollouts(parts_of(samples)) == len(samples)
+
+    def _shuffled(self, samples: Iterable[Sample]) -> list[Sample]:
+        rows = list(samples)
+        random.Random(f"{self.args.seed} {Internals(self).micro_step}").shuffle(rows)
+        return rows
+
+    def _in_turn(self, samples: Sequence[Sample], runs: Sequence[range]) -> list[list[Sample]]:
+        """Returns the rows of each run of steps, chosen at random as in TRL."""
+        ranks, steps = self.accelerator.num_processes, runs[-1].stop
+        rows = self._shuffled(samples)
+        return [[s for at, s in enumerate(rows) if at // ranks % steps in run] for run in runs]
+
+    def _in_whole_groups(self, samples: Sequence[Sample], runs: int) -> list[list[Sample]]:
+        """Returns the rows of each run of steps. TRL makes its steps also if no rollout is left for them."""
+        dealt = [self._shuffled(samples[place] for place in places) for places in deal(parts_of(samples), runs)]
+        return dealt + [[] for _ in range(runs - len(dealt))]
+
+    def _by_length(self, rows: list[Sample], step: int, steps: int, size: int, empty: Sample) -> list[list[Sample]]:
+        """Returns the rows of each pass of this rank, in one of the steps that share `rows`. A pass may have none."""
+        ranks = self.accelerator.num_processes
+        own = sorted(rows[self.accelerator.process_index :: ranks][step::steps], key=lambda s: len(s.response))
+        most = len(rows[::ranks][step::steps])  # those of the first rank
+        passes = max(1, math.ceil(most / size))
+        cuts = itertools.pairwise(most * i // passes for i in range(passes + 1))
+        return [_filled(own[start:stop] or [empty], stop - start) if most else [] for start, stop in cuts]
 
     def _within_updates(self, steps: int) -> list[range]:
         """Returns runs of steps that no update of the weights divides, in any iteration or epoch."""

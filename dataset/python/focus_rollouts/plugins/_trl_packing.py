@@ -57,11 +57,8 @@ def bound_to_passes(trainer: Any) -> str:
 
 def hindrance(trainer: Any) -> str:
     """Returns what keeps the rows of a rollout from sharing one pack, or "" if nothing does."""
-    args = trainer.args
     if setting := bound_to_passes(trainer):
         return f"{setting} depends on the sequences of a forward pass, so only those share their prefixes"
-    if args.gradient_accumulation_steps % args.steps_per_generation:
-        return "steps_per_generation spreads the sequences of a rollout over several updates"
     return ""
 
 

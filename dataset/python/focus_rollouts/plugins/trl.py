@@ -73,6 +73,7 @@ _PER_GROUP = (
     "each call of a reward function gets the completions of one task, where GRPOTrainer passes several tasks. "
     "That changes only a function that compares different tasks, such as one that scales by the longest completion of the call"
 )
+_QUANTILE = "TRL finds the threshold of top_entropy_quantile without the weights of a tree: remove it when you compare trees with groups"
 
 
 class _Generated(NamedTuple):
@@ -156,6 +157,7 @@ class FocusTrainer(RowsTrainer):
         file = JobFile(Keys(job, sections | (self._script.objects() if self._script else {}), set), program=program)
         self._own_tasks = train_dataset is None and not self._script
         self._whole_rollouts = bool(self._script) and not file.split and not file.has("credit")
+        self._trains_trees = file.tree
         of_script = (
             script_problems(type(self), args, more, JobFile(Keys(job, None, set), program=program), file, workers)
             if self._script
@@ -201,12 +203,8 @@ class FocusTrainer(RowsTrainer):
         self._check = Check(self, self._warn, stops=check_logprobs)
         if scores_several_tasks(args, reward_funcs):
             self._warn("reward-per-group", _PER_GROUP)
-        terms = [name for name in ("beta", "entropy_coef", "use_adaptive_entropy") if getattr(args, name, None)]
-        if file.tree and terms:
-            self._warn(
-                "loss-unweighted",
-                f"the weights of a tree do not reach TRL's terms for KL and entropy: remove {' and '.join(terms)} when you compare trees with groups",
-            )
+        if file.tree and args.top_entropy_quantile < 1:
+            self._warn("loss-unweighted", _QUANTILE)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
         # The states of the job before and after the newest generation.

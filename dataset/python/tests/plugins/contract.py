@@ -32,7 +32,10 @@ Key = tuple[tuple[int, ...], tuple[int, ...]]
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    """averaging: `tokens` is one mean, `groups` and `rollouts` are means of means, and `sums` is a mean of sums of rollouts."""
+    """averaging: `tokens` is one mean, `groups` and `rollouts` are means of means, and `sums` is a mean of sums of rollouts.
+
+    `batch` divides each update by an equal part of the tokens of the batch.
+    """
 
     job: str
     updates: int
@@ -81,30 +84,19 @@ def take_gradient(model: torch.nn.Module) -> torch.Tensor:
     return gradient
 
 
-def divisor(case: Case, row: Row, update: Sequence[Row]) -> float:
-    def weight(rows: Iterable[Row]) -> float:
-        return sum(w for one in rows for w in itertools.compress(one["weights"], one["loss_mask"]))
+def weight(rows: Iterable[Row]) -> float:
+    return sum(w for one in rows for w in itertools.compress(one["weights"], one["loss_mask"]))
 
+
+def divisor(case: Case, row: Row, update: Sequence[Row], batch: Sequence[Row]) -> float:
     groups = len(TASKS) / case.updates
     return {
         "tokens": weight(update),
+        "batch": weight(batch) / case.updates,
         "groups": groups * weight(one for one in update if one["group_id"] == row["group_id"]),
         "rollouts": groups * SIZE * weight(one for one in update if one["rollout_id"] == row["rollout_id"]),
         "sums": groups * SIZE,
     }[case.averaging]
-
-
-def plain_gradient(model: torch.nn.Module, case: Case, update: Sequence[Row]) -> torch.Tensor:
-    for row in update:
-        logprobs, reference, entropy = scores(model, torch.tensor(row["token_ids"]))
-        advantages, weights, mask = (torch.tensor(row[name][1:]) for name in ("advantages", "weights", "loss_mask"))
-        losses = -advantages * logprobs
-        if case.terms != "plain":
-            losses += KL * ((reference - logprobs).exp() - (reference - logprobs) - 1)
-        if case.terms == "penalties":
-            losses -= ENTROPY * entropy
-        ((losses * weights)[mask.bool()].sum() / divisor(case, row, update)).backward()
-    return take_gradient(model)
 
 
 class Contract:
@@ -125,6 +117,24 @@ class Contract:
         """
         raise NotImplementedError
 
+    def divisors(self, case: Case, row: Row, update: Sequence[Row], batch: Sequence[Row]) -> tuple[float, float]:
+        """Returns what the trainer divides the policy gradient and KL by, and what it divides the entropy by."""
+        both = divisor(case, row, update, batch)
+        return both, both
+
+    def plain_gradient(self, case: Case, update: Sequence[Row], batch: Sequence[Row]) -> torch.Tensor:
+        for row in update:
+            logprobs, reference, entropy = scores(self.model, torch.tensor(row["token_ids"]))
+            advantages, weights, mask = (torch.tensor(row[name][1:]) for name in ("advantages", "weights", "loss_mask"))
+            of_policy, of_entropy = self.divisors(case, row, update, batch)
+            losses = -advantages * logprobs / of_policy
+            if case.terms != "plain":
+                losses += KL * ((reference - logprobs).exp() - (reference - logprobs) - 1) / of_policy
+            if case.terms == "penalties":
+                losses -= ENTROPY * entropy / of_entropy
+            (losses * weights)[mask.bool()].sum().backward()
+        return take_gradient(self.model)
+
     def check(self, case: Case) -> None:
         folder = self.rewriting()[0] if case.job == "history" else MODEL
         updates, reward = self.run_batch(case, [f"env={HERE / 'guessing.py'}", "reward=[]", *JOBS[case.job]], folder)
@@ -137,7 +147,7 @@ class Contract:
         by_key = {key_of(row): row for row in rows}
         for update, keys in zip(updates, trained):
             own = [by_key[one] for one in keys] if case.job == "groups" else self.whole_groups(case, rows, keys)
-            want = plain_gradient(self.model, case, own)
+            want = self.plain_gradient(case, own, rows)
             self.assertLess(float((update.gradient - want).norm() / want.norm()), 1e-4)
 
     def whole_groups(self, case: Case, rows: list[Row], keys: list[Key]) -> list[Row]:

@@ -36,9 +36,8 @@ def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2):
         for _ in range(turns):
             ids = rng.choices(range(4, 260), k=reply + rng.randrange(3))
             mask = [1, 0] + [1] * (len(ids) - 2)
-            rows.append(
-                Sample([*history, 3], ids, mask, [-5.0] * len(ids), [rng.uniform(-1, 1) for _ in ids], sum(mask))
-            )
+            advantages = [rng.uniform(-1, 1) for _ in ids]
+            rows.append(Sample([*history, 3], ids, mask, [-5.0] * len(ids), advantages, sum(mask), number=number))
             history = history + ids + rng.choices(range(4, 260), k=result)
     return rows
 
@@ -228,8 +227,8 @@ class Packing(PluginTest):
             self.assertRaisesRegex(ValueError, "pack_tokens is", self.trainer, patched, wrong)
 
     def test_what_is_packed_only_in_part(self):
-        for config in {"top_entropy_quantile": 0.5}, {"steps_per_generation": 4}:
-            self.assertIn(next(iter(config)), self.trainer(small("llama"), **config)._why_repeated)
+        self.assertIn("top_entropy_quantile", self.trainer(small("llama"), top_entropy_quantile=0.5)._why_repeated)
+        self.assertEqual(self.trainer(small("llama"), steps_per_generation=4)._why_repeated, "")
 
     def repeats(self, rows, pack_tokens=None):
         """Deals the rows twice with a batch size of 1. Returns the warnings."""

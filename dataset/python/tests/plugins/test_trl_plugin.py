@@ -4,14 +4,12 @@ import dataclasses
 import inspect
 import itertools
 import json
-import multiprocessing
-import os
 import warnings
 from unittest import mock
 
 import runs
 import torch
-from accelerate.state import AcceleratorState
+import two_ranks
 from datasets import Dataset
 from focus_rollouts import JobError, arrays, info, old_logprobs, trainable, weighted
 from focus_rollouts.plugins._jobfile import JobFile
@@ -189,36 +187,8 @@ class TRLPluginTest(PluginTest):
             )
 
     def on_two_ranks(self, train):
-        def rank(number):
-            os.environ.update(
-                RANK=str(number),
-                LOCAL_RANK=str(number),
-                WORLD_SIZE="2",
-                LOCAL_WORLD_SIZE="2",
-                MASTER_ADDR="127.0.0.1",
-                GLOO_SOCKET_IFNAME="lo",
-            )
-            # After a fork, torch makes its pool anew, which is not safe from several threads.
-            os.environ["HF_DEACTIVATE_ASYNC_LOAD"] = "1"
-            torch.set_num_threads(1)
-            AcceleratorState._reset_state(reset_partial_state=True)
-            torch.distributed.init_process_group("gloo", f"file://{self.dir}/ranks", rank=number, world_size=2)
-            sizes = {
-                "per_device_train_batch_size": 2,
-                "gradient_accumulation_steps": 3,
-                "ddp_backend": "gloo",
-                "ddp_find_unused_parameters": False,
-            }
-            train(tasks=TASKS[:3], **sizes | PLAIN_STEP)
-
-        ranks = [
-            multiprocessing.get_context("fork").Process(target=rank, args=(number,), daemon=True) for number in range(2)
-        ]
-        for process in ranks:
-            process.start()
-        for process in ranks:
-            process.join(300)
-            self.assertEqual(process.exitcode, 0)
+        sizes = {"per_device_train_batch_size": 2, "gradient_accumulation_steps": 3}
+        two_ranks.run(self.dir, lambda: train(tasks=TASKS[:3], **sizes | two_ranks.CONFIG | PLAIN_STEP))
         self.assertEqual(len({row["task_id"] for row in self.rows()}), 3)
         self.assert_our_gradient()
 

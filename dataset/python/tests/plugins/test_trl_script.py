@@ -137,7 +137,7 @@ class FocusTrainerTest(ScriptTest):
 
     def test_each_rank_gets_its_own_rollouts(self):
         trainer = self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
-        samples = [Sample([1], [2], [1], [0.0], [float(n)], 1.0) for n in range(8)]
+        samples = [Sample([1], [2], [1], [0.0], [float(n)], 1.0, number=n) for n in range(8)]
         for rank, want in enumerate([[0, 1, 2, 3], [4, 5, 6, 7]]):
             trainer.accelerator = mock.Mock(num_processes=2, process_index=rank, device=torch.device("cpu"))
             self.assertCountEqual(

@@ -25,7 +25,9 @@ def folded() -> list[Sample]:
         ids = rng.choices(range(4, 260), k=prompt + response)
         mask = [int(at % 5 != 2) for at in range(response)]
         advantages = [rng.uniform(-1, 1)] * response
-        rows.append(Sample(ids[:prompt], ids[prompt:], mask, [-5.0] * response, advantages, sum(mask)))
+        rows.append(
+            Sample(ids[:prompt], ids[prompt:], mask, [-5.0] * response, advantages, sum(mask), number=len(rows))
+        )
     return rows
 
 

@@ -1,0 +1,134 @@
+"""Gives each term of TRL's loss the averaging of `_updates`, in a batch with folds or trees. TRL still computes the terms.
+
+The advantages carry the weights of tokens only to the policy gradient. TRL's mask cannot carry them to the other terms,
+because it also multiplies the logarithms of importance ratios. So KL gets them with its coefficient, and the entropy
+bonus with the gradient of the entropies.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import torch
+
+from ._samples import Sample
+from ._trl_internals import Internals
+from ._trl_width import Scores
+from ._updates import Part, by_rollout
+
+_MEANS_WITHIN_ROWS = ("grpo", "sapo")
+
+
+def parts_of(samples: Sequence[Sample]) -> list[Part]:
+    return [Part(s.group, s.number, sum(s.mask), s.weight) for s in samples]
+
+
+@dataclasses.dataclass(frozen=True)
+class Factors:
+    """What multiplies the terms of one pass, besides the weights of its tokens."""
+
+    rows: list[float]  # for the policy gradient and KL
+    entropy: float
+    balance: float  # for the load-balancing loss
+    changes_kl: bool  # in any pass of the update, so it is the same on all ranks
+
+
+class Averaging:
+    """Knows the rows of one update. steps: those that train them, summed over the ranks."""
+
+    def __init__(self, rows: Sequence[Sample], steps: int, loss_type: str) -> None:
+        self._loss_type = loss_type
+        self._weight_of_a_step = sum(s.weight for s in rows) / steps
+        self._within_rollout = dict(zip(map(id, rows), by_rollout(parts_of(rows))))
+        self._changes_kl = loss_type in (*_MEANS_WITHIN_ROWS, "bnpo") or any(s.weights for s in rows)
+
+    def factors(self, rows: Sequence[Sample], share: float, passes: int) -> Factors:
+        """Returns those of one of the `passes` of a step. share: what multiplies its whole loss."""
+        tokens = sum(sum(s.mask) for s in rows)
+        # This turns a mean over the pass into its part of the mean over the update. Passes are sorted by length, so
+        # without it a token of short notes would count many times as much as one of a long conversation.
+        of_mean = tokens / (self._weight_of_a_step * share) if tokens and self._weight_of_a_step else 0.0
+        if self._loss_type in _MEANS_WITHIN_ROWS:
+            of_rows = [self._within_rollout.get(id(s), 0.0) for s in rows]  # padding is in no rollout
+        else:
+            of_rows = [of_mean if self._loss_type == "bnpo" else 1.0] * len(rows)
+        balance = 1 / (passes * share) if share else 0.0
+        return Factors(of_rows, of_mean, balance, self._changes_kl)
+
+
+class _Beta(float):
+    """TRL's coefficient of KL. It must stay a number, because TRL compares it with 0."""
+
+    weights: torch.Tensor
+    applied = False
+
+    def __mul__(self, kl: Any) -> Any:
+        if getattr(kl, "shape", None) != self.weights.shape:
+            return float(self) * kl
+        self.applied = True
+        return float(self) * self.weights * kl
+
+
+class Terms:
+    """Applies the factors and weights of a pass, during one computation of its loss."""
+
+    def __init__(self, trainer: Any, part: dict[str, Any]) -> None:
+        self._trainer = trainer
+        self._factors: Factors = part["factors"]
+        self._mask = part["tool_mask"]
+        weights = torch.ones(self._mask.shape)
+        for number, row in enumerate(part["samples"]):
+            weights[number, : len(row.weights)] = torch.tensor(row.weights)
+        self._weights = weights.to(self._mask.device)
+        of_rows = torch.tensor(self._factors.rows, device=self._mask.device)[:, None]
+        self.advantages = of_rows * part["advantages"]
+        self._beta = _Beta(trainer.beta)
+        self._beta.weights = of_rows * self._weights
+        self._weighed_entropy = False
+
+    @contextlib.contextmanager
+    def weighing_kl(self) -> Iterator[None]:
+        usual = self._trainer.beta
+        self._trainer.beta = self._beta
+        try:
+            yield
+        finally:
+            if self._trainer.beta is self._beta:  # the loss of a subclass may adapt it
+                self._trainer.beta = usual
+
+    def weighted(self, scores: Scores) -> Scores:
+        """Changes only gradients, because TRL also logs these values and chooses tokens by them."""
+        logprobs, entropies, balance = scores
+        if entropies is not None and Internals(self._trainer).has_entropy_bonus:
+            if self._trainer.use_adaptive_entropy and self._trainer.model.training:
+                self._weigh_measured_entropy(entropies.detach())
+            entropies = _with_gradient_times(entropies, self._factors.entropy * self._weights)
+            self._weighed_entropy = True
+        if balance is not None:
+            balance = _with_gradient_times(balance, self._factors.balance)
+        return logprobs, entropies, balance
+
+    def missed(self) -> list[str]:
+        """Returns the terms that the loss has computed without their weights, as that of a subclass may."""
+        terms = {
+            "KL": self._beta and self._factors.changes_kl and not self._beta.applied,
+            "the entropy bonus": Internals(self._trainer).has_entropy_bonus and not self._weighed_entropy,
+        }
+        return [name for name, missed in terms.items() if missed]
+
+    def _weigh_measured_entropy(self, entropies: torch.Tensor) -> None:
+        """Adds to the sums whose quotient TRL compares with `entropy_target`. TRL itself adds each token once."""
+        mask = self._mask
+        if self._trainer.top_entropy_quantile < 1:
+            mask = self._trainer.get_high_entropy_mask(entropies, mask, 1 - self._trainer.top_entropy_quantile)
+        further = (self._weights - 1) * mask
+        sums = torch.stack([(entropies * further).sum(), further.sum()])
+        trl = Internals(self._trainer)
+        trl.entropy_sums = sums if trl.entropy_sums is None else trl.entropy_sums + sums
+
+
+def _with_gradient_times(values: torch.Tensor, factor: torch.Tensor | float) -> torch.Tensor:
+    return values.detach() + factor * (values - values.detach())
