@@ -15,7 +15,7 @@ var (
 		"The trainer gets only rewards, so its advantages differ from those of the job.",
 		"Give the trainer the same setting, or use a plug-in; see `focus help trainers`.")
 	_ = define("loss-unweighted",
-		"The trainer computes a term of its loss, such as KL or entropy, in a way that folds or trees change. The policy gradient is not affected.",
+		"The trainer computes a term of its loss, such as KL or entropy, in a way that folds or trees change.",
 		"Switch that term off when you compare runs with and without folds or trees; see `focus help reference/trainers`.")
 	_ = define("logprobs-raw",
 		"The temperature is not 1, and the servers return the logprobs of temperature 1.",
