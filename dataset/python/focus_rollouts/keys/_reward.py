@@ -21,7 +21,8 @@ class RewardKeys(_RewardKeys, total=False):
     """Chooses what the reward scores: `answer`, `reply` or `prompt_and_reply`; see `focus help reference/rewards`.
     Default: what the function's own trainer passes, or else the answer."""
     weight: float | None
-    """Multiplied with the value before the rewards of a job are added up. Default 1."""
+    """Multiplied with the value before the rewards of a job are added up. With 0, the reward is only recorded.
+    Default 1."""
 
 
 class RewardChoice(RewardKeys, total=False):
