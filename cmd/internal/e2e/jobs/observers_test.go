@@ -53,7 +53,7 @@ func kioskJob(t *testing.T) string {
 		"observers.py": observers,
 		"steps.py":     "class Steps:\n    def reset(self, **row): pass\n    def step(self, reply: str) -> tuple[str, float, bool]: return 'Go on.', 1.0, False",
 		"credit.py":    "def advantages(group): return [r.turns[0].reward for r in group]",
-		"program.py": "import urllib.request as u\ndef play(base_url, api_key):\n" +
+		"program.py": "import urllib.request as u\nasync def play(base_url, api_key):\n" +
 			`    body = b'{"model": "m", "messages": [{"role": "user", "content": "Take notes"}]}'` + "\n" +
 			"    u.urlopen(u.Request(base_url + '/chat/completions', body, {'Authorization': 'Bearer ' + api_key, 'Content-Type': 'application/json'})).read()\n    return 3",
 		"helper.py": "async def compact(c):\n    await c.ask([{'role': 'user', 'content': 'Pay now.'}], tools=['pay'], steps=1)",
