@@ -67,6 +67,10 @@ class JobFile:
         # The sections tasks.start of the job and its sources.
         starts = [_mapping(part.get("tasks")).get("start") for part in [self._keys, *self._sources.values()]]
         self.starts = [start for start in starts if isinstance(start, dict)]
+        # Whether the job or one of its sources takes only the text of its tasks.
+        self.ignores_media = any(
+            _mapping(part.get("tasks")).get("ignore_media") for part in [self._keys, *self._sources.values()]
+        )
         self.teachers = [source["teacher"] for source in self._facts["sources"]]
         widths = {teacher.get("top_k", 0) if teacher else None for teacher in self.teachers}
         # Trainers want a field for all rows or for none. So this is None unless all sources have teachers with the same top_k.

@@ -7,6 +7,9 @@ from typing import Any
 
 from verl.utils.debug import marked_timer
 
+from ._jobfile import refuse
+from ._verl_images import image_problems
+
 
 def install(trainer_class: Any, manager_class: Any) -> None:
     """Wraps four methods of the trainer. They work as before if it has another manager."""
@@ -20,6 +23,7 @@ def install(trainer_class: Any, manager_class: Any) -> None:
     @functools.wraps(fit)
     def tell_and_fit(trainer: Any, agent_loop_manager: Any, *args: Any, **more: Any) -> Any:
         if isinstance(agent_loop_manager, manager_class):
+            refuse("verl", image_problems(trainer, agent_loop_manager._player.file))
             agent_loop_manager._player.trainer = {
                 "max_steps": trainer.total_training_steps,
                 "steps_per_epoch": trainer.steps_per_epoch,
