@@ -139,6 +139,16 @@ class ScheduleTest(unittest.TestCase):
                 failed_without += 1
         self.assertGreater(failed_without, 100)
 
+    def test_slime_divides_a_group_with_folds_where_it_divides_a_plain_one(self) -> None:
+        args = Flags(global_batch_size=6, use_dynamic_batch_size=True, max_tokens_per_gpu=1000)
+        for sizes in ([1] * 12, [3, 1, 4, 2] * 3):  # three groups of four rollouts
+            owners = [rollout for rollout, size in enumerate(sizes) for _ in range(size)]
+            [places], [passes], counts, _ = build_dp_schedule(
+                args, LAYOUT | {"dp_size": 1}, [10] * len(owners), global_batch_size=6, rollout_indices=owners
+            )
+            self.assertEqual(counts, [1, 1])
+            self.assertEqual([{owners[places[i]] for i in one} for one in passes], [set(range(6)), set(range(6, 12))])
+
 
 def count_updates(args: Flags, layout: dict[str, int], rollouts: list[list[int]]) -> int:
     owners, lengths = zip(*((number, length) for number, own in enumerate(rollouts) for length in own))
