@@ -81,10 +81,11 @@ class ReleasesTest(unittest.TestCase):
                 elif isinstance(node, ast.ImportFrom) and not node.level:
                     imported.add(node.module.partition(".")[0])
         packages = {
-            re.match(r"\w+", line)[0] for lines in (PROJECTS[0]["dependencies"], *EXTRAS.values()) for line in lines
+            re.match(r"[\w-]+", line)[0] for lines in (PROJECTS[0]["dependencies"], *EXTRAS.values()) for line in lines
         }
         declared = {{"pillow": "PIL", "TransferQueue": "transfer_queue"}.get(name, name) for name in packages}
         standard = sys.stdlib_module_names | {"annotationlib"}  # since Python 3.14
         declared -= {"cachetools", "fastapi", "uvicorn"}  # verl imports these, but does not require them
+        declared -= {"aiohttp", "jaxtyping", "loguru", "orjson", "pybase64", "skyrl-gym", "torchdata"}  # so does SkyRL
         # slime is not on PyPI.
         self.assertEqual(imported - standard - {"focus_rollouts"}, declared | {"slime"})
