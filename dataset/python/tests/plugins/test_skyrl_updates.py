@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from unittest import mock
 
 import torch
-from contract import SIZE, Bigrams, Case, Contract, Update, every, key, scores, take_gradient
+from contract import SIZE, Bigrams, Case, Contract, Key, Update, every, key, scores, take_gradient
 from plugged import FOLDS, TASKS, TREE, without
 from test_skyrl_plugin import SkyRLTrainerTest, prepare_generator_input
 
@@ -23,6 +23,11 @@ REDUCTIONS = {
 }
 
 
+def keys_of(chunk: object) -> list[Key]:
+    rows = zip(chunk["sequences"], chunk["attention_mask"].bool(), chunk["loss_mask"], chunk["response_mask"].bool())
+    return [key(ids[whole], trained[response]) for ids, whole, trained, response in rows]
+
+
 class Workers:
     """Stands for SkyRL's workers, which add up the policy losses of all ranks."""
 
@@ -35,7 +40,7 @@ class Workers:
 
     def stage_data(self, _: str, data: object, boundaries: list[tuple[int, int]]) -> list:
         with mock.patch.object(dispatch.ray, "put", lambda chunk: chunk):
-            return dispatch.MeshDispatch.stage_chunks(RANKS, data, boundaries)
+            return dispatch.MeshDispatch.stage_chunks(self.get_lcm_dp_size(), data, boundaries)
 
     def forward_backward_from_staged(self, _: str, chunks: list) -> SimpleNamespace:
         for chunk in chunks:
@@ -43,8 +48,7 @@ class Workers:
             logprobs = torch.stack([scores(self.model, ids)[0][-mask.shape[1] :] for ids in chunk["sequences"]])
             loss, _ = ppo_policy_loss(logprobs, logprobs.detach(), chunk["advantages"], self.algorithm, mask)
             loss.backward()
-            rows = zip(chunk["sequences"], chunk["attention_mask"].bool(), mask, chunk["response_mask"].bool())
-            self.sequences += [key(ids[whole], trained[response]) for ids, whole, trained, response in rows]
+            self.sequences += keys_of(chunk)
         return SimpleNamespace(metrics={})
 
     def optim_step(self, _: str) -> None:
@@ -62,8 +66,17 @@ class SkyRLContractTest(Contract, SkyRLTrainerTest):
     )
     further = every(["groups", "folds", "tree", "subagents"], ["tokens", "groups", "sums"])
 
-    def run_batch(self, case: Case, settings: list[str], folder: str) -> tuple[list[Update], float]:
+    def overrides(self, case: Case) -> list[str]:
+        return []
+
+    def workers(self, trainer: object) -> Workers:
         self.model = Bigrams()
+        return Workers(self.model, trainer.cfg.trainer.algorithm)
+
+    def add_logprobs(self, trainer: object, data: object) -> None:
+        data["values"] = None  # these workers compute the old logprobs with the loss
+
+    def run_batch(self, case: Case, settings: list[str], folder: str) -> tuple[list[Update], float]:
         told = self.enterContext(warnings.catch_warnings(record=True, action="always"))
         trainer = self.trainer(
             f"trainer.policy.model.path={folder}",
@@ -73,20 +86,21 @@ class SkyRLContractTest(Contract, SkyRLTrainerTest):
             "trainer.algorithm.max_seq_len=1",  # the constant by which it divides sums
             "trainer.algorithm.policy_loss_type=regular",
             "trainer.algorithm.grpo_norm_by_std=true",
+            *self.overrides(case),
             set=settings,
             server=f"http://{self.serve(f'--name={folder}')}",
         )
         self.addCleanup(trainer.generator._player.close)
-        trainer.dispatch = Workers(self.model, trainer.cfg.trainer.algorithm)
+        trainer.dispatch = self.workers(trainer)
         prompts = [task | {"env_class": None, "env_extras": {}, "uid": str(i)} for i, task in enumerate(TASKS)]
         out = asyncio.run(trainer.generate(prepare_generator_input(prompts, SIZE, {}, "any", "train", 1)[0]))
         trainer.generator._player.close()
         uids = [name.instance_id for name in out["trajectory_ids"]]
         data = trainer.convert_to_training_input(*trainer.postprocess_generator_output(out, uids))
-        data["values"] = None
+        self.add_logprobs(trainer, data)
         trainer._execute_training_step("policy", trainer.compute_advantages_and_returns(data))
-        # SkyRL's KL is on by default.
-        self.assertEqual(sum("[loss-unweighted]" in str(one.message) for one in told), int(case.job != "groups"))
+        unweighted = trainer.cfg.trainer.algorithm.use_kl_loss and case.job != "groups"  # KL is on by default
+        self.assertEqual(sum("[loss-unweighted]" in str(one.message) for one in told), int(unweighted))
         return trainer.dispatch.updates, trainer.all_metrics["reward/avg_raw_reward"]
 
     def test_the_start_tells_of_terms_without_weights(self) -> None:
