@@ -13,10 +13,16 @@ import (
 
 func (w *World) beforePlainLoops() bool { return private.JobOf(w.host.job).BeforePlainLoops }
 
+// mayBeginEmpty reports whether a task is one that a game has made of a seed, also as a row with "prompt": []. No
+// question can be lost there, and released jobs play such games without any first message.
+func (w *World) mayBeginEmpty(task rollout.Task) bool {
+	return w.loaded.Tasks == "seeds" && (len(task.Row) == 0 || gjson.GetBytes(task.Row, "prompt").Exists())
+}
+
 // firstMessages returns the opening of a task, given the worker's answer to `open`.
 func (w *World) firstMessages(task rollout.Task, a stepped) ([]rollout.Message, error) {
 	last := len(a.Messages) - 1
-	if last < 0 && len(task.Messages) == 0 && !w.beforePlainLoops() {
+	if last < 0 && len(task.Messages) == 0 && !w.mayBeginEmpty(task) && !w.beforePlainLoops() {
 		return nil, opening.ErrEmpty
 	}
 	if last < 1 || !a.Written[last].Joins {
