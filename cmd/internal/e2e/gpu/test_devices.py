@@ -155,6 +155,7 @@ class DevicesTest(unittest.TestCase):
 
     def test_a_tree_with_lora_and_kl(self) -> None:
         config = {"beta": 0.5, "num_iterations": 2, "max_steps": 2, "learning_rate": 0.05}
+        config |= {"entropy_coef": 0.1, "use_adaptive_entropy": True, "entropy_target": 99}
         search = {"kind": "tree-grpo"}
         self.check(lambda on: folds(on, config, search=search, peft_config=LoraConfig(target_modules="all-linear")))
 
