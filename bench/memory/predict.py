@@ -69,7 +69,7 @@ def trl(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
             # Unequal lengths need padding, and so a mask for the attention.
             lengths = [reply - i % 2 for i in range(len(inputs))]
             return [
-                Sample(random_ids(prompt, 0), random_ids(n, 1 + i), [1] * n, [0.0] * n, [1.0] * n, weight=n)
+                Sample(random_ids(prompt, 0), random_ids(n, 1 + i), [1] * n, [0.0] * n, [1.0] * n, weight=n, number=i)
                 for i, n in enumerate(lengths)
             ]
 
