@@ -238,6 +238,23 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
             _skyrl_updates.warn_of_penalties(self.cfg, self.generator._player)
         return super().convert_to_training_input(generator_output | self._pixels(generator_output), uids)
 
+    def _execute_forward_pass(
+        self, model: str, data: Any, key: str, mini_batch_boundaries: list[tuple[int, int]] | None
+    ) -> Any:
+        """Returns the old logprobs of each row.
+
+        SkyRL pads each update until its ranks divide it, and leaves that padding among the results. With folds or
+        trees, the rows of all later updates would get the logprobs of other rows.
+        """
+        usual = functools.partial(super()._execute_forward_pass, model, data, key)
+        if not (self.cfg.trainer.recompute_old_logprobs_per_minibatch and mini_batch_boundaries):
+            return usual(mini_batch_boundaries)
+        rows = []
+        for start, stop in mini_batch_boundaries:
+            rows.extend(usual([(start, stop)])[: stop - start])
+        rows += [torch.zeros_like(rows[0])] * (len(data) - len(rows))  # the padding of the batch is in no update
+        return torch.nn.utils.rnn.pad_sequence(rows, batch_first=True)
+
     def _normalize_advantages(
         self, data: Any, mini_batch_boundaries: list[tuple[int, int]], *args: Any, **more: Any
     ) -> Any:

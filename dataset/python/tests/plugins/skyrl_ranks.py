@@ -86,12 +86,6 @@ class Ranks(Workers):
     def get_lcm_dp_size(self) -> int:
         return RANKS
 
-    def empty_cache(self) -> None:
-        pass
-
-    def forward(self, model: str, data: object) -> WorkerOutput:
-        return self.forward_from_staged(model, data.chunk(len(data) // RANKS))
-
     def forward_from_staged(self, _: str, chunks: list) -> WorkerOutput:
         rows = [row for output in self.call("forward", chunks) for row in output.loss_fn_outputs]
         return WorkerOutput(loss_fn_outputs=rows, metrics={})

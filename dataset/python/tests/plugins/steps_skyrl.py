@@ -30,6 +30,3 @@ class SkyRLStepsTest(test_skyrl_updates.SkyRLContractTest):
         ranks = Ranks(trainer.cfg.trainer, self.dir)
         self.addCleanup(ranks.close)
         return ranks
-
-    def add_logprobs(self, trainer: object, data: object) -> None:
-        trainer.fwd_logprobs_values_reward(data)

@@ -42,11 +42,22 @@ class Workers:
         with mock.patch.object(dispatch.ray, "put", lambda chunk: chunk):
             return dispatch.MeshDispatch.stage_chunks(self.get_lcm_dp_size(), data, boundaries)
 
+    def empty_cache(self) -> None:
+        pass
+
+    def logprobs(self, chunk: object) -> torch.Tensor:
+        length = chunk.metadata["response_length"]
+        return torch.stack([scores(self.model, ids)[0][-length:] for ids in chunk["sequences"]])
+
+    def forward_from_staged(self, _: str, chunks: list) -> SimpleNamespace:
+        rows = [row for chunk in chunks for row in self.logprobs(chunk).tolist()]
+        return SimpleNamespace(loss_fn_outputs=[{"logprobs": row} for row in rows])
+
     def forward_backward_from_staged(self, _: str, chunks: list) -> SimpleNamespace:
         for chunk in chunks:
             mask = chunk["loss_mask"]
-            logprobs = torch.stack([scores(self.model, ids)[0][-mask.shape[1] :] for ids in chunk["sequences"]])
-            loss, _ = ppo_policy_loss(logprobs, logprobs.detach(), chunk["advantages"], self.algorithm, mask)
+            logprobs = self.logprobs(chunk)
+            loss, _ = ppo_policy_loss(logprobs, chunk["action_log_probs"], chunk["advantages"], self.algorithm, mask)
             loss.backward()
             self.sequences += keys_of(chunk)
         return SimpleNamespace(metrics={})
@@ -73,9 +84,6 @@ class SkyRLContractTest(Contract, SkyRLTrainerTest):
         self.model = Bigrams()
         return Workers(self.model, trainer.cfg.trainer.algorithm)
 
-    def add_logprobs(self, trainer: object, data: object) -> None:
-        data["values"] = None  # these workers compute the old logprobs with the loss
-
     def run_batch(self, case: Case, settings: list[str], folder: str) -> tuple[list[Update], float]:
         told = self.enterContext(warnings.catch_warnings(record=True, action="always"))
         trainer = self.trainer(
@@ -97,7 +105,7 @@ class SkyRLContractTest(Contract, SkyRLTrainerTest):
         trainer.generator._player.close()
         uids = [name.instance_id for name in out["trajectory_ids"]]
         data = trainer.convert_to_training_input(*trainer.postprocess_generator_output(out, uids))
-        self.add_logprobs(trainer, data)
+        trainer.fwd_logprobs_values_reward(data)
         trainer._execute_training_step("policy", trainer.compute_advantages_and_returns(data))
         unweighted = trainer.cfg.trainer.algorithm.use_kl_loss and case.job != "groups"  # KL is on by default
         self.assertEqual(sum("[loss-unweighted]" in str(one.message) for one in told), int(unweighted))
