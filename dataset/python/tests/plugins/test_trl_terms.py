@@ -82,7 +82,7 @@ class TermsTest(PluginTest):
 
     def test_more_passes_add_no_load_balancing(self) -> None:
         plain = [dataclasses.replace(folded()[2], number=number) for number in range(4)]
-        self.compare(in_two(plain), plain, model="qwen3_moe", loss_type="dr_grpo", router_aux_loss_coef=0.5)
+        self.compare(in_two(plain), plain, model="mixtral", loss_type="dr_grpo", router_aux_loss_coef=0.5)
 
     def test_an_unknown_loss_is_told_once_and_may_adapt_beta(self) -> None:
         class Own(FocusTrainer):

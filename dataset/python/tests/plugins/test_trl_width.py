@@ -57,7 +57,7 @@ class WidthTest(PluginTest):
         for config in [
             {"beta": 0.5, "num_iterations": 2, "max_steps": 2, "importance_sampling_level": "sequence"},
             {"entropy_coef": 0.5, "top_entropy_quantile": 0.45, "off_policy_mask_threshold": 0.5},
-            {"kind": "qwen3_moe", "router_aux_loss_coef": 0.5},
+            {"kind": "mixtral", "router_aux_loss_coef": 0.5},
             {"kind": "gemma3_text", "pad_to_multiple_of": 8, "width": 48},
             {"pad_to_multiple_of": 128, "width": 128},
         ]:
