@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import copy
 import hashlib
 import json
 import math
+import os
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -53,25 +53,21 @@ class Arguments(list[Given]):
     def restore(self, path: str, args: Named, place: tuple[str, ...] = (), outer: Sequence[Given] = ()) -> Named:
         """Returns the script's values for what focus has sent. Values from a job file or from a text in `set` stay."""
         # The settings of another source, and those that were overridden, differ in more values.
-        settings = [(one.differences(args), one) for one in (*outer, *self._at(path, place))]
-        settings.sort(key=lambda pair: pair[0])
+        settings = sorted((*outer, *self._at(path, place)), key=lambda one: one.differences(args))
         found = collections.defaultdict(list)
         keys: Named = {}  # JSON has "1" for the key 1
-        for rank, one in settings:
+        for one in settings:
             for (name, sent), (key, own) in zip(one.sent.items(), one.own.items()):
-                found[name].append((rank, sent, own))
+                found[name].append((sent, own))
                 keys.setdefault(name, key)
         restored = {}
         for name in dict.fromkeys(name for name in (*keys, *args) if name in args):  # focus sorts the names
             value = args[name]
-            if same := [(rank, own) for rank, sent, own in found[name] if _agree(sent, value)]:
-                best, value = same[0]
-                # If two sources have equal lists, nothing says whose list this is. They must not share one.
-                if any(rank == best and own is not value for rank, own in same) and not _has_stand_in(args[name]):
-                    value = copy.deepcopy(value)
+            if same := [own for sent, own in found[name] if _agree(sent, value)]:
+                value = _Argument(name).carried(same[0])
             elif isinstance(value, dict):  # a later setting has changed a part of it
                 inner = (*place, name)
-                parts = [Given(path, inner, sent, own) for _, sent, own in found[name] if isinstance(sent, dict)]
+                parts = [Given(path, inner, sent, own) for sent, own in found[name] if isinstance(sent, dict)]
                 value = self.restore(path, value, inner, parts)
             restored[keys.get(name, name)] = value
         return restored
@@ -82,6 +78,26 @@ class Arguments(list[Given]):
     def has_stand_ins(self) -> bool:
         """Says whether an object cannot work with the JSON of its arguments."""
         return any(_has_stand_in(one.sent) for one in self)
+
+
+class _Argument(Column):
+    """Carries an argument as a value of a row is carried, except for NaN and paths."""
+
+    def carried(self, value: object) -> object:
+        """Returns a copy of plain data, so that one run cannot change the job of the next. A client stays itself."""
+        if _has_stand_in(_as_json(value)):
+            return value
+        try:
+            return self.split(value)[1]
+        except TypeError:  # such as a mapping that is no dict
+            return value
+
+    def _float(self, value: float) -> float:
+        return value  # NaN stands for a missing value only in a table
+
+    def _stand_in(self, value: Any) -> Any:
+        # Objects have always got a path as a text, and their code may join it with `+`.
+        return NotImplemented if isinstance(value, os.PathLike) else super()._stand_in(value)
 
 
 def _as_json(value: object) -> object:

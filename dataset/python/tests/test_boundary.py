@@ -21,7 +21,7 @@ from test_objects import ObjectTest
 Box = dataclasses.make_dataclass("Box", ["size"])
 Level = enum.IntEnum("Level", "LOW")
 KEPT, WARNED, REFUSED, NATIVE = "kept", "warned", "refused", "native"
-# `args` keep each of these. The second entry says what a state does with it.
+# The second entry says what a state does with it.
 VALUES = {
     "a_tuple": ((1, (2, [3, ()])), KEPT),
     "order": ({"b": 1, "a": (2,)}, KEPT),
@@ -71,12 +71,14 @@ class Boundary(ObjectTest):
         job = {"policy": {"kind": "scripted", "path": "walk.yaml"}, "search": {"size": 1}}
         return play(job if "mix" in keys else job | {"tasks": ["Go on."], "env": Walk}, quiet=True, **keys)
 
-    def test_each_kind_of_object_gets_its_args_by_reference(self):
+    def test_each_kind_of_object_gets_its_args(self):
         args = {name: value for name, (value, _) in VALUES.items()}
+        natives = {name: value.item() for name, (value, fate) in VALUES.items() if fate == NATIVE}
+        want = args | natives | {"array": [0, 1], "file": "a"}  # as release 0.6.0 has passed them
         changed = {}
 
         def note(place, got):
-            changed[place] = [name for name in args if got.get(name, self) is not args[name]]
+            changed[place] = [name for name in args if repr(got[name]) != repr(want[name])]
 
         class Env(Walk):
             def __init__(self, **got):
@@ -100,6 +102,11 @@ class Boundary(ObjectTest):
         }
         self.played(**{key: {"args": args, "path": one} for key, one in objects.items()})
         self.assertEqual(changed, {key: [] for key in objects})
+
+    def test_a_run_does_not_change_the_args_of_the_next(self):
+        reward = {"path": lambda response, stock: stock.pop(), "args": {"stock": [1, 2]}}
+        for out in ("first", "first", "second"):
+            self.assertEqual(self.played(reward=reward, out=out).summary()["mean_reward"], 2)
 
     def test_each_source_gets_its_own_args_after_overrides(self):
         seen = {}
