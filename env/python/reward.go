@@ -337,6 +337,8 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	s.warnOfGuesses(notice.RewardForm, a.Guesses)
 	if a.NeedsEnv {
 		s.host.sessions.expectLate(s)
+		s.warnOfGuesses(notice.RewardForm, []string{s.Name + " reads the environment without naming `episode.env`, so its first groups lack the object. " +
+			"Their tools run again, unless its weight is 0. Write `episode.env` in its code"})
 		return nil, fmt.Errorf("%s: %w", s.path, scoring.ErrNeedsEnv)
 	}
 	return a.Scores, err

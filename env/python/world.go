@@ -115,7 +115,9 @@ func (w *World) Abilities() env.Abilities {
 	a.Metrics = w.metrics
 	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"
-	a.IgnoresFinalAnswer = !a.Moves && !a.Unscored // no tool runs in that turn, and get_reward gets no text
+	// No tool runs in the final turn, so it changes nothing that get_reward or a reward finds in the object. Plain
+	// functions have no object, and they alone give no first observation.
+	a.IgnoresFinalAnswer = !a.Moves && w.loaded.Observes
 	a.Text = w.loaded.Text
 	a.OneMove = w.loaded.Convention == "reasoning-gym" || w.loaded.Convention == "verifiers"
 	if w.copies || w.Folds && !w.Whole {

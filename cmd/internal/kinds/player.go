@@ -57,6 +57,7 @@ func openProgram(d job.Deps, c programConfig) (engine.Player, error) {
 		Interpreter:    plan.Config.Python.Interpreter,
 		Rollouts:       queue,
 		MustReward:     source.MustReward,
+		OnlyObserved:   source.OnlyObserved,
 		RewardsOutcome: source.RewardsOutcome,
 		Hint:           source.Hint,
 		Tasks:          source.Tasks,

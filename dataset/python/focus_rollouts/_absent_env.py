@@ -42,10 +42,6 @@ class AbsentEnv:
     def __repr__(self) -> str:
         return f"<{self._focus_absence.why}>"
 
-    def __str__(self) -> str:
-        _read(self)
-        return repr(self)
-
     def __bool__(self) -> bool:
         _read(self)
         return True

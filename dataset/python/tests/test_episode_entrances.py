@@ -1,5 +1,6 @@
 """Each entrance gives the same `Episode`, and nobody who reads one changes anything."""
 
+import asyncio
 import contextlib
 import copy
 import dataclasses
@@ -56,6 +57,7 @@ class Counter:
 def looks(episode: Episode) -> int:
     json.dumps(dataclasses.asdict(episode), default=str, indent=1)
     repr([inspect.getmembers(episode), vars(episode), dataclasses.replace(episode, answer="")])
+    list(map(str, vars(episode).values()))
     pickle.loads(pickle.dumps([copy.copy(episode), copy.deepcopy(episode)]))
     debugger = pdb.Pdb(
         stdin=io.StringIO("p episode.env\np episode.env.count\nc\n"), stdout=io.StringIO(), nosigint=True
@@ -178,12 +180,27 @@ class Entrances(unittest.TestCase):
         self.assertEqual([episode.reward for episode in run.episodes()], [2, 2])
 
     def test_an_environment_in_another_process_is_never_missed_silently(self) -> None:
-        keys = {"env": in_file(Counter), "reward": lambda episode: episode.env is not None}
-        self.assertEqual(rewards_of(**keys), [1, 1])
         with self.assertRaisesRegex(JobError, "both as objects"):
-            rewards_of(**keys, warnings={"reward-form": "error"})
+            rewards_of(env=in_file(Counter), reward=lambda episode: isinstance(episode.env, Counter))
         with self.assertRaisesRegex(JobError, "both as objects"):
             rewards_of(env=Counter, reward=in_file(counts))
+
+    def test_an_observer_plays_nothing_again_and_stops_nothing(self) -> None:
+        for observer in (counts, in_file(counts)):
+            Counter.events.clear()
+            self.assertEqual(rewards_of(env=Counter, reward=[looks, {"path": observer, "weight": 0}]), [1, 1])
+            self.assertEqual(Counter.events.count("add"), 2)
+
+    def test_an_observer_gets_the_object_after_the_others(self) -> None:
+        def drain(episode: Episode) -> int:
+            episode.env.count = 0
+            return 0
+
+        async def slow(episode: Episode) -> int:
+            await asyncio.sleep(0.05)
+            return episode.env.count
+
+        self.assertEqual(rewards_of(env=Counter, reward=[{"path": drain, "weight": 0}, slow]), [2, 2])
 
     def test_a_reward_changes_only_its_own_copy(self) -> None:
         seen = []

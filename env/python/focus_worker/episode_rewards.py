@@ -60,18 +60,16 @@ class Elsewhere:
 
     why = "the environment, which is in another process"
 
-    def __init__(self, name: str, guesses: Guesses) -> None:
-        self.guesses = guesses
+    def __init__(self, name: str) -> None:
         self.advice = (
             f"{name} reads `episode.env`, which is in another process. "
             "Give the reward and the environment both as objects, or both as files"
         )
 
-    def read(self) -> None:
-        self.guesses.add(self.advice)
-
     def use(self) -> NoReturn:
         raise fatal(self.advice)
+
+    read = use  # `isinstance(episode.env, Game)` would be wrong without an error
 
 
 class EpisodeReward:
@@ -92,8 +90,8 @@ class EpisodeReward:
         if not signature.keywords and (unknown := sorted(options.keys() - signature.names[1:])):
             raise Unsupported(f"{name}{signature} has no parameter {', '.join(unknown)}: remove it from reward.args")
         # A kept object closes late, and a resumed run repeats its calls. So objects are kept from the start only if
-        # the code has one of these names, and else from the first time that it reads one.
-        self.reads_env = not names.isdisjoint(("env", "breakpoint", "set_trace"))
+        # the code has the name, and else from the first time that it reads one.
+        self.reads_env = "env" in names
 
     def about(self) -> Named:
         """Returns the answer to the frame `load`."""
@@ -117,7 +115,7 @@ class EpisodeReward:
         released = Released()
         sent = samples[0]["episode"]
         if not environments and sent.get("has_env"):
-            absence = Elsewhere(self.name, self.guesses) if sent.get("env_is_elsewhere") else released
+            absence = Elsewhere(self.name) if sent.get("env_is_elsewhere") else released
             for episode in episodes:
                 import_module(STAND_IN).withhold_env(episode, absence)
         try:

@@ -3,6 +3,7 @@ package jobs
 import (
 	"encoding/json"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -27,8 +28,17 @@ const kiosk = `class Kiosk:
 
 const observers = `def length(episode): return episode.tokens
 def nothing(episode): return 0
+def paid(episode): return episode.env.paid
+def broken(episode): import no_such_package; return 1
 def never(episode): return None
 def fragile(episode): return 1 / ("first" in str(episode.prompt))
+`
+
+const askingProgram = `from urllib.request import Request, urlopen
+async def play(base_url, api_key):
+    body = b'{"model": "m", "messages": [{"role": "user", "content": "Take notes"}]}'
+    headers = {"Authorization": "Bearer " + api_key, "Content-Type": "application/json"}
+    urlopen(Request(base_url + "/chat/completions", body, headers)).read()
 `
 
 // kioskJob has two tasks, in which the model looks twice and pays in its third and last step.
@@ -53,10 +63,8 @@ func kioskJob(t *testing.T) string {
 		"observers.py": observers,
 		"steps.py":     "class Steps:\n    def reset(self, **row): pass\n    def step(self, reply: str) -> tuple[str, float, bool]: return 'Go on.', 1.0, False",
 		"credit.py":    "def advantages(group): return [r.turns[0].reward for r in group]",
-		"program.py": "import urllib.request as u\nasync def play(base_url, api_key):\n" +
-			`    body = b'{"model": "m", "messages": [{"role": "user", "content": "Take notes"}]}'` + "\n" +
-			"    u.urlopen(u.Request(base_url + '/chat/completions', body, {'Authorization': 'Bearer ' + api_key, 'Content-Type': 'application/json'})).read()\n    return 3",
-		"helper.py": "async def compact(c):\n    await c.ask([{'role': 'user', 'content': 'Pay now.'}], tools=['pay'], steps=1)",
+		"program.py":   askingProgram + "    return 3",
+		"helper.py":    "async def compact(c):\n    await c.ask([{'role': 'user', 'content': 'Pay now.'}], tools=['pay'], steps=1)",
 	} {
 		writeFile(t, filepath.Dir(file), name, []byte(text))
 	}
@@ -91,6 +99,8 @@ func TestARewardOfWeightZeroChangesNoRow(t *testing.T) {
 		"beside env":                     {folding, "env, ", length},
 		"alone":                          {folding, "", length},
 		"one that breaks":                {folding, "env, ", rewardIn(file, "fragile", "0.0")},
+		"one that never works":           {[]string{"--set=run.give_up_after=1"}, "", rewardIn(file, "broken", "0")},
+		"one that lacks its column":      {[]string{"--set=tasks.skip_bad_rows=true"}, "", "{kind: number, weight: 0}"},
 		"beside one that does not apply": {folding, never + ", ", length},
 		"with rewards at each step":      {[]string{own("env", "steps.py"), own("credit", "credit.py")}, "", length},
 		"with a program":                 {[]string{"--set=env=reply", "--set=player.kind=program", own("player.path", "program.py")}, "", length},
@@ -112,9 +122,13 @@ func TestOnlyRewardsOfWeightZero(t *testing.T) {
 	assert.Equal(t, []float64{2, 0}, []float64{now.Reward, before.Reward})
 	assert.Equal(t, 2, now.Rewards["length"].Scored)
 	assert.Empty(t, textsOfCode(now, notice.EnvRewardUnused))
+	reusing := ran(t, file, "--set=reward="+rewardIn(file, "fragile", "0"), "--reuse", before.Dir, "--out", newDir(t))
+	assert.Equal(t, 2.0, reusing.Reward)
+	assert.Contains(t, textsOfCode(reusing, notice.RewardBroke), "weight 0")
 
 	for name, keys := range map[string][]string{
 		"env is among them":       {"--set=reward={kind: env, weight: 0}"},
+		"a program returns none":  {alone, "--set=env=reply", "--set=player.kind=program", "--set=player.path=" + textFile(t, "silent.py", askingProgram)},
 		"there is no environment": {alone, "--set=env=reply"},
 	} {
 		sum := ran(t, append([]string{file, "--out", newDir(t)}, keys...)...)
@@ -128,6 +142,10 @@ func TestNoFoldTakesTheLastTurnWithTools(t *testing.T) {
 	now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, file, foldAtLastStep, "--set=reward=[env, "+rewardIn(file, "nothing", "1")+"]")
 	assert.Equal(t, []float64{2, 0}, []float64{now.Reward, before.Reward})
 	assert.Equal(t, 2, now.Stops["answered"])
+
+	unscored, _, _ := strings.Cut(kiosk, "    def get_reward")
+	writeFile(t, filepath.Dir(file), "kiosk.py", []byte(unscored))
+	assert.Equal(t, 2.0, ran(t, file, foldAtLastStep, "--set=reward="+rewardIn(file, "paid", "1"), "--out", newDir(t)).Reward)
 }
 
 func TestNoSubAgentActsBeforeAnIgnoredAnswer(t *testing.T) {

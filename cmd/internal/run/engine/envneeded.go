@@ -12,8 +12,10 @@ import (
 // Each reward can find that out once. After that it is an ordinary failure, so the group comes to an end.
 func (a *active) needsEnv(s *rollout.State) bool {
 	lacks := func(f *rollout.Failure) bool { return f != nil && errors.Is(f, scoring.ErrNeedsEnv) }
+	// An observer goes without, because tools that run twice could change the other rewards.
+	isMissed := func(p rollout.Part) bool { return lacks(p.Failure) && !p.Uncounted }
 	// The check of a solved conversation passes the failure of its reward on to the rollout.
-	found := lacks(s.Failure) || slices.ContainsFunc(s.Parts, func(p rollout.Part) bool { return lacks(p.Failure) })
+	found := lacks(s.Failure) || slices.ContainsFunc(s.Parts, isMissed)
 	return found && a.tries.forEnv < len(a.Rewards)
 }
 

@@ -99,15 +99,18 @@ func (j *judge) score(ctx context.Context, why occasion, states ...*rollout.Stat
 	scores := make([][]reward.Score, len(j.rewards))
 	j.scoring.Add(int64(len(states)))
 	defer j.scoring.Add(-int64(len(states)))
-	var wg sync.WaitGroup
-	for i, p := range j.rewards {
-		if unrendered != nil {
-			scores[i] = slices.Repeat([]reward.Score{{Failure: unrendered}}, len(states))
-			continue
+	// Observers come last. All rewards get one object of the environment, and even to read its log can empty it.
+	for _, uncounted := range []bool{false, true} {
+		var wg sync.WaitGroup
+		for i, p := range j.rewards {
+			if unrendered != nil {
+				scores[i] = slices.Repeat([]reward.Score{{Failure: unrendered}}, len(states))
+			} else if p.Uncounted == uncounted {
+				wg.Go(func() { scores[i] = j.ask(ctx, p, j.samplesFor(p, samples)) })
+			}
 		}
-		wg.Go(func() { scores[i] = j.ask(ctx, p, j.samplesFor(p, samples)) })
+		wg.Wait()
 	}
-	wg.Wait()
 	if ctx.Err() != nil {
 		for _, s := range states {
 			s.Stop = rollout.StopCancelled

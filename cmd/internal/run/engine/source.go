@@ -126,7 +126,8 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 func (w workingRewards) rewardFailure(end rollout.State) *rollout.Failure {
 	f := tally.RewardFailure(end)
 	for _, p := range end.Parts {
-		if p.Failure == nil {
+		// The job waits for the service behind an observer, whose values a filter or an estimator may read.
+		if p.Failure == nil || p.Uncounted && !isServiceDown(p.Failure) {
 			continue
 		}
 		// A reward that raises an error for one odd reply may score it 0. One that has never given a value may
@@ -165,3 +166,5 @@ func (s *source) tools(t rollout.Task) []rollout.ToolSchema {
 	}
 	return s.can.Tools(t)
 }
+
+func isServiceDown(f *rollout.Failure) bool { return playedAgain(f) && blame.Of(f) != blame.Job }

@@ -33,7 +33,7 @@ func (p *Plan) wantsFinalTurn() bool {
 	case c.Tasks.Start.On():
 		return true // a solved conversation may end with that turn
 	}
-	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !p.isOutcome(s) && !p.onlyObserves(s) })
+	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !p.isOutcome(s) && p.shapesRollouts(s) })
 }
 
 // addsFinalTurns reports whether the job asks for final answers where an older run has dropped them.

@@ -100,11 +100,11 @@ func (s *Source) limitWarning(t *tally.Tally, of string) string {
 }
 
 // hasFixedHorizon reports whether rollouts are meant to use all of their steps. That is so with a single step, and if
-// the job has chosen their number, gives all of them to replies, and pays for such an end.
+// the job has chosen their number, gives all of them to replies, and pays for most such ends.
 func (s *Source) hasFixedHorizon(l tally.Limits) bool {
 	steps := s.needs.limit(s.Plan.Config.Agent).MaxSteps
 	isChosen := steps != s.needs.limit(Agent{}).MaxSteps
-	return steps == 1 || isChosen && l.FoldSteps == 0 && l.Rewarded > 0
+	return steps == 1 || isChosen && l.FoldSteps == 0 && 2*l.Rewarded > l.Ended[rollout.StopMaxSteps]
 }
 
 // subAgentWarning is empty unless limits have ended most sub-agents.
@@ -141,7 +141,7 @@ func tokenBudgets(a Agent) (keys []string) {
 		keys = append(keys, fmt.Sprintf("agent.max_rollout_tokens (now %d)", a.MaxRolloutTokens))
 	}
 	if a.MaxResponseTokens > 0 {
-		keys = append(keys, fmt.Sprintf("agent.max_response_tokens (now %d; TRL sets both from max_completion_length)", a.MaxResponseTokens))
+		keys = append(keys, fmt.Sprintf("agent.max_response_tokens (now %d; under TRL, raise max_completion_length)", a.MaxResponseTokens))
 	}
 	return keys
 }

@@ -92,7 +92,7 @@ func (l *Live) checkPredecessor(dir string) error {
 // differencesFromLog compares the policy with that of each file of another run's log. It writes nothing.
 func (l *Live) differencesFromLog(dir string) ([]replies.Difference, error) {
 	if _, err := replies.HeaderIn(dir); err != nil {
-		return nil, errors.New("its log of replies is missing or damaged")
+		return nil, errors.New("its log of replies is empty or damaged")
 	}
 	log, err := replies.Open(dir, engine.HeaderOf(l.Policy))
 	if err != nil {

@@ -182,6 +182,8 @@ type PlayerDeps struct {
 	Name string
 	// MustReward says that the source needs a reward and has none of its own.
 	MustReward bool
+	// OnlyObserved says that it has rewards, and that none of them counts.
+	OnlyObserved bool
 	// RewardsOutcome says that one of its rewards is the one that the player gives.
 	RewardsOutcome bool
 	// Hint is the column that only the teacher may read, or empty.
@@ -200,6 +202,7 @@ func (l *Live) playerDeps(s *Source) *PlayerDeps {
 	return &PlayerDeps{
 		Name:           s.Plan.Source,
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
+		OnlyObserved:   len(s.Rewards) > 0 && !s.Judged(),
 		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, s.Plan.isOutcome),
 		Hint:           s.teacherKeys.Hint,
 		Tasks:          s.readableTasks,

@@ -133,6 +133,9 @@ func (s *Source) scorable(tasks ...rollout.Task) (unchecked error) {
 			continue
 		}
 		err := r.Check(tasks)
+		if r.Uncounted && s.Plan.Config.Tasks.SkipBadRows {
+			continue // a refusal would take the row from the other rewards
+		}
 		if errors.Is(err, sandbox.ErrElsewhere) {
 			unchecked = err
 		} else if err != nil {

@@ -7,10 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/config"
 	"focus/internal/notice"
+	"focus/rollout"
 )
 
 // leaving is an environment that warns when it is closed.
@@ -50,4 +52,12 @@ func TestAWarningOfClosingIsStored(t *testing.T) {
 		require.NoError(t, err)
 		assert.Contains(t, stored, left)
 	}
+}
+
+func TestAFewRewardsMakeNoFixedHorizon(t *testing.T) {
+	s := Source{Plan: &Plan{Config: Config{Agent: Agent{MaxSteps: 3}}}}
+	limits := tally.Limits{Ended: map[rollout.StopReason]int{rollout.StopMaxSteps: 20}, Rewarded: 10}
+	require.False(t, s.hasFixedHorizon(limits))
+	limits.Rewarded++
+	require.True(t, s.hasFixedHorizon(limits))
 }

@@ -186,7 +186,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		if slices.ContainsFunc(from.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
 			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
 		}
-		r.Uncounted = p.onlyObserves(s) && from.isScoredWithoutObservers()
+		r.Uncounted = l.isUncounted(from, s)
 		from.Rewards = append(from.Rewards, r)
 		from.needs = from.needs.and(p.asNeeded(s, needsOfReward(r.Reward)))
 	}

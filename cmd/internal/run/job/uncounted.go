@@ -12,19 +12,29 @@ import (
 // weighted is the keys of a reward.
 type weighted interface{ HasWeight() bool }
 
-// onlyObserves reports whether a reward has the weight 0, and the run is new enough to treat it as an observer.
-func (p *Plan) onlyObserves(reward config.Section) bool {
+// hasWeight reports whether a reward adds to the sum. The others are observers.
+func (p *Plan) hasWeight(reward config.Section) bool {
 	keys, ok := p.registry.Rewards.Keys(reward).(weighted)
-	return ok && !keys.HasWeight() && p.Rules >= rundir.RulesOfPlainLoops
+	return !ok || keys.HasWeight()
+}
+
+// shapesRollouts reports whether a reward may ask for a final answer or for longer replies. An observer may not, except
+// in a run of an earlier release and in one that reuses its replies.
+func (p *Plan) shapesRollouts(reward config.Section) bool {
+	return p.hasWeight(reward) || p.Rules < rundir.RulesOfPlainLoops
+}
+
+// isUncounted reports whether a reward of s stays out of the scores. A new run scores reused replies by the present rules.
+func (l *Live) isUncounted(s *Source, reward config.Section) bool {
+	return !s.Plan.hasWeight(reward) && !l.Plan.EarlierEpisodes && s.isScoredWithoutObservers()
 }
 
 // isScoredWithoutObservers reports whether anything would score a rollout if the observers were removed. If nothing
 // would, as in a job that only collects replies, they count and give the reward 0.
 func (s *Source) isScoredWithoutObservers() bool {
 	p := s.Plan
-	counts := func(r config.Section) bool { return !p.onlyObserves(r) }
 	switch program := p.program(); {
-	case slices.ContainsFunc(p.Config.Reward, counts):
+	case slices.ContainsFunc(p.Config.Reward, p.hasWeight):
 		return true
 	case slices.ContainsFunc(p.Config.Reward, p.isOutcome):
 		return false // the job says that the environment's reward does not count
@@ -41,7 +51,8 @@ func (p *Plan) isOutcome(reward config.Section) bool {
 
 // asNeeded drops the limits that an observer asks for, because longer replies would change the other rewards.
 func (p *Plan) asNeeded(reward config.Section, n Needs) Needs {
-	if p.onlyObserves(reward) {
+	hasOthers := p.Config.hasEnv() || p.hasProgram() || slices.ContainsFunc(p.Config.Reward, p.hasWeight)
+	if hasOthers && !p.shapesRollouts(reward) {
 		n.MaxTokens = 0
 	}
 	return n

@@ -43,6 +43,8 @@ type Job struct {
 	Rollouts *RolloutQueue
 	// MustReward says that the job needs a reward and has none of its own.
 	MustReward bool
+	// OnlyObserved says that all rewards of the job have the weight 0.
+	OnlyObserved bool
 	// RewardsOutcome says that the job has `reward: env`, which is the reward that the program gives.
 	RewardsOutcome bool
 	// Hint is the column that only the teacher reads, or empty.
@@ -272,6 +274,9 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 		p.warnOfTextAsReward(ctx, t, end)
 	case end.timedOut || end.failure != "":
 		// Without a score, the model could escape a bad reward with a reply that crashes the function.
+		s.Settled = &rollout.Transition{Done: true, Outcome: new(0.0)}
+	case p.job.OnlyObserved:
+		// The function gives no reward, so the sum of the job's rewards counts.
 		s.Settled = &rollout.Transition{Done: true, Outcome: new(0.0)}
 	case end.noReward != "" && (p.job.MustReward || p.job.RewardsOutcome):
 		// The function has returned its answer, and the job expects a number from it. A 0 would hide that mistake.

@@ -181,9 +181,12 @@ func (c *Counters) countFailures(s rollout.State) (float64, bool) {
 	for _, p := range s.Parts {
 		if f := p.Failure; f != nil {
 			count(&c.t.Failures, f.Cause, 1)
-			// A part that has failed and still has a value got it from `on_error: zero`.
-			if p.Value != nil && c.t.First.Zeroed == "" {
-				c.t.First.Zeroed = fmt.Sprintf("%s: %s", describeTask(s.Task), f.Detail)
+			example := fmt.Sprintf("%s: %s", describeTask(s.Task), f.Detail)
+			switch {
+			case p.Uncounted:
+				c.t.First.Uncounted = cmp.Or(c.t.First.Uncounted, example)
+			case p.Value != nil: // it has got that value from `on_error: zero`
+				c.t.First.Zeroed = cmp.Or(c.t.First.Zeroed, example)
 			}
 		}
 	}

@@ -128,8 +128,8 @@ type Tally struct {
 // read. Dialect names a parser that can read it. Start says why a solved conversation was skipped.
 // NoBranch and NoMistake say why a rewind and the credit could not use the turn of a mistake.
 // Refusal describes a refused request of a program, and EnvBroken an environment that broke.
-// Malformed is a reply with a call that no parser reads, and Notes are bad notes.
-type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken, Malformed, Notes string }
+// Malformed is a reply with a call that no parser reads, and Notes are bad notes. Uncounted describes a reward of weight 0 that broke.
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken, Malformed, Notes, Uncounted string }
 
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
@@ -162,6 +162,7 @@ func (t *Tally) Add(o *Tally) {
 		t.source(name).Add(of)
 	}
 	t.First.Zeroed = cmp.Or(t.First.Zeroed, o.First.Zeroed)
+	t.First.Uncounted = cmp.Or(t.First.Uncounted, o.First.Uncounted)
 	t.Cut, t.CutInFold = t.Cut+o.Cut, t.CutInFold+o.CutInFold
 	t.PilotStopped, t.Extended, t.ExtendedToSpread = t.PilotStopped+o.PilotStopped, t.Extended+o.Extended, t.ExtendedToSpread+o.ExtendedToSpread
 	t.Truncated += o.Truncated
