@@ -3,6 +3,9 @@ package python
 import (
 	"context"
 	"errors"
+	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/tidwall/gjson"
 
@@ -19,21 +22,66 @@ func (w *World) mayBeginEmpty(task rollout.Task) bool {
 	return w.loaded.Tasks == "seeds" && (len(task.Row) == 0 || gjson.GetBytes(task.Row, "prompt").Exists())
 }
 
+// systemRole matches the role of a system message in any column of a row, also in one that has its JSON as a text.
+var systemRole = regexp.MustCompile(`(?i):\s*\\?"(system|developer)\\?"`)
+
+// lacksPrompt reports whether a task has no message, except the system message that the job adds.
+func (w *World) lacksPrompt(task rollout.Task) bool {
+	if len(task.Messages) == 0 {
+		return true
+	}
+	if !w.loaded.Observes || !opening.OnlySystem(task.Messages) {
+		return false
+	}
+	if len(task.Row) == 0 {
+		return task.Family == w.loaded.Name // otherwise a program in Go has written the task
+	}
+	return !systemRole.Match(task.Row)
+}
+
 // firstMessages returns the opening of a task, given the worker's answer to `open`.
 func (w *World) firstMessages(task rollout.Task, a stepped) ([]rollout.Message, error) {
-	last := len(a.Messages) - 1
-	if last < 0 && len(task.Messages) == 0 && !w.mayBeginEmpty(task) && !w.beforePlainLoops() {
+	if w.beforePlainLoops() || !w.lacksPrompt(task) {
+		return w.joined(task, a), nil
+	}
+	written := slices.Clone(a.Messages)
+	if len(task.Messages) > 0 {
+		ofJob := func(m rollout.Message) bool { return isSystem(m) && m.Content == task.Messages[0].Content }
+		if i := slices.IndexFunc(written, ofJob); i >= 0 {
+			written = slices.Delete(written, i, i+1)
+		}
+	}
+	if !slices.ContainsFunc(written, hasContent) && !w.mayBeginEmpty(task) {
 		return nil, opening.ErrEmpty
 	}
+	// The environment has written the prompt, and tasks.system is only for prompts without a system message.
+	if len(written) > 0 && isSystem(written[0]) {
+		return written, nil
+	}
+	return w.joined(task, a), nil
+}
+
+func isSystem(m rollout.Message) bool { return m.Role == rollout.RoleSystem }
+
+func hasContent(m rollout.Message) bool {
+	return strings.TrimSpace(m.Content) != "" || len(m.Pictures) > 0
+}
+
+// joined returns the worker's messages, with the first observation in its place.
+func (w *World) joined(task rollout.Task, a stepped) []rollout.Message {
+	last := len(a.Messages) - 1
 	if last < 1 || !a.Written[last].Joins {
-		return a.Messages, nil
+		return a.Messages
 	}
 	prompt := a.Messages[:last]
 	// After a system message alone, the observation is the first message of the user. But GRPOTrainer continues
 	// even a system message in the column `prompt`, and a class that is written for it must get the same tokens.
 	asInTRL := w.loaded.Convention == "trl" && gjson.GetBytes(task.Row, "prompt.0").Exists()
 	continues := !opening.OnlySystem(prompt) || asInTRL || w.beforePlainLoops()
-	return opening.Of(opening.Parts{Prompt: prompt, Observation: a.Messages[last], Continues: continues}), nil
+	if w.loaded.Convention == "textarena" {
+		continues = false // the user cannot begin the game's text with a separator
+	}
+	return opening.Of(opening.Parts{Prompt: prompt, Observation: a.Messages[last], Continues: continues})
 }
 
 // checkTask tries the first task, and refuses rows without a prompt until `reset` has written one.
@@ -41,7 +89,7 @@ func (w *World) checkTask(ctx context.Context, task rollout.Task) error {
 	if err := w.try(ctx, task); err != nil {
 		return err
 	}
-	if len(task.Messages) > 0 || len(task.Row) == 0 || w.openingChecked.Load() {
+	if !w.lacksPrompt(task) || len(task.Row) == 0 || w.openingChecked.Load() {
 		return nil
 	}
 	start, err := w.Reset(ctx, task)

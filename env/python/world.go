@@ -243,6 +243,9 @@ func (w *World) describe() {
 	default:
 		w.say("the model can call %s, and its other replies go to step. The attribute `tools` of %s overrides this list", strings.Join(tools, ", "), name)
 	}
+	if w.cfg.Text == "" && w.loaded.Text == env.TextReply {
+		w.say("step gets the whole reply with its reasoning, as in the loop of its package. For the answer alone, set env.text: answer")
+	}
 	if why := w.loaded.IgnoresReward; why != "" {
 		w.warn(notice.EnvConvention, "get_reward", "%s.get_reward is not called, because %s. Only the rewards of step count", name, why)
 	}

@@ -36,6 +36,13 @@ class Silent(Game):
         pass
 
 
+class Says(Game):
+    def reset(self, level: int = 1, **row: object) -> Any:
+        self.level = level
+        maze = {"role": "user", "content": "Maze 7."}
+        return {1: "", 2: [maze], 3: [RULES, maze]}[level]
+
+
 class NeedsColumn(Game):
     def reset(self, level: int = 1, **row: object) -> str:
         return str(row["door"])
@@ -61,6 +68,9 @@ class Opening(unittest.TestCase):
             (Game, [{"prompt": [RULES], "level": 7}], both),
             (Tools, [{"prompt": [RULES], "level": 7}], "system: Rules.Maze 7."),  # as GRPOTrainer has it
             (Tools, {"path": [{"level": 7}], "system": "Rules."}, both),
+            (Says, {"path": [{"level": 3}], "system": "Default."}, both),
+            (Says, {"path": [{"level": 2}], "system": "Rules."}, both),
+            (Tools, [{"messages": [RULES], "level": 0}], "system: Rules."),
             (Game, {"count": 1, "system": "Rules."}, "system: Rules. | user: Maze 1."),
         ]:
             with self.subTest(env=env, tasks=tasks):
@@ -69,6 +79,9 @@ class Opening(unittest.TestCase):
     def test_a_job_without_an_opening_does_not_start(self) -> None:
         for env, tasks, want in [
             (Tools, [{"level": 0}], "cannot run in this environment: the task has no prompt"),
+            (Tools, {"path": [{"level": 0}], "system": "Rules."}, "environment: the task has no prompt"),
+            (Says, [{"level": 1}], "gives no first observation"),
+            (Silent, {"count": 1, "system": "Rules."}, "gives no first observation"),
             (Silent, {"count": 1}, "gives no first observation"),
             (NeedsColumn, {"count": 1}, "(?s)without tasks.path.*door"),
         ]:

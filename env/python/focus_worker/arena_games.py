@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
+from .messages import Message, add_observation
 from .pictures import has_picture, is_picture
 from .rules import Rules
 
@@ -51,6 +53,27 @@ def news_of(game: Any) -> object:
     visible = [text for text in texts if text.strip() in shown]
     # The wrappers of many `-train` names hide that a move was invalid. The player then reads the same text again.
     return shown if texts and not visible else joined(visible)
+
+
+def opening_of(prompt: list[Message], shown: object) -> list[Message]:
+    """Returns the prompt and the game's text. Rows that `focus tasks` has written have that text already."""
+    last = prompt[-1]["content"] if prompt and prompt[-1]["role"] == "user" else None
+    if isinstance(last, str) and isinstance(shown, str):
+        if shown in last:
+            return prompt
+        # Under other wrappers or with another seed, the row has the same rules and a board that is out of date.
+        is_copy = last.strip().splitlines()[:1] == shown.strip().splitlines()[:1]
+    else:
+        is_copy = has_picture(last) and has_picture(shown)
+    return add_observation(prompt[:-1] if is_copy else prompt, shown)
+
+
+def reward_of(reward: object, info: Any) -> object:
+    """Returns the reward that a game means. Countdown and others swap it with the reason of an invalid move."""
+    if isinstance(reward, str) and not Rules.before_plain_loops:
+        with suppress(KeyError, ValueError):
+            return float(str(info["reason"]).removeprefix("Invalid Move: "))
+    return reward
 
 
 def texts_of(events: list[Event]) -> list[Any]:

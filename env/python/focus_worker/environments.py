@@ -16,7 +16,7 @@ from .messages import add_observation, content_text, for_wire, prompt_of
 from .pictures import has_picture
 from .results import as_score, describe, mistake_of, split_mistake
 from .rules import Rules
-from .tools import is_method
+from .tools import is_method, self_names
 from .typed_tools import TypedTool
 from .values import native
 
@@ -84,8 +84,12 @@ class Environment:
 
 def has_aclose(kind: type) -> bool:
     """Says whether a class has a method `aclose` that releases what it holds."""
-    method = getattr(kind, "aclose", None)
-    return callable(method) and not Rules.before_declarations and not Signature.of(method).missing({"self"})
+    exists = callable(getattr(kind, "aclose", None))
+    return exists and not Rules.before_declarations and not needs_arguments(kind, "aclose")
+
+
+def needs_arguments(kind: type, name: str) -> bool:
+    return bool(Signature.of(getattr(kind, name)).missing(self_names(kind, name)))
 
 
 class WithTools(Environment):
@@ -99,7 +103,9 @@ class WithTools(Environment):
             self.unused = [name for name in self.unused if name != "aclose"]
         self.methods = names
         self.functions: dict[str, Any] = {}  # more tools by their names, which all states share
-        self.typed = {name: TypedTool(name, getattr(self.kind, name), self.kind) for name in names}
+        self.typed = {
+            name: TypedTool(name, getattr(self.kind, name), self.kind, self_names(self.kind, name)) for name in names
+        }
         self.tools = [tool.schema for tool in self.typed.values()]
         self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
 
@@ -165,7 +171,7 @@ class Trl(WithTools):
             for n, f in inspect.getmembers(self.kind, is_method)
             if n[0] != "_" and n not in ("reset", "get_reward")
         }
-        if "close" in methods and not as_written() and not Signature.of(methods["close"]).missing({"self"}):
+        if "close" in methods and not as_written() and not needs_arguments(self.kind, "close"):
             del methods["close"]
         self.offer(list(methods))
         self.scored = callable(getattr(self.kind, "get_reward", None))

@@ -16,7 +16,7 @@ from .declarations import Guesses
 from .files import Signature
 from .hints import class_of, hint_of, innermost
 from .rules import Rules
-from .tools import is_method
+from .tools import is_method, self_names
 from .values import native
 
 GAME, TOOL = "game", "tool"
@@ -35,7 +35,7 @@ def role_of_step(kind: type) -> tuple[str, str]:
         if hinted == TOOL:
             return GAME, f"{name} gets the replies against its type hint, because it returns a tuple. Write {GAME_HINT}"
         return GAME, ""
-    if hinted == TOOL or not takes_one_text(step):
+    if hinted == TOOL or not takes_one_text(step, self_names(kind, "step")):
         return TOOL, ""
     # A tool such as step(direction) takes one text too, so only the name from focus's own interface counts. If that
     # method returns no step of a game, its first call fails with a message.
@@ -62,13 +62,13 @@ def hinted_role(step: Any) -> str:
     return GAME if len(values) > 2 else TOOL
 
 
-def takes_one_text(step: Any) -> bool:
+def takes_one_text(step: Any, filled: set[str]) -> bool:
     signature = Signature.of(step)
-    names = [name for name in signature.names if name != "self"]
+    names = [name for name in signature.names if name not in filled]
     if not names:
         return bool(signature.keywords)
     takes_text = class_of(hint_of(step, names[0])) in (None, str)
-    return takes_text and not signature.missing({"self", names[0]})
+    return takes_text and not signature.missing({*filled, names[0]})
 
 
 def returns_one_value(step: Any) -> bool:

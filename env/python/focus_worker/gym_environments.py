@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
+import json
 import re
+from contextlib import suppress
 from typing import Any
 
 from .calls import FRAME, Call, Unsupported
 from .declarations import Guesses
-from .environments import Frame, OpenAgain, WithTools, as_written, columns_for, packages_of, sample
+from .environments import Frame, WithTools, as_written, packages_of, sample
 from .files import Signature, is_async
 from .games import adds_get_reward, declared_adding, gem_bases, methods_beside_step, with_suffix
 from .messages import add_observation, observation_for_wire, prompt_of
 from .metrics import metrics_of
 from .pictures import has_picture
+from .resets import Reset
 from .results import as_score, text_of
 from .rules import Rules
 
 INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
-REFUSED_KEYWORD = re.compile(
-    r"got (?:an unexpected keyword|multiple values for(?: keyword)?) argument '(.*?)'(?:$|\. )"
-)
 
 
 class Gymnasium(WithTools):
@@ -31,14 +31,12 @@ class Gymnasium(WithTools):
         super().__init__(make, options)
         made = sample(make, options)
         self.kind = type(made)
-        reset = Signature.of(made.reset)
+        self.reset = Reset(made, self.guesses)
+        reset = self.reset.signature
         if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
             self.tasks = "rows"  # it asks for columns
         takes_columns = reset.keywords or bool(set(reset.names) - {"seed"})
         self.either = takes_columns and not reset.missing({"seed", "options"}) and not Rules.before_plain_loops
-        self.may_pass_on = reset.keywords and "gymnasium" in packages_of(self.kind) and not Rules.before_plain_loops
-        self.parameters = {*reset.names, "seed", "options"}
-        self.passed_on: set[str] = set()  # the columns that `reset` hands to a function which refuses them
         only_named = as_written() or "gymnasium" in packages_of(self.kind)
         tools, self.unused = methods_beside_step(self.kind, Guesses() if only_named else self.guesses)
         named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
@@ -62,7 +60,9 @@ class Gymnasium(WithTools):
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
-        first = await self.reset(call, state, frame)
+        first = await self.reset.run(
+            call, state, frame, self.columns_of(frame), seed=frame["seed"] % 2**32, options=None
+        )
         # Gymnasium's pair is the observation and `info`. ("Look:", image) has no info, so all of it is the observation.
         if isinstance(first, tuple) and (not has_picture(first) or first[-1] is None or isinstance(first[-1], dict)):
             first = with_suffix(self.kind, first[0], first[-1], self.guesses)
@@ -70,36 +70,24 @@ class Gymnasium(WithTools):
 
     def columns_of(self, frame: Frame) -> Frame:
         """Returns the columns that `reset` is offered."""
-        row = {name: value for name, value in (frame.get("row") or {}).items() if name not in self.passed_on}
-        if self.tasks == "rows":
-            return row
+        row = dict(frame.get("row") or {})
         if Rules.before_plain_loops:
-            return {}
-        row.pop("seed", None)  # it is the seed of the frame too, which is cut to what NumPy takes
-        # Gymnasium's options are a dict, which CSV has as a text. A list has the options of a multiple-choice question.
-        if not str(row.get("options")).startswith("{"):
-            row.pop("options", None)
+            return row if self.tasks == "rows" else {}
+        # The frame has this seed too, which is cut to what NumPy takes. It is GEM that refuses `options`.
+        if self.tasks == "seeds" or "options" in self.reset.refused:
+            row.pop("seed", None)
+        passes_on = bool(self.reset.refused)
+        if self.tasks == "rows" and not passes_on:
+            return row
+        # Gymnasium's options are a dict, which CSV has as a text.
+        options, signature = row.get("options"), self.reset.signature
+        takes_row = signature.keywords and not {"seed", "options"} <= set(signature.names)
+        if isinstance(options, str) and options.lstrip().startswith("{"):
+            with suppress(ValueError):
+                row["options"] = json.loads(options)
+        elif not isinstance(options, dict) and (passes_on or not takes_row):
+            row.pop("options", None)  # these are the options of a multiple-choice question
         return row
-
-    async def reset(self, call: Call, state: Any, frame: Frame) -> Any:
-        """Calls `reset`. Only a call shows whether its **kwargs go on to Gymnasium, which takes no columns."""
-        row = self.columns_of(frame)
-        columns = columns_for(state, frame, row, seed=frame["seed"] % 2**32, options=None)
-        try:
-            first = await call.run(state.reset, **columns)
-        except TypeError as error:
-            refused = REFUSED_KEYWORD.search(str(error))
-            if not self.may_pass_on or not refused or refused[1] not in row.keys() - self.parameters:
-                raise
-            self.passed_on.add(refused[1])
-            raise OpenAgain from None
-        if lost := sorted(self.passed_on - {"prompt", "id"}):
-            self.guesses.add(
-                f"{self.kind.__name__}.reset does not get the columns {', '.join(lost)}, because it passes its "
-                "**kwargs on to a function that refuses them. Give it a parameter for each column that it reads. "
-                "If it reads none, write reset(self, seed=None, options=None)"
-            )
-        return first
 
     async def step(self, call: Call, state: Any, text: str, tool: Any) -> Frame:
         if tool is not None:

@@ -5,12 +5,13 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from .arena_games import news_of
+from .arena_games import news_of, opening_of, reward_of
 from .calls import FRAME, Call, Unsupported
 from .environments import Environment, Frame, sample
 from .files import Signature
 from .messages import for_wire, prompt_of
 from .metrics import metrics_of
+from .resets import Reset
 from .results import as_number, as_score
 from .rules import Rules
 
@@ -26,6 +27,7 @@ class SkyRL(Environment):
     """A BaseTextEnv of skyrl-gym."""
 
     convention = "skyrl-gym"
+    observes = True  # `init` can write the prompt
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         from omegaconf import DictConfig
@@ -61,20 +63,30 @@ class TextArena(Environment):
         super().__init__(make, options)
         game = sample(make, options)  # word games load their words here, and fail without a network
         self.kind = type(getattr(game, "bare_game", game))
+        self.reset = Reset(game, self.guesses)
+        reset, usual = self.reset.signature, {"num_players", "seed"}
+        if reset.missing(usual):
+            self.tasks = "rows"
+        elif not Rules.before_plain_loops:
+            self.either = reset.keywords or bool(set(reset.names) - usual)
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
-        await call.run(state.reset, num_players=1, seed=frame["seed"])
-        # The game states its task itself. Rows that `focus tasks` has written have that text as their prompt too.
-        system = [m for m in prompt_of(frame) if m["role"] == "system" and not Rules.before_plain_loops]
-        return state, [*system, *await call.run(self.events, state)]
+        usual = {"num_players": 1, "seed": frame["seed"]}
+        if Rules.before_plain_loops:
+            await call.run(state.reset, **usual)
+            return state, await call.run(self.events, state)
+        row = {name: value for name, value in (frame.get("row") or {}).items() if name not in usual}
+        await self.reset.run(call, state, frame, row, **usual)
+        return state, opening_of(prompt_of(frame), await call.run(news_of, state))
 
     async def step(self, call: Call, state: Any, text: str, tool: Any) -> Frame:
         done, _ = await call.run(state.step, text)
         if not done:
             return {"messages": for_wire(await call.run(self.events, state)), "done": False}
         rewards, infos = await call.run(state.close)
-        return {"messages": [], "done": True, "outcome": as_number(state.step, rewards[0]), **metrics_of(infos[0])}
+        outcome = as_number(state.step, reward_of(rewards[0], infos[0]))
+        return {"messages": [], "done": True, "outcome": outcome, **metrics_of(infos[0])}
 
     def events(self, state: Any) -> list[Frame]:
         return [{"role": "user", "content": news_of(state)}]

@@ -21,6 +21,16 @@ def is_method(member: object) -> bool:
     return inspect.isfunction(member)
 
 
+def self_names(kind: type, name: str) -> set[str]:
+    """Returns the names that stand for the object in a method. Python fills the first parameter, whatever its name."""
+    method = getattr(kind, name)
+    is_static = isinstance(inspect.getattr_static(kind, name, None), staticmethod)
+    if is_static or not is_method(method) or Rules.before_plain_loops:
+        return {"self"}
+    first = list(signature_of(method).parameters.values())[:1]
+    return {"self", *(one.name for one in first if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD))}
+
+
 def shown_hints(method: object) -> dict[str, object]:
     """Returns the hints from which the schema of a tool is made."""
     if Rules.before_plain_loops:  # in the prompts of such a run, one unreadable hint has removed all types

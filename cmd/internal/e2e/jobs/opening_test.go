@@ -34,12 +34,14 @@ func TestAnOldRunKeepsItsOpening(t *testing.T) {
 	}
 }
 
-func TestWorldsOfTextArenaGetTheSystemMessage(t *testing.T) {
-	keys := fmt.Sprintf("{tasks: {path: %s, system: Rules.}, python: {workers: 1, limit: 10m, interpreter: %s}, %s, %s}",
-		rowsFile(t, `{"prompt": "Play."}`), packagePython(t), readerKeys(t, "Rules.", "[A C]"),
-		"env: {kind: python, path: textarena, name: TowerOfHanoi-v0, args: {num_disks: 1}}")
-	now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, jobFile(t, keys))
-	assert.Equal(t, []float64{1, 0}, []float64{now.Reward, before.Reward})
+func TestWorldsOfTextArenaGetThePrompt(t *testing.T) {
+	for _, text := range []string{"Rules.", "Play.\n\nYou are"} {
+		keys := fmt.Sprintf("{tasks: {path: %s, system: Rules.}, python: {workers: 1, limit: 10m, interpreter: %s}, %s, %s}",
+			rowsFile(t, `{"prompt": "Play."}`), packagePython(t), readerKeys(t, text, "[A C]"),
+			"env: {kind: python, path: textarena, name: TowerOfHanoi-v0, args: {num_disks: 1}}")
+		now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, jobFile(t, keys))
+		assert.Equal(t, []float64{1, 0}, []float64{now.Reward, before.Reward}, text)
+	}
 }
 
 func TestWorldsOfGymnasiumGetTheirColumns(t *testing.T) {

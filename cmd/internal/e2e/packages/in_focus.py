@@ -43,12 +43,6 @@ def run_job(cases: list[Case], out: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
-def refuses(case: Case) -> bool:
-    """Says whether a job stops with the cause, if the game gives a text in place of each reward."""
-    done = run_job([case], "run-" + source_of(case))
-    return done.returncode != 0 and "a score is a finite number" in done.stderr
-
-
 def play(cases: list[Case], out: str) -> list[list[Episode]]:
     """Returns the episodes of each case."""
     done = run_job(cases, out)

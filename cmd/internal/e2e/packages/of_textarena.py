@@ -24,6 +24,9 @@ from textarena.envs.registration import ENV_REGISTRY
 from textarena.wrappers import LLMObservationWrapper
 
 ALWAYS = ["TowerOfHanoi-v0", "TowerOfHanoi-v0-train", "GuessTheNumber-v0-train"]
+# After invalid moves, these games mean to pay what this method returns, but pass it as the reason.
+# ThreeCardMonte does the same with 0.
+PROGRESS = {"Countdown": "_calculate_progress", "Cryptarithm": "_progress", "Slitherlink": "_progress"}
 
 
 class Arena:
@@ -34,6 +37,7 @@ class Arena:
             self.env.all_sets.clear()  # the game never reads this table, which makes each copy slow
         self.shows_history = LLMObservationWrapper in (ENV_REGISTRY[name].default_wrappers or [])
         self.history = ""
+        self.title = name.partition("-")[0]
         self.opening = self.observation("")
 
     def observation(self, move: str) -> str:
@@ -52,7 +56,10 @@ class Arena:
         done, _ = self.env.step(reply.content)
         invalid = self.env.state.error_count > 0
         if done:
-            return Step("", float(self.env.close()[0][0]), done, invalid)
+            reward = self.env.close()[0][0]
+            if isinstance(reward, str):
+                reward = 0 if self.title == "ThreeCardMonte" else getattr(self.env, PROGRESS[self.title])()
+            return Step("", float(reward), done, invalid)
         return Step(self.observation(reply.content), 0, done, invalid)
 
 

@@ -46,7 +46,6 @@ def agrees(title: str, options: argparse.Namespace) -> bool:
     names = chosen_names(package, options)
     cases, left_out = own_loops(package, names)
     scored = [case for case in cases if case.rewards]
-    refused = [case.name for case in cases if not case.rewards and in_focus.refuses(case)]
     equal = []
     for case, episodes in zip(scored, in_focus.play(scored, "run-" + title)):
         if difference := next(compare.differences(episodes, case), None):
@@ -55,15 +54,15 @@ def agrees(title: str, options: argparse.Namespace) -> bool:
             equal.append(case)
     varied = {case.name for case in equal if len(case.rewards) > 1}
     print(f"{title}: {len(names)} listed, {len(cases)} played, {len(equal)} agree, {len(varied)} above their lowest")
-    if refused:
-        print(f"  {len(refused)} refused, because their rewards are texts:", *refused)
+    if raising := [case.name for case in cases if any(played.raised for played in case.episodes)]:
+        print(f"  {len(raising)} raise an exception at some reply, which leaves no reward:", *raising)
     for cause, others in left_out.items():
         print(f"  {len(others)} left out, such as {others[0]}: {cause}")
     # If no reply won, equal rewards would prove little.
     not_won = set(package.ALWAYS) & set(names) - {case.name for case in equal if max(case.rewards, default=0) >= 1}
     if not_won:
         print("NOT WON", *sorted(not_won))
-    return len(equal) + len(refused) == len(cases) and not not_won
+    return len(equal) == len(cases) and not not_won
 
 
 def need_guard() -> None:
