@@ -16,7 +16,12 @@ from .rules import Rules
 
 def is_method(member: object) -> bool:
     """Says whether a member of a class can be a tool. Under functools.lru_cache, a method is no function."""
-    if callable(member) and hasattr(member, "__get__") and not inspect.ismethod(member) and not Rules.before_declarations:
+    if (
+        callable(member)
+        and hasattr(member, "__get__")
+        and not inspect.ismethod(member)
+        and not Rules.before_declarations
+    ):
         return inspect.isfunction(member) or inspect.isfunction(inspect.unwrap(member))
     return inspect.isfunction(member)
 
@@ -36,7 +41,7 @@ def shown_hints(method: object) -> dict[str, object]:
     if Rules.before_plain_loops:  # in the prompts of such a run, one unreadable hint has removed all types
         try:
             return typing.get_type_hints(method)
-        except Exception:  # a hint that this version of Python cannot read
+        except Exception:  # noqa: BLE001 (a hint that this version of Python cannot read)
             return {}
     # Before Python 3.11, a default of None makes a hint optional, also for transformers.
     return hints_of(method) if sys.version_info >= (3, 11) else parameter_hints(method)
@@ -80,7 +85,7 @@ def tool_schema(name: str, method: object, hidden: Container[str]) -> dict[str, 
     return {"name": name, "description": description, "parameters": parameters}
 
 
-def read_docstring(text):
+def read_docstring(text: str) -> tuple[str, dict[str, str]]:
     """Returns the description of a Google docstring, and what it says about each argument."""
     parts = re.split(r"^(Args|Returns|Raises):\s*$", text, flags=re.MULTILINE)
     arguments = textwrap.dedent(dict(zip(parts[1::2], parts[2::2])).get("Args", "").strip("\n"))
@@ -88,7 +93,15 @@ def read_docstring(text):
     return parts[0].strip(), {name: " ".join(about.split()) for name, about in zip(entries[1::2], entries[2::2])}
 
 
-SIMPLE_TYPES = {str: "string", int: "integer", float: "number", bool: "boolean", list: "array", tuple: "array", dict: "object"}
+SIMPLE_TYPES = {
+    str: "string",
+    int: "integer",
+    float: "number",
+    bool: "boolean",
+    list: "array",
+    tuple: "array",
+    dict: "object",
+}
 
 
 def type_schema(hint: object) -> dict[str, object]:
@@ -108,8 +121,8 @@ def type_schema(hint: object) -> dict[str, object]:
     if origin is dict:
         return {"type": "object", "additionalProperties": type_schema(args[1])}
     if origin in UNIONS:
-        options = [type_schema(a) for a in args if a is not type(None)]
-        schema = options[0] if len(options) == 1 else {"anyOf": options}
+        options: list[dict[str, typing.Any]] = [type_schema(a) for a in args if a is not type(None)]
+        schema: dict[str, object] = options[0] if len(options) == 1 else {"anyOf": options}
         if len(options) > 1 and all(list(o) == ["type"] for o in options):
             schema = {"type": sorted({o["type"] for o in options})}
         return {**schema, "nullable": True} if type(None) in args else schema
