@@ -136,16 +136,17 @@ func (l *loader) read(ctx context.Context, f *file) error {
 	b := l.newBatch(f)
 	before := l.rowsRead
 	err := rowfile.Reader{
-		Note:     l.set.notes.about(f.path),
-		Expected: among(c.expected()),
-		IsJSON:   among(c.JSONColumns),
-		IsPrompt: among(heads(c.promptColumns())),
-		IsTruth:  among(candidates(c.Columns.Truth, usual.truth)),
-		Header:   c.Header,
-		Quotes:   c.Quotes,
-		Key:      f.key,
-		Base64:   c.archiveColumn(),
-		Pictures: !c.IgnoreMedia,
+		Note:           l.set.notes.about(f.path),
+		Expected:       among(c.expected()),
+		IsJSON:         among(c.JSONColumns),
+		IsPrompt:       among(heads(c.promptColumns())),
+		IsTruth:        among(candidates(c.Columns.Truth, usual.truth)),
+		Header:         c.Header,
+		PromptOptional: c.PromptOptional && c.Columns.Prompt == "",
+		Quotes:         c.Quotes,
+		Key:            f.key,
+		Base64:         c.archiveColumn(),
+		Pictures:       !c.IgnoreMedia,
 		Use: func(r rowfile.Row) error {
 			l.rowsRead++
 			if l.rowsRead <= c.Offset {

@@ -21,6 +21,7 @@ func TestRowsWhoseEnvironmentWritesThePrompt(t *testing.T) {
 		"an empty list":              {rows: `{"prompt": [], "map": "cave"}`, config: Config{System: "s"}, system: "s"},
 		"a column beside that list":  {rows: `{"prompt": [], "system": "linux"}`},
 		"a named column beside it":   {rows: `{"prompt": [], "r": "s"}`, config: Config{Options: Options{Columns: Columns{System: "r"}}}, system: "s"},
+		"a list of objects":          {rows: `{"system": "own", "doors": [{"x": 1}]}`, system: "own", note: "read as one task"},
 		"a value as a name":          {rows: `{"7": "3"}`, err: "has no prompt"},
 		"an unknown name":            {rows: `{"frage": ["3+5"], "level": 1}`, note: "the model sees frage only if"},
 		"a misspelt name":            {rows: `{"promt": "3+5"}`, err: "promt looks like prompt"},

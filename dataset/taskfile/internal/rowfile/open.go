@@ -69,6 +69,8 @@ type Reader struct {
 	IsJSON func(string) bool
 	// IsPrompt and IsTruth report whether a column can have the prompt or the correct answer.
 	IsPrompt, IsTruth func(string) bool
+	// PromptOptional says that an object without such a column can be a row too.
+	PromptOptional bool
 	// Header names the columns of a CSV file that has no header.
 	Header []string
 	// Quotes says whether a quote at the beginning of a cell encloses it. Nil means that it does,

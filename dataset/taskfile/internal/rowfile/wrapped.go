@@ -65,7 +65,7 @@ func (r Reader) unwrap(only Row) error {
 	if r.isRow(object) {
 		// In {"prompt": …, "shots": [{"prompt": …}]}, the list may be only the examples of one task.
 		if len(withPrompts) > 0 {
-			r.Note(fmt.Sprintf("the whole file is read as one task; tasks.split: %s reads the rows in that list instead", withPrompts[0]))
+			r.noteUnreadList(withPrompts[0])
 		}
 		return r.Use(only)
 	}
@@ -74,6 +74,11 @@ func (r Reader) unwrap(only Row) error {
 		return r.useAll(object)
 	}
 	if len(lists) == 0 {
+		return r.Use(only)
+	}
+	// In {"level": 1, "doors": [{"x": 1}]}, nothing shows that the list has tasks.
+	if r.PromptOptional && len(withPrompts) == 0 && !slices.Contains(lists, "train") {
+		r.noteUnreadList(lists[0])
 		return r.Use(only)
 	}
 	// In {"tags": [{"x": 1}], "examples": [{"input": …}]}, only the second list can have tasks.
@@ -89,6 +94,10 @@ func (r Reader) unwrap(only Row) error {
 	}
 	r.Note(fmt.Sprintf("the rows are those in the list %s, and the rest of the file is left out; tasks.split: %[1]s confirms this", key))
 	return r.useAll(object.Get(gjson.Escape(key)))
+}
+
+func (r Reader) noteUnreadList(key string) {
+	r.Note(fmt.Sprintf("the whole file is read as one task; tasks.split: %s reads the rows in that list instead", key))
 }
 
 // listsOf returns the keys of the lists of objects in an object, and of those among them with prompts.
