@@ -61,3 +61,14 @@ search: {path: %q, budget: {generated_tokens: 12}}
 	require.Len(t, rows, 1)
 	require.Len(t, rows[0].Info.Turns, 1)
 }
+
+func TestASearchCanQuoteACallThatNeverRan(t *testing.T) {
+	t.Parallel()
+	search := textFile(t, "review.py", `async def search(t):
+    call = {"id": "a", "function": {"name": "pay", "arguments": "{}"}}
+    ended = [*t.root.messages, {"role": "assistant", "content": "", "tool_calls": [call]}]
+    await t.ask([*ended, {"role": "user", "content": "Take notes."}])
+    await t.expand([t.root])
+`)
+	require.Equal(t, 2.0, ran(t, kioskJob(t), "--set=search="+search, "--out", newDir(t)).Reward)
+}

@@ -1,6 +1,7 @@
 package method
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,7 +57,9 @@ func (v *visit) rewrite(items []item, line string) error {
 	}
 	if v.input.Tool != nil {
 		// The calls of that reply are still open in the live conversation. That must not excuse a second copy of them.
-		if _, err := paired(next.messages[:len(next.messages)-1], v.live()[:len(v.live())-1], c.Seed); err != nil {
+		kept, live := next.messages[:len(next.messages)-1], v.live()[:len(v.live())-1]
+		_, errOfResults := paired(kept, live, c.Seed)
+		if err := cmp.Or(checkAnswered(kept, live, c.Seed), errOfResults); err != nil {
 			return v.badValueAt(line, err)
 		}
 	}
@@ -130,6 +133,13 @@ func (v *visit) resolve(items []item) (out *conversation, err error) {
 	}
 	if err := checkOwnResults(items, v.live()); err != nil {
 		return nil, err
+	}
+	// A search quotes whole rollouts, whose last reply may have a call that never ran. A refusal would let the model
+	// make its group fail.
+	if v.tree == nil {
+		if err := checkAnswered(out.messages, v.live(), v.c.Seed); err != nil {
+			return nil, err
+		}
 	}
 	out.messages, err = paired(out.messages, v.live(), v.c.Seed)
 	return out, err

@@ -66,16 +66,22 @@ func withoutResult(c placedCall) error {
 	return fmt.Errorf("message %d calls %q, and its result does not follow: keep or remove a call together with its results, as c.last_turns does", c.at, c.Name)
 }
 
-// paired refuses a call without its result, and leaves out a result whose call was cut off, as the built-in managers do.
-// What the live conversation or the seed has in that way stays: a game can answer a call with a message of the user.
+// checkAnswered refuses a call without its result. What the live conversation or the seed has in that way stays: a
+// game can answer a call with a message of the user.
+func checkAnswered(messages, live, seed []rollout.Message) error {
+	before := pair(slices.Concat(seed, live))
+	for _, c := range pair(messages).unanswered {
+		if !slices.ContainsFunc(before.unanswered, func(other placedCall) bool { return content.SameCall(c.ToolCall, other.ToolCall) }) {
+			return withoutResult(c)
+		}
+	}
+	return nil
+}
+
+// paired leaves out a result whose call was cut off, as the built-in managers do.
 func paired(messages, live, seed []rollout.Message) ([]rollout.Message, error) {
 	old := slices.Concat(seed, live)
 	before, now := pair(old), pair(messages)
-	for _, c := range now.unanswered {
-		if !slices.ContainsFunc(before.unanswered, func(other placedCall) bool { return content.SameCall(c.ToolCall, other.ToolCall) }) {
-			return nil, withoutResult(c)
-		}
-	}
 	hadCall := map[string]bool{}
 	for _, c := range before.answered {
 		hadCall[c.ID] = c.ID != ""
