@@ -58,7 +58,9 @@ def setup(trainer: Any) -> None:
         reward_loop_manager=SimpleNamespace(reward_loop_worker_handles=[]),
         resource_pool_manager=SimpleNamespace(get_n_gpus=lambda: RANKS),
         actor_rollout_wg=SimpleNamespace(
-            _dispatch_info={"actor": list(range(RANKS))}, compute_log_prob=lambda batch: compute_log_prob(model, batch)
+            _dispatch_info={"actor": list(range(RANKS))},
+            compute_log_prob=lambda batch: compute_log_prob(model, batch),
+            update_actor=lambda batch: update_actor(trainer.global_steps, batch),
         ),
         get_llm_client=lambda: LLMServerClient(config=trainer.config, load_balancer_handle=router),
         get_teacher_client=nothing,
@@ -81,18 +83,34 @@ def timed(submit: Any) -> Any:
     return submit_and_time
 
 
-def update_actor(trainer: Any, batch: Any, metrics: object) -> Any:
+def rows_of(batch: Any) -> list[list[Any]]:
     names = ["input_ids", "response_mask", "advantages"]
     data = tq.kv_batch_get(keys=batch.keys, partition_id="train", select_fields=names)
-    rows = [[data[name][i].tolist() for name in names] for i in range(len(batch))]
-    pathlib.Path(f"actor-{trainer.global_steps}.json").write_text(json.dumps(rows))
-    return batch
+    return [[data[name][i].tolist() for name in names] for i in range(len(batch))]
+
+
+def recorded(compute_advantage: Any) -> Any:
+    """Writes the rows to estimated-STEP.json, before the plug-in scales their advantages for the update."""
+
+    def compute_and_record(trainer: Any, batch: Any, metrics: object) -> Any:
+        batch = compute_advantage(trainer, batch, metrics)
+        pathlib.Path(f"estimated-{trainer.global_steps}.json").write_text(json.dumps(rows_of(batch)))
+        return batch
+
+    return compute_and_record
+
+
+def update_actor(step: int, batch: Any) -> Any:
+    sent = {"rows": rows_of(batch), "mini_batch_size": batch.extra_info["mini_batch_size"]}
+    pathlib.Path(f"actor-{step}.json").write_text(json.dumps(sent))
+    return {"metrics": {"mfu": [0.0]}}
 
 
 class Runner(main_ppo.TaskRunnerV1.__ray_actor_class__):  # type: ignore[misc, name-defined, unused-ignore]
     def run(self, config: Any) -> None:
         trainer = get_trainer_cls("sync")
-        trainer._setup, trainer._update_actor = setup, update_actor
+        trainer._setup = setup
+        trainer._compute_advantage = recorded(trainer._compute_advantage)
         trainer._submit_batch_to_rollout = timed(trainer._submit_batch_to_rollout)
         super().run(config)
 

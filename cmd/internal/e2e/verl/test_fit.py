@@ -9,7 +9,8 @@ import subprocess
 
 import hydra
 import numpy
-from focus_rollouts import Run
+from contract import weight
+from focus_rollouts import Run, trainable
 from focus_rollouts.plugins._settings import flat
 from focus_rollouts.plugins._verl_settings import KNOWN
 from loopback import ray_settings
@@ -133,11 +134,19 @@ class FitTest(PluginTest):
             self.assertLess(numpy.loadtxt(self.dir / f"seconds-{step}.txt").sum(), generation)
             self.assertLess(generation, whole)
         self.assert_tree_with_folds(self.rows())
-        steps = [json.loads((self.dir / f"actor-{step}.json").read_text()) for step in (1, 2)]
-        self.assert_trained(self.rows(), steps[0] + steps[1])
-        padding = [
-            numpy.array([len(set(ids)) == 1 and len(ids) > 2 for ids, *_ in rows]).reshape(2, -1, 7).sum(axis=(0, 2))
-            for rows in steps
-        ]
-        self.assertGreater(max(map(sum, padding)), 1, "verl has not padded")
-        self.assertLessEqual(max(map(numpy.ptp, padding)), 1, padding)
+        estimated = [json.loads((self.dir / f"estimated-{step}.json").read_text()) for step in (1, 2)]
+        self.assert_trained(self.rows(), estimated[0] + estimated[1])
+        divisors = [self.divisor_of_update(step, rows) for step, rows in enumerate(estimated, 1)]
+        numpy.testing.assert_allclose(sum(divisors), weight(filter(trainable, self.rows())), rtol=1e-5)
+
+    def divisor_of_update(self, step, estimated):
+        """Checks that the step is one update. Returns what its mean over tokens divides the estimated advantages by."""
+        sent = json.loads((self.dir / f"actor-{step}.json").read_text())
+        rows = sent["rows"]
+        self.assertEqual(sent["mini_batch_size"], len(rows))
+        padding = sum(len(set(ids)) == 1 and len(ids) > 2 for ids, *_ in rows)
+        self.assertEqual(padding, (len(rows) - padding) % 2, "two ranks need only an even number of rows")
+        before, after = (numpy.concatenate([advantages for *_, advantages in one]) for one in (estimated, rows))
+        factor = numpy.linalg.norm(after) / numpy.linalg.norm(before)
+        numpy.testing.assert_allclose(after, factor * before, rtol=1e-5)
+        return sum(sum(mask) for _, mask, _ in rows) / factor

@@ -86,7 +86,9 @@ class Queue:
         for i, key in enumerate(keys):
             self.tags[partition_id].setdefault(key, {}).update(tags[i] if tags else {})
             self.fields[key].update({} if fields is None else {name: fields[name][i] for name in fields.sorted_keys})
-        return KVBatchMeta(partition_id, keys, [self.tags[partition_id][key] for key in keys])
+        counts = collections.Counter(name for key in keys for name in self.fields[key])
+        of_all = [name for name, count in counts.items() if count == len(keys)]
+        return KVBatchMeta(partition_id, keys, [self.tags[partition_id][key] for key in keys], of_all)
 
     async def async_kv_batch_put(self, **given):
         self.kv_batch_put(**given)

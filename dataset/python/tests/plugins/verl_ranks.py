@@ -106,6 +106,8 @@ class Ranks:
     def shares(self, batch: KVBatchMeta) -> list[TensorDict]:
         first = self.queue.fields[batch.keys[0]]
         names = [name for name, value in first.items() if torch.is_tensor(value) and value.dim()]
+        if batch.fields is not None:  # the workers do not get a field that was put after the batch was made
+            names = [name for name in names if name in batch.fields]
         shares = [self.queue.kv_batch_get(keys, "train", names) for keys in keys_of_ranks(batch)]
         for share in shares:
             for name, value in batch.extra_info.items():
