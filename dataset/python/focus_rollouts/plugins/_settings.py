@@ -18,6 +18,9 @@ HARMLESS = "FOCUS_HARMLESS"
 """The environment variable in which the user lists, with commas, unknown settings that are safe."""
 
 PART_OF_A_ROLLOUT = "a training sequence of a tree or fold is only a part of a rollout"
+REWRITTEN = (
+    "a rewritten history has divided a rollout into several training sequences; set `policy.history: keep` in the job"
+)
 DROPS_MISTAKES = "drops a group in which all rollouts fail, and `credit: mistake` or an estimator in Python can learn from those: switch it off, and set credit.drop_zero_spread in the job"
 OWN_TURNS = "an advantage estimator in Python can give each turn its own advantage, and a loss over a whole sequence would mix them"
 SHARED_TOKENS = "the sequence that trains a shared token of a tree would decide for all rollouts through it"
@@ -75,6 +78,11 @@ class Known:
                 f"and list the others in the environment variable {HARMLESS}={','.join(unknown)}"
             )
         return dict.fromkeys(found, True)
+
+
+def divisor_of_trees(averaging: str, size: str) -> str:
+    """Returns the warning for a mean over sequences. A plug-in does not know the planned rollouts of a tree."""
+    return f"{averaging} divides the loss of a tree by {size}, whatever the size of the tree: for a mean over rollouts, set that to the tree's planned rollouts"
 
 
 def flat(section: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:

@@ -10,6 +10,7 @@ from ._settings import (
     DROPS_MISTAKES,
     OWN_TURNS,
     PART_OF_A_ROLLOUT,
+    REWRITTEN,
     SHARED_TOKENS,
     Known,
     Only,
@@ -126,6 +127,16 @@ def sampling(size: int, given: Any) -> Sampling:
 
 def wants_masks(cfg: Any) -> bool:
     return bool(getattr(cfg.generator.inference_engine, "enable_return_sample_support_set", False))  # since 0.5
+
+
+def split_batch_problems(cfg: Any) -> dict[str, object]:
+    """Returns the problems of a batch with divided rollouts. The start cannot know of a rewritten history."""
+    algorithm = cfg.trainer.algorithm
+    by_micro_batch = algorithm.loss_reduction == "token_mean_legacy"
+    return {
+        f"trainer.algorithm.loss_reduction is 'token_mean_legacy': {REWRITTEN}, or use token_mean": by_micro_batch,
+        f"trainer.algorithm.advantage_batch_normalize is True: {REWRITTEN}, or remove this setting": algorithm.advantage_batch_normalize,
+    }
 
 
 def follow(cfg: Any, file: JobFile) -> dict[str, object]:

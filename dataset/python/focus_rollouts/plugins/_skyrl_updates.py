@@ -9,6 +9,7 @@ from typing import Any
 from ..credit import CreditWarning
 from ._jobfile import JobFile
 from ._player import Player
+from ._settings import divisor_of_trees
 from ._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts
 
 
@@ -34,6 +35,13 @@ def factors(cfg: Any, file: JobFile, update: Sequence[Part]) -> list[float]:
     if reduction == "sequence_mean":
         return [per_rollout * share for share in by_rollout(update)]
     return by_weight(update)
+
+
+def warn_of_divisor(cfg: Any, player: Player) -> None:
+    reduction = cfg.trainer.algorithm.loss_reduction
+    if reduction == "seq_mean_token_sum_norm":  # sequence_mean is refused for trees
+        text = divisor_of_trees(f"trainer.algorithm.loss_reduction={reduction}", "generator.n_samples_per_prompt")
+        player.warn("loss-unweighted", text, CreditWarning)
 
 
 def warn_of_penalties(cfg: Any, player: Player) -> None:

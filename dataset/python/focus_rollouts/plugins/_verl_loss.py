@@ -28,8 +28,7 @@ def weigh(trainer: Any, batch: Any, factors: Mapping[str, float], weights: Mappi
         columns["advantages"].append(factor * advantages)
         columns[_WEIGHTS].append(factor * weights.get(key, torch.zeros_like(advantages)))
     actor = trainer.config.actor_rollout_ref.actor
-    # With verl's own teacher, the workers have another loss. Trees are refused there.
-    if (actor.use_kl_loss or actor.entropy_coeff) and not trainer.config.distillation.enabled:
+    if actor.use_kl_loss or actor.entropy_coeff:
         trainer.actor_rollout_wg.set_loss_fn(_weighted_loss(omega_conf_to_dataclass(actor)))
     fields = {name: torch.nested.as_nested_tensor(rows, layout=torch.jagged) for name, rows in columns.items()}
     return tq.kv_batch_put(keys=batch.keys, partition_id=batch.partition_id, fields=TensorDict(fields, len(batch)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ._jobfile import JobFile, Sampling
@@ -11,9 +11,11 @@ from ._settings import (
     DROPS_MISTAKES,
     OWN_TURNS,
     PART_OF_A_ROLLOUT,
+    REWRITTEN,
     SHARED_TOKENS,
     Known,
     Only,
+    divisor_of_trees,
 )
 
 _TOKEN_LOSSES = ["vanilla", "dppo_tv", "dppo_kl", "gpg", "clip_cov", "kl_cov", "dro", "cispo", "bypass_mode"]
@@ -159,12 +161,24 @@ def overlong_buffer(settings: Mapping[str, Any]) -> Buffer | None:
     return Buffer(longest - length, round(length / factor, 6))
 
 
-def unweighted_term(settings: Mapping[str, Any], file: JobFile) -> str | None:
-    """Returns a warning if the policy loss has a term that is not multiplied by the advantages, which carry the weights."""
-    name = f"{_ACTOR}.policy_loss.loss_mode"
-    if not file.tree or settings.get(name) not in ("kl_cov", "dro"):
-        return None
-    return f"the weights of a tree do not reach the penalty within {name}={settings[name]}: use vanilla with use_kl_loss, which gets them"
+def tree_warnings(settings: Mapping[str, Any]) -> Iterator[str]:
+    """Yields a warning for each part of the loss that does not follow the weights of a tree."""
+    loss, averaging = f"{_ACTOR}.policy_loss.loss_mode", f"{_ACTOR}.loss_agg_mode"
+    if settings.get(loss) in ("kl_cov", "dro"):  # only the advantages carry the weights into the policy loss
+        yield f"the weights of a tree do not reach the penalty within {loss}={settings[loss]}: use vanilla with use_kl_loss, which gets them"
+    if settings[averaging].startswith("seq-mean"):
+        yield divisor_of_trees(f"{averaging}={settings[averaging]}", f"{_ROLLOUT}.n")
+
+
+def split_batch_problems(config: Any) -> dict[str, object]:
+    """Returns the problems of a batch with divided rollouts. The start cannot know of a rewritten history."""
+    loss = config.actor_rollout_ref.actor.policy_loss.loss_mode
+    # The factors of `_verl_updates` follow loss_agg_mode, which sapo and geo_mean ignore.
+    averages_itself = loss not in (*_TOKEN_LOSSES, "gspo")
+    return {
+        f"{_ACTOR}.policy_loss.loss_mode is {loss!r}: {REWRITTEN}, or use vanilla": averages_itself,
+        f"distillation.enabled scores only the last sequence: {REWRITTEN}, or use the job's `teacher`": config.distillation.enabled,
+    }
 
 
 def follow(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:

@@ -12,9 +12,10 @@ from typing import Any
 import torch
 
 from . import _verl_loss, _verl_padding
-from ._jobfile import JobFile
+from ._jobfile import JobFile, refuse
 from ._samples import Sample
 from ._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
+from ._verl_settings import split_batch_problems
 
 # The other modes divide by the user's number of rollouts or by nothing, so they need no factor.
 _FACTORS = {"token-mean": by_weight, "seq-mean-token-mean": by_rollout}
@@ -61,6 +62,7 @@ class Updates:
             batch = usual()
             _verl_padding.spread(trainer, batch)
             return batch
+        refuse("verl", split_batch_problems(trainer.config))
         count = math.ceil(rollouts / _verl_padding.mini_batch_size(trainer))
         places = deal(parts, count) or [[]]  # verl calls its workers also if no token is trained
         self._dealt = [[batch.keys[place] for place in update] for update in places]

@@ -42,7 +42,7 @@ from ._samples import (
     scored,
     with_a_picture,
 )
-from ._skyrl_settings import follow, sampling, wants_masks
+from ._skyrl_settings import follow, sampling, split_batch_problems, wants_masks
 from ._updates import count_rollouts
 from ._workers import Workers
 
@@ -66,6 +66,8 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
         if file.split:
             _skyrl_updates.warn_of_penalties(cfg, self._player)
+        if file.tree:
+            _skyrl_updates.warn_of_divisor(cfg, self._player)
         if wants_masks(cfg):  # SkyRL's own generator gets them from a route of its own
             engine = cfg.generator.inference_engine
             engine.engine_init_kwargs = {**engine.engine_init_kwargs, "return_sampling_mask": True}
@@ -235,6 +237,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         self._focus_advantages = generator_output["focus_advantages"]
         self._focus_parts = _skyrl_updates.parts_of(generator_output)
         if count_rollouts(self._focus_parts) < len(self._focus_parts):  # a chat template can divide rollouts too
+            refuse("SkyRL", split_batch_problems(self.cfg))
             _skyrl_updates.warn_of_penalties(self.cfg, self.generator._player)
         return super().convert_to_training_input(generator_output | self._pixels(generator_output), uids)
 

@@ -38,7 +38,7 @@ from ._prompts import task_prompt
 from ._rehearsal import rehearse
 from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat
-from ._verl_settings import follow, overlong_buffer, unweighted_term
+from ._verl_settings import follow, overlong_buffer, tree_warnings
 
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
 
@@ -96,8 +96,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             own.get("program"),
             own.get("workers"),
         )
-        if text := unweighted_term(settings, file):
-            self._player.warn("loss-unweighted", text, CreditWarning)
+        if file.tree:
+            for text in tree_warnings(settings):
+                self._player.warn("loss-unweighted", text, CreditWarning)
         self._updates = _verl_updates.Updates(file)
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1

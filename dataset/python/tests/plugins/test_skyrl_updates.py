@@ -108,7 +108,9 @@ class SkyRLContractTest(Contract, SkyRLTrainerTest):
         trainer.fwd_logprobs_values_reward(data)
         trainer._execute_training_step("policy", trainer.compute_advantages_and_returns(data))
         unweighted = trainer.cfg.trainer.algorithm.use_kl_loss and case.job != "groups"  # KL is on by default
-        self.assertEqual(sum("[loss-unweighted]" in str(one.message) for one in told), int(unweighted))
+        divided = (case.job, case.averaging) == ("tree", "sums")
+        self.assertEqual(sum("planned rollouts" in str(one.message) for one in told), divided)
+        self.assertEqual(sum("[loss-unweighted]" in str(one.message) for one in told), unweighted + divided)
         return trainer.dispatch.updates, trainer.all_metrics["reward/avg_raw_reward"]
 
     def test_the_start_tells_of_terms_without_weights(self) -> None:
@@ -121,3 +123,9 @@ class SkyRLContractTest(Contract, SkyRLTrainerTest):
         with warnings.catch_warnings():
             warnings.filterwarnings("error", ".*loss-unweighted")
             self.trainer(scaled, no_kl, set=[TREE], server=server)
+
+    def test_a_rewritten_history_is_refused_where_the_loss_would_be_wrong(self) -> None:
+        wrong = ["loss_reduction=token_mean_legacy", "advantage_batch_normalize=true"]
+        self.overrides = lambda _: [f"trainer.algorithm.{setting}" for setting in wrong]
+        with self.assertRaisesRegex(ValueError, "token_mean_legacy.*policy.history.*\n.*normalize.*policy.history"):
+            self.check(Case("history", 1, "tokens"))

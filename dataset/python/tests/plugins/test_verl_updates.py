@@ -95,3 +95,23 @@ class DealingTest(VerlTrainerTest):
     def test_the_start_tells_of_a_term_without_weights(self) -> None:
         with self.assertWarnsRegex(Warning, "kl_cov.*loss-unweighted"):
             self.trainer(f"{ACTOR}.policy_loss.loss_mode=kl_cov", set=[TREE], server=self.server)
+
+    def test_the_start_tells_what_a_tree_is_divided_by(self) -> None:
+        sums = f"{ACTOR}.loss_agg_mode=seq-mean-token-sum"
+        with self.assertWarnsRegex(Warning, "rollout.n.*planned rollouts.*loss-unweighted"):
+            self.trainer(sums, set=[TREE], server=self.server)
+        self.trainer(sums, set=["warnings.loss-unweighted=error"], server=self.server)
+        self.trainer(set=[TREE, "warnings.loss-unweighted=error"], server=self.server)
+
+    def test_a_rewritten_history_is_refused_where_the_loss_would_be_wrong(self) -> None:
+        loss = self.verl.config.actor_rollout_ref.actor.policy_loss
+        for name in "sapo", "geo_mean":
+            loss.loss_mode = name
+            self.updates([[1] * 4] * 2, 2)
+            with self.assertRaisesRegex(ValueError, f"{name}.*policy.history"):
+                self.updates([[2] * 4] * 2, 2)
+        loss.loss_mode = "gspo"
+        self.updates([[2] * 4] * 2, 2)
+        self.verl.config.distillation.enabled = True
+        with self.assertRaisesRegex(ValueError, "distillation.enabled.*policy.history"):
+            self.updates([[2] * 4] * 2, 2)
