@@ -17,7 +17,7 @@ from .. import _pictures, _pixels
 from .._replay import trl_mask
 from ._jobfile import refuse
 from ._passes import Sorted
-from ._samples import Sample, blank, with_a_picture
+from ._samples import Sample, with_a_picture
 from ._trl_check import Check
 from ._trl_internals import (
     Hooked,
@@ -29,13 +29,15 @@ from ._trl_internals import (
 )
 from ._trl_packing import Packed, bound_to_passes
 from ._trl_settings import parallelism_problems
-from ._trl_terms import Averaging, Terms, parts_of
+from ._trl_terms import Averaging, Factors, Terms, parts_of
 from ._trl_width import Forward, narrowed
 from ._updates import count_rollouts, deal
 
 Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
 _FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat
+# TRL's metrics take a response of one token for a value of the whole sequence, and ignore its mask.
+_BLANK = Sample([0], [0, 0], [0, 0], [0.0, 0.0], [0.0, 0.0])
 
 
 class RowsTrainer(Hooked):
@@ -48,10 +50,11 @@ class RowsTrainer(Hooked):
     model: Any  # its type in transformers allows None, which every script that uses the model would have to rule out
     _check: Check
     _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
+    _deals_whole_rollouts = False  # that holds for the batch that is being dealt, which has no rewritten history
     _trains_trees = False
     _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
     _part: Tensors | None = None  # the pass that is being computed
-    _terms: Terms | None = None  # of the loss that is being computed, unless its batch is plain
+    _terms: Terms | None = None  # of the loss that is being computed, if its pass has factors
     _told_of_packing = False
     _warns_of_repeats = True
 
@@ -72,7 +75,7 @@ class RowsTrainer(Hooked):
 
     def _parts_of_step(self, inputs: list[dict[str, Any]]) -> list[Tensors]:
         if not self.model.training:
-            return self._deal(self._samples(inputs), 1, self.args.per_device_eval_batch_size)[0]
+            return self._deal(self._samples(inputs), 1, len(inputs))[0]  # the last batch may be smaller
         trl = Internals(self)
         if trl.buffered_inputs is None and not self.args.ignore_data_skip:
             trl.micro_step = self.state.global_step * self.args.gradient_accumulation_steps
@@ -124,8 +127,20 @@ class RowsTrainer(Hooked):
         return loss * part["share"]
 
     def _loss_of_part(self, part: Tensors, usual: Callable[[], Any]) -> Any:
-        with self._reading(part):
+        with self._reading(part), self._unlogged() if part.get("only_padding") else contextlib.nullcontext():
             return usual()
+
+    @contextlib.contextmanager
+    def _unlogged(self) -> Iterator[None]:
+        """Keeps a pass out of TRL's means over passes, in which one without a token would count as 0."""
+        log = Internals(self).metrics["train" if self.model.training else "eval"]
+        before = {name: len(values) for name, values in log.items()}
+        yield
+        for name in log.keys() - {"entropy_coef", "policy_loss"}:  # these two are true without a token
+            if name in before:
+                del log[name][before[name] :]
+            else:
+                del log[name]
 
     @contextlib.contextmanager
     def _reading(self, part: Tensors) -> Iterator[None]:
@@ -143,7 +158,7 @@ class RowsTrainer(Hooked):
             if "packed" in part:
                 return (*part["packed"].scores(model, self.accelerator, usual.responses), None)
             # A plain script keeps even the rounding of TRL. The noise of NEFTune depends on the width.
-            if self._whole_rollouts or self.args.neftune_noise_alpha:
+            if part.get("whole_rollouts", self._whole_rollouts) or self.args.neftune_noise_alpha:
                 return usual.run()
             return narrowed(usual, self.pad_to_multiple_of or 1)
 
@@ -156,27 +171,38 @@ class RowsTrainer(Hooked):
         """Returns the parts of each step of this rank."""
         ranks = self.accelerator.num_processes
         plain = self._is_plain(samples)
-        if plain and self._whole_rollouts and len(samples) == ranks * steps * size:
+        self._deals_whole_rollouts = plain and self._whole_rollouts
+        if self._deals_whole_rollouts and len(samples) == ranks * steps * size:
             return self._deal_as_trl(samples, steps, size)
         runs = self._within_updates(steps)
         length = len(runs[0])
         # TRL divides each update by an equal part of the tokens of the whole generation.
         weight = sum(s.weight for s in samples)
         limit = self._pack_tokens or size * max((len(s.prompt) + len(s.response) for s in samples), default=1)
-        empty = with_a_picture(blank(), samples)
+        empty = with_a_picture(_BLANK, samples)
+        has_means_of_passes = Internals(self).has_entropy_bonus or self.aux_loss_enabled
 
         def scale(rows: list[Sample], count: int, averaging: Averaging | None) -> Tensors:
             share = 1 / count if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
-            found = {"share": share, "num_items_in_batch": torch.tensor(weight / count, device=self.accelerator.device)}
-            return found | ({"factors": averaging.factors(rows or [empty], share, count)} if averaging else {})
+            items = torch.tensor(weight / count, device=self.accelerator.device)
+            found = {"share": share, "num_items_in_batch": items, "only_padding": not rows}
+            if averaging:
+                return found | {"factors": averaging.factors(rows or [empty], share, count)}
+            if has_means_of_passes and rows and share != 1 / count:
+                # In TRL, masked rollouts shrink the policy gradient and KL, but neither entropy nor load balancing.
+                factors = Factors([share * count] * len(rows), entropy=1.0, balance=1.0, changes_kl=True)
+                return found | {"share": 1 / count, "factors": factors}
+            return found
 
+        # In a plain batch, all steps make as many passes as the fullest one.
+        fewest = math.ceil(len(samples) / (ranks * steps * size)) if plain else 1
         dealt: list[list[Tensors]] = []
         for together in self._in_turn(samples, runs) if plain else self._in_whole_groups(samples, len(runs)):
             averaging = None if plain else Averaging(together, ranks * length, self.loss_type)
             packs = self._packs(together, limit, length)
             tensors = self._packed_pass if packs else self._pass
             for step in range(length):
-                passes = packs[step::length] or self._by_length(together, step, length, size, empty)
+                passes = packs[step::length] or self._by_length(together, step, length, size, fewest, empty)
                 dealt.append([tensors(rows or [empty]) | scale(rows, len(passes), averaging) for rows in passes])
         return dealt
 
@@ -201,14 +227,16 @@ class RowsTrainer(Hooked):
         dealt = [self._shuffled(samples[place] for place in places) for places in deal(parts_of(samples), runs)]
         return dealt + [[] for _ in range(runs - len(dealt))]
 
-    def _by_length(self, rows: list[Sample], step: int, steps: int, size: int, empty: Sample) -> list[list[Sample]]:
-        """Returns the rows of each pass of this rank, in one of the steps that share `rows`. A pass may have none."""
+    def _by_length(
+        self, rows: list[Sample], step: int, steps: int, size: int, fewest: int, empty: Sample
+    ) -> list[list[Sample]]:
+        """Returns the rows of each pass of this rank, in one of the steps that share `rows`. A pass has none on all ranks or on no rank."""
         ranks = self.accelerator.num_processes
         own = sorted(rows[self.accelerator.process_index :: ranks][step::steps], key=lambda s: len(s.response))
         most = len(rows[::ranks][step::steps])  # those of the first rank
-        passes = max(1, math.ceil(most / size))
+        passes = max(1, fewest, math.ceil(most / size))
         cuts = itertools.pairwise(most * i // passes for i in range(passes + 1))
-        return [_filled(own[start:stop] or [empty], stop - start) if most else [] for start, stop in cuts]
+        return [_filled(own[start:stop] or [empty], stop - start) if stop > start else [] for start, stop in cuts]
 
     def _within_updates(self, steps: int) -> list[range]:
         """Returns runs of steps that no update of the weights divides, in any iteration or epoch."""
@@ -301,7 +329,7 @@ class RowsTrainer(Hooked):
 
     def _packed_pass(self, rows: Sequence[Sample]) -> Tensors:
         if not any(any(s.mask) for s in rows):
-            return self._with_logprobs(self._tensors([blank()] * len(rows)))
+            return self._with_logprobs(self._tensors([_BLANK] * len(rows)))
         if not self._told_of_packing and self.accelerator.is_main_process:
             self._told_of_packing = True
             print(
@@ -321,6 +349,7 @@ class RowsTrainer(Hooked):
         pad_id = Internals(self).tokenizer.pad_token_id
         part = {
             "samples": rows,
+            "whole_rollouts": self._deals_whole_rollouts,
             "prompt_ids": padded([s.prompt for s in rows], "left", pad_id),
             "prompt_mask": padded([[1] * len(s.prompt) for s in rows], "left"),
             "completion_ids": padded([s.response for s in rows], "right", pad_id),

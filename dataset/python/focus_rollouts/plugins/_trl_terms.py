@@ -33,11 +33,14 @@ class Factors:
     rows: list[float]  # for the policy gradient and KL
     entropy: float
     balance: float  # for the load-balancing loss
-    changes_kl: bool  # in any pass of the update, so it is the same on all ranks
+    changes_kl: bool  # in any pass of the run, so it is the same on all ranks
 
 
 class Averaging:
-    """Knows the rows of one update. steps: those that train them, summed over the ranks."""
+    """Knows the rows of a run of gcd(steps_per_generation, gradient_accumulation_steps) steps, which no update divides.
+
+    steps: those of the run, summed over the ranks.
+    """
 
     def __init__(self, rows: Sequence[Sample], steps: int, loss_type: str) -> None:
         self._loss_type = loss_type
@@ -48,7 +51,7 @@ class Averaging:
     def factors(self, rows: Sequence[Sample], share: float, passes: int) -> Factors:
         """Returns those of one of the `passes` of a step. share: what multiplies its whole loss."""
         tokens = sum(sum(s.mask) for s in rows)
-        # This turns a mean over the pass into its part of the mean over the update. Passes are sorted by length, so
+        # This turns a mean over the pass into its part of the mean over the run. Passes are sorted by length, so
         # without it a token of short notes would count many times as much as one of a long conversation.
         of_mean = tokens / (self._weight_of_a_step * share) if tokens and self._weight_of_a_step else 0.0
         if self._loss_type in _MEANS_WITHIN_ROWS:

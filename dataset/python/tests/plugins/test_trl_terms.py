@@ -121,3 +121,39 @@ class TermsTest(PluginTest):
             )
             trainer.train()
             self.assertEqual([line["grad_norm"] == 0 for line in trainer.state.log_history[:2]], [False, True])
+
+    def test_all_steps_of_a_plain_batch_make_equally_many_passes(self) -> None:
+        rows = packing.rewritten(17, turns=1)
+        dealt = self.trainer(rows)._deal(rows, 4, 4)
+        self.assertEqual([[len(part["samples"]) for part in parts] for parts in dealt], [[2, 3]] + [[2, 2]] * 3)
+
+    def test_masked_rollouts_do_not_shrink_the_entropy_bonus(self) -> None:
+        kept = folded()[:2]
+        masked = [only(row, range(0)) for row in folded()[2:]]
+        for loss in "dr_grpo", "grpo":
+            with self.subTest(loss):
+                trainers = self.compare(kept, kept + masked, loss_type=loss, **PENALTIES)
+                self.assertAlmostEqual(*(one.state.log_history[0]["loss"] for one in trainers), places=4)
+
+    def test_masked_rollouts_do_not_shrink_the_load_balancing(self) -> None:
+        kept = folded()[:1]
+        masked = [dataclasses.replace(only(kept[0], range(0)), number=number) for number in (1, 2, 3)]
+        self.compare(kept, kept + masked, model="mixtral", loss_type="dr_grpo", router_aux_loss_coef=0.5)
+
+    def test_a_partial_batch_of_an_evaluation_has_its_whole_loss(self) -> None:
+        trainers = [self.trainer(folded()[:2], loss_type="dr_grpo", per_device_eval_batch_size=n) for n in (8, 2)]
+        self.assertAlmostEqual(*(one.evaluate(one.train_dataset.take(1))["eval_loss"] for one in trainers), places=5)
+
+    def test_padding_stays_out_of_the_logged_entropy_and_kl(self) -> None:
+        padded, full = (self.trainer(folded()[:1], gradient_accumulation_steps=n, **PENALTIES) for n in (4, 1))
+        padded.train()
+        full.train()
+        for name in "entropy", "kl", "entropy_coef":
+            self.assertAlmostEqual(padded.state.log_history[0][name], full.state.log_history[0][name], places=5)
+
+    def test_a_rank_with_only_padding_adds_nothing_to_the_entropy_of_the_others(self) -> None:
+        trainer = self.trainer([])
+        trainer.model.eval()
+        [[part]] = trainer._deal([], 1, 4)
+        trainer.compute_loss(trainer.model, [part | {"only_padding": False}])
+        self.assertEqual(trainer._metrics["eval"]["entropy"], [0])

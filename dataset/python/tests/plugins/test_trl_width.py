@@ -70,3 +70,6 @@ class WidthTest(PluginTest):
     def test_a_plain_script_and_neftune_keep_the_width_of_trl(self) -> None:
         self.check(folded(), 38 + 37, whole=True)
         self.check(folded(), 38 + 37, neftune_noise_alpha=5.0)
+
+    def test_a_script_with_a_rewritten_history_is_narrow(self) -> None:
+        self.check([dataclasses.replace(row, number=0) for row in folded()], whole=True, beta=0.5)
