@@ -127,7 +127,7 @@ class RowsTrainer(Hooked):
         return loss * part["share"]
 
     def _loss_of_part(self, part: Tensors, usual: Callable[[], Any]) -> Any:
-        with self._reading(part), self._unlogged() if part.get("only_padding") else contextlib.nullcontext():
+        with self._reading(part), self._unlogged() if part.get("unlogged") else contextlib.nullcontext():
             return usual()
 
     @contextlib.contextmanager
@@ -185,7 +185,7 @@ class RowsTrainer(Hooked):
         def scale(rows: list[Sample], count: int, averaging: Averaging | None) -> Tensors:
             share = 1 / count if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
             items = torch.tensor(weight / count, device=self.accelerator.device)
-            found = {"share": share, "num_items_in_batch": items, "only_padding": not rows}
+            found = {"share": share, "num_items_in_batch": items}
             if averaging:
                 return found | {"factors": averaging.factors(rows or [empty], share, count)}
             if has_means_of_passes and rows and share != 1 / count:
@@ -201,9 +201,12 @@ class RowsTrainer(Hooked):
             averaging = None if plain else Averaging(together, ranks * length, self.loss_type)
             packs = self._packs(together, limit, length)
             tensors = self._packed_pass if packs else self._pass
+            # Without any row, the log must still have its keys. TRL logs 0 too if all rollouts are masked.
+            of_padding = {"unlogged": bool(together)}
             for step in range(length):
                 passes = packs[step::length] or self._by_length(together, step, length, size, fewest, empty)
-                dealt.append([tensors(rows or [empty]) | scale(rows, len(passes), averaging) for rows in passes])
+                parts = [tensors(rows) if rows else tensors([empty]) | of_padding for rows in passes]
+                dealt.append([part | scale(rows, len(passes), averaging) for part, rows in zip(parts, passes)])
         return dealt
 
     def _is_plain(self, samples: Sequence[Sample]) -> bool:

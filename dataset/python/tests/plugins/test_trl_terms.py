@@ -151,9 +151,8 @@ class TermsTest(PluginTest):
         for name in "entropy", "kl", "entropy_coef":
             self.assertAlmostEqual(padded.state.log_history[0][name], full.state.log_history[0][name], places=5)
 
-    def test_a_rank_with_only_padding_adds_nothing_to_the_entropy_of_the_others(self) -> None:
-        trainer = self.trainer([])
-        trainer.model.eval()
-        [[part]] = trainer._deal([], 1, 4)
-        trainer.compute_loss(trainer.model, [part | {"only_padding": False}])
-        self.assertEqual(trainer._metrics["eval"]["entropy"], [0])
+    def test_an_update_without_a_rollout_logs_what_one_of_masked_rollouts_does(self) -> None:
+        for rows in [], [only(row, range(0)) for row in folded()]:
+            trainer = self.trainer(rows, **PENALTIES)
+            trainer.train()
+            self.assertEqual([trainer.state.log_history[0][name] for name in ("entropy", "kl")], [0, 0])
