@@ -66,7 +66,7 @@ func TestASearchCanQuoteACallThatNeverRan(t *testing.T) {
 	t.Parallel()
 	search := textFile(t, "review.py", `async def search(t):
     call = {"id": "a", "function": {"name": "pay", "arguments": "{}"}}
-    ended = [*t.root.messages, {"role": "assistant", "content": "", "tool_calls": [call]}]
+    ended = [{"role": "user", "content": "Go."}, {"role": "assistant", "content": "", "tool_calls": [call]}]
     await t.ask([*ended, {"role": "user", "content": "Take notes."}])
     await t.expand([t.root])
 `)
