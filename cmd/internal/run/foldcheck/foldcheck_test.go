@@ -30,7 +30,8 @@ func notesOf(t *testing.T, m contexts.Manager, item, reply string) []Notes {
 		return fmt.Sprintf(`{"item": %q, "status": "shipped", "customer_id": %q}`, item, order[1]), nil
 	}
 	schema := rollout.ToolSchema{Name: "get_order", Parameters: json.RawMessage(`{"type":"object","properties":{"order_id":{"type":"integer"}}}`)}
-	shop, err := env.NewToolEnv(env.ToolConfig[int]{Name: "shop", Open: open, Tools: []env.Tool[int]{env.ReadTool(schema, get)}})
+	answer := func(int, string) float64 { return 1 } // so the fold may take the last step
+	shop, err := env.NewToolEnv(env.ToolConfig[int]{Name: "shop", Open: open, Answer: answer, Tools: []env.Tool[int]{env.ReadTool(schema, get)}})
 	require.NoError(t, err)
 	replies := []string{"<tool_call>\n" + `{"name": "get_order", "arguments": {"order_id": ` + order[0] + "}}\n</tool_call>", reply, "Rome"}
 	model := scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
