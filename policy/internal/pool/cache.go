@@ -1,9 +1,6 @@
 package pool
 
-import (
-	"cmp"
-	"sort"
-)
+import "cmp"
 
 const (
 	// growthHeadroom is the part of the residents' tokens that an admission leaves free, so that they can grow.
@@ -27,6 +24,8 @@ type cache[S any] struct {
 	used int
 	// draining counts the tokens of evicted conversations whose request is still open.
 	draining int
+	// shared is the last result of [Member.sharedBlocks]. Each change of blocks drops it.
+	shared lastSearch
 }
 
 // Cache returns the size of the member's cache in tokens, 0 if it is unknown, and whether a conversation
@@ -44,6 +43,7 @@ func (m *Member[S]) budget() int {
 
 // hold counts the tail of c, and its blocks from the one with the index from.
 func (m *Member[S]) hold(c *Conversation[S], from int) {
+	m.shared = lastSearch{}
 	m.used += c.tail
 	for _, key := range c.keys[from:] {
 		holders := m.blocks[key]
@@ -58,6 +58,7 @@ func (m *Member[S]) hold(c *Conversation[S], from int) {
 
 // release undoes hold. A block is free only when its last holder has released it.
 func (m *Member[S]) release(c *Conversation[S], from int) {
+	m.shared = lastSearch{}
 	m.used -= c.tail
 	for _, key := range c.keys[from:] {
 		if holders := m.blocks[key]; holders > 1 {
@@ -71,9 +72,16 @@ func (m *Member[S]) release(c *Conversation[S], from int) {
 
 // newTokens returns how many tokens of c no resident has.
 func (m *Member[S]) newTokens(c *Conversation[S]) int {
-	// A key stands for its block and all before it, so the shared keys come first.
-	shared := sort.Search(len(c.keys), func(i int) bool { return m.blocks[c.keys[i]] == 0 })
-	return c.size() - shared*block
+	return c.size() - m.sharedBlocks(c)*block
+}
+
+// sharedBlocks returns how many blocks of c a resident has.
+func (m *Member[S]) sharedBlocks(c *Conversation[S]) int {
+	if m.shared.request != c.requestOrder {
+		blocks := leading(len(c.keys), func(i int) bool { return m.blocks[c.keys[i]] > 0 })
+		m.shared = lastSearch{request: c.requestOrder, result: blocks}
+	}
+	return m.shared.result
 }
 
 // tryToFit reports whether the member can admit c. Like [Member.reclaim], it may evict idle residents, also
@@ -88,7 +96,10 @@ func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
 	// Without headroom, the next turn of any resident would cause an eviction. Take a budget of 10,000 tokens
 	// and a resident of 6,000 in a tool call. The headroom is 900 + 120, so c may add 2,980.
 	headroom := int(idleHeadroom*float64(m.idle.tokens) + growthHeadroom*float64(m.used))
-	if m.reclaim(m.newTokens(c) + m.draining + headroom) {
+	reserved := m.draining + headroom
+	// Nobody shares the tail. If even that has no room, the search for shared blocks is not needed.
+	mayFit := m.used+c.tail+reserved <= m.budget() || m.overdue() != nil
+	if mayFit && m.reclaim(m.newTokens(c)+reserved) {
 		return true
 	}
 	m.hits.full = true
@@ -100,8 +111,8 @@ func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
 // have been idle for longer than the idle limit, and no others.
 func (m *Member[S]) reclaim(tokens int) bool {
 	for m.used+tokens > m.budget() {
-		oldest := m.idle.first
-		if oldest == nil || m.pool.now().Sub(oldest.since) <= m.pool.idleLimit() {
+		oldest := m.overdue()
+		if oldest == nil {
 			// A resident in a short tool call will soon need its prefix. If it has 6,000 tokens, its
 			// eviction would make the server compute all 6,000 again.
 			return false
@@ -110,6 +121,15 @@ func (m *Member[S]) reclaim(tokens int) bool {
 		oldest.evict()
 	}
 	return true
+}
+
+// overdue returns the oldest idle resident if it has been idle for longer than the idle limit, and else nil.
+func (m *Member[S]) overdue() *Conversation[S] {
+	oldest := m.idle.first
+	if oldest == nil || m.pool.now().Sub(oldest.since) <= m.pool.idleLimit() {
+		return nil
+	}
+	return oldest
 }
 
 // admit makes c a resident. It does not check that c fits.

@@ -64,6 +64,7 @@
 // The command in ../matrix measures the pool beside a plain loop. Run it after each change of a rule or a constant.
 //
 // The work for a request grows with its new tokens and the number of members, and with the logarithm of the
-// number of conversations. The package does no IO and starts no goroutine. Its user gives it a clock, and
-// says which members are up.
+// number of conversations. A member searches its keys for a waiting request again only after they have changed
+// (search.go), and only members that have seen a task are asked for its prefixes. The package does no IO and
+// starts no goroutine. Its user gives it a clock, and says which members are up.
 package pool

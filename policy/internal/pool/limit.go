@@ -42,6 +42,9 @@ type requestLimit struct {
 
 // ownLimit returns this pool's part of the limit.
 func (r *requestLimit) ownLimit() int {
+	if r.foreignShare == 0 {
+		return max(1, r.limit) // each change asks all members several times, and rounding is slow
+	}
 	return max(1, int(math.Round(float64(r.limit)*(1-r.foreignShare))))
 }
 

@@ -54,7 +54,7 @@ func (p *Pool[S]) grant(c *Conversation[S]) {
 	m.peak = max(m.peak, m.open)
 	m.lastGrant = p.counter
 	if len(p.up) > 1 && !m.uncached { // the prefixes only serve to choose between members
-		m.seen.add(c.task.salt, c.keys)
+		m.see(c)
 	}
 	m.observeGrant(c)
 	c.pending = false
@@ -218,17 +218,25 @@ func (p *Pool[S]) longestPrefix(c *Conversation[S]) (best *Member[S]) {
 		return p.up[0]
 	}
 	longest := 0
-	for _, m := range p.up {
-		n := m.seen.match(c.task.salt, c.keys)
+	for _, m := range p.seenBy[c.task.salt] {
+		n := m.seenBlocks(c)
 		if n == 0 || !p.mayServe(m, c) {
 			continue
 		}
-		if n > longest || n == longest && m.requests() < best.requests() {
+		if n > longest || n == longest && m.winsTie(best) {
 			best = m
 			longest = n
 		}
 	}
 	return best
+}
+
+// winsTie reports whether m has fewer requests than other, or as many and has been up for longer.
+func (m *Member[S]) winsTie(other *Member[S]) bool {
+	if m.requests() == other.requests() {
+		return m.upOrder < other.upOrder
+	}
+	return m.requests() < other.requests()
 }
 
 // leastBusy returns the least busy member with a free slot, or nil. Unless c is nil, it returns only a

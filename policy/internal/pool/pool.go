@@ -24,6 +24,8 @@ type Pool[S any] struct {
 	// mu guards the rest, and all members and conversations.
 	mu sync.Mutex
 	up []*Member[S]
+	// seenBy has, by the salt of a task, the members with that salt in their prefixes.
+	seenBy map[uint64][]*Member[S]
 	// waiting has the conversations with a request and without a home, the highest rank on top.
 	waiting rankHeap[S]
 	// cachesFull says that there is a free slot for the first of them, but it fits into no cache.
@@ -43,7 +45,7 @@ type Pool[S any] struct {
 	interrupted bool
 	// fixedSize is the argument of [Pool.FixCacheSize].
 	fixedSize int
-	// counter grows with each new conversation, request and grant, and so gives their order.
+	// counter grows with each new member, conversation, request and grant, and so gives their order.
 	counter uint64
 }
 
@@ -64,8 +66,8 @@ type Member[S any] struct {
 	uncached bool
 	// queue has the residents that wait for a slot.
 	queue fifo[S]
-	// lastGrant is the pool's counter at its last grant.
-	lastGrant uint64
+	// upOrder and lastGrant are the pool's counter when it came up, and at its last grant.
+	upOrder, lastGrant uint64
 }
 
 // New returns a pool with at most this many open requests, and with a clock.
@@ -75,6 +77,7 @@ func New[S any](maxOpen int, now func() time.Time) *Pool[S] {
 		maxOpen:     maxOpen,
 		allowedOpen: maxOpen,
 		shareOf:     func(S) float64 { return 1 },
+		seenBy:      map[uint64][]*Member[S]{},
 		tasks:       tasks{active: map[string]*task{}, resting: map[string]*task{}},
 		lengths:     lengths{lastEpoch: map[uint64]float32{}},
 	}
@@ -119,6 +122,8 @@ func (m *Member[S]) Up(limit, tokens int) {
 			return
 		}
 		p.up = append(p.up, m)
+		p.counter++
+		m.upOrder = p.counter
 		// It may be another process than before, so all that was learned is dropped. Requests from before
 		// can still be open, and will be released.
 		m.requestLimit = requestLimit{open: m.open, limit: limit, foreignShare: 1 - p.shareOf(m.Server)}
@@ -138,7 +143,7 @@ func (m *Member[S]) Down() {
 	p := m.pool
 	p.change(func() {
 		p.up = slices.DeleteFunc(p.up, func(o *Member[S]) bool { return o == m })
-		m.seen = prefixes{}
+		m.forgetPrefixes()
 		m.uncached = false
 		for m.residents.Len() > 0 {
 			m.residents.top().evict()

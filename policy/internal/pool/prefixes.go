@@ -2,7 +2,6 @@ package pool
 
 import (
 	"slices"
-	"sort"
 
 	"focus/rollout"
 )
@@ -73,16 +72,28 @@ func saltOf(name string) (hash uint64) {
 //
 // When recent is full it becomes old, and what was old is forgotten. A map that has a key also has all
 // keys before it, and the salt itself.
-type prefixes struct{ recent, old map[uint64]bool }
+type prefixes struct {
+	recent, old map[uint64]bool
+	// recentSalts and oldSalts have the salts in each of them.
+	recentSalts, oldSalts []uint64
+	// matched is the last result of [Member.seenBlocks]. Each change of the maps drops it.
+	matched lastSearch
+}
+
+// seenBlocks returns the match of c with the prefixes of a member that has seen its task.
+func (m *Member[S]) seenBlocks(c *Conversation[S]) int {
+	seen := &m.seen
+	if seen.matched.request != c.requestOrder {
+		seen.matched = lastSearch{request: c.requestOrder, result: seen.match(c.task.salt, c.keys)}
+	}
+	return seen.matched.result
+}
 
 func (p *prefixes) has(key uint64) bool { return p.recent[key] || p.old[key] }
 
-// match returns how many of the keys are known, and one more if the task has a name and is known.
+// match returns how many of the keys are known, and one more if the task has a name. The salt must be known.
 func (p *prefixes) match(salt uint64, keys []uint64) int {
-	if !p.has(salt) {
-		return 0
-	}
-	known := sort.Search(len(keys), func(i int) bool { return !p.has(keys[i] ^ salt) })
+	known := leading(len(keys), func(i int) bool { return p.has(keys[i] ^ salt) })
 	if salt != 0 {
 		// A prompt of 50 tokens has no key, but should still go where its siblings went.
 		known++
@@ -90,14 +101,43 @@ func (p *prefixes) match(salt uint64, keys []uint64) int {
 	return known
 }
 
-func (p *prefixes) add(salt uint64, keys []uint64) {
-	if p.recent == nil || len(p.recent) >= keysPerGeneration {
-		p.old = p.recent
-		p.recent = map[uint64]bool{}
+// see adds the prompt of c to the member's prefixes.
+func (m *Member[S]) see(c *Conversation[S]) {
+	seen, salt := &m.seen, c.task.salt
+	seen.matched = lastSearch{}
+	if seen.recent == nil || len(seen.recent) >= keysPerGeneration {
+		m.forgetOld()
 	}
-	p.recent[salt] = true
+	if !seen.has(salt) {
+		m.pool.seenBy[salt] = append(m.pool.seenBy[salt], m)
+	}
+	if !seen.recent[salt] {
+		seen.recent[salt] = true
+		seen.recentSalts = append(seen.recentSalts, salt)
+	}
 	// The keys before a known one are known too, so a turn costs only its new keys.
-	for i := len(keys) - 1; i >= 0 && !p.recent[keys[i]^salt]; i-- {
-		p.recent[keys[i]^salt] = true
+	for i := len(c.keys) - 1; i >= 0 && !seen.recent[c.keys[i]^salt]; i-- {
+		seen.recent[c.keys[i]^salt] = true
 	}
+}
+
+// forgetOld forgets the member's old prefixes, and makes the recent ones old.
+func (m *Member[S]) forgetOld() {
+	seenBy := m.pool.seenBy
+	for _, salt := range m.seen.oldSalts {
+		if m.seen.recent[salt] {
+			continue
+		}
+		seenBy[salt] = slices.DeleteFunc(seenBy[salt], func(o *Member[S]) bool { return o == m })
+		if len(seenBy[salt]) == 0 {
+			delete(seenBy, salt)
+		}
+	}
+	m.seen = prefixes{recent: map[uint64]bool{}, old: m.seen.recent, oldSalts: m.seen.recentSalts}
+}
+
+// forgetPrefixes forgets the member's prefixes of both generations.
+func (m *Member[S]) forgetPrefixes() {
+	m.forgetOld()
+	m.forgetOld()
 }
