@@ -48,13 +48,13 @@ func (p *planner) answers() []expandAnswer {
 		all[0].Root = forPython(p.rootMessages)
 	}
 	paths := p.paths
-	from, before := search.Root, p.rootMessages
+	var start *nodeMessages
 	for i, c := range p.calls {
 		for _, id := range c.Nodes {
-			if id != from {
-				from, before = id, p.messagesAt(p.tree.Node(id))
+			if start == nil || start.node.ID != id {
+				start = &nodeMessages{node: p.tree.Node(id)}
 			}
-			all[i].Paths = append(all[i].Paths, p.describePath(paths[0], before))
+			all[i].Paths = append(all[i].Paths, p.describePath(paths[0], start))
 			paths = paths[1:]
 		}
 	}
@@ -80,19 +80,35 @@ func (p *planner) messagesAt(n *search.Node) []rollout.Message {
 	return slices.Concat(e.Prompt, e.Completion())
 }
 
-func (p *planner) describePath(path []*search.Node, before []rollout.Message) []searchNode {
+// nodeMessages is a node with its messages, which are nil until [planner.messagesOf] needs them.
+type nodeMessages struct {
+	node     *search.Node
+	messages []rollout.Message
+}
+
+func (p *planner) messagesOf(c *nodeMessages) []rollout.Message {
+	if c.messages == nil {
+		c.messages = p.messagesAt(c.node)
+	}
+	return c.messages
+}
+
+func (p *planner) describePath(path []*search.Node, before *nodeMessages) []searchNode {
 	out := make([]searchNode, len(path))
 	// The first step can have given messages, and the last one can settle the episode.
 	added, beforeLast := p.addedAlong(path[:max(0, len(path)-1)])
 	for i, n := range path {
 		out[i] = p.describe(n)
-		if i > 0 && i <= len(added) {
+		after := &nodeMessages{node: n}
+		switch more := moreOfOpenReply(&before.node.State, &n.State); {
+		case i > 0 && i <= len(added):
 			out[i].messageChange = changeOf(nil, added[i-1])
-			before = beforeLast
-			continue
+			after.messages = beforeLast // only those of the last such node are read
+		case more != nil:
+			out[i].More = more
+		default:
+			out[i].messageChange = changeOf(p.messagesOf(before), p.messagesOf(after))
 		}
-		after := p.messagesAt(n)
-		out[i].messageChange = changeOf(before, after)
 		before = after
 	}
 	return out
@@ -112,11 +128,14 @@ func (p *planner) addedAlong(path []*search.Node) (added [][]rollout.Message, at
 		if len(n.State.Appended()) > 0 || slices.ContainsFunc(turns, func(t *rollout.Turn) bool { return t.Reply == nil }) {
 			return nil, nil
 		}
+		if len(turns) > 0 && turns[0].Reply.Earlier != nil {
+			return nil, nil // the step goes on with the message of the step before it
+		}
 		own := rollout.State{}.WithTurn(turns...).Episode().Main().Completion()
 		added = append(added, own)
 		sum = append(sum, own...)
 	}
-	// The segments of one reply, for example, do not add up in this way.
+	// A step can also have changed an earlier message.
 	atEnd = p.messagesAt(path[len(path)-1])
 	if !slices.EqualFunc(sum, atEnd, content.Same) {
 		return nil, nil
@@ -172,7 +191,8 @@ func changeOf(before, after []rollout.Message) messageChange {
 		longer.Content += text
 		longer.Reasoning += reasoning
 		if content.Same(longer, after[0]) && len(longer.Pictures) == 0 && utf8.ValidString(text) && utf8.ValidString(reasoning) {
-			return messageChange{More: []string{text, reasoning}, Added: forPython(after[1:])}
+			// Without a copy, each node would keep its whole reply in memory.
+			return messageChange{More: []string{strings.Clone(text), strings.Clone(reasoning)}, Added: forPython(after[1:])}
 		}
 	}
 	return messageChange{Drop: len(before), Added: forPython(after)}
