@@ -45,6 +45,7 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 		Replay    string
 		Elsewhere bool
 		DrawsFrom string `json:"draws_from"`
+		Caches    bool
 	}
 	err = w.host.do(ctx, c, &a)
 	// The class needs a sandbox, so each worker tries it and decides for itself.
@@ -63,6 +64,8 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 			"If it names a session or a folder with them, the rollouts share that: use uuid or tempfile. "+
 			"If it only makes up the task, set warnings.random-shared to ignore", a.DrawsFrom)
 	}
+	// A global variable can hold the puzzle of a task, and common random numbers can name one folder for all its rollouts.
+	w.resetsAlone.Store(err == nil && !a.Caches && a.DrawsFrom == "")
 	if unwatched {
 		a.Replay = "focus does not watch what an object shares with the rest of your process"
 	}

@@ -109,6 +109,8 @@ type Host struct {
 	// fatal says why a new worker could not load the files again. It stops the job.
 	fatal  error
 	lastID uint64
+	// dealt counts the calls of [Host.nextHome].
+	dealt uint
 	// waiting are the calls that any worker may answer, oldest first.
 	waiting []*call
 	// loaded are the calls that every new process gets first.
@@ -172,20 +174,6 @@ func (h *Host) name(what string) string {
 	defer job.mu.Unlock()
 	job.lastID++
 	return fmt.Sprintf("%s%d", what, job.lastID)
-}
-
-// homeOf returns the worker for the sessions of a task. It is the same for all rollouts of
-// the task, so that one reward can read all their sessions.
-func (h *Host) homeOf(task rollout.Task) *slot {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	first := uint(task.Index) % uint(len(h.slots))
-	for i := range h.slots {
-		if s := h.slots[(int(first)+i)%len(h.slots)]; s.broken == nil {
-			return s
-		}
-	}
-	return h.slots[first]
 }
 
 // do sends a call and waits for its answer, which it decodes into out.

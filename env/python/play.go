@@ -27,10 +27,11 @@ func (w *World) Reset(ctx context.Context, task rollout.Task) (env.Start, error)
 	return start, nil
 }
 
-// open starts a session in the worker of the task.
+// open starts a session in a worker.
 func (w *World) open(ctx context.Context, task rollout.Task) (*session, []rollout.Message, error) {
-	s := &session{world: w, name: w.host.name("s"), task: task, home: w.host.homeOf(task)}
+	s := &session{world: w, name: w.host.name("s"), task: task}
 	s.lateReaders = w.host.sessions.lateReaders()
+	s.home = w.homeOfNew(s)
 	a, err := s.play(ctx, s.frameOf(&event{op: "open"}))
 	if err == nil {
 		s.first, err = w.firstMessages(task, a)

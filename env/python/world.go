@@ -25,10 +25,10 @@ import (
 // the message of the exception, and the episode goes on.
 const CauseToolRaised = "tool_raised"
 
-// World is an environment that is written in Python. All sessions of a task are in the same
-// worker. The zero value is not usable; [Host.Env] makes one.
+// World is an environment that is written in Python. The zero value is not usable; [Host.Env] makes one.
 type World struct {
-	// Whole says that no rollout branches in the middle. Then nothing is copied or watched.
+	// Whole says that no rollout branches in the middle. Then nothing is copied or watched, and the sessions of a
+	// task can be in different workers. So load a reward that reads them before the first one is opened.
 	Whole bool
 	// Starts says that rollouts share given turns. Their session is copied if the job or the class vouches for that.
 	Starts bool
@@ -95,6 +95,8 @@ type World struct {
 	copyRefused atomic.Bool
 	// openingChecked says that a row without a prompt was not refused.
 	openingChecked atomic.Bool
+	// resetsAlone says that the probe has found nothing in `reset` that the rollouts of a task could share.
+	resetsAlone atomic.Bool
 
 	mu sync.Mutex
 	// tried says that a task was opened, and copies that a fork asks the worker for a copy.

@@ -1,0 +1,56 @@
+package python
+
+import (
+	"focus/rollout"
+)
+
+// homeOf returns the worker for what the rollouts of a task must find in one process.
+func (h *Host) homeOf(task rollout.Task) *slot {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.slotFrom(uint(task.Index))
+}
+
+// nextHome returns each worker in turn.
+func (h *Host) nextHome() *slot {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dealt++
+	return h.slotFrom(h.dealt - 1)
+}
+
+// slotFrom returns the worker with a number, or the next one that is not broken. The caller holds the lock.
+func (h *Host) slotFrom(number uint) *slot {
+	first := int(number % uint(len(h.slots)))
+	for i := range h.slots {
+		if s := h.slots[(first+i)%len(h.slots)]; s.broken == nil {
+			return s
+		}
+	}
+	return h.slots[first]
+}
+
+// homeOfNew returns the worker for a session that is about to be opened.
+func (w *World) homeOfNew(s *session) *slot {
+	if w.sharesWorker(s) {
+		return w.host.homeOf(s.task)
+	}
+	return w.host.nextHome()
+}
+
+// sharesWorker reports whether a new session must be in the same worker as the others of its task.
+func (w *World) sharesWorker(s *session) bool {
+	switch {
+	case w.host.sessions.read() || len(s.lateReaders) > 0:
+		// One call of a reward gets the objects of the whole group.
+		return true
+	case !w.Whole || w.Starts:
+		// A copy is made in the worker of its original. A replay must get the same answers, and those
+		// can have a value of the process, such as a folder that the import has made.
+		return true
+	case w.beforePlainLoops():
+		// The groups that such a run already has were each played in one worker.
+		return true
+	}
+	return !w.resetsAlone.Load()
+}
