@@ -27,6 +27,7 @@ from ._shared_loop import SharedLoop, in_object, outside_of_loop
 from ._signals import Handlers
 
 T = TypeVar("T")
+Chore = Callable[[float], bool | None]
 
 _TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
 _GLANCE = 0.005  # the same, where the end of the wait wakes no poll
@@ -185,7 +186,8 @@ class _Loop(asyncio.SelectorEventLoop):
 class _Server:
     def __init__(self) -> None:
         self.links: list[Link] = []
-        self.chores: list[Callable[[float], None]] = []
+        self.chores: list[Chore] = []
+        self._hurries = False  # a chore has more work at once
         self._last_call = 0.0
         self.thread: int | None = None  # that runs objects now
         self._serving = threading.Lock()
@@ -323,7 +325,7 @@ class _Server:
         connections = {connection.socket.fileno(): connection for connection in self.connections()}
         fds = [*wake, *links, *connections]
         if self.chores:
-            seconds = min(seconds, _GLANCE)
+            seconds = 0 if self._hurries else min(seconds, _GLANCE)
         if any(worker.waiting for worker in self.workers()):
             self._run_loop(fds, seconds)
             seconds = 0
@@ -347,9 +349,10 @@ class _Server:
             worker.leave()
 
     def _do_chores(self) -> None:
+        self._hurries = False
         for work in list(self.chores):
             began = time.monotonic()
-            work(self._last_call)
+            self._hurries |= bool(work(self._last_call))
             self._excuse(time.monotonic() - began)
 
     def _accept(self, link: Link) -> None:
@@ -386,8 +389,11 @@ def is_in_object() -> bool:
 
 
 @contextlib.contextmanager
-def chore(work: Callable[[float], None]) -> Iterator[None]:
-    """Lets a wait for any job call work whenever no object runs. It gets the time at which the last call of an object ended."""
+def chore(work: Chore) -> Iterator[None]:
+    """Lets a wait for any job call work whenever no object runs.
+
+    work gets the time at which the last call of an object ended. If it returns True, it is called again without a pause.
+    """
     _server.chores.append(work)
     try:
         yield

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
 import threading
 import time
 from collections.abc import Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 
 class Distribution(NamedTuple):
@@ -107,3 +108,11 @@ class Engine(Protocol):
 
     def run(self, queue: Queue) -> None:
         """Works on pending requests. Those that it does not end go on in the next call."""
+
+
+@runtime_checkable
+class SteppingEngine(Engine, Protocol):
+    """An engine whose `run` takes one step of a batch that requests can join and leave."""
+
+    def stepping(self) -> contextlib.AbstractContextManager[None]:
+        """Lets the batch live from one call of `run` to the next, until the block ends."""

@@ -18,7 +18,7 @@ from .. import _caller
 from .._warnings import warn
 from . import _sampler_dialect as dialect
 from ._sampler_dialect import Json
-from ._sampler_requests import Engine, Queue, Refused, Request
+from ._sampler_requests import Engine, Queue, Refused, Request, SteppingEngine
 
 _NOT_NOW = "the trainer is not waiting for rollouts"
 # A batch that is not full waits for more requests: for this share of the last batch's time, within these seconds.
@@ -69,7 +69,7 @@ class Server:
         batch_size = self._engine.batch_size
         try:
             self._serves = True
-            with _caller.chore(self._work):
+            with self._working():
                 yield
         finally:
             self._serves = False
@@ -78,19 +78,36 @@ class Server:
             for request in self._queue.pending():
                 request.end("unavailable", _NOT_NOW)
 
-    def _work(self, last_call: float) -> None:
+    @contextlib.contextmanager
+    def _working(self) -> Iterator[None]:
+        if isinstance(self._engine, SteppingEngine):
+            with self._engine.stepping(), _caller.chore(self._step):
+                yield
+        else:
+            with _caller.chore(self._run_batch):
+                yield
+
+    def _step(self, _: float) -> bool:
+        """Returns after each step, so that the tool of a reply that has ended does not wait for the other replies."""
+        self._run_engine()
+        return bool(self._queue.pending())
+
+    def _run_batch(self, last_call: float) -> None:
         pending = self._queue.pending()
         began = time.monotonic()
         # A tool that has just answered will bring the next request of its rollout.
         more_may_come = began < max(self._queue.last_arrival, last_call) + self._patience
         if not pending or len(pending) < self._engine.batch_size and more_may_come:
             return
+        self._run_engine()
+        self._patience = min(max(_LEAST_WAIT, _PATIENCE * (self._idle_since - began)), _LONGEST_WAIT)
+
+    def _run_engine(self) -> None:
         try:
             self._idle_since = math.inf
             self._engine.run(self._queue)
         finally:
             self._idle_since = time.monotonic()
-        self._patience = min(max(_LEAST_WAIT, _PATIENCE * (self._idle_since - began)), _LONGEST_WAIT)
 
     def close(self) -> None:
         self._closed = True

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import uuid
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ._sampler_requests import Queue, Request, Token
@@ -19,32 +20,49 @@ class VllmEngine:
         self.vocabulary: int = self._engine.model_config.get_vocab_size()
         self.batch_size: int = generation.max_num_seqs
         self.masks = bool(generation.return_sampling_mask)
+        self._running: dict[str, Request] = {}  # by their names in vLLM
+
+    @contextlib.contextmanager
+    def stepping(self) -> Iterator[None]:
+        """Takes our replies out of each step of vLLM, also if a reward causes that step with `llm.generate`."""
+        usual = self._engine.step
+        try:
+            self._engine.step = lambda: self._take_replies(usual())
+            yield
+        finally:
+            self._engine.step = usual
+            self._engine.abort_request(list(self._running))
+            self._running.clear()
 
     def run(self, queue: Queue) -> None:
-        running: dict[str, Request] = {}
-        try:
-            while pending := queue.pending():
-                known = set(running.values())
-                for request in pending:
-                    if request not in known:
-                        self._add(request, running)
-                for name in [name for name, request in running.items() if request.finish]:
-                    self._engine.abort_request([name])
-                    del running[name]
-                for output in self._engine.step() if running else ():
-                    _finish(running.pop(output.request_id), output)
-        finally:
-            self._engine.abort_request(list(running))
+        """Takes one step, within `stepping`."""
+        known = set(self._running.values())
+        for request in queue.pending():
+            if request not in known:
+                self._add(request)
+        for name in [name for name, request in self._running.items() if request.finish]:
+            self._engine.abort_request([name])
+            del self._running[name]
+        if self._running:
+            self._engine.step()
 
-    def _add(self, request: Request, running: dict[str, Request]) -> None:
+    def _add(self, request: Request) -> None:
         if request.pictures:
             request.end(
                 "refused", "focus sends no images to a colocated vLLM: set vllm_mode='server', or use_vllm=False"
             )
             return
         name = uuid.uuid4().hex
-        running[name] = request
+        self._running[name] = request
         self._engine.add_request(name, {"prompt_token_ids": request.prompt}, _parameters(request))
+
+    def _take_replies(self, outputs: list[Any]) -> list[Any]:
+        """Ends our requests with their outputs, and returns the outputs of the user's own requests."""
+        others = [output for output in outputs if output.request_id not in self._running]
+        for output in outputs:
+            if request := self._running.pop(output.request_id, None):
+                _finish(request, output)
+        return others
 
 
 def _parameters(request: Request) -> Any:
