@@ -44,6 +44,8 @@ __all__ = [
 ]
 
 METHODS_OF_THE_LOSS = ("compute_loss", "_compute_loss", "_get_per_token_logps_and_entropies")
+# These get the advantages before the loss does.
+METHODS_BEFORE_THE_LOSS = ("training_step", "_prepare_inputs")
 # The job does the work of these, so it would ignore a subclass that overrides one.
 METHODS_OF_GENERATION = (
     "_generate_and_score_completions",

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import torch
+from accelerate.utils import gather_object
 
 from .. import _pictures, _pixels
 from .._replay import trl_mask
@@ -29,6 +30,7 @@ from ._trl_internals import (
 )
 from ._trl_packing import Packed, bound_to_passes
 from ._trl_settings import parallelism_problems
+from ._trl_skipping import may_idle, may_skip, needed
 from ._trl_terms import Averaging, Factors, Terms, parts_of
 from ._trl_width import Forward, narrowed
 from ._updates import count_rollouts, deal
@@ -45,6 +47,7 @@ class RowsTrainer(Hooked):
 
     A step with more rows than the batch size of a device makes several passes, equally many on each rank.
     Packing moves rows between passes and ranks, but never to another update of the weights.
+    Rows without a gradient are left out after the updates and their divisors are settled.
     """
 
     model: Any  # its type in transformers allows None, which every script that uses the model would have to rule out
@@ -89,6 +92,8 @@ class RowsTrainer(Hooked):
         self, model: Any, inputs: list[Tensors], return_outputs: bool = False, num_items_in_batch: Any = None
     ) -> Any:
         """Returns the loss of a step. Only the backward pass of its last part is left to the caller."""
+        if not inputs:
+            return torch.zeros((), device=self.accelerator.device, requires_grad=True)
         earlier = 0.0
         for part in inputs[:-1]:
             with self._before_the_last_pass():
@@ -172,10 +177,18 @@ class RowsTrainer(Hooked):
         ranks = self.accelerator.num_processes
         plain = self._is_plain(samples)
         self._deals_whole_rollouts = plain and self._whole_rollouts
-        if self._deals_whole_rollouts and len(samples) == ranks * steps * size:
-            return self._deal_as_trl(samples, steps, size)
+        skips = self.model.training and may_skip(self)  # an evaluation is there for the metrics of all rows
         runs = self._within_updates(steps)
         length = len(runs[0])
+        as_trl = self._deals_whole_rollouts and len(samples) == ranks * steps * size
+        if as_trl:
+            places = self._places_as_trl(samples, steps, size)
+            of_runs = self._of_all_ranks(samples, places, runs, size) if skips else []
+        else:
+            of_runs = self._in_turn(samples, runs) if plain else self._in_whole_groups(samples, len(runs))
+        computed = list(map(needed, of_runs)) if skips else of_runs
+        if as_trl and sum(map(len, computed)) == sum(map(len, of_runs)):
+            return self._deal_as_trl([samples[place] for place in places], sum(s.weight for s in samples), steps, size)
         # TRL divides each update by an equal part of the tokens of the whole generation.
         weight = sum(s.weight for s in samples)
         limit = self._pack_tokens or size * max((len(s.prompt) + len(s.response) for s in samples), default=1)
@@ -197,17 +210,31 @@ class RowsTrainer(Hooked):
         # In a plain batch, all steps make as many passes as the fullest one.
         fewest = math.ceil(len(samples) / (ranks * steps * size)) if plain else 1
         dealt: list[list[Tensors]] = []
-        for together in self._in_turn(samples, runs) if plain else self._in_whole_groups(samples, len(runs)):
+        for together, kept in zip(of_runs, computed, strict=True):
             averaging = None if plain else Averaging(together, ranks * length, self.loss_type)
-            packs = self._packs(together, limit, length)
+            if len(kept) == len(together):
+                packs = self._packs(together, limit, length)
+                of_steps = [
+                    packs[step::length] or self._by_length(together, step, length, size, fewest, empty)
+                    for step in range(length)
+                ]
+            else:
+                # A pack that is cut in two, only so that each step has one, would compute its prompt twice.
+                packs = self._packs(kept, limit, 1)
+                of_steps = self._in_last_steps(packs or self._by_length(kept, 0, 1, size, 1, empty), length)
             tensors = self._packed_pass if packs else self._pass
             # Without any row, the log must still have its keys. TRL logs 0 too if all rollouts are masked.
-            of_padding = {"unlogged": bool(together)}
-            for step in range(length):
-                passes = packs[step::length] or self._by_length(together, step, length, size, fewest, empty)
+            of_padding = {"unlogged": bool(kept)}
+            for passes in of_steps:
                 parts = [tensors(rows) if rows else tensors([empty]) | of_padding for rows in passes]
-                dealt.append([part | scale(rows, len(passes), averaging) for part, rows in zip(parts, passes)])
+                parts = [part | scale(rows, len(passes), averaging) for part, rows in zip(parts, passes)]
+                dealt.append(list(map(_with_one_advantage, parts)) if as_trl else parts)
         return dealt
+
+    def _in_last_steps(self, passes: list[list[Sample]], steps: int) -> list[list[list[Sample]]]:
+        """Returns the passes of each step of a run. The last step always has one, because DDP adds up the gradients of the ranks in it."""
+        idle: list[list[Sample]] = [] if may_idle(self.accelerator) else [[]]
+        return [passes[step::steps] or idle for step in reversed(range(steps))]
 
     def _is_plain(self, samples: Sequence[Sample]) -> bool:
         if self._trains_trees and self.model.training:  # an evaluation has independent rollouts
@@ -266,7 +293,8 @@ class RowsTrainer(Hooked):
         """Stands in for the job's warning, which cannot know what the packs save."""
         ranks = self.accelerator.num_processes
         fewest = found.fewest(ranks, steps)
-        rollouts = ranks * steps * self.args.per_device_train_batch_size
+        run = self._within_updates(self.args.steps_per_generation)[0]
+        rollouts = ranks * len(run) * self.args.per_device_train_batch_size
         if computed < 1.5 * fewest or computed - fewest <= _FEW_REPEATS * rollouts:
             return
         ample = found.ample_limit(limit, ranks, steps)
@@ -282,23 +310,37 @@ class RowsTrainer(Hooked):
             f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`",
         )
 
-    def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
+    def _places_as_trl(self, samples: Sequence[Sample], steps: int, size: int) -> list[int]:
+        """Returns the places of this rank's rows, in an order that gives each update the rows that it has in TRL."""
+        start = self.accelerator.process_index * steps * size
+        if not self.model.training:
+            return list(range(start, start + steps * size))
+        step = Internals(self).micro_step
+        first = step - step % (steps * self.num_iterations)
+
+        def order(placed: tuple[int, int]) -> tuple[list[int], int]:
+            at, place = placed
+            updates = [
+                (first + i * steps + at // size) // self.args.gradient_accumulation_steps
+                for i in range(self.num_iterations)
+            ]
+            return updates, len(samples[place].response) if any(samples[place].mask) else 0
+
+        shuffled = (start + torch.randperm(steps * size)).tolist()
+        return [place for _, place in sorted(enumerate(shuffled), key=order)]
+
+    def _of_all_ranks(
+        self, samples: Sequence[Sample], places: list[int], runs: Sequence[range], size: int
+    ) -> list[list[Sample]]:
+        """Returns the rows of each run of steps, in random order. places: those of this rank, which has drawn them itself."""
+        of_ranks = gather_object([places])
+        return [
+            self._shuffled(samples[place] for own in of_ranks for place in own[run.start * size : run.stop * size])
+            for run in runs
+        ]
+
+    def _deal_as_trl(self, own: list[Sample], weight: float, steps: int, size: int) -> list[list[Tensors]]:
         """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
-        own = samples[self.accelerator.process_index * steps * size :][: steps * size]
-        if self.model.training:
-            step = Internals(self).micro_step
-            first = step - step % (steps * self.num_iterations)
-
-            def order(placed: tuple[int, Sample]) -> tuple[list[int], int]:
-                at, row = placed
-                updates = [
-                    (first + i * steps + at // size) // self.args.gradient_accumulation_steps
-                    for i in range(self.num_iterations)
-                ]
-                return updates, len(row.response) if any(row.mask) else 0
-
-            own = [row for _, row in sorted(enumerate(own[i] for i in torch.randperm(len(own)).tolist()), key=order)]
-        weight = torch.tensor(sum(s.weight for s in samples), device=self.accelerator.device)
         parts: list[Tensors] = []
         for together in self._within_updates(steps):
             rows = own[together.start * size : together.stop * size]
@@ -308,10 +350,8 @@ class RowsTrainer(Hooked):
                 if packs
                 else [self._pass(rows[at : at + size]) for at in range(0, len(rows), size)]
             )
-        return [
-            [part | {"advantages": part["advantages"][:, 0], "share": 1, "num_items_in_batch": weight}]
-            for part in parts
-        ]
+        items = torch.tensor(weight, device=self.accelerator.device)
+        return [[_with_one_advantage(part) | {"share": 1, "num_items_in_batch": items}] for part in parts]
 
     def _packs_of_size(self, rows: Sequence[Sample], size: int) -> list[list[Sample]]:
         """Returns packs of `size` rows each, or none if single rows are cheaper. So no other rank needs to know."""
@@ -411,6 +451,11 @@ class RowsTrainer(Hooked):
             disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs),
         ):
             return Internals(self).logprobs(model, ids, mask, part["completion_ids"].size(1), part)
+
+
+def _with_one_advantage(part: Tensors) -> Tensors:
+    """Gives each row one advantage, as in TRL, so that its metrics of whole sequences count each row once."""
+    return part | {"advantages": part["advantages"][:, 0]}
 
 
 def _filled(rows: list[Sample], count: int) -> list[Sample]:

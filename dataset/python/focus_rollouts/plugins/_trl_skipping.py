@@ -1,0 +1,78 @@
+"""Finds the sequences that an update can do without, because they add nothing to its gradient."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import torch
+import trl
+from accelerate.utils import DistributedType
+
+from . import _releases
+from ._samples import Sample
+from ._trl_internals import METHODS_BEFORE_THE_LOSS, METHODS_OF_THE_LOSS, Internals
+
+# Each term of these losses is a multiple of its advantage, and their divisors do not depend on the rows of a pass.
+_LOSSES = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
+_KNOWN_MODULES = ("trl.trainer.grpo_trainer", "transformers.trainer", f"{__package__}.")
+# With so many trained tokens, the check of logprobs finds a lost prompt also at its highest limit.
+_CHECKED_TOKENS = 128
+
+
+def may_skip(trainer: Any) -> bool:
+    """Says whether a sequence whose advantages are all 0 is known to have no effect on an update."""
+    release = tuple(map(int, trl.__version__.split(".")[:2]))
+    return all(
+        [
+            release <= _releases.TRL[0].newest,  # a later one may have another term
+            trainer.loss_type in _LOSSES,
+            trainer.beta == 0,
+            not Internals(trainer).has_entropy_bonus,
+            trainer.top_entropy_quantile == 1,  # all tokens of a pass decide its threshold
+            not trainer.aux_loss_enabled,
+            not trainer.args.neftune_noise_alpha,  # the longest row of a pass decides the size of the noise
+            not _has_separate_experts(trainer.model),
+            all(_is_known(trainer, name) for name in (*METHODS_BEFORE_THE_LOSS, *METHODS_OF_THE_LOSS)),
+        ]
+    )
+
+
+def needed(rows: Sequence[Sample]) -> list[Sample]:
+    """Returns the rows that the model must compute: those with a gradient, and the first of the others as a sample."""
+    kept = [row for row in rows if _has_gradient(row)]
+    others = [row for row in rows if not _has_gradient(row)]
+    # Without a picture, the vision tower would have no gradient in place of 0, and AdamW would leave it out.
+    pictured = next((at for at, row in enumerate(others) if row.pictures), None)
+    if pictured is not None and not any(row.pictures for row in kept):
+        kept.append(others.pop(pictured))
+    tokens = sum(np.count_nonzero(row.mask) for row in kept)
+    for row in others:
+        if tokens < _CHECKED_TOKENS and np.any(row.mask):
+            kept.append(row)
+            tokens += np.count_nonzero(row.mask)
+    return kept
+
+
+def may_idle(accelerator: Any) -> bool:
+    """Says whether a step that does not end an update may make no pass. FSDP and DeepSpeed expect one in each step."""
+    return accelerator.distributed_type in (DistributedType.NO, DistributedType.MULTI_CPU, DistributedType.MULTI_GPU)
+
+
+def _has_gradient(row: Sample) -> bool:
+    return bool(np.any(row.mask) and np.any(row.advantages))
+
+
+def _has_separate_experts(model: Any) -> bool:
+    """An expert with weights of its own has no gradient unless a token reaches it, and AdamW then leaves it out."""
+    lists = (torch.nn.ModuleList, torch.nn.ModuleDict)
+    return any(name.endswith("experts") and isinstance(module, lists) for name, module in model.named_modules())
+
+
+def _is_known(trainer: Any, name: str) -> bool:
+    """Looks at all classes, because `super()` also reaches one that follows `FocusTrainer` among the bases."""
+    owners = (trainer, *inspect.getmro(type(trainer)))
+    methods = [vars(owner)[name] for owner in owners if name in vars(owner)]
+    return all(str(getattr(method, "__module__", "")).startswith(_KNOWN_MODULES) for method in methods)
