@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext, suppress
 from typing import Any
@@ -14,6 +13,7 @@ from .messages import for_wire
 from .results import text_of
 from .rules import Rules
 from .shared import separate_copy
+from .tables import deep_copy
 
 Frame = dict[str, Any]
 
@@ -93,7 +93,7 @@ class Session:
         try:
             # They are copied together, because a context variable can refer to the object.
             other.state, *values = await self.call(frame).run(
-                separate_copy if self.environment.watch else copy.deepcopy, [self.state, *variables.values()]
+                separate_copy if self.environment.watch else deep_copy, [self.state, *variables.values()]
             )
         except (Exception, Limit) as error:
             # A lack of memory says nothing about whether the object can be copied.

@@ -22,6 +22,7 @@ from typing import Any
 from .files import MODULES, home_of
 from .hints import captured
 from .holders import CACHE, cached_state, hidden_parts, is_source
+from .tables import copies_of_tables
 
 CONTAINERS = (dict, list, set, bytearray, collections.deque, weakref.WeakValueDictionary, weakref.WeakKeyDictionary)
 CONSTANTS = (type(None), bool, int, float, complex, str, bytes, range, frozenset, type, types.ModuleType)
@@ -196,7 +197,7 @@ def held_by(value: Any) -> str:
 
 def separate_copy(state: Any) -> Any:
     """Returns a deep copy. It raises an error if a function in the copy would still work on the original."""
-    memo: dict[int, Any] = {}
+    memo = copies_of_tables(state)
     other = copy.deepcopy(state, memo)
     originals = memo.get(id(memo), ())
     if overlap(originals):
