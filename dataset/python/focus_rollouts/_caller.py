@@ -91,6 +91,7 @@ class Link:
         if not hasattr(worker, "arguments") and self.arguments.has_stand_ins():
             raise TypeError("this build of focus passes only JSON in `args`: upgrade it, or use functools.partial")
         worker.arguments = self.arguments
+        worker.gets_end = True
 
     @contextlib.contextmanager
     def blocking(self) -> Iterator[None]:
@@ -263,7 +264,7 @@ class _Server:
                 with outside_of_loop():
                     return self._interruptibly(work)
             finally:
-                self._leave()
+                self._end()
                 self._idle_since = time.monotonic()
                 self.thread = self._interruption = None
                 self._serving.release()
@@ -277,6 +278,12 @@ class _Server:
             vars(handled)["is_of_caller"] = True
         for worker in self.workers():
             worker.begin()
+
+    def _end(self) -> None:
+        self._leave()
+        for worker in self.workers():
+            if hasattr(worker, "end"):  # `program=` can name an older build
+                worker.end()
 
     def _interruptibly(self, work: Callable[[], T]) -> T:
         try:

@@ -71,6 +71,9 @@ class Guard(Protocol):
     def exit(self) -> None:
         """Runs after each piece."""
 
+    def hears_of_pauses(self) -> bool:
+        """Says whether the worker is told each time before the caller's own code runs."""
+
     def waits_long(self, call: Call) -> None:
         """Gets a call that has waited for LONG_WAIT."""
 

@@ -55,6 +55,7 @@ class Guest(Wire):
         self.values_at: Callable[[str], Mapping[str, Any]] = lambda _: {}  # see own_values.restore
         self.arguments: own_values.Arguments | None = None
         self.knows_loop = True  # if the package clears it, async code is held until `settle`
+        self.gets_end = False  # the package sets it if it calls `end`
         self.held: list[Callable[[], None]] = []
         objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
 
@@ -96,6 +97,11 @@ class Guest(Wire):
         """Accepts what the caller has changed in its methods since the last wait, as for a schedule."""
         for adapter in self.of_methods("ADAPTERS").values():
             adapter.unshared.renew()
+
+    def end(self) -> None:
+        """Looks for what the methods have changed in this wait, before the caller can change them."""
+        for adapter in self.of_methods("ADAPTERS").values():
+            adapter.unshared.catch_up()
 
     def of_methods(self, name: str) -> dict[str, Any]:
         """Returns a table of the module `methods`, which most jobs never import."""
@@ -189,6 +195,9 @@ class Guard:
     def exit(self) -> None:
         if self.around:
             self.entered.close()
+
+    def hears_of_pauses(self) -> bool:
+        return self.guest.gets_end and not self.around
 
     def waits_long(self, call: Call) -> None:
         self.guest.write(to_json({"waits": name_of(call)}))

@@ -42,6 +42,7 @@ class Adapter:
         owner, self.compact = bind(find_manager(module, frame), frame, "compact")
         if section := built_in_section(owner):  # focus runs it, and never calls this adapter
             self.waits = False
+            self.unshared = Unshared([])
             self.about: Frame = {"built_in": section}
             return
         refuse_hooks(owner)

@@ -23,6 +23,7 @@ class Adapter(Protocol):
 
     waits: bool  # some of the code is async
     about: Frame  # what focus must know of it
+    unshared: Any  # an Unshared, whose module imports this one
 
     def run(self, dialogue: Dialogue, given: Any) -> Frame | Awaitable[Frame]:
         """Calls the user's code, and answers with `result` and its `line`, or with UNKNOWN."""
@@ -148,6 +149,8 @@ async def kept_while_needed(frame: Frame, step: Awaitable[Frame]) -> Frame:
     answer: Frame = {}
     try:
         answer = await step
+        if ADAPTERS[frame["fn"]].unshared.has_large:
+            return {**answer, "verify": True}
         return answer
     finally:
         if "needs" not in answer:
@@ -165,4 +168,9 @@ async def forget(frame: Frame) -> Frame:
     return {}
 
 
-OPERATIONS = {f.__name__: f for f in (begin, resume, drop, forget)}
+async def verify(frame: Frame) -> Frame:
+    ADAPTERS[frame["fn"]].unshared.verify()
+    return {}
+
+
+OPERATIONS = {f.__name__: f for f in (begin, resume, drop, forget, verify)}

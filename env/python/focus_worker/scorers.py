@@ -77,6 +77,8 @@ class Scorer:
                     self.line,
                 )
             self.unshared.check(self.function, self.advice)
+            if self.usual_name == "advantages":  # focus verifies a group before it asks for its advantages
+                self.unshared.verify()
             return {"result": {"numbers": numbers, **(self.for_wire(more[self.offered]) if more else {})}}
 
         async def later(answer: Awaitable[Frame]) -> Frame:

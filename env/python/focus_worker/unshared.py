@@ -1,12 +1,50 @@
-"""Notices a method that keeps the data of one rollout in an object which serves all of them."""
+"""Notices a method that keeps the data of one rollout in an object which serves all of them.
+
+Small data is compared after each call. Large data is compared after the calls 1, 2, 4 and so on, and when focus sends
+`verify`, which it does before it stores a group.
+"""
 
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Iterator
 from typing import Any
 
 from .blame import fatal
+from .calls import Call
+from .contents import CONTAINERS, Contents
 from .methods import definition_of
+
+DEPTH = 8  # of the containers that count
+MOST_ITEMS = 1000  # that each call compares. The smallest attributes come first
+PLAIN = (str, int, float, *CONTAINERS)
+
+
+class Attribute:
+    """The plain data in one attribute, as it was."""
+
+    def __init__(self, value: object) -> None:
+        self.value = value
+        self.text = text_of(value)
+        self.contents = Contents(value, DEPTH)
+        self.is_large = False
+
+    def is_intact(self, value: object) -> bool:
+        return value is self.value and self.contents.is_intact()
+
+    def equals(self, value: object) -> bool:
+        """Accepts other objects with the same plain data, such as a new client in a dict."""
+        if self.is_intact(value):
+            return True
+        if text_of(value) != self.text:
+            return False
+        self.value = value
+        self.contents = Contents(value, DEPTH)
+        return True
+
+    def seems_equal(self, value: object) -> bool:
+        """Is `equals`, but takes a large container with its old length for unchanged."""
+        return self.is_large and value is self.value and self.contents.has_same_length() or self.equals(value)
 
 
 class Unshared:
@@ -14,21 +52,81 @@ class Unshared:
 
     def __init__(self, objects: list[Any]) -> None:
         self.objects = [one for one in objects if one is not None]
+        self.attributes: dict[tuple[int, str], Attribute] = {}  # by the id of the object or class, and the name
+        self.calls = 0
+        self.has_large = False
+        self.unverified = False  # a call has ended since the large data was last compared
+        self.changed = ""  # the name of an attribute
+        self.last: tuple[Any, str] = (None, "")  # the function of the last check, and the advice for it
         self.renew()
 
     def renew(self) -> None:
-        self.attributes = attributes_of(self.objects)
+        """Takes the present data for the right one."""
+        self.catch_up()
+        known = self.attributes
+        self.attributes = {
+            key: known[key] if key in known and known[key].is_intact(value) else Attribute(value)
+            for key, value in self.present()
+        }
+        items = 0
+        for attribute in sorted(self.attributes.values(), key=lambda one: len(one.contents.items)):
+            items += len(attribute.contents.items)
+            attribute.is_large = items > MOST_ITEMS
+        self.has_large = items > MOST_ITEMS
+
+    def present(self) -> Iterator[tuple[tuple[int, str], object]]:
+        """Yields the attributes of the objects and of their classes that are plain data. A client, for example, is none."""
+        for one in self.objects:
+            for holder in (one, *type(one).__mro__[:-1]):
+                for name, value in list(getattr(holder, "__dict__", {}).items()):
+                    if isinstance(value, PLAIN) and not name.startswith("__"):
+                        yield (id(holder), name), value
 
     def check(self, function: Any, advice: str) -> None:
-        """Stops the job if an attribute has changed."""
-        if self.objects and (changed := attributes_of(self.objects) ^ self.attributes):
-            name, _ = min(changed)
+        """Stops the job if an attribute has changed. In large data, only `verify` is sure to find that."""
+        if not self.objects:
+            return
+        self.last = (function, advice)
+        self.calls += 1
+        is_power_of_two = self.calls & (self.calls - 1) == 0
+        # Where the caller's code can run unannounced, a later comparison could not tell whose change it finds.
+        may_wait = Call.guard is None or Call.guard.hears_of_pauses()
+        self.unverified = self.has_large and may_wait and not is_power_of_two
+        self.compare()
+        self.refuse_change()
+
+    def catch_up(self) -> None:
+        """Compares the large data, if a call may have changed it. The next `check` or `verify` reports a change."""
+        if self.unverified:
+            self.unverified = False
+            self.compare()
+
+    def verify(self) -> None:
+        """Stops the job if any call so far has changed an attribute."""
+        self.catch_up()
+        self.refuse_change()
+
+    def compare(self) -> None:
+        same = Attribute.seems_equal if self.unverified else Attribute.equals
+        now = dict(self.present())
+        names = [key[1] for key, known in self.attributes.items() if key in now and not same(known, now[key])]
+        names += [key[1] for key in self.attributes.keys() - now.keys()]
+        names += [key[1] for key in now.keys() - self.attributes.keys() if not self.had(key[1], now[key])]
+        self.changed = self.changed or min(names, default="")
+
+    def had(self, name: str, value: object) -> bool:
+        """Says whether a new attribute only repeats one of a class, as after `self.limit = max(self.limit, 1)`."""
+        return any(key[1] == name and known.text == text_of(value) for key, known in self.attributes.items())
+
+    def refuse_change(self) -> None:
+        if self.changed:
+            function, advice = self.last
             raise fatal(
-                f"{definition_of(function)}: self.{name} has changed, but one object serves all rollouts. {advice}, and a cache in a global variable"
+                f"{definition_of(function)}: self.{self.changed} has changed, but one object serves all rollouts. {advice}, and a cache in a global variable"
             )
 
 
-def plain_data(value: Any, depth: int = 8) -> Any:
+def plain_data(value: Any, depth: int = DEPTH) -> Any:
     """Returns a copy of the numbers, texts and containers in a value. Any other object, such as a client, counts as None."""
     if isinstance(value, (str, int, float)):
         return value
@@ -39,12 +137,5 @@ def plain_data(value: Any, depth: int = 8) -> Any:
     return None
 
 
-def attributes_of(shared: list[Any]) -> set[tuple[str, str]]:
-    """Returns the plain data in some objects and in their classes, by name."""
-    found = set()
-    for one in shared:
-        for holder in (one, *type(one).__mro__[:-1]):
-            for name, value in getattr(holder, "__dict__", {}).items():
-                if not name.startswith("__") and (data := plain_data(value)) is not None:
-                    found.add((name, data if isinstance(data, str) else repr(data)))
-    return found
+def text_of(value: object) -> str:
+    return value if isinstance(value, str) else repr(plain_data(value))

@@ -65,6 +65,9 @@ type Config struct {
 	OnlyDistill bool
 	// UnscoredKeepLoss leaves the loss mask on the own turns of a branch without a reward, as older runs have it.
 	UnscoredKeepLoss bool
+	// Verify returns an error if the user's methods may have spoiled the group of a task. It can be nil, and is
+	// called from any goroutine.
+	Verify func(context.Context, rollout.Task) error
 	// Values is the value model, or nil.
 	Values *Values
 	// Judge names the mistakes that no reward names. It can be nil. JudgeKey is its key in the job.

@@ -21,6 +21,9 @@ func (e *engine) finish(ctx context.Context, a *active) {
 		return
 	}
 	e.beside(slotsOf(tree), func() func() {
+		if f := e.verify(ctx, tree.Task); f != nil {
+			return func() { e.refuse(ctx, a, f) }
+		}
 		if a.scorer.together() {
 			a.scorer.tree(ctx, tree)
 		}

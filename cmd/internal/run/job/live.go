@@ -281,6 +281,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Starved:        l.starved,
 		Warnings:       l.Plan.Warnings,
 		OnlyDistill:    l.Estimate.distill.Only,
+		Verify:         l.methods.Verify,
 
 		ComparesHints:    method.ComparesHints(l.Estimate.Method),
 		CreditsMistakes:  l.Estimate.readsMistakes(),

@@ -137,12 +137,20 @@ func (d *dialogue) begin(ctx context.Context, input any) (step, error) {
 	return d.send(ctx, "begin", text)
 }
 
-func (d *dialogue) send(ctx context.Context, op string, input json.RawMessage) (s step, err error) {
-	err = d.code.Call(ctx, python.MethodCall{Op: op, Session: d.session, Task: d.task, Origin: d.origin, Seed: d.seed, Input: input}, &s)
-	if err == nil && s.Needs == nil {
+func (d *dialogue) send(ctx context.Context, op string, input json.RawMessage) (step, error) {
+	var got struct {
+		step
+		// Verify says that the worker does not look at all data of the method's object after each call.
+		Verify bool `json:"verify"`
+	}
+	err := d.code.Call(ctx, python.MethodCall{Op: op, Session: d.session, Task: d.task, Origin: d.origin, Seed: d.seed, Input: input}, &got)
+	if err == nil && got.Needs == nil {
 		d.session = ""
 	}
-	return s, err
+	if got.Verify {
+		d.hasLargeData.Store(true)
+	}
+	return got.step, err
 }
 
 // keep logs the steps so far.

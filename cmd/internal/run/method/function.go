@@ -42,6 +42,8 @@ type Job struct {
 
 	// steering has the SHA-256 of each file that decides what the policy is asked.
 	steering map[string]string
+	// steerers are the functions in those files.
+	steerers []*function
 	closers  []func() error
 	sessions atomic.Int64
 }
@@ -91,6 +93,10 @@ type function struct {
 	section, path string
 	// version names the code with its arguments. It is the same on all machines, which the path is not.
 	version string
+	// workers counts those that any call can go to. It is 0 if each call goes to the worker of its task.
+	workers int
+	// hasLargeData says that only [Job.Verify] is sure to find a change of its object.
+	hasLargeData atomic.Bool
 }
 
 // load loads the method of a section, and decodes what its adapter says about it.
@@ -103,14 +109,16 @@ func (j *Job) load(ctx context.Context, section string, c Config, about any) (*f
 	if err := errors.Join(json.Unmarshal(said, &own), json.Unmarshal(said, about)); err != nil {
 		return nil, fmt.Errorf("read what %s defines: %w", c.Path, err)
 	}
+	version, err := json.Marshal([]any{section, own.Code, c.Name, c.Args})
+	f := &function{job: j, code: code, section: section, path: c.Path, version: digestOf(version), workers: c.apart.Workers}
 	if section != "credit" {
+		j.steerers = append(j.steerers, f)
 		if j.steering == nil {
 			j.steering = map[string]string{}
 		}
 		maps.Copy(j.steering, own.Code)
 	}
-	version, err := json.Marshal([]any{section, own.Code, c.Name, c.Args})
-	return &function{job: j, code: code, section: section, path: c.Path, version: digestOf(version)}, err
+	return f, err
 }
 
 // ModuleTexts returns the modules of focus_rollouts that a job's files can import, by name.
