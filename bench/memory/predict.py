@@ -60,18 +60,20 @@ def loop(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
 
 
 def trl(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
+    import numpy as np
     from datasets import Dataset
     from focus_rollouts.plugins._samples import Sample
     from focus_rollouts.plugins.trl import FocusTrainer
+
+    def sample(ids: list[int], response: list[int], number: int) -> Sample:
+        ones = np.ones(len(response), np.float32)
+        return Sample(np.array(ids), np.array(response), ones > 0, 0 * ones, ones, weight=len(ones), number=number)
 
     class Scripted(FocusTrainer):
         def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
             # Unequal lengths need padding, and so a mask for the attention.
             lengths = [reply - i % 2 for i in range(len(inputs))]
-            return [
-                Sample(random_ids(prompt, 0), random_ids(n, 1 + i), [1] * n, [0.0] * n, [1.0] * n, weight=n, number=i)
-                for i, n in enumerate(lengths)
-            ]
+            return [sample(random_ids(prompt, 0), random_ids(n, 1 + i), i) for i, n in enumerate(lengths)]
 
         def _cheaper(self, found: Any, parts: Any, ranks: int) -> bool:
             return bool(found.cheaper(parts, ranks, model.config.hidden_size, "cuda"))

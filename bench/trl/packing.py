@@ -14,6 +14,7 @@ import tempfile
 import time
 from typing import Any
 
+import numpy as np
 import torch
 from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins.trl import FocusTrainer
@@ -45,9 +46,9 @@ def rows_of(tokenizer: Any, options: argparse.Namespace) -> list[Sample]:
                 messages, chat_template=qwen3_chat_template, add_generation_prompt=True, enable_thinking=False
             )["input_ids"]
             ids = [*tokenizer.encode(reply), tokenizer.eos_token_id]
-            rows.append(
-                Sample(prompt, ids, [1] * len(ids), [0.0] * len(ids), [rng.uniform(-1, 1)] * len(ids), len(ids))
-            )
+            ones = np.ones(len(ids), np.float32)
+            advantages = ones * np.float32(rng.uniform(-1, 1))
+            rows.append(Sample(np.array(prompt), np.array(ids), ones > 0, 0 * ones, advantages, len(ids)))
             messages += [{"role": "assistant", "content": reply}, {"role": "user", "content": result}]
     return rows
 

@@ -41,7 +41,7 @@ def skyrl_supports(kept: Sequence[Sets], top_k: int) -> list[Any]:
     return [CompactSampleSupport.from_token_ids(sets.ids, one, top_k=longest) for sets, one in zip(kept, sizes)]
 
 
-def trl_mask(kept: Sets, response: Sequence[int]) -> NDArray[np.int64]:
+def trl_mask(kept: Sets, response: NDArray[np.int32]) -> NDArray[np.int64]:
     """Returns the sets padded with -1. A token that was not sampled is its own set, or its logprob would be NaN."""
     out = np.asarray(kept.padded(), np.int64) if len(kept.ids) else np.full((len(kept), 1), -1, np.int64)
     out[:, 0] = np.where(out[:, 0] < 0, response, out[:, 0])

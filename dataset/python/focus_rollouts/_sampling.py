@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -22,20 +22,40 @@ def plain(count: int) -> Parameters:
     return np.full(count, np.array(_PLAIN, _FIELDS))
 
 
+class Span(NamedTuple):
+    """Tokens of a row that have the same parameters. Tokens outside all spans have the plain ones."""
+
+    start: int
+    stop: int
+    parameters: tuple[float, float, float]
+
+
 def of_tokens(row: Row) -> Parameters:
-    """Returns an entry for each token. A sampling mask counts as no truncation, because the trainer applies it too."""
-    found = plain(len(row["token_ids"]))
+    """Returns an entry for each token."""
+    return expanded(spans(row), len(row["token_ids"]))
+
+
+def expanded(parts: Sequence[Span], count: int) -> Parameters:
+    """Returns an entry for each of the `count` tokens of a row."""
+    found = plain(count)
+    for start, stop, parameters in parts:
+        found[start:stop] = parameters
+    return found
+
+
+def spans(row: Row) -> list[Span]:
+    """A sampling mask counts as no truncation, because the trainer applies it too."""
     if row.get("anchor_logprobs"):  # a job has proposals only if its own parameters are the plain ones
-        return found
+        return []
     details = info(row) if isinstance(row.get("info"), str) else {}  # a row that the user has made may lack it
     has_masks = any(array["name"] == "sampling_mask" for array in row.get("arrays") or ())
     mode = "tempered" if has_masks else details.get("logprob_mode")
     if row.get("temperature") is not None and mode != "mixed":
-        found[:] = _applied(row, mode)
-        return found
+        return [Span(0, len(row["token_ids"]), _applied(row, mode))]
+    found = []
     for turn in details.get("turns") or ():
         own_mode = turn.get("logprob_mode") if mode == "mixed" else mode
-        found[turn["at"] : turn["at"] + turn["n"]] = _applied(turn.get("law") or row, own_mode)
+        found.append(Span(turn["at"], turn["at"] + turn["n"], _applied(turn.get("law") or row, own_mode)))
     return found
 
 

@@ -6,11 +6,11 @@ import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, overload
 
-import numpy as np
 import pyarrow as pa
 
 from ._pictures import File, with_files
 from ._stored import episodes_of
+from ._views import array_entries, viewed_rows
 from .named import decoded
 from .row import Row
 from .run import rows_of
@@ -62,6 +62,10 @@ class Batch(Sequence[list[Row]]):
             self._groups[at] = [with_files(row, self._files.__getitem__) for row in rows] if self._files else list(rows)
         return self._groups[at]
 
+    def _viewed(self) -> list[list[Row]]:
+        """Returns the groups as `viewed_rows` gives them."""
+        return [[with_files(row, self._files.__getitem__) for row in viewed_rows(record)] for record in self._records]
+
     def rows(self) -> list[Row]:
         """Returns the training sequences of all groups."""
         return [row for group in self for row in group]
@@ -86,11 +90,4 @@ class Batch(Sequence[list[Row]]):
 
 
 def _array(entries: pa.StructArray, name: str) -> Any:
-    names = entries.field("name").to_pylist()
-    if name not in names:
-        return None
-    i, data = names.index(name), entries.field("data")
-    _, ends, content = data.buffers()  # a scalar would be a copy
-    start, end = np.frombuffer(ends, np.int32, 2, 4 * (data.offset + i))
-    fields = {key: entries.field(key)[i].as_py() for key in ("dtype", "shape")}
-    return decoded({**fields, "data": content[start:end], "offsets": entries.field("offsets")[i].values.to_numpy()})
+    return next((decoded(entry) for entry in array_entries(entries) if entry["name"] == name), None)

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Literal, cast, get_args
 
 import pyarrow as pa
@@ -303,9 +303,13 @@ class Run:
 
 def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
     """Yields the rows of a record batch of `samples`."""
-    added = {**NEW_COLUMNS, "method": method(batch.schema.metadata or {})}
-    for i in range(batch.num_rows):  # one by one, because Python objects are larger than the batch
-        row = batch.slice(i, 1).to_pylist()[0]
+    # One by one, because Python objects are larger than the batch.
+    return _with_added_keys((batch.slice(i, 1).to_pylist()[0] for i in range(batch.num_rows)), batch.schema)
+
+
+def _with_added_keys(rows: Iterable[dict[str, Any]], schema: pa.Schema) -> Iterator[Row]:
+    added = {**NEW_COLUMNS, "method": method(schema.metadata or {})}
+    for row in rows:
         task = json.loads(row["info"]).get("task", {})
         yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
 

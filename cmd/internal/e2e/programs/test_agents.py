@@ -106,7 +106,8 @@ class AgentsTest(unittest.TestCase):
                 self.assertRaisesRegex(ValueError, "their own scores", convert, group)
         rollouts = scored(group)
         self.assertEqual(
-            [s.advantages for rows in rollouts for s in rows], [row["advantages"][row["prompt_len"] :] for row in group]
+            [s.advantages.tolist() for rows in rollouts for s in rows],
+            [row["advantages"][row["prompt_len"] :] for row in group],
         )
         self.assertEqual(
             [rows[0].reward for rows in rollouts], [info(row)["rollout_reward"] for row in group if row["is_last_row"]]

@@ -107,7 +107,7 @@ class Sorted:
 def _inputs(row: Sample) -> NDArray[np.int32]:
     """Returns the ids before the last trained token, as `pack` takes them."""
     trained = np.flatnonzero(row.mask)
-    return np.array(row.prompt + row.response[: trained[-1]] if len(trained) else [], np.int32)
+    return row.ids[: len(row.prompt) + trained[-1] if len(trained) else 0]
 
 
 def _common(a: NDArray[np.int32], b: NDArray[np.int32]) -> int:

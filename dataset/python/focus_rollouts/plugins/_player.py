@@ -13,11 +13,13 @@ from typing import Any
 from .. import _caller, _warnings
 from .._keys import Keys
 from .._wire import JobError
+from ..batch import Batch
 from ..credit import CreditWarning
 from ..job import Job, Path, _assignments
 from ..row import Row
 from . import _workers
 from ._jobfile import JobFile
+from ._metrics import HAND_OVER, handing_over
 from ._starts import Starts
 
 
@@ -131,7 +133,7 @@ class Player:
                 running.paused = True
 
     def play(self, job: Job, tasks: Sequence[Mapping[str, Any]]) -> tuple[list[list[Row]], dict[str, float]]:
-        """Returns a group for each task, and metrics. Then the job rests. In a mixture, the column `data_source` names the source."""
+        """Returns a group for each task and metrics, as `received` does. Then the job rests. In a mixture, the column `data_source` names the source."""
         sources = [str(task.get("data_source") or "") if self.file.mixed else "" for task in tasks]
         if self.file.mixed and not all(sources):
             raise ValueError(
@@ -140,7 +142,7 @@ class Player:
         if not self.file.mixed:
             batch = job.play(tasks)
             self._played(job)
-            return list(batch), logged(batch.metrics)
+            return received(batch)
         threads = ThreadPoolExecutor(len(set(sources)))
         with _caller.waiting():
             calls = {
@@ -149,12 +151,15 @@ class Player:
             }
             threads.shutdown(wait=False)
             _caller.wait_for(list(calls.values()))  # objects run in this thread
-        groups = {name: iter(call.result()) for name, call in calls.items()}
+        batches = {name: call.result() for name, call in calls.items()}
         self._played(job)
-        metrics = {
-            f"{name}/{key}": value for name, call in calls.items() for key, value in call.result().metrics.items()
-        }
-        return [next(groups[name]) for name in sources], logged(metrics)
+        groups = {}
+        metrics: dict[str, float] = {}
+        for name, batch in batches.items():
+            of_source, its_metrics = received(batch, f"focus/{name}/")
+            groups[name] = iter(of_source)
+            metrics |= its_metrics
+        return [next(groups[name]) for name in sources], metrics
 
     def _played(self, job: Job) -> None:
         if self._starts and (train := self._running.get("train")) and train.job is job:
@@ -210,5 +215,9 @@ class Player:
             )
 
 
-def logged(metrics: Mapping[str, float]) -> dict[str, float]:
-    return {f"focus/{name}": value for name, value in metrics.items()}
+def received(batch: Batch, prefix: str = "focus/") -> tuple[list[list[Row]], dict[str, float]]:
+    """Returns the groups as `_views.viewed_rows` gives them, and the metrics under their names in the trainer's log."""
+    metrics = {prefix + name: value for name, value in ({HAND_OVER: 0.0} | batch.metrics).items()}
+    with handing_over(metrics):
+        groups = batch._viewed()
+    return groups, metrics

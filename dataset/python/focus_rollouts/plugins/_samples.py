@@ -17,18 +17,30 @@ from .._pixels import Shown, span
 from .._teacher import taught
 from ..groups import rollouts
 from ..named import Sets, replayed
-from ..row import Row, info, old_logprobs, trainable, weighted
+from ..row import Row, info, old_logprobs, trainable
+
+_TYPES = {
+    "prompt": np.int32,
+    "response": np.int32,
+    "mask": np.bool_,
+    "logprobs": np.float32,
+    "advantages": np.float32,
+    "weights": np.float32,
+}
 
 
-@dataclasses.dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True, eq=False)
 class Sample:
-    """One row. The lists after `prompt` have one entry for each token of the response."""
+    """One row. The arrays after `prompt` have one entry for each token of the response.
 
-    prompt: list[int]
-    response: list[int]
-    mask: list[int]
-    logprobs: list[float]
-    advantages: list[float]  # times weight and importance
+    They may be read-only views of the batch. A plug-in makes lists only of those that its trainer takes as lists.
+    """
+
+    prompt: NDArray[np.int32]
+    response: NDArray[np.int32]
+    mask: NDArray[np.bool_]
+    logprobs: NDArray[np.float32]
+    advantages: NDArray[np.float32]  # times weight and importance
     weight: float = 0.0  # the sum over the trained tokens
     reward: float = 0.0
     rewards: dict[str, float] = dataclasses.field(default_factory=dict)
@@ -42,19 +54,51 @@ class Sample:
     kept: Sets | None = None  # the sampling mask of the response
     teacher: dict[str, Any] = dataclasses.field(default_factory=dict)  # its arrays, for prompt and response
     pictures: Entries = ()  # with positions in prompt and response together
-    sampling: _sampling.Parameters | None = None  # of `logprobs`
-    weights: Sequence[float] = ()  # times the mask; empty if each trained token has the weight 1
+    spans: Sequence[_sampling.Span] | None = None  # the parameters of `logprobs`, with positions as in `pictures`
+    weights: NDArray[np.float32] | None = None  # times the mask; None if each trained token has the weight 1
     group: str = ""
     number: int = 0  # of the rollout within its group
 
+    def __post_init__(self) -> None:
+        for name, dtype in _TYPES.items():
+            if (values := getattr(self, name)) is not None:
+                object.__setattr__(self, name, np.asarray(values, dtype))
+
+    @property
+    def ids(self) -> NDArray[np.int32]:
+        """A copy of prompt and response together."""
+        return np.concatenate([self.prompt, self.response])
+
+    @property
+    def trained(self) -> int:
+        """The number of trained tokens."""
+        return int(np.count_nonzero(self.mask))
+
+    @property
+    def sampling(self) -> _sampling.Parameters | None:
+        """The parameters of each of `logprobs`."""
+        if self.spans is None:
+            return None
+        return _sampling.expanded(self.spans, len(self.prompt) + len(self.response))[len(self.prompt) :]
+
     @property
     def shown(self) -> Shown:
-        return Shown(self.prompt + self.response, self.pictures)
+        return Shown(self.ids.data, self.pictures)
+
+    def listed_mask(self) -> list[int]:
+        """Returns the mask as 0 and 1."""
+        listed: list[int] = self.mask.astype(np.int8).tolist()
+        return listed
+
+    def untrained(self) -> Sample:
+        """Returns the same row without a trained token."""
+        return dataclasses.replace(self, mask=np.zeros_like(self.mask), weight=0.0)
 
 
-def blank(reward: float = 0.0) -> Sample:
-    """Returns a row without a trained token, for a place that a trainer cannot leave empty."""
-    return Sample([0], [0], [0], [0.0], [0.0], reward=reward)
+def blank(reward: float = 0.0, length: int = 1) -> Sample:
+    """Returns a row without a trained token, for a place that a trainer cannot leave empty. length: of its response."""
+    zeros = np.zeros(length, np.float32)
+    return Sample(np.zeros(1, np.int32), zeros.astype(np.int32), zeros.astype(bool), zeros, zeros, reward=reward)
 
 
 def with_a_picture(empty: Sample, batch: Iterable[Sample]) -> Sample:
@@ -65,9 +109,8 @@ def with_a_picture(empty: Sample, batch: Iterable[Sample]) -> Sample:
     other = next((s for s in batch if s.pictures), None)
     if other is None:
         return empty
-    return dataclasses.replace(
-        empty, prompt=span(other.shown, other.pictures[0]), pictures=[moved(other.pictures[0], 0)]
-    )
+    prompt = np.array(span(other.shown, other.pictures[0]), np.int32)
+    return dataclasses.replace(empty, prompt=prompt, pictures=[moved(other.pictures[0], 0)])
 
 
 def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list[Sample]:
@@ -77,7 +120,7 @@ def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list
         experts = np.indices((1, *experts.shape[1:]), experts.dtype)[-1]
     if kept is not None:
         kept = Sets(np.zeros(1, np.int32), np.arange(2, dtype=np.int32))
-    return [s if any(s.mask) else dataclasses.replace(s, experts=experts, kept=kept) for s in samples]
+    return [s if s.trained else dataclasses.replace(s, experts=experts, kept=kept) for s in samples]
 
 
 def scored(group: Sequence[Row]) -> list[list[Sample]]:
@@ -92,14 +135,15 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
     for rows in rollouts(group) if group else ():
         last = rows[-1]
         whole, agents = rollout_reward(last), agent_rewards(last)  # for the log: the advantages are those of each agent
-        if whole is None and not any(map(trainable, rows)) or last["kind"] == "value-probe":
+        trained = list(filter(trainable, rows))
+        if whole is None and not trained or last["kind"] == "value-probe":
             continue
         reward = statistics.mean(known or [0.0]) if whole is None else whole
         rewards, turns = _rewards(last, agents), sum(row["span_kind"].count("generated") for row in rows)
-        sampled = sum(sum(row["sampled_mask"]) for row in rows)
-        samples = [_sample(row) for row in rows if trainable(row)] or [blank()]
+        sampled = sum(int(np.count_nonzero(row["sampled_mask"])) for row in rows)
+        samples = [sample_of(row) for row in trained] or [blank()]
         truncated, own = bool(last["truncated"]), whole is not None
-        ends_cut = truncated and any(_ends_cut(row) for row in rows if trainable(row))
+        ends_cut = truncated and any(map(_ends_cut, trained))
         found.append(
             [
                 dataclasses.replace(
@@ -162,21 +206,29 @@ def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:
     return {name: float(value) for name, value in found.items() if isinstance(value, (int, float))}
 
 
-def _sample(row: Row) -> Sample:
+def sample_of(row: Row) -> Sample:
+    """Returns the tokens of a trainable row, without what belongs to its whole rollout."""
     n = row["prompt_len"]
-    weights = [w * m for w, m in zip(row["weights"] or [], row["loss_mask"])]
+    ids = np.asarray(row["token_ids"], np.int32)
+    mask = np.asarray(row["loss_mask"], np.int8).view(np.bool_)[n:]
+    logprobs = np.asarray(old_logprobs(row), np.float32)[n:]
+    weights = np.asarray(row["weights"], np.float32)[n:] * mask
+    # This is `row.weighted`. The product is rounded once, as when a trainer makes a tensor of that list.
+    advantages = np.asarray(row["advantages"])[n:] * weights.astype(np.float64)
+    if row["anchor_logprobs"]:
+        advantages *= np.exp(logprobs - np.asarray(row["logprobs"], np.float64)[n:])
     experts, kept = replayed(row)
     return Sample(
-        row["token_ids"][:n],
-        row["token_ids"][n:],
-        row["loss_mask"][n:],
-        old_logprobs(row)[n:],
-        weighted(row)[n:],
-        sum(weights),
+        ids[:n],
+        ids[n:],
+        mask,
+        logprobs,
+        advantages.astype(np.float32),
+        float(weights.sum(dtype=np.float64)),
         experts=experts,
         kept=kept,
         teacher=taught(row),
         pictures=row.get("pictures") or (),
-        sampling=_sampling.of_tokens(row)[n:],
-        weights=() if weights == row["loss_mask"] else weights[n:],
+        spans=_sampling.spans(row),
+        weights=None if np.array_equal(weights, mask) else weights,
     )

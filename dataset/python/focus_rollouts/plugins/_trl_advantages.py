@@ -5,7 +5,9 @@ from __future__ import annotations
 import math
 import statistics
 from collections.abc import Iterable, Sequence
-from typing import Any
+from typing import Any, cast
+
+import numpy as np
 
 from ..row import Row
 
@@ -62,5 +64,7 @@ def _or_zero(value: float) -> float:
 def set_advantage(rows: Iterable[Row], advantage: float) -> None:
     """Gives each trained token of a rollout outside a tree this advantage."""
     for row in rows:
-        row["advantages"] = [advantage * trained for trained in row["loss_mask"]]
-        row["weights"] = [float(trained) for trained in row["loss_mask"]]
+        weights = np.asarray(row["loss_mask"], np.float32)
+        # These are views, as the other lists of a plug-in's rows are.
+        row["advantages"] = cast(list[float], (advantage * weights).data)
+        row["weights"] = cast(list[float], weights.data)

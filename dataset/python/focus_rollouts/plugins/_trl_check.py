@@ -49,7 +49,7 @@ class Check:
         # A server may be quantised without saying so.
         self._limit = _own_limit(self._trainer) if own_sampler or policy["kind"] == "tinylm" else _drift.QUANTISATION
         self._doubt = "" if own_sampler else _doubt(policy)
-        if any(self._comparable(row).sum() < sum(row.mask) for row in samples):
+        if any(self._comparable(row).sum() < row.trained for row in samples):
             self._cannot_judge("the sampler's logprobs have another temperature than the trainer's")
 
     def scores(self, model: Any, part: Mapping[str, Any], forward: Callable[[], Any]) -> Any:
@@ -83,9 +83,10 @@ class Check:
 
     def _comparable(self, row: Sample) -> NDArray[np.bool_]:
         """Says which tokens of the response are trained, and have a logprob at the trainer's temperature."""
-        if row.sampling is None:
+        sampling = row.sampling
+        if sampling is None:
             return np.zeros(len(row.mask), bool)
-        return np.asarray(np.array(row.mask, bool) & np.isclose(row.sampling["temperature"], self._trainer.temperature))
+        return np.asarray(row.mask & np.isclose(sampling["temperature"], self._trainer.temperature))
 
     def _of_all_ranks(self, part: Mapping[str, Any], scores: Any) -> NDArray[np.float64]:
         logprobs, entropies = (None if one is None else one.detach().float().cpu().numpy() for one in scores[:2])
@@ -96,7 +97,7 @@ class Check:
             if not len(at):
                 continue
             kind = _WITH_PICTURES if row.pictures else _PACKED if "packed" in part else _SINGLE
-            differences = logprobs[number, at] - np.array(row.logprobs)[at]
+            differences = logprobs[number, at] - row.logprobs[at].astype(np.float64)
             sums[kind] += _drift.measured(
                 differences, row.sampling[at], None if entropies is None else entropies[number, at]
             )

@@ -11,14 +11,16 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
+import numpy as np
 import torch
 from accelerate.utils import gather_object
+from numpy.typing import NDArray
 
 from .. import _pictures, _pixels
 from .._replay import trl_mask
 from ._jobfile import refuse
 from ._passes import Sorted
-from ._samples import Sample, with_a_picture
+from ._samples import Sample, blank, with_a_picture
 from ._trl_check import Check
 from ._trl_internals import (
     Hooked,
@@ -39,7 +41,7 @@ Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
 _FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat
 # TRL's metrics take a response of one token for a value of the whole sequence, and ignore its mask.
-_BLANK = Sample([0], [0, 0], [0, 0], [0.0, 0.0], [0.0, 0.0])
+_BLANK = blank(length=2)
 
 
 class RowsTrainer(Hooked):
@@ -324,7 +326,7 @@ class RowsTrainer(Hooked):
                 (first + i * steps + at // size) // self.args.gradient_accumulation_steps
                 for i in range(self.num_iterations)
             ]
-            return updates, len(samples[place].response) if any(samples[place].mask) else 0
+            return updates, len(samples[place].response) if samples[place].trained else 0
 
         shuffled = (start + torch.randperm(steps * size)).tolist()
         return [place for _, place in sorted(enumerate(shuffled), key=order)]
@@ -371,7 +373,7 @@ class RowsTrainer(Hooked):
         )
 
     def _packed_pass(self, rows: Sequence[Sample]) -> Tensors:
-        if not any(any(s.mask) for s in rows):
+        if not any(s.trained for s in rows):
             return self._with_logprobs(self._tensors([_BLANK] * len(rows)))
         if not self._told_of_packing and self.accelerator.is_main_process:
             self._told_of_packing = True
@@ -384,19 +386,19 @@ class RowsTrainer(Hooked):
         return self._with_logprobs(self._tensors(responses) | {"packed": Packed(rows)})
 
     def _tensors(self, rows: Sequence[Sample]) -> Tensors:
-        def padded(lists: Sequence[Sequence[float]], side: str = "right", value: int = 0) -> Any:
-            return pad([torch.tensor(one) for one in lists], value, side, self.pad_to_multiple_of).to(
-                self.accelerator.device
-            )
+        def padded(arrays: Sequence[NDArray[Any]], side: str = "right", value: int = 0) -> Any:
+            dtype = torch.float32 if arrays[0].dtype.kind == "f" else torch.long
+            tensors = [torch.tensor(one, dtype=dtype) for one in arrays]
+            return pad(tensors, value, side, self.pad_to_multiple_of).to(self.accelerator.device)
 
         pad_id = Internals(self).tokenizer.pad_token_id
         part = {
             "samples": rows,
             "whole_rollouts": self._deals_whole_rollouts,
             "prompt_ids": padded([s.prompt for s in rows], "left", pad_id),
-            "prompt_mask": padded([[1] * len(s.prompt) for s in rows], "left"),
+            "prompt_mask": padded([np.ones_like(s.prompt) for s in rows], "left"),
             "completion_ids": padded([s.response for s in rows], "right", pad_id),
-            "completion_mask": padded([[1] * len(s.response) for s in rows]),
+            "completion_mask": padded([np.ones_like(s.response) for s in rows]),
             "tool_mask": padded([s.mask for s in rows]),
             "advantages": padded([s.advantages for s in rows]),
             "sampling_per_token_logps": padded([s.logprobs for s in rows]),
@@ -460,5 +462,4 @@ def _with_one_advantage(part: Tensors) -> Tensors:
 
 def _filled(rows: list[Sample], count: int) -> list[Sample]:
     """Adds untrained rows. TRL's metrics gather a number for each row, so a pass needs equally many rows on all ranks."""
-    untrained = dataclasses.replace(rows[0], mask=[0] * len(rows[0].mask), weight=0.0)
-    return rows + [untrained] * (count - len(rows))
+    return rows + [rows[0].untrained()] * (count - len(rows))

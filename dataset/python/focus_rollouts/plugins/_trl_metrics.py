@@ -9,7 +9,8 @@ from typing import Any
 
 from .._agents import rollout_reward
 from ..groups import rollouts
-from ..row import Row, info, trainable, weighted
+from ..row import Row, info, trainable
+from ._samples import sample_of
 from ._trl_advantages import deviation, mean
 from ._trl_generation import Record
 from ._trl_internals import Internals, redact_secrets
@@ -46,9 +47,9 @@ class Completion:
 
     def advantage(self) -> float:
         """Returns the mean over the trained tokens."""
-        rows = list(filter(trainable, self.rows))
-        weight = sum(w * m for row in rows for w, m in zip(row["weights"] or [], row["loss_mask"]))
-        return sum(sum(weighted(row)) for row in rows) / weight if weight else 0.0
+        samples = [sample_of(row) for row in self.rows if trainable(row)]
+        weight = sum(s.weight for s in samples)
+        return sum(float(s.advantages.sum(dtype=float)) for s in samples) / weight if weight else 0.0
 
 
 def completions_of(group: Sequence[Row]) -> list[Completion]:
@@ -118,7 +119,7 @@ def add_to_table(trainer: Any, everyone: Sequence[Completion]) -> None:
             prompt, completion = one.record.prompt, one.record.completion
         else:
             ids, n = one.rows[-1]["token_ids"], one.rows[-1]["prompt_len"]
-            prompt, completion = Internals(trainer).tokenizer.batch_decode([ids[:n], ids[n:]])
+            prompt, completion = Internals(trainer).tokenizer.batch_decode([list(ids[:n]), list(ids[n:])])
         extra = one.record.extra if one.record else {}
         for column in sorted(extra.keys() - logs["extra"].keys()):  # a function may log it only for some tasks
             logs["extra"][column].extend([None] * len(logs["prompt"]))

@@ -109,12 +109,12 @@ def _base(model: Any) -> Any:
 
 def _as_row(sample: Sample) -> Any:
     """Returns a row for `pack` with only ids and a mask, because TRL's tensors have the other numbers."""
-    ids = np.array(sample.prompt + sample.response, np.int64)
+    ids = sample.ids
     unused = dict.fromkeys(("logprobs", "advantages", "weights"), np.broadcast_to(np.float32(0), len(ids)))
     return {
         "valid": 1,
         "token_ids": ids,
-        "loss_mask": [0] * len(sample.prompt) + sample.mask,
+        "loss_mask": np.append(np.zeros(len(sample.prompt), bool), sample.mask).data,
         "anchor_logprobs": None,
         **unused,
     }

@@ -204,7 +204,7 @@ class Script:
     def _check_prompt(self, place: int, one: Completion) -> None:
         trainer, row = self._generation.trainer, one.first_row()
         if one.record and not self._has_warned and not Internals(trainer).reads_pictures:
-            ids = row["token_ids"][: row["prompt_len"]]
+            ids = list(row["token_ids"][: row["prompt_len"]])
             self._has_warned = _trl_prompts.warn_of_other_ids(
                 trainer, one.record.prompt, self._generation.source(place), ids
             )

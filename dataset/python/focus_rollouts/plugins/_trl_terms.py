@@ -23,7 +23,7 @@ _MEANS_WITHIN_ROWS = ("grpo", "sapo")
 
 
 def parts_of(samples: Sequence[Sample]) -> list[Part]:
-    return [Part(s.group, s.number, sum(s.mask), s.weight) for s in samples]
+    return [Part(s.group, s.number, s.trained, s.weight) for s in samples]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,11 +46,11 @@ class Averaging:
         self._loss_type = loss_type
         self._weight_of_a_step = sum(s.weight for s in rows) / steps
         self._within_rollout = dict(zip(map(id, rows), by_rollout(parts_of(rows))))
-        self._changes_kl = loss_type in (*_MEANS_WITHIN_ROWS, "bnpo") or any(s.weights for s in rows)
+        self._changes_kl = loss_type in (*_MEANS_WITHIN_ROWS, "bnpo") or any(s.weights is not None for s in rows)
 
     def factors(self, rows: Sequence[Sample], share: float, passes: int) -> Factors:
         """Returns those of one of the `passes` of a step. share: what multiplies its whole loss."""
-        tokens = sum(sum(s.mask) for s in rows)
+        tokens = sum(s.trained for s in rows)
         # This turns a mean over the pass into its part of the mean over the run. Passes are sorted by length, so
         # without it a token of short notes would count many times as much as one of a long conversation.
         of_mean = tokens / (self._weight_of_a_step * share) if tokens and self._weight_of_a_step else 0.0
@@ -84,7 +84,8 @@ class Terms:
         self._mask = part["tool_mask"]
         weights = torch.ones(self._mask.shape)
         for number, row in enumerate(part["samples"]):
-            weights[number, : len(row.weights)] = torch.tensor(row.weights)
+            if row.weights is not None:
+                weights[number, : len(row.weights)] = torch.tensor(row.weights)
         self._weights = weights.to(self._mask.device)
         of_rows = torch.tensor(self._factors.rows, device=self._mask.device)[:, None]
         self.advantages = of_rows * part["advantages"]

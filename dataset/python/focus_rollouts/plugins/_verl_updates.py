@@ -38,8 +38,9 @@ class Updates:
 
     def add(self, key: str, sample: Sample) -> None:
         group, session, _ = key.rsplit("_", 2)
-        part = Part(group, int(session), sum(sample.mask), sample.weight)
-        self._rows[key] = _Row(part, sample.reward, torch.tensor(sample.weights or sample.mask, dtype=torch.float32))
+        part = Part(group, int(session), sample.trained, sample.weight)
+        weights = sample.mask if sample.weights is None else sample.weights
+        self._rows[key] = _Row(part, sample.reward, torch.tensor(weights, dtype=torch.float32))
 
     def clear(self) -> None:
         self._rows.clear()

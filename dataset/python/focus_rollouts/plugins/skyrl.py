@@ -29,9 +29,10 @@ with _releases.checked(_releases.SKYRL):
 from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
+from ..row import Row
 from . import _skyrl_updates
 from ._jobfile import JobFile, refuse
-from ._metrics import Means
+from ._metrics import Means, Refills, handing_over
 from ._player import Player
 from ._samples import (
     Sample,
@@ -93,6 +94,8 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
     def __init__(self, player: Player, cfg: Any, client: Any) -> None:
         self._player, self._cfg, self._client = player, cfg, client
         self.evaluated = Means()
+        self._step: int | None = None
+        self._refills = Refills()
 
     async def generate(self, input_batch: dict[str, Any]) -> dict[str, Any]:
         return await asyncio.to_thread(self._generate, input_batch)
@@ -108,9 +111,18 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         }
         job = self._player.job(phase, self._keys(phase), step - 1 if phase == "train" else step)
         played, metrics = self._player.play(job, list(tasks.values()))
+        with handing_over(metrics):
+            output = self._output(phase, list(tasks), played)
         if phase != "train":  # SkyRL would drop the metrics of an evaluation, or add up the means of its batches
             self.evaluated.add(metrics, len(played))
-            metrics = {}
+            return output | {"rollout_metrics": {}}
+        if step != self._step:
+            self._step = step
+            self._refills = Refills()
+        return output | {"rollout_metrics": self._refills.merged(metrics, len(played))}
+
+    def _output(self, phase: str, uids: list[str], played: list[list[Row]]) -> dict[str, Any]:
+        """Returns SkyRL's `GeneratorOutput` without its metrics. uids: the name of each group."""
         groups = [scored(group) for group in played]
         if phase == "train" and any(map(has_agent_scores, groups)):
             algorithm = self._cfg.trainer.algorithm
@@ -123,19 +135,18 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         lost = [[blank(mean_reward(groups))]] if phase == "train" else []  # training needs a row of each prompt
         rollouts = [
             (TrajectoryID(uid, i), completed(rows, played))
-            for uid, group in zip(tasks, groups)
+            for uid, group in zip(uids, groups)
             for i, rows in enumerate(group or lost)
         ]
         samples = [s for _, rows in rollouts for s in rows]
         if any(s.pictures for s in samples):
-            samples = [s if any(s.mask) else with_a_picture(s, samples) for s in samples]
+            samples = [s if s.trained else with_a_picture(s, samples) for s in samples]
+        masks_truncated = self._cfg.generator.apply_overlong_filtering
         return {
-            "prompt_token_ids": [s.prompt for s in samples],
-            "response_ids": [s.response for s in samples],
-            "loss_masks": [
-                [0] * len(s.mask) if s.truncated and own.apply_overlong_filtering else s.mask for s in samples
-            ],
-            "rollout_logprobs": [s.logprobs for s in samples],
+            "prompt_token_ids": [s.prompt.tolist() for s in samples],
+            "response_ids": [s.response.tolist() for s in samples],
+            "loss_masks": [[0] * len(s.mask) if s.truncated and masks_truncated else s.listed_mask() for s in samples],
+            "rollout_logprobs": [s.logprobs.tolist() for s in samples],
             "rewards": [s.reward for s in samples],
             "stop_reasons": ["length" if s.truncated else "stop" for s in samples],
             "trajectory_ids": [name for name, rows in rollouts for _ in rows],
@@ -143,7 +154,6 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
             "focus_advantages": [s.advantages for s in samples],
             "focus_weights": [s.weight for s in samples],
             "focus_pictures": [s.pictures for s in samples],
-            "rollout_metrics": metrics,
         } | (self._arrays(samples) if phase == "train" else {})
 
     def _arrays(self, samples: list[Sample]) -> dict[str, Any]:
@@ -239,7 +249,9 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         if count_rollouts(self._focus_parts) < len(self._focus_parts):  # a chat template can divide rollouts too
             refuse("SkyRL", split_batch_problems(self.cfg))
             _skyrl_updates.warn_of_penalties(self.cfg, self.generator._player)
-        return super().convert_to_training_input(generator_output | self._pixels(generator_output), uids)
+        with handing_over(self.all_metrics):
+            pixels = self._pixels(generator_output)
+        return super().convert_to_training_input(generator_output | pixels, uids)
 
     def _execute_forward_pass(
         self, model: str, data: Any, key: str, mini_batch_boundaries: list[tuple[int, int]] | None

@@ -17,6 +17,8 @@ import urllib.request
 from collections.abc import Mapping
 from typing import Any
 
+import numpy as np
+
 from . import _releases
 
 with _releases.checked(_releases.SLIME):
@@ -27,8 +29,10 @@ with _releases.checked(_releases.SLIME):
 
 from .. import _pixels, _teacher
 from .._replay import for_slime
+from ..row import Row
 from . import _slime_updates
 from ._jobfile import JobFile, Sampling, refuse
+from ._metrics import Refills, handing_over
 from ._player import Player
 from ._prompts import task_prompt
 from ._samples import (
@@ -82,7 +86,7 @@ class _Rounds:
         self.told = for_rewards(args)  # once, because a change would start a new job
 
     def train(self, number: int, data_source: Any) -> Any:
-        """With DAPO's filter, plays more prompts until enough groups have different rewards. The metrics are those of the last ones."""
+        """With DAPO's filter, plays more prompts until enough groups have different rewards."""
         args = self.args
         how = Sampling(
             args.n_samples_per_prompt,
@@ -95,22 +99,30 @@ class _Rounds:
         filtered, self.trained = args.dynamic_sampling_filter_path, number + 1
         self._tell(None)
         kept: list[tuple[list[Any], list[list[Sample]]]] = []
+        refills = Refills()
         while len(kept) < args.rollout_batch_size:
             given = data_source.get_samples(filtered and args.over_sampling_batch_size or args.rollout_batch_size)
             played, metrics = self.player.play(
                 self.player.job("train", keys, number),
                 [_task(s.prompt, s.label, s.metadata, self.file) for s, *_ in given],
             )
-            groups = [scored(group) for group in played]
-            lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
-            kept += [
-                (places, [completed(rows, played) for rows in (group + lost)[: how.size]])
-                for places, group in zip(given, groups)
-                if not filtered or _has_spread(group)
-            ]
-        kept = kept[: args.rollout_batch_size]
+            with handing_over(metrics):
+                groups = [scored(group) for group in played]
+                lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
+                kept += [
+                    (places, [completed(rows, played) for rows in (group + lost)[: how.size]])
+                    for places, group in zip(given, groups)
+                    if not filtered or _has_spread(group)
+                ]
+            metrics = refills.merged(metrics, len(played))
+        with handing_over(metrics):
+            samples = self._converted(kept[: args.rollout_batch_size], played)
+        return RolloutFnTrainOutput(samples=samples, metrics=metrics)
+
+    def _converted(self, kept: list[tuple[list[Any], list[list[Sample]]]], played: list[list[Row]]) -> list[list[Any]]:
+        """Returns slime's samples for each group. kept: its places and its rollouts. played: the last batch."""
         rollouts = [rows for _, group in kept for rows in group]
-        for rows, missing in zip(rollouts, _slime_updates.missing(args, [len(rows) for rows in rollouts])):
+        for rows, missing in zip(rollouts, _slime_updates.missing(self.args, [len(rows) for rows in rollouts])):
             rows[:0] = completed([blank(rows[0].reward)] * missing, played)
         shown = [s for _, group in kept for rows in group for s in rows if s.pictures]
         samples = [
@@ -118,11 +130,11 @@ class _Rounds:
             for places, group in kept
         ]
         _slime_updates.log_each_rollout_once([sample for group in samples for sample in group])
-        return RolloutFnTrainOutput(samples=samples, metrics=metrics)
+        return samples
 
     def _trained(self, place: Any, sample: Sample, shown: list[Sample]) -> Any:
         """shown: the rows of the batch that have pictures."""
-        if not any(sample.mask) and sample.experts is None:  # a picture would need its experts too
+        if not sample.trained and sample.experts is None:  # a picture would need its experts too
             sample = with_a_picture(sample, shown)
         pixels = _pixels.for_slime(self._processor, sample.shown) if sample.pictures else {}
         return _filled(place, sample, **self._teacher(sample), **pixels)
@@ -150,16 +162,18 @@ class _Rounds:
                     for row in read_file(one.path)
                 ],
             )
-            logged.update({f"eval/{one.name}/{name}": value for name, value in metrics.items()})
-            last = [rows[-1] for group in played for rows in scored(group)]
+            with handing_over(metrics):
+                last = [rows[-1] for group in played for rows in scored(group)]
+                samples = [_filled(SlimeSample(index=i), s) for i, s in enumerate(last)]
             if not last:
                 raise RuntimeError(
                     f"no rollout of {one.name} has a reward: `focus inspect {job.describe()['dir']}` says why"
                 )
+            logged.update({f"eval/{one.name}/{name}": value for name, value in metrics.items()})
             data[one.name] = {
                 "rewards": [s.reward for s in last],
                 "truncated": [s.truncated for s in last],
-                "samples": [_filled(SlimeSample(index=i), s) for i, s in enumerate(last)],
+                "samples": samples,
             }
         return RolloutFnEvalOutput(data=data, metrics=logged)
 
@@ -216,14 +230,14 @@ def _held_out(row: Mapping[str, Any], dataset: Any, media: Mapping[str, str] | N
 
 def _filled(place: Any, sample: Sample, **more: Any) -> Any:
     """Returns a copy of slime's sample with one row of its rollout."""
-    advantage, *others = {a for a, m in zip(sample.advantages, sample.mask) if m} or {0.0}
+    advantage, *others = np.unique(sample.advantages[sample.mask]).tolist() or [0.0]
     refuse("slime", {ONE_ADVANTAGE: others})
     return dataclasses.replace(
         place,
-        tokens=sample.prompt + sample.response,
+        tokens=sample.ids.tolist(),
         response_length=len(sample.response),
-        loss_mask=sample.mask,
-        rollout_log_probs=sample.logprobs,
+        loss_mask=sample.listed_mask(),
+        rollout_log_probs=sample.logprobs.tolist(),
         reward=sample.reward,
         status=place.Status.TRUNCATED if sample.truncated else place.Status.COMPLETED,
         rollout_id=place.index,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import functools
 import json
 import math
@@ -29,7 +28,8 @@ from .._keys import Keys
 from ..job import Job, Path, Settings
 from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
-from ._player import Player, logged
+from ._metrics import handing_over
+from ._player import Player, received
 from ._samples import Sample, scored
 from ._trl_check import Check
 from ._trl_lora import MergedLora
@@ -254,8 +254,8 @@ class FocusTrainer(RowsTrainer):
         # TRL (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
         # rollout is trained if it ends after a whole tool call whose result does not fit, or after its last step.
         if self.mask_truncated_completions:
-            samples = [dataclasses.replace(s, mask=[0] * len(s.mask), weight=0.0) if s.ends_cut else s for s in samples]
-        return [s for s in samples if any(s.mask) or self._whole_rollouts]
+            samples = [s.untrained() if s.ends_cut else s for s in samples]
+        return [s for s in samples if s.trained or self._whole_rollouts]
 
     def _serve_and_generate(self, mode: str, size: int, rows: list[dict[str, Any]]) -> _Generated:
         """Needs all ranks. If the generation is interrupted, the jobs of a script end."""
@@ -275,11 +275,15 @@ class FocusTrainer(RowsTrainer):
         """Returns the samples and the metrics for the rows of all ranks."""
         with self._script.playing(self, rows, self._folder) if self._script else contextlib.nullcontext(rows) as tasks:
             job, groups, metrics = self._play(mode, size, tasks)
-        completions = [completions_of(group) for group in groups]
-        metrics |= self._script.finish(self._player.file, completions) if self._script else metrics_of_job(completions)
-        if self.log_completions:
-            add_to_table(self, [one for group in completions for one in group])
-        samples = [sample for group in groups for rollout in scored(group) for sample in rollout]
+        with handing_over(metrics):
+            completions = [completions_of(group) for group in groups]
+            if self._script:
+                metrics |= self._script.finish(self._player.file, completions)
+            else:
+                metrics |= metrics_of_job(completions)
+            if self.log_completions:
+                add_to_table(self, [one for group in completions for one in group])
+            samples = [sample for group in groups for rollout in scored(group) for sample in rollout]
         return _Generated(samples, metrics, job.describe()["policy"])
 
     def _send_weights(self) -> None:
@@ -322,8 +326,9 @@ class FocusTrainer(RowsTrainer):
         if own:
             self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
             self._player.rest(job)
+            groups, metrics = received(batch)
             # The order in which groups end must not decide which step trains them.
-            groups, metrics = sorted(batch, key=lambda group: group[0]["group_id"]), logged(batch.metrics)
+            groups.sort(key=lambda group: group[0]["group_id"])
         else:
             groups, metrics = self._player.play(job, tasks)
         self._explain_repeats(job)

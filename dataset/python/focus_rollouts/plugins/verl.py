@@ -32,7 +32,7 @@ from .. import _pictures, _pixels, _teacher
 from ..credit import CreditWarning
 from . import _verl_hooks, _verl_updates
 from ._jobfile import JobFile, Sampling, refuse
-from ._metrics import Means
+from ._metrics import Means, handing_over
 from ._player import Player
 from ._prompts import task_prompt
 from ._rehearsal import rehearse
@@ -133,10 +133,13 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                 for c in columns
             ],
         )
+        with handing_over(metrics):
+            played = [scored(group) for group in groups]
+            if partition == "train":
+                played = [self._as_verl_scores(group) for group in played]
+            played = [[completed(rows, groups) for rows in group] for group in played]
+            self._put(partition, version, list(zip(columns, played, strict=True)))
         self._metrics[partition].add(metrics, len(groups))
-        played = [self._as_verl_scores(scored(group)) if partition == "train" else scored(group) for group in groups]
-        played = [[completed(rows, groups) for rows in group] for group in played]
-        self._put(partition, version, list(zip(columns, played, strict=True)))
 
     def _rehearse(self) -> None:
         files = self.config.data.train_files
@@ -237,12 +240,12 @@ _verl_updates.install(PPOTrainer, FocusManager)
 
 
 def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Any:
-    teacher = {} if top_k is None else _teacher.for_verl(sample.prompt + sample.response, sample.teacher, top_k)
+    teacher = {} if top_k is None else _teacher.for_verl(sample.ids.data, sample.teacher, top_k)
     return AgentLoopOutput(
-        prompt_ids=sample.prompt,
-        response_ids=sample.response,
-        response_mask=sample.mask,
-        response_logprobs=sample.logprobs,
+        prompt_ids=sample.prompt.tolist(),
+        response_ids=sample.response.tolist(),
+        response_mask=sample.listed_mask(),
+        response_logprobs=sample.logprobs.tolist(),
         reward_score=sample.reward,
         num_turns=sample.turns,
         metrics={},

@@ -132,6 +132,15 @@ class SlimePluginTest(SlimeRoundTest):
         self.assert_logged(batches[1], held_out.metrics, "eval/test/focus/")
         self.assertEqual((self.states(), self.states("eval-test-1")), ([(5, 8, 0)], [(6, 8, 0)]))
 
+    def test_the_log_has_the_seconds_of_all_batches_of_its_step(self):
+        path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
+        batches = self.watch()
+        args = self.flags(line=[f"--dynamic-sampling-filter-path={path}", "--over-sampling-batch-size=1"])
+        trained = call_rollout_fn(plugin.generate_rollout, args, 0, RolloutDataSource(args), evaluation=False)
+        plugin._started.pop(id(args)).player.close()
+        self.assertEqual(len(batches), 3)
+        self.assertEqual(trained.metrics["focus/seconds/planted"], batches[1]["seconds/planted"])
+
     def test_a_reward_of_rm_hub_gets_the_response_of_slime(self):
         (self.dir / "reward.py").write_text(
             "def grade(response, label=None): return {'score': len(response), 'got': response}"

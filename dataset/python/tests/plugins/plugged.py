@@ -19,7 +19,8 @@ from unittest import mock
 
 import numpy
 import runs
-from focus_rollouts import Job, Run, info, trainable, weighted
+from focus_rollouts import Batch, Job, Run, info, trainable, weighted
+from focus_rollouts.plugins import _metrics, _samples
 
 MODEL = str(runs.REPOSITORY / "policy/tinylm/model")
 FOLDS = [
@@ -138,15 +139,30 @@ class PluginTest(unittest.TestCase):
         )
 
     def watch(self):
-        """Gives the job a reward that logs trainer_state. Returns a list that gets the metrics of each batch."""
+        """Gives the job a reward that logs trainer_state. Returns a list that gets the metrics of each batch.
+
+        They are those that the log must have: on this clock, a plug-in takes a second for the views and one for each group.
+        """
         (self.dir / "reward.py").write_text(STATE_REWARD)
         metrics, play = [], Job.play
 
         def watched(*args, **more):
             batch = play(*args, **more)
-            metrics.append(batch.metrics)
+            batch.metrics |= {"seconds/planted": 3.0 + len(metrics), "seconds/hand_over": 0.5}
+            metrics.append(batch.metrics | {"seconds/hand_over": 0.5 + 1 + len(batch)})
             return batch
 
+        def taking_a_second(function):
+            def slow(*args):
+                clock.perf_counter.return_value += 1
+                return function(*args)
+
+            return slow
+
+        clock = self.enterContext(mock.patch.object(_metrics, "time"))
+        clock.perf_counter.return_value = 0
+        self.enterContext(mock.patch.object(Batch, "_viewed", taking_a_second(Batch._viewed)))
+        self.enterContext(mock.patch.object(_samples, "rollouts", taking_a_second(_samples.rollouts)))
         self.enterContext(mock.patch.object(Job, "play", watched))
         return metrics
 

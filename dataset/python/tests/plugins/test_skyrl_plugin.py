@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import json
+import statistics
 import typing
 from unittest import mock
 
@@ -110,9 +111,9 @@ class SkyRLTrainerTest(PluginTest):
         trainer.dispatch = mock.Mock(get_lcm_dp_size=lambda: 64)
         return trainer
 
-    def generate(self, trainer, prompts=PROMPTS):
+    def generate(self, trainer, prompts=PROMPTS, step=3):
         self.addCleanup(trainer.generator._player.close)
-        return asyncio.run(trainer.generate(prepare_generator_input(prompts, 5, {}, "any", "train", 3)[0]))
+        return asyncio.run(trainer.generate(prepare_generator_input(prompts, 5, {}, "any", "train", step)[0]))
 
     def play_and_close(self, trainer):
         out = self.generate(trainer)
@@ -159,6 +160,13 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         self.play_and_close(trainer)
         self.assert_logged(batches[2], trainer.all_metrics)
         self.assertEqual((self.states(), self.states("eval-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
+
+    def test_the_log_has_the_seconds_of_all_batches_of_its_step(self):
+        batches, trainer = self.watch(), self.trainer()
+        for step, covered in (1, slice(0, 1)), (1, slice(0, 2)), (2, slice(2, 3)):
+            self.generate(trainer, PROMPTS[:1], step=step)
+            want = statistics.fmean(batch["seconds/planted"] for batch in batches[covered])
+            self.assertEqual(trainer.all_metrics["focus/seconds/planted"], want)
 
     def test_the_cost_of_a_rewritten_history_is_told(self):
         model, settings = self.rewriting()
@@ -306,9 +314,9 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         self.assertEqual(list(dict.fromkeys(uids)), want[:4])
         for column in "response_ids", "focus_advantages":
             self.assertEqual(
-                kept[column],
+                list(map(list, kept[column])),
                 [
-                    value
+                    list(value)
                     for out in outputs
                     for name, value in zip(out["trajectory_ids"], out[column])
                     if name.instance_id in want[:4]

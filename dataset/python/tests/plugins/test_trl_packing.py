@@ -102,7 +102,7 @@ class Packing(PluginTest):
         self.assertLess((got.change - want.change).norm() / want.change.norm(), error)
         np.testing.assert_allclose(got.losses, want.losses, atol=error)
         self.assertGreater(sum(want.tokens), gain * sum(got.tokens))
-        self.assertLessEqual(max(got.tokens), pack_tokens or 4 * max(len(row.prompt + row.response) for row in rows))
+        self.assertLessEqual(max(got.tokens), pack_tokens or 4 * max(len(row.ids) for row in rows))
         self.assertEqual(model.config._attn_implementation, attention)
 
     def test_every_listed_model_with_its_sliding_window(self):
@@ -152,7 +152,7 @@ class Packing(PluginTest):
         def masked(row):
             sets = [
                 [one, *range(at % 4)] * trained
-                for at, (one, trained) in enumerate(zip(row.response, row.mask), row.response[0])
+                for at, (one, trained) in enumerate(zip(row.response, row.listed_mask()), row.response[0])
             ]
             return dataclasses.replace(
                 row, kept=Sets(np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)]))
@@ -246,9 +246,7 @@ class Packing(PluginTest):
             [text] = self.repeats(rows, pack_tokens)
             advised = int(re.search(r"rows-repeat.*set pack_tokens=(\d+)", text)[1])
             self.assertLess(advised, 30000)
-            self.assertLess(
-                8 * found.computed(found.passes(advised, 1, 2)), sum(len(row.prompt + row.response) for row in rows)
-            )
+            self.assertLess(8 * found.computed(found.passes(advised, 1, 2)), sum(len(row.ids) for row in rows))
             self.assertEqual(self.repeats(rows, advised), [])
         self.assertEqual(self.repeats(rewritten(), 20), [])
         with mock.patch.object(_passes.Sorted, "cheaper", return_value=False):
@@ -303,7 +301,7 @@ class WithAJob(PluginTest):
 class Passes(unittest.TestCase):
     def test_thirty_turns_take_an_eighth_of_the_tokens(self):
         rows = rewritten(rollouts=16, turns=30, reply=38, result=23)
-        found, lengths = _passes.Sorted(rows), [len(row.prompt + row.response) for row in rows]
+        found, lengths = _passes.Sorted(rows), [len(row.ids) for row in rows]
         for size, ranks in (2, 1), (2, 8), (4, 2), (8, 1), (8, 2):
             with self.subTest(size=size, ranks=ranks):
                 parts = found.passes(size * max(lengths), ranks, 16 // (size * ranks))
@@ -336,10 +334,6 @@ class Passes(unittest.TestCase):
             self.assertCountEqual([id(row) for part in parts for row in found.rows[part]], map(id, rows), seed)
             self.assertTrue(len(parts) % ranks == 0 and len(parts) >= ranks * steps, seed)
             for part in parts:
-                prefixes = {
-                    tuple((row.prompt + row.response)[:n])
-                    for row in found.rows[part]
-                    for n in range(1, len(row.prompt + row.response))
-                }
+                prefixes = {tuple(row.ids[:n]) for row in found.rows[part] for n in range(1, len(row.ids))}
                 self.assertEqual(found.tokens(part), len(prefixes), seed)
                 self.assertTrue(len(prefixes) <= limit or len(found.rows[part]) == 1, seed)

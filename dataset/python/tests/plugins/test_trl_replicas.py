@@ -79,7 +79,7 @@ class ReplicasTest(ScriptTest):
             self.assertEqual(sum(counts), 16)
             self.assertGreater(min(counts), 0)
             steps = gather_object(
-                [[row["token_ids"][row["prompt_len"] :] for [row] in rollouts(group)] for group in self.groups]
+                [[list(row["token_ids"][row["prompt_len"] :]) for [row] in rollouts(group)] for group in self.groups]
             )
             theirs = self.replica(GRPOTrainer)
             theirs._generate_single_turn = lambda *_: (steps.pop(0)[4 * rank :][:4], None, None)

@@ -232,7 +232,7 @@ class FocusTrainerTest(ScriptTest):
         trainer.evaluate()
         trainer.evaluate(Dataset.from_list([{"prompt": "First"}]))
         row = self.groups[-1][0]
-        self.assertEqual(row["token_ids"][: row["prompt_len"]], self.tokenizer.encode("First"))
+        self.assertEqual(list(row["token_ids"][: row["prompt_len"]]), self.tokenizer.encode("First"))
 
     def test_errors_of_the_script_end_the_training(self):
         rows = rows_for(ANSWERS)

@@ -48,8 +48,9 @@ class Theirs(GRPOTrainer):
         everyone = self._samples(inputs)
         rows = everyone[self.accelerator.process_index * len(inputs) :][: len(inputs)]
 
-        def padded(name):
-            return torch.nn.utils.rnn.pad_sequence([torch.tensor(getattr(s, name)) for s in rows], batch_first=True)
+        def padded(name, dtype=torch.long):
+            tensors = [torch.tensor(getattr(s, name), dtype=dtype) for s in rows]
+            return torch.nn.utils.rnn.pad_sequence(tensors, batch_first=True)
 
         prompts, responses = padded("prompt"), padded("response")
         batch = {
@@ -57,7 +58,7 @@ class Theirs(GRPOTrainer):
             "prompt_mask": torch.ones_like(prompts),
             "completion_ids": responses,
             "completion_mask": padded("mask"),
-            "advantages": padded("advantages")[:, 0],
+            "advantages": padded("advantages", torch.float32)[:, 0],
             "num_items_in_batch": torch.tensor(sum(s.weight for s in everyone)),
         }
         ids = torch.cat([prompts, responses], 1)
@@ -79,7 +80,7 @@ class SkippingTest(PluginTest):
         trainer, passes, waiting = self.trainer(**settings), [], list(batches)
         trainer._samples = lambda _: list(waiting.pop(0))
         trainer._whole_rollouts = whole
-        trainer._trains_trees = any(row.weights for row in batches[0])
+        trainer._trains_trees = any(row.weights is not None for row in batches[0])
         trainer.model.get_input_embeddings().register_forward_pre_hook(lambda _, args: passes.append(args[0]))
         before = flat(trainer.model.parameters())
         trainer.train()
@@ -217,14 +218,10 @@ class SampleTest(PluginTest):
         def row(advantage, trained=1):
             return Sample([1], [2] * 64, [0, trained] * 32, [0.0] * 64, [0.0, advantage] * 32)
 
-        for convert in list, np.array:
-            live, silent, masked = (
-                dataclasses.replace(one, mask=convert(one.mask), advantages=convert(one.advantages))
-                for one in (row(-1.0), row(0.0), row(1.0, trained=0))
-            )
-            for lives, silents in (0, 4), (3, 1), (4, 0), (6, 0):
-                kept = _trl_skipping.needed([masked] + [silent] * 9 + [live] * lives)
-                self.assertEqual(list(map(id, kept)), [id(live)] * lives + [id(silent)] * silents)
+        live, silent, masked = row(-1.0), row(0.0), row(1.0, trained=0)
+        for lives, silents in (0, 4), (3, 1), (4, 0), (6, 0):
+            kept = _trl_skipping.needed([masked] + [silent] * 9 + [live] * lives)
+            self.assertEqual(kept, [live] * lives + [silent] * silents)
 
     def test_one_picture_stays(self):
         live, silent = groups(*[True] * 8), [dataclasses.replace(row, pictures=[{}]) for row in groups(False)]

@@ -39,7 +39,7 @@ class TermsTest(PluginTest):
     def trainer(self, rows: list[Sample], model: str = "qwen3", **config: object) -> FocusTrainer:
         trainer = packing.Packing.trainer(self, small(model), 0, **{"gradient_accumulation_steps": 1} | config)
         trainer._samples = lambda _: list(rows)
-        trainer._trains_trees = any(row.weights for row in rows)
+        trainer._trains_trees = any(row.weights is not None for row in rows)
         trainer.model.model.norm.weight.data *= 3  # away from the reference, and from equal entropies
         return trainer
 

@@ -32,7 +32,7 @@ class Recorder(TrainerCallback):
     def record_and_compute(self, model: torch.nn.Module, parts: list[dict], **more: object) -> torch.Tensor:
         for part in parts:
             self.packed |= "packed" in part
-            self.sequences += [key(s.prompt + s.response, s.mask) for s in part.get("whole", part["samples"])]
+            self.sequences += [key(s.ids, s.mask) for s in part.get("whole", part["samples"])]
         return self.compute_loss(model, parts, **more)
 
     def on_pre_optimizer_step(self, *_: object, model: torch.nn.Module, **__: object) -> None:

@@ -32,7 +32,7 @@ def folded() -> list[Sample]:
 
 
 def with_sampling_mask(row: Sample) -> Sample:
-    sets = [[one, *range(one % 4)] * trained for one, trained in zip(row.response, row.mask)]
+    sets = [[one, *range(one % 4)] * trained for one, trained in zip(row.response, row.listed_mask())]
     return dataclasses.replace(row, kept=Sets(np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)])))
 
 

@@ -280,11 +280,10 @@ class ScriptTest(PluginTest):
 
         def first_reply(prompt):
             row = begun.popleft()
-            self.assertEqual(
-                self.tokenizer.decode(row["token_ids"][: row["prompt_len"]]), self.tokenizer.decode(prompt)
-            )
-            self.assertEqual(row["token_ids"][: row["prompt_len"]], prompt)
-            return row["token_ids"][len(prompt) :][: info(row)["turns"][0]["n"]]
+            ids = list(row["token_ids"])
+            self.assertEqual(self.tokenizer.decode(ids[: row["prompt_len"]]), self.tokenizer.decode(prompt))
+            self.assertEqual(ids[: row["prompt_len"]], prompt)
+            return ids[len(prompt) :][: info(row)["turns"][0]["n"]]
 
         trainer._generate_single_turn = lambda prompts, *_, **later: (
             list(map(model.reply if later else first_reply, prompts)),
