@@ -41,15 +41,24 @@ class Check:
         self._doubt = ""
         self._is_noisy = False  # as with dropout, so the comparison needs a pass of its own
 
-    def begin(self, samples: Sequence[Sample], policy: Mapping[str, Any], *, own_sampler: bool) -> None:
-        """Notes a generation. policy: as the job describes it. own_sampler: the trainer's process has sampled."""
+    def can_compare(self, samples: Sequence[Sample]) -> bool:
+        """Says whether each trained token has a logprob at the trainer's temperature. It needs no other rank."""
+        return all(np.count_nonzero(self._comparable(row)) == row.trained for row in samples)
+
+    def begin(self, policy: Mapping[str, Any], *, own_sampler: bool, comparable: bool) -> None:
+        """Notes a generation.
+
+        policy: as the job describes it.
+        own_sampler: the trainer's process has sampled.
+        comparable: the answer of `can_compare` for the rows of all ranks.
+        """
         self._fresh_at = self._trainer.state.global_step
         self._sums[:] = 0
         self._passes = 0
         # A server may be quantised without saying so.
         self._limit = _own_limit(self._trainer) if own_sampler or policy["kind"] == "tinylm" else _drift.QUANTISATION
         self._doubt = "" if own_sampler else _doubt(policy)
-        if any(self._comparable(row).sum() < row.trained for row in samples):
+        if not comparable:
             self._cannot_judge("the sampler's logprobs have another temperature than the trainer's")
 
     def scores(self, model: Any, part: Mapping[str, Any], forward: Callable[[], Any]) -> Any:

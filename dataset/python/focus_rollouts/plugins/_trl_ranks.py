@@ -1,4 +1,4 @@
-"""Lets the other ranks wait for the main process for longer than the timeout of a collective operation."""
+"""Gives the ranks what the main process has made. They can wait for longer than the timeout of a collective operation."""
 
 from __future__ import annotations
 
@@ -37,6 +37,19 @@ def from_main_process(accelerator: Any, timeout: float, work: Callable[[], T]) -
         raise
     broadcast_object_list(["result", result])
     return result
+
+
+def parts_from_main_process(accelerator: Any, timeout: float, work: Callable[[], list[T]]) -> T:
+    """Like `from_main_process`, but `work` returns a part for each rank, and each gets only its own."""
+    parts: list[Any] = []
+    from_main_process(accelerator, timeout, lambda: parts.extend(work()))
+    if accelerator.num_processes > 1:
+        received = [None]
+        # The main process keeps its part as it is, which saves a copy.
+        torch.distributed.scatter_object_list(received, [None, *parts[1:]] if accelerator.is_main_process else None)
+        parts = parts or received
+    own: T = parts[0]
+    return own
 
 
 def _receive() -> Any:

@@ -28,7 +28,7 @@ from .._keys import Keys
 from ..job import Job, Path, Settings
 from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
-from ._metrics import handing_over
+from ._metrics import HAND_OVER, handing_over
 from ._player import Player, received
 from ._samples import Sample, scored
 from ._trl_check import Check
@@ -79,9 +79,9 @@ _QUANTILE = "TRL finds the threshold of top_entropy_quantile without the weights
 class _Generated(NamedTuple):
     """What the main process hands to all ranks."""
 
-    samples: list[Sample]
     metrics: dict[str, float]
     policy: dict[str, Any]  # as the job describes it
+    comparable: bool  # see Check.can_compare
 
 
 class FocusTrainer(RowsTrainer):
@@ -207,6 +207,7 @@ class FocusTrainer(RowsTrainer):
             self._warn("loss-unweighted", _QUANTILE)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
+        self._undealt: list[Sample] = []  # the rows of a generation, which only the main process has
         # The states of the job before and after the newest generation.
         self._before: dict[str, Any] | None = None
         self._after: dict[str, Any] | None = None
@@ -247,10 +248,11 @@ class FocusTrainer(RowsTrainer):
         mode, size = ("train", self.num_generations) if self.model.training else ("eval", self.num_generations_eval)
         tasks = gather_object(inputs)[::size]
         self._send_weights()
-        samples, metrics, policy = self._serve_and_generate(mode, size, tasks)
+        metrics, policy, comparable = self._serve_and_generate(mode, size, tasks)
+        samples, self._undealt = self._undealt, []
         self._note(mode, metrics)
         if mode == "train":
-            self._check.begin(samples, policy, own_sampler=bool(self._sampler))
+            self._check.begin(policy, own_sampler=bool(self._sampler), comparable=comparable)
         # TRL (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
         # rollout is trained if it ends after a whole tool call whose result does not fit, or after its last step.
         if self.mask_truncated_completions:
@@ -272,7 +274,7 @@ class FocusTrainer(RowsTrainer):
             raise
 
     def _generate_rows(self, mode: str, size: int, rows: list[dict[str, Any]]) -> _Generated:
-        """Returns the samples and the metrics for the rows of all ranks."""
+        """Generates for the rows of all ranks. The samples stay in this process, which deals them out later."""
         with self._script.playing(self, rows, self._folder) if self._script else contextlib.nullcontext(rows) as tasks:
             job, groups, metrics = self._play(mode, size, tasks)
         with handing_over(metrics):
@@ -283,8 +285,9 @@ class FocusTrainer(RowsTrainer):
                 metrics |= metrics_of_job(completions)
             if self.log_completions:
                 add_to_table(self, [one for group in completions for one in group])
-            samples = [sample for group in groups for rollout in scored(group) for sample in rollout]
-        return _Generated(samples, metrics, job.describe()["policy"])
+            self._undealt = [sample for group in groups for rollout in scored(group) for sample in rollout]
+            comparable = self._check.can_compare(self._undealt)
+        return _Generated(metrics, job.describe()["policy"], comparable)
 
     def _send_weights(self) -> None:
         """Needs all ranks, because each may have only a part of the weights."""
@@ -335,7 +338,7 @@ class FocusTrainer(RowsTrainer):
         return job, groups, metrics
 
     def _warn(self, code: str, text: str) -> None:
-        """All ranks call it. Only the main process shows the warning, but each raises it if the job makes it an error."""
+        """Only the main process shows the warning, but each rank that calls this raises it if the job makes it an error."""
         if self.accelerator.is_main_process or self._player.file.section("warnings").get(code) == "error":
             self._player.warn(code, text)
 
@@ -370,10 +373,12 @@ class FocusTrainer(RowsTrainer):
         return ({"policy.kind": "tinylm", "policy.model": self._folder} if embedded else {}) | template_keys(variables)
 
     def _note(self, mode: str, metrics: dict[str, float]) -> None:
-        """Gives TRL's log the metrics."""
+        """Gives TRL's log the metrics. The hand-over follows when the rows have been dealt."""
         log = Internals(self).metrics[mode]
+        self._hand_over = {name: value for name, value in metrics.items() if name.endswith(HAND_OVER)}
         for name, value in metrics.items():
-            log[name].append(value)
+            if name not in self._hand_over:
+                log[name].append(value)
         if mode == "train":
             self.state.num_input_tokens_seen += metrics["num_tokens"]
         log["num_tokens"] = [self.state.num_input_tokens_seen]

@@ -15,7 +15,7 @@ PACKAGE = pathlib.Path(focus_rollouts.__file__).parent
 
 def foreign_names(path):
     """Yields what a module may read of another library. In a class that extends no trainer, `self` is our own."""
-    is_trainer = path.name in ("trl.py", "_trl_loss.py", "_trl_lora.py", "_trl_internals.py")
+    is_trainer = path.name in ("trl.py", "_trl_dealing.py", "_trl_loss.py", "_trl_lora.py", "_trl_internals.py")
     for node in ast.walk(ast.parse(path.read_text())):
         if isinstance(node, ast.Attribute) and (is_trainer or ast.unparse(node.value) != "self"):
             yield node.attr

@@ -185,11 +185,11 @@ class Packing(PluginTest):
         rows = rewritten(rollouts=5, turns=7)
         for pack_tokens in 0, None:
             trainer, sizes, trained = self.trainer(small("qwen3"), pack_tokens), [], 0
-            for rank in range(3):
-                trainer.accelerator = types.SimpleNamespace(
-                    num_processes=3, process_index=rank, is_main_process=rank == 0, device=torch.device("cpu")
-                )
-                steps = trainer._deal(list(rows), 2, 4)
+            trainer.accelerator = types.SimpleNamespace(
+                num_processes=3, is_main_process=True, device=torch.device("cpu")
+            )
+            for own in trainer._plan(list(rows), [], 2, 4):
+                steps = [list(map(trainer._inputs, passes)) for passes in own]
                 sizes.append([[len(part["completion_ids"]) for part in step] for step in steps])
                 trained += sum(part["tool_mask"].sum() for step in steps for part in step)
             self.assertEqual(sizes, sizes[:1] * 3)

@@ -138,10 +138,11 @@ class FocusTrainerTest(ScriptTest):
     def test_each_rank_gets_its_own_rollouts(self):
         trainer = self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
         samples = [Sample([1], [2], [1], [0.0], [float(n)], 1.0, number=n) for n in range(8)]
-        for rank, want in enumerate([[0, 1, 2, 3], [4, 5, 6, 7]]):
-            trainer.accelerator = mock.Mock(num_processes=2, process_index=rank, device=torch.device("cpu"))
+        trainer.accelerator = mock.Mock(num_processes=2, device=torch.device("cpu"))
+        plan = trainer._plan(samples, [[3, 1, 0, 2]] * 2, 2, 2)
+        for steps, want in zip(plan, [[0, 1, 2, 3], [4, 5, 6, 7]], strict=True):
             self.assertCountEqual(
-                [value for [part] in trainer._deal(samples, 2, 2) for value in part["advantages"].tolist()], want
+                [value for [one] in steps for value in trainer._inputs(one)["advantages"].tolist()], want
             )
 
     def test_an_environment_makes_up_its_tasks_and_the_credit_is_a_function(self):

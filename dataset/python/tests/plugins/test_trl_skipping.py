@@ -11,7 +11,7 @@ import torch
 import trl
 import two_ranks
 from accelerate.utils import DistributedType
-from focus_rollouts.plugins import _passes, _trl_loss, _trl_skipping
+from focus_rollouts.plugins import _passes, _trl_dealing, _trl_skipping
 from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins.trl import FocusTrainer
 from plugged import PluginTest
@@ -138,7 +138,7 @@ class SkippingTest(PluginTest):
         for rows, loss in (in_two(groups(True) + silent), "grpo"), (tree_and_group()[0] + silent, "dapo"):
             with self.subTest(loss):
                 got = self.train(rows, whole=False, loss_type=loss)
-                with mock.patch.object(_trl_loss, "may_skip", return_value=False):
+                with mock.patch.object(_trl_dealing, "may_skip", return_value=False):
                     want = self.train(rows, whole=False, loss_type=loss)
                 self.assert_same_update(got, want)
                 self.assertLess(len(got.passes), len(want.passes))
@@ -152,7 +152,7 @@ class SkippingTest(PluginTest):
     def test_sharded_weights_get_a_pass_in_each_step(self):
         for kind in DistributedType.FSDP, DistributedType.DEEPSPEED:
             self.assertFalse(_trl_skipping.may_idle(types.SimpleNamespace(distributed_type=kind)))
-        with mock.patch.object(_trl_loss, "may_idle", return_value=False):
+        with mock.patch.object(_trl_dealing, "may_idle", return_value=False):
             self.assertEqual(len(self.compare(groups(False, True, False, False)).passes), 4)
 
     def test_the_metrics_are_those_of_the_computed_rows(self):

@@ -1,0 +1,265 @@
+"""Deals the rows of a generation out to TRL's steps and ranks. The main process decides, and each rank gets only its rows."""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import math
+import random
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+import torch
+from accelerate.utils import broadcast_object_list, gather_object
+
+from ._passes import Sorted
+from ._samples import Sample, blank, with_a_picture
+from ._trl_internals import Hooked, Internals
+from ._trl_packing import bound_to_passes
+from ._trl_ranks import parts_from_main_process
+from ._trl_skipping import may_idle, may_skip, needed
+from ._trl_terms import Averaging, Factors, parts_of
+from ._updates import count_rollouts, deal
+
+_MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
+_FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat
+# TRL's metrics take a response of one token for a value of the whole sequence, and ignore its mask.
+BLANK = blank(length=2)
+
+
+@dataclasses.dataclass(frozen=True)
+class Pass:
+    """The rows of one forward pass of a rank, and what its loss must know of the other rows."""
+
+    rows: list[Sample]
+    is_pack: bool  # otherwise the rank packs these rows only if that is cheaper
+    divisor: float  # TRL's `num_items_in_batch`
+    settings: dict[str, Any]  # `share`, and optionally `factors` and `unlogged`
+    as_in_trl: bool  # each row is a whole rollout with one advantage, in a batch of the size that TRL expects
+
+
+Steps = list[list[Pass]]
+"""The passes of each step of one rank."""
+
+
+class DealingTrainer(Hooked):
+    """Follows the rules of `_updates`.
+
+    A step with more rows than the batch size of a device makes several passes, equally many on each rank.
+    Packing moves rows between passes and ranks, but never to another update of the weights.
+    Rows without a gradient are left out after the updates and their divisors are settled.
+    """
+
+    model: Any  # its type in transformers allows None, which every script that uses the model would have to rule out
+    _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
+    _deals_whole_rollouts = False  # that holds for the batch that is being dealt, which has no rewritten history
+    _trains_trees = False
+    _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
+    _warns_of_repeats = True
+
+    def _warn(self, code: str, text: str) -> None:
+        raise NotImplementedError
+
+    def _own_passes(self, samples: list[Sample], steps: int, size: int) -> Steps:
+        """Needs all ranks, but reads `samples` only in the main process."""
+        whole = self._whole_rollouts and self._is_plain(samples)
+        whole, count = broadcast_object_list([whole, len(samples)])
+        self._deals_whole_rollouts = whole
+        orders = []
+        if whole and count == self.accelerator.num_processes * steps * size:
+            # In TRL, each rank shuffles its rows with its own generator.
+            own = torch.randperm(steps * size) if self.model.training else torch.arange(steps * size)
+            orders = gather_object([own.tolist()])
+        return parts_from_main_process(
+            self.accelerator, self.args.ddp_timeout, lambda: self._plan(samples, orders, steps, size)
+        )
+
+    def _plan(self, samples: list[Sample], orders: Sequence[list[int]], steps: int, size: int) -> list[Steps]:
+        """Returns the steps of each rank. orders: how each rank would shuffle its rows, if the batch is one of TRL's."""
+        ranks = self.accelerator.num_processes
+        plain = self._is_plain(samples)
+        skips = self.model.training and may_skip(self)  # an evaluation is there for the metrics of all rows
+        runs = self._within_updates(steps)
+        length = len(runs[0])
+        # TRL divides each update by an equal part of the tokens of the whole generation.
+        weight = sum(s.weight for s in samples)
+        as_in_trl = [
+            self._in_order_of_trl(samples[rank * steps * size :], order, steps, size)
+            for rank, order in enumerate(orders)
+        ]
+        if as_in_trl:
+            of_runs = self._of_all_ranks(as_in_trl, runs, size)
+        else:
+            of_runs = self._in_turn(samples, runs) if plain else self._in_whole_groups(samples, len(runs))
+        computed = list(map(needed, of_runs)) if skips else of_runs
+        if as_in_trl and sum(map(len, computed)) == sum(map(len, of_runs)):
+            return [self._steps_of_trl(own, weight, steps, size) for own in as_in_trl]
+        limit = self._pack_tokens or size * max((len(s.prompt) + len(s.response) for s in samples), default=1)
+        empty = with_a_picture(BLANK, samples)
+        # In a plain batch, all steps make as many passes as the fullest one.
+        fewest = math.ceil(len(samples) / (ranks * steps * size)) if plain else 1
+        plan: list[Steps] = [[] for _ in range(ranks)]
+        for together, kept in zip(of_runs, computed, strict=True):
+            averaging = None if plain else Averaging(together, ranks * length, self.loss_type)
+            keeps_all = len(kept) == len(together)
+            # A pack that is cut in two, only so that each step has one, would compute its prompt twice.
+            of_ranks = self._packs(together, limit, length) if keeps_all else self._packs(kept, limit, 1)
+            for rank, packs in enumerate(of_ranks):
+                if keeps_all:
+                    of_steps = [
+                        packs[step::length] or self._by_length(together, rank, step, length, size, fewest, empty)
+                        for step in range(length)
+                    ]
+                else:
+                    of_steps = self._in_last_steps(packs or self._by_length(kept, rank, 0, 1, size, 1, empty), length)
+                for passes in of_steps:
+                    step = []
+                    for rows in passes:
+                        settings = self._scale(rows, len(passes), size, averaging, empty)
+                        # Without any row, the log must still have its keys. TRL logs 0 too if all rollouts are masked.
+                        settings["unlogged"] = bool(kept) and not rows
+                        step.append(Pass(rows or [empty], bool(packs), weight / len(passes), settings, bool(as_in_trl)))
+                    plan[rank].append(step)
+        return plan
+
+    def _scale(
+        self, rows: list[Sample], count: int, size: int, averaging: Averaging | None, empty: Sample
+    ) -> dict[str, Any]:
+        """Returns what multiplies the loss of one of the `count` passes of a step."""
+        share = 1 / count if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
+        if averaging:
+            return {"share": share, "factors": averaging.factors(rows or [empty], share, count)}
+        has_means_of_passes = Internals(self).has_entropy_bonus or self.aux_loss_enabled
+        if has_means_of_passes and rows and share != 1 / count:
+            # In TRL, masked rollouts shrink the policy gradient and KL, but neither entropy nor load balancing.
+            factors = Factors([share * count] * len(rows), entropy=1.0, balance=1.0, changes_kl=True)
+            return {"share": 1 / count, "factors": factors}
+        return {"share": share}
+
+    def _in_last_steps(self, passes: list[list[Sample]], steps: int) -> list[list[list[Sample]]]:
+        """Returns the passes of each step of a run. The last step always has one, because DDP adds up the gradients of the ranks in it."""
+        idle: list[list[Sample]] = [] if may_idle(self.accelerator) else [[]]
+        return [passes[step::steps] or idle for step in reversed(range(steps))]
+
+    def _is_plain(self, samples: Sequence[Sample]) -> bool:
+        if self._trains_trees and self.model.training:  # an evaluation has independent rollouts
+            return False
+        return count_rollouts(parts_of(samples)) == len(samples)
+
+    def _shuffled(self, samples: Iterable[Sample]) -> list[Sample]:
+        rows = list(samples)
+        random.Random(f"{self.args.seed} {Internals(self).micro_step}").shuffle(rows)
+        return rows
+
+    def _in_turn(self, samples: Sequence[Sample], runs: Sequence[range]) -> list[list[Sample]]:
+        """Returns the rows of each run of steps, chosen at random as in TRL."""
+        ranks, steps = self.accelerator.num_processes, runs[-1].stop
+        rows = self._shuffled(samples)
+        return [[s for at, s in enumerate(rows) if at // ranks % steps in run] for run in runs]
+
+    def _in_whole_groups(self, samples: Sequence[Sample], runs: int) -> list[list[Sample]]:
+        """Returns the rows of each run of steps. TRL makes its steps also if no rollout is left for them."""
+        dealt = [self._shuffled(samples[place] for place in places) for places in deal(parts_of(samples), runs)]
+        return dealt + [[] for _ in range(runs - len(dealt))]
+
+    def _by_length(
+        self, rows: list[Sample], rank: int, step: int, steps: int, size: int, fewest: int, empty: Sample
+    ) -> list[list[Sample]]:
+        """Returns the rows of each pass of a rank, in one of the steps that share `rows`. A pass has none on all ranks or on no rank."""
+        ranks = self.accelerator.num_processes
+        own = sorted(rows[rank::ranks][step::steps], key=lambda s: len(s.response))
+        most = len(rows[::ranks][step::steps])  # those of the first rank
+        passes = max(1, fewest, math.ceil(most / size))
+        cuts = itertools.pairwise(most * i // passes for i in range(passes + 1))
+        return [_filled(own[start:stop] or [empty], stop - start) if stop > start else [] for start, stop in cuts]
+
+    def _within_updates(self, steps: int) -> list[range]:
+        """Returns runs of steps that no update of the weights divides, in any iteration or epoch."""
+        length = math.gcd(steps, self.args.gradient_accumulation_steps)
+        return [range(first, first + length) for first in range(0, steps, length)]
+
+    def _packs(self, rows: list[Sample], limit: int, steps: int) -> list[list[list[Sample]]]:
+        """Returns the rows of each pack of each rank. All ranks get none if the rows must stay in their passes, or are cheaper there."""
+        ranks = self.accelerator.num_processes
+        if self._pack_tokens == 0 or bound_to_passes(self):
+            return [[] for _ in range(ranks)]
+        found = Sorted(rows)
+        parts = found.passes(limit, ranks, steps)
+        if not self._cheaper(found, parts, ranks):
+            parts = []
+        if self._warns_of_repeats and self.model.training:
+            self._warn_of_repeats(found, found.computed(parts), limit, steps)
+        at_once = [[found.rows[part] for part in parts[at : at + ranks]] for at in range(0, len(parts), ranks)]
+        return [[_filled(packs[rank], max(map(len, packs))) for packs in at_once] for rank in range(ranks)]
+
+    def _cheaper(self, found: Sorted, parts: Sequence[slice], ranks: int) -> bool:
+        return found.cheaper(parts, ranks, self.model.config.hidden_size, self.accelerator.device.type)
+
+    def _warn_of_repeats(self, found: Sorted, computed: int, limit: int, steps: int) -> None:
+        """Stands in for the job's warning, which cannot know what the packs save."""
+        ranks = self.accelerator.num_processes
+        fewest = found.fewest(ranks, steps)
+        run = self._within_updates(self.args.steps_per_generation)[0]
+        rollouts = ranks * len(run) * self.args.per_device_train_batch_size
+        if computed < 1.5 * fewest or computed - fewest <= _FEW_REPEATS * rollouts:
+            return
+        ample = found.ample_limit(limit, ranks, steps)
+        if self._cheaper(found, found.passes(ample, ranks, steps), ranks):
+            advice = f"A pack is limited to {limit} tokens: set pack_tokens={ample} if the memory allows it"
+        elif computed >= 3 * fewest:  # the job's own threshold
+            advice = "Packs promise no clear gain in time, even with a higher pack_tokens. If the chat template rewrites the history, consider policy.history"
+        else:
+            return
+        self._warns_of_repeats = False
+        self._warn(
+            "packs-repeat",
+            f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`",
+        )
+
+    def _in_order_of_trl(self, samples: Sequence[Sample], order: list[int], steps: int, size: int) -> list[Sample]:
+        """Returns the rows of a rank, in an order that gives each update the rows that it has in TRL. They begin `samples`."""
+        own = [samples[place] for place in order]
+        if not self.model.training:
+            return own
+        step = Internals(self).micro_step
+        first = step - step % (steps * self.num_iterations)
+
+        def key(placed: tuple[int, Sample]) -> tuple[list[int], int]:
+            at, row = placed
+            updates = [
+                (first + i * steps + at // size) // self.args.gradient_accumulation_steps
+                for i in range(self.num_iterations)
+            ]
+            return updates, len(row.response) if row.trained else 0
+
+        return [row for _, row in sorted(enumerate(own), key=key)]
+
+    def _of_all_ranks(self, of_ranks: Sequence[list[Sample]], runs: Sequence[range], size: int) -> list[list[Sample]]:
+        """Returns the rows of each run of steps, in random order."""
+        return [
+            self._shuffled(row for own in of_ranks for row in own[run.start * size : run.stop * size]) for run in runs
+        ]
+
+    def _steps_of_trl(self, own: list[Sample], weight: float, steps: int, size: int) -> Steps:
+        """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
+        found: Steps = []
+        for together in self._within_updates(steps):
+            rows = own[together.start * size : together.stop * size]
+            packs = [] if bound_to_passes(self) else self._packs_of_size(rows, size)
+            passes = packs or [rows[at : at + size] for at in range(0, len(rows), size)]
+            found += [[Pass(one, bool(packs), weight, {"share": 1}, as_in_trl=True)] for one in passes]
+        return found
+
+    def _packs_of_size(self, rows: Sequence[Sample], size: int) -> list[list[Sample]]:
+        """Returns packs of `size` rows each, or none if single rows are cheaper. So no other rank needs to know."""
+        if self._pack_tokens == 0:
+            return []
+        found = Sorted(rows)
+        parts = [slice(at, at + size) for at in range(0, len(rows), size)]
+        fits = self._pack_tokens is None or max(map(found.tokens, parts)) <= self._pack_tokens
+        return [found.rows[part] for part in parts] if fits and self._cheaper(found, parts, 1) else []
+
+
+def _filled(rows: list[Sample], count: int) -> list[Sample]:
+    """Adds untrained rows. TRL's metrics gather a number for each row, so a pass needs equally many rows on all ranks."""
+    return rows + [rows[0].untrained()] * (count - len(rows))
