@@ -63,6 +63,7 @@ class ViewsTest(unittest.TestCase):
             "a tree": runs.tree(),
             "folds and lost rewards": runs.flaky_folds(),
             "a proposal": runs.proposal(),
+            "a temperature": runs.play("train/job", "agent.max_tokens=8", "sampling.temperature=0.7"),
             "a teacher": runs.play("train/job", "agent.max_tokens=8", *TEACHER),
         }
         for name, folder in folders.items():
