@@ -114,6 +114,7 @@ func (w *World) fork(ctx context.Context, from env.Session) (env.Session, error)
 	s := &session{world: w, name: w.host.name("s"), task: old.task, home: old.home, over: old.over, past: old.past, lateReaders: old.lateReaders}
 	if w.copies && old.life.Load() != 0 {
 		var a stepped
+		s.named.Store(true)
 		err := old.ask(ctx, frame{Op: "fork", To: s.name}, &a)
 		if err != nil || a.Replay != "" {
 			s.send(frame{Op: "close"})

@@ -26,6 +26,8 @@ type session struct {
 	home *slot
 	// life is 0 while no worker has an object for the session.
 	life atomic.Int64
+	// named says that a frame has had its name. A branch point that only holds a history needs no frame to close it.
+	named atomic.Bool
 	// first has the opening until [World.Reset] takes it.
 	first []rollout.Message
 	// past is the last event of its history.
@@ -73,6 +75,7 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 	if f.Session == "" {
 		f.Session = s.name
 	}
+	s.named.Store(true)
 	c, err := w.call(f, w.limit, rowOf(s.task))
 	if err != nil {
 		return err
@@ -211,6 +214,9 @@ func (s *session) outcome(ctx context.Context) (*float64, error) {
 
 // send sends a frame that closes the session, and does not wait for it. If the worker has ended, so has the session.
 func (s *session) send(f frame) {
+	if !s.named.Load() {
+		return
+	}
 	f.Session = s.name
 	w := s.world
 	c, err := w.call(f, w.limit, w.cfg.Path)
