@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextvars
+import functools
 import inspect
 import random
 import sys
@@ -131,6 +132,8 @@ class Call:
         self.used, self.began = 0.0, clock.now()
         self.interrupted: Limit | None = None
         self.releases = False  # it runs `close`, which the end of the process waits for
+        self.has_one_task = False  # so none of its code runs after the coroutine of `steps` has ended
+        self.is_over = False  # so nothing will draw from its random generators again
         self.made: Any = None  # the object of an environment that this call has made
 
     def waited(self) -> float:
@@ -155,7 +158,8 @@ class Call:
         Call.busy += took
         if took > clock.GRAIN:
             self.frame["blocked"] += took - (clock.cpu - self.cpu)
-        self.randomness.save()
+        if not self.is_over:
+            self.randomness.save()
         if Call.guard:
             Call.guard.exit()
         if Call.guard and error is not None:
@@ -306,6 +310,7 @@ class Call:
                 try:
                     awaited = self.in_scope(resume, value)
                 except StopIteration as end:
+                    self.is_over = self.has_one_task
                     return end.value
             try:
                 resume, value = coroutine.send, (yield awaited)
@@ -317,8 +322,16 @@ class Call:
 
 def is_async_def(function: object) -> bool:
     """Says whether a call only makes a coroutine. inspect.iscoroutinefunction is also true for some wrappers."""
+    while type(function) is functools.partial:
+        function = function.func
     plain = function.__func__ if isinstance(function, types.MethodType) else function
     return type(plain) is types.FunctionType and bool(plain.__code__.co_flags & inspect.CO_COROUTINE)
+
+
+@types.coroutine
+def first_round_of(task: Future[Any]) -> Generator[Any, None, None]:
+    """Lets a new task run once. Only an answer that is in no task yet may await it; see Wire.proceed."""
+    yield task
 
 
 def close_unstarted(awaitable: Awaitable[Any]) -> None:
@@ -340,11 +353,22 @@ def numpy_random() -> types.ModuleType | None:
     return module if module and hasattr(module, "set_state") else None  # another thread may be importing it
 
 
-def next_word(numpy: types.ModuleType) -> int:
-    """Takes exactly one word from the generator of numpy."""
+def usual_generator(numpy: Any) -> Any:
+    """Returns the generator of numpy.random or of a RandomState, if it is the default kind and all threads share it."""
     # With `threads`, randint is a function that chooses the generator of its thread.
-    generator: Any = getattr(getattr(numpy.randint, "__self__", None), "_bit_generator", None)
-    if type(generator).__name__ == "MT19937":
+    generator = getattr(getattr(numpy.randint, "__self__", None), "_bit_generator", None)
+    return generator if type(generator).__name__ == "MT19937" else None
+
+
+@functools.cache
+def spare_generator(numpy: types.ModuleType) -> Any:
+    """Returns a RandomState that no code of the user draws from. To make one takes longer than a quick call."""
+    return numpy.RandomState()
+
+
+def next_word(numpy: Any) -> int:
+    """Takes exactly one word from the generator of numpy."""
+    if generator := usual_generator(numpy):
         return int(generator.random_raw())  # the same word, but faster
     return int(numpy.randint(2**32, dtype="uint32"))
 
@@ -356,14 +380,15 @@ class Randomness:
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
-        self.first = random.Random(seed).getrandbits(32)
+        self.first: int | None = None  # the first word of a generator with this seed, once it is needed
         self.python: Any = None  # None until the code has used the generator
         self.numpy: Any = None
         self.first_of_numpy: int | None = None
+        self.has_seeded_numpy = False
 
     def __copy__(self) -> Randomness:
-        other = object.__new__(Randomness)  # __init__ would seed a generator, which costs more than most copies
-        other.seed, other.first, other.first_of_numpy = self.seed, self.first, None
+        other = Randomness(self.seed)
+        other.first = self.first
         other.python, other.numpy = self.python, self.numpy
         return other
 
@@ -374,24 +399,36 @@ class Randomness:
             random.setstate(self.python)
         numpy = numpy_random()
         if numpy and self.numpy is None:
-            if self.first_of_numpy is None:
+            # The spare generator of `save_numpy` can stand in only for a usual one.
+            if self.first_of_numpy is None and not usual_generator(numpy):
                 numpy.seed(self.seed % 2**32)
                 self.first_of_numpy = next_word(numpy)
             numpy.seed(self.seed % 2**32)
+            self.has_seeded_numpy = True
         elif numpy:
             numpy.set_state(self.numpy)
 
     def save(self) -> None:
         # A state takes 25 KB, and most code draws nothing. Then the next number is still the first.
+        if self.first is None:
+            self.first = random.Random(self.seed).getrandbits(32)
         if self.python is not None:
             self.python = random.getstate()
         elif random.getrandbits(32) != self.first:
             version, (*words, position), gauss = random.getstate()
             self.python = version, (*words, position - 1), gauss  # puts that number back
-        numpy = numpy_random()
-        if numpy and (self.numpy is not None or self.first_of_numpy is None):
+        if numpy := numpy_random():
+            self.save_numpy(numpy)
+
+    def save_numpy(self, numpy: types.ModuleType) -> None:
+        if self.numpy is not None or not self.has_seeded_numpy:
             self.numpy = numpy.get_state()
-        elif numpy and next_word(numpy) != self.first_of_numpy:
+            return
+        if self.first_of_numpy is None:
+            spare = spare_generator(numpy)
+            spare.seed(self.seed % 2**32)
+            self.first_of_numpy = next_word(spare)
+        if next_word(numpy) != self.first_of_numpy:
             self.numpy = numpy.get_state(legacy=False)
             if self.numpy["bit_generator"] == "MT19937":
                 self.numpy["state"]["pos"] -= 1

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from . import clock
 from .blame import FATAL
-from .calls import FRAME, Call, Limit, Randomness, value_or_error
+from .calls import FRAME, Call, Limit, Randomness, first_round_of, value_or_error
 from .current import CURRENT
 from .files import short
 from .gathered import GatheredTasks
@@ -69,7 +69,7 @@ class Dialogue:
         self.unsent: list[Need] = []
         self.sent: list[Need] = []
         self.unawaited: dict[Coroutine[Any, Any, Any], str] = {}  # with the lines that made them
-        self.has_tasks = self.ended = False
+        self.has_begun = self.has_tasks = self.ended = False
         self.too_deep = 0  # counts the questions that were refused since the last needs
         self.changes = 0  # counts what may lead to a further need
         self.tasks: Tasks | None = (
@@ -144,18 +144,29 @@ class Dialogue:
     async def begin(self, run: Callable[[], Frame | Awaitable[Frame]]) -> Frame:
         """Runs the method up to its first needs, or to its end."""
         (answer,) = await self.call.run(lambda: [run()])  # in a list, a coroutine is not awaited yet
+        return await self.start(answer)
+
+    async def start(self, answer: Frame | Awaitable[Frame]) -> Frame:
+        """Is `begin` for what a `run` has returned that calls no code of the user, and so needs no random numbers."""
         if isinstance(answer, dict):
             return answer
-        await asyncio.sleep(0)  # Wire.start continues from here in the event loop
-        loop = asyncio.get_running_loop()
-        loop.set_task_factory(TaskFactory(loop.get_task_factory()))
-        self.task = asyncio.Task(self.main(answer))
-        await asyncio.sleep(0)  # most calls end in their first round, and then need no timer and no callback
+        loop = self.call.frame.get("loop")
+        if loop is None:  # a plain function has returned an awaitable, so a guest may not know its loop yet
+            await asyncio.sleep(0)  # Wire.start continues from here in the event loop
+        running = loop or asyncio.get_running_loop()
+        if type(factory := running.get_task_factory()) is not TaskFactory:
+            running.set_task_factory(TaskFactory(factory))
+        self.call.has_one_task = True
+        self.task = asyncio.Task(self.main(answer), loop=running)
+        # Most calls end in their first round, and then need no second task, no timer and no callback.
+        await (first_round_of(self.task) if loop else asyncio.sleep(0))
         if not self.task.done():
             self.task.add_done_callback(self.pause)
+            await asyncio.sleep(0)  # Wire.go_on continues from here in a task
         return await self.advance()
 
     async def main(self, awaitable: Awaitable[Frame]) -> tuple[Any, BaseException | None]:
+        self.has_begun = True
         CURRENT.set(self)
         return await value_or_error(self.call.in_steps(awaitable))
 
@@ -201,6 +212,8 @@ class Dialogue:
     async def end(self) -> None:
         """Cancels what still waits for focus. Other tasks stay, because a client may share them among its callers."""
         self.ended = True
+        if self.task and not self.has_begun:
+            await asyncio.sleep(0)  # Python would warn that nobody has awaited the user's coroutine
         for coroutine in self.unawaited:
             coroutine.close()
         for need in self.sent + self.unsent:
@@ -225,6 +238,7 @@ class TaskFactory:
                 return self.of_caller(loop, coroutine, **options)
             return asyncio.Task(coroutine, loop=loop, **options)
         dialogue.has_tasks = True
+        dialogue.call.has_one_task = dialogue.call.is_over = False
         wrapped = dialogue.call.in_steps(coroutine)
         if dialogue.tasks:
             return dialogue.tasks.start(coroutine, wrapped, {"loop": loop, **options})

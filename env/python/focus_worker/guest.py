@@ -13,6 +13,7 @@ import functools
 import random
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Callable, Coroutine, Iterator, Mapping
 from typing import Any
@@ -29,6 +30,7 @@ from .rules import Rules
 from .wire import UNWINDING, Wire
 
 MT19937_BYTES = 4 * 625  # its words and its position
+MOST_DELAY = 0.002  # the seconds after which an answer waits for no further call
 NO_ALARM = "Wait for the job in the main thread, or put the code into a file"
 
 
@@ -56,6 +58,8 @@ class Guest(Wire):
         self.arguments: own_values.Arguments | None = None
         self.knows_loop = True  # if the package clears it, async code is held until `settle`
         self.gets_end = False  # the package sets it if it calls `end`
+        self.unsent: list[str] = []
+        self.unsent_since = 0.0
         self.held: list[Callable[[], None]] = []
         objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
 
@@ -86,10 +90,29 @@ class Guest(Wire):
         """Returns the seconds and the name of each call that waits."""
         return [(call.spent() - began, name_of(call)) for call, began in list(Call.waiting.items())]
 
+    def feed(self, chunk: bytes) -> None:
+        super().feed(chunk)
+        self.flush()
+
     def write(self, answer: str) -> None:
+        """Lets quick answers leave together, because `check` costs more than such a call."""
+        now = time.monotonic()
+        if not self.unsent:
+            self.unsent_since = now
+            if loop := asyncio._get_running_loop():
+                loop.call_soon(self.flush)
+        self.unsent.append(answer)
+        if now - self.unsent_since > MOST_DELAY:
+            self.flush()
+
+    def flush(self) -> None:
+        if not self.unsent:
+            return
+        answers = "\n".join(self.unsent)
+        self.unsent = []
         self.check()
         try:
-            super().write(answer)
+            super().write(answers)
         except OSError:  # focus has ended the connection
             self.silence()
 
@@ -116,7 +139,8 @@ class Guest(Wire):
         Call.ending = True
 
     def leave(self) -> None:
-        """Gives the caller its random numbers back."""
+        """Sends the last answers, and gives the caller its random numbers back."""
+        self.flush()
         vars(threads.LOCAL).clear()
         if threading.current_thread() is not threading.main_thread():
             return  # the main thread may be within a call

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import types
 from collections.abc import Awaitable, Callable
 from typing import Any
@@ -16,7 +15,7 @@ from focus_rollouts.context import (
 )
 
 from .blame import JobError
-from .calls import Unsupported
+from .calls import Unsupported, is_async_def
 from .compaction import OPEN_NAMES, NoAttribute, Visit
 from .conversations import Conversation
 from .dialogue import BadValue, Dialogue, Frame
@@ -80,6 +79,10 @@ class Adapter:
             "final_answer": bool(settings.final_answer),
         }
 
+    def only_makes_coroutine(self, given: Frame) -> bool:
+        is_compact = "initialize" not in given and "tool" not in given
+        return is_compact and not given["own_trigger"] and is_async_def(self.compact)
+
     def forget(self, task: str) -> None:
         self.conversations.pop(task, None)
 
@@ -125,7 +128,7 @@ class Adapter:
             result = call(visit)
         except Exception as error:  # noqa: BLE001 (most are raised again)
             result = as_result(visit, error)
-        return later(result) if inspect.isawaitable(result) else answer(result)
+        return answer(result) if isinstance(result, dict) else later(result)
 
     def call_compact(self, visit: Visit) -> Frame | Awaitable[Frame]:
         c, given = visit.c, visit.given

@@ -53,6 +53,9 @@ class Adapter:
             "planned": planned_rollouts(declared_value("planned_rollouts", self.search, owner, module, frame)),
         }
 
+    def only_makes_coroutine(self, given: Frame) -> bool:
+        return True
+
     def forget(self, task: str) -> None:
         """Does nothing, because a tree ends with its dialogue."""
 

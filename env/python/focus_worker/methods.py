@@ -28,6 +28,9 @@ class Adapter(Protocol):
     def run(self, dialogue: Dialogue, given: Any) -> Frame | Awaitable[Frame]:
         """Calls the user's code, and answers with `result` and its `line`, or with UNKNOWN."""
 
+    def only_makes_coroutine(self, given: Any) -> bool:
+        """Says whether no code of the user runs before the result of `run` is awaited."""
+
     def forget(self, task: str) -> None:
         """Releases what it keeps of a task."""
 
@@ -136,7 +139,14 @@ def definition_of(function: Any) -> str:
 
 async def begin(frame: Frame) -> Frame:
     dialogue = DIALOGUES[frame["s"]] = Dialogue(frame)
-    return await kept_while_needed(frame, dialogue.begin(lambda: ADAPTERS[frame["fn"]].run(dialogue, frame["input"])))
+    return await kept_while_needed(frame, first_step(ADAPTERS[frame["fn"]], dialogue, frame["input"]))
+
+
+async def first_step(adapter: Adapter, dialogue: Dialogue, given: Any) -> Frame:
+    if adapter.only_makes_coroutine(given):
+        dialogue.call.check_end()
+        return await dialogue.start(adapter.run(dialogue, given))
+    return await dialogue.begin(lambda: adapter.run(dialogue, given))
 
 
 async def resume(frame: Frame) -> Frame:

@@ -54,6 +54,9 @@ class Scorer:
         if self.usual_name == "advantages":
             self.about["compares_hints"] = bool(declaration("compares_hints", self.function, owner, module, frame))
 
+    def only_makes_coroutine(self, given: Frame) -> bool:
+        return False
+
     def forget(self, task: str) -> None:
         """Nothing is kept between two calls."""
 

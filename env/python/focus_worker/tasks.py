@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import os
 import sys
 from collections.abc import Callable
@@ -45,11 +46,15 @@ class Tasks:
     def __init__(self, coroutine: Any, seed: int, changed: Callable[[object], None]) -> None:
         self.main = asyncio.current_task()
         self.seed = seed  # asyncio keeps the tasks of all calls in one set, so their hashes must differ
-        self.files = {code.co_filename for code in (coroutine.cr_code, *OBJECT_CODE)}
+        self.code = coroutine.cr_code
         self.members: dict[Any, Member] = {self.main: Member(coroutine, ())}
         self.ended: list[Any] = []  # with an error that nobody had read at that time
         self.needy: list[Any] = []  # whose needs are not sent yet
         self.changed = changed
+
+    @functools.cached_property
+    def files(self) -> set[str]:
+        return {code.co_filename for code in (self.code, *OBJECT_CODE)}
 
     def is_own(self, file: str) -> bool:
         return file in self.files or bool(root_of(file))

@@ -63,12 +63,23 @@ class Wire:
         self.start(frame)
 
     def start(self, frame: dict[str, Any]) -> None:
-        answer = self.answer(frame)
+        self.proceed(self.answer(frame), frame["op"])
+
+    def proceed(self, answer: Coroutine[Any, Any, None], operation: str) -> None:
+        """Runs an answer to its end, or to where it waits for async code."""
         try:
-            answer.send(None)  # runs it to its end, or to where it waits for async code
+            task = answer.send(None)
         except StopIteration:
             return
-        self.go_on(answer, frame["op"])
+        if task is None:
+            self.go_on(answer, operation)
+            return
+        # It awaits `first_round_of`. The loop runs its callbacks in order, so the task comes first.
+        self.waiting[task] = operation
+        self.loop.call_soon(self.after_first_round, task, answer)
+
+    def after_first_round(self, task: "asyncio.Task[None]", answer: Coroutine[Any, Any, None]) -> None:
+        self.proceed(answer, self.waiting.pop(task))
 
     def go_on(self, answer: Coroutine[Any, Any, None], operation: str) -> None:
         """Continues an answer in the event loop."""
@@ -112,6 +123,7 @@ class Wire:
         UNANSWERED[id(frame)] = frame
         frame["blocked"] = 0.0
         if frame.get("timed"):
+            frame["loop"] = self.loop
             STOPS[frame["id"]] = self.loop.create_future()
         try:
             answer = to_json(
