@@ -99,7 +99,7 @@ func checkTypes(hosts []*Host, add, remove []string) error {
 // CheckOutages returns an error if [Host].Outages has a name that is no type of exception in the workers.
 // Call it after all code is loaded, because any file can define a type.
 func (h *Host) CheckOutages() error {
-	hosts := slices.DeleteFunc(h.both(), func(one *Host) bool { return !one.hasCode() })
+	hosts := slices.DeleteFunc(h.allHosts(), func(one *Host) bool { return !one.hasCode() })
 	return checkTypes(hosts, h.Outages.Add, h.Outages.Remove)
 }
 

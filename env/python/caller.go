@@ -29,19 +29,29 @@ func isObject(path string) bool {
 	return strings.HasPrefix(path, objectPrefix) && !strings.HasSuffix(path, ".py")
 }
 
-// hostOf returns the host that runs the code of a path. That of the objects has one worker, the caller.
-func (h *Host) hostOf(path string) *Host {
+// hostOf returns the host that runs the code of a path in a section of the job. The workers of a host of objects
+// are the caller and, for rewards and environments, the other ranks of its trainer.
+func (h *Host) hostOf(section, path string) *Host {
 	if !isObject(path) {
 		return h
 	}
+	// A method or a program can keep what it learns from the whole batch, so there must be only one of it.
+	workers := 1
+	if section == "reward" || section == "env" {
+		workers = h.ranks()
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.objects == nil {
-		h.objects = New(Config{Workers: 1, Limit: h.objectLimit(h.asked.Limit)})
-		h.objects.job = h
-		h.apart = append(h.apart, h.objects)
+	for _, known := range h.objects {
+		if known.cfg.Workers == workers {
+			return known
+		}
 	}
-	return h.objects
+	added := New(Config{Workers: workers, Limit: h.objectLimit(h.asked.Limit)})
+	added.job = h
+	h.objects = append(h.objects, added)
+	h.apart = append(h.apart, added)
+	return added
 }
 
 // objectLimit returns the time limit of an object for which the job has written this one, or 0.
@@ -60,17 +70,14 @@ func (h *Host) origin(ofTask string) string {
 	return ofTask
 }
 
-// inCaller reports whether h is the host of the objects.
+// inCaller reports whether h is a host of objects.
 func (h *Host) inCaller() bool { return h.job != h }
 
-// both returns the host of the job's files, and that of its objects if it has some.
-func (h *Host) both() []*Host {
+// allHosts returns the host of the job's files, and those of its objects.
+func (h *Host) allHosts() []*Host {
 	h.job.mu.Lock()
 	defer h.job.mu.Unlock()
-	if h.job.objects == nil {
-		return []*Host{h.job}
-	}
-	return []*Host{h.job, h.job.objects}
+	return append([]*Host{h.job}, h.job.objects...)
 }
 
 // checkObject refuses an object that nobody can run, and warns of keys that do nothing for it.
@@ -114,7 +121,7 @@ func (h *Host) readCaller(s *slot, p *process, line []byte) time.Duration {
 
 // checkReader refuses a reward that reads environments which are in another process.
 func (k *code) checkReader() error {
-	for _, other := range k.host.both() {
+	for _, other := range k.host.allHosts() {
 		if other.hasEnv() && !k.host.hasEnv() {
 			return fmt.Errorf("%s reads `environments`, which are in another process. Give the reward and the environment both as objects, or both as files", k.path)
 		}
@@ -132,7 +139,7 @@ func (h *Host) hasEnv() bool {
 // Calls then wait for the end of the job, which the caller brings about.
 func (h *Host) runCaller(s *slot) {
 	for again := true; again; {
-		conn, err := connect(h.job.Caller)
+		conn, err := connect(h.job.Caller, h.addressee(s))
 		if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ENOTCONN) {
 			return
 		}
@@ -180,7 +187,7 @@ func (h *Host) interrupted(s *slot) bool {
 
 // connect makes a pair of sockets, and sends one of them to the caller. They have no address: whoever
 // could connect to the caller could run code in it.
-func connect(caller *net.UnixConn) (net.Conn, error) {
+func connect(caller *net.UnixConn, addressee int) (net.Conn, error) {
 	syscall.ForkLock.RLock()
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err == nil {
@@ -196,8 +203,8 @@ func connect(caller *net.UnixConn) (net.Conn, error) {
 		_ = ours.Close() // the connection has a copy
 		_ = syscall.Close(pair[1])
 	}()
-	size := fmt.Appendf(nil, "%016d", len(workerSource()))
-	if _, _, err := caller.WriteMsgUnix(size, syscall.UnixRights(pair[1]), nil); err != nil {
+	header := fmt.Appendf(nil, "%04d%012d", addressee, len(workerSource()))
+	if _, _, err := caller.WriteMsgUnix(header, syscall.UnixRights(pair[1]), nil); err != nil {
 		return nil, err
 	}
 	return net.FileConn(ours)

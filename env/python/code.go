@@ -37,7 +37,7 @@ type code struct {
 }
 
 func (h *Host) code(part, path string, threads int, outages Outages) *code {
-	return &code{host: h.hostOf(path), part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads))}
+	return &code{host: h.hostOf(part, path), part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads))}
 }
 
 func (k *code) load(ctx context.Context, f frame, out any) error {

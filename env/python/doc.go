@@ -25,6 +25,8 @@
 //  11. Each object is released once, unless its worker is killed.
 //  12. With [Host].Caller, a path such as object:score runs in the process that has started focus. That
 //     worker has no time limit and is never killed, and no call is to blame for the end of its connection.
+//  13. If [Host].Trainer has a number of `ranks`, each is such a worker for rewards and environments. All
+//     their calls for one group go to the same rank.
 //
 // Example:
 //

@@ -8,6 +8,9 @@ import (
 func (h *Host) homeOf(task rollout.Task) *slot {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.hasRanks() {
+		return h.rankOfTask.find(&task, h.deal)
+	}
 	return h.slotFrom(uint(task.Index))
 }
 
@@ -15,6 +18,11 @@ func (h *Host) homeOf(task rollout.Task) *slot {
 func (h *Host) nextHome() *slot {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	return h.deal()
+}
+
+// deal is [Host.nextHome] for a caller that holds the lock.
+func (h *Host) deal() *slot {
 	h.dealt++
 	return h.slotFrom(h.dealt - 1)
 }
@@ -41,6 +49,9 @@ func (w *World) homeOfNew(s *session) *slot {
 // sharesWorker reports whether a new session must be in the same worker as the others of its task.
 func (w *World) sharesWorker(s *session) bool {
 	switch {
+	case w.host.inCaller():
+		// Nothing shows what objects share with the rest of their process.
+		return true
 	case w.host.sessions.read() || len(s.lateReaders) > 0:
 		// One call of a reward gets the objects of the whole group.
 		return true

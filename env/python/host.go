@@ -70,7 +70,7 @@ type Host struct {
 
 	// cfg is asked with its defaults.
 	cfg, asked Config
-	// job has the exported fields and the warnings. It is the host itself, except in that of the objects.
+	// job has the exported fields and the warnings. It is the host itself, except in those of the objects.
 	job *Host
 	// owner is set by [Host.StandIn].
 	owner *owner
@@ -99,7 +99,9 @@ type Host struct {
 	closed bool
 	// apart has the hosts of methods with workers of their own, and objects.
 	apart   []*Host
-	objects *Host
+	objects []*Host
+	// rankOfTask is used only by a host of objects with several workers.
+	rankOfTask recentHomes
 	// unknownTypes says what is wrong with each listed name that was no type of exception after the last load.
 	unknownTypes map[string]string
 	// closeLimit is the longest time limit of an environment's calls, or 0 without environments.
@@ -109,7 +111,7 @@ type Host struct {
 	// fatal says why a new worker could not load the files again. It stops the job.
 	fatal  error
 	lastID uint64
-	// dealt counts the calls of [Host.nextHome].
+	// dealt counts the calls of [Host.deal].
 	dealt uint
 	// waiting are the calls that any worker may answer, oldest first.
 	waiting []*call
@@ -160,7 +162,7 @@ func (h *Host) start(n int) error {
 		run = func(s *slot) { h.run(s, program) }
 	}
 	for len(h.slots) < n {
-		s := &slot{life: 1, plays: map[uint64]*call{}}
+		s := &slot{number: len(h.slots), life: 1, plays: map[uint64]*call{}}
 		h.slots = append(h.slots, s)
 		h.owned.Go(func() { run(s) })
 	}

@@ -63,7 +63,13 @@ func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
 		for waits := errs[i] == nil; waits; {
 			select {
 			case a := <-one.answer:
-				errs[i], waits = a.read(out), false
+				waits = false
+				// The objects of another rank can read other values, such as their device. The run keeps those of the first.
+				if h.inCaller() && i > 0 {
+					errs[i] = a.read(&struct{}{})
+					continue
+				}
+				errs[i] = a.read(out)
 				if errs[i] == nil {
 					before := maps.Clone(imported.Files)
 					errs[i] = cmp.Or(a.read(&imported), unchanged(before, imported.Files))
@@ -108,7 +114,7 @@ func unchanged(before, now map[string]string) error {
 // An object has one entry for its code, and one for the variables that it reads.
 func (h *Host) Files() map[string]string {
 	all := map[string]string{}
-	for _, one := range h.both() {
+	for _, one := range h.allHosts() {
 		one.mu.Lock()
 		maps.Copy(all, one.files)
 		one.mu.Unlock()

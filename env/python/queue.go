@@ -72,6 +72,8 @@ type answer struct {
 
 // slot is the place of one worker. When its process ends, the next one takes the place.
 type slot struct {
+	// number is its place among the workers of its host. For objects, that is the rank.
+	number int
 	// proc is nil while no process runs here.
 	proc *process
 	// life is the number of the process that runs here or will start next, from 1.

@@ -313,6 +313,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	if err != nil {
 		return nil, err
 	}
+	c.home = s.host.rankOf(samples[0].Task)
 	c.model = func() blame.Model { return modelOf(samples) }
 	c.repeat = func() (all []frame) {
 		s.host.sessions.reviving.Lock()

@@ -88,6 +88,7 @@ func (s *scorer) tryForm(ctx context.Context, samples []reward.Sample, which str
 	if err != nil {
 		return formTrial{}
 	}
+	c.home = s.host.rankOf(samples[0].Task)
 	var trial formTrial
 	if err := s.do(ctx, c, timelimit.Call{Tool: "form", Input: c.body}, &trial); err != nil {
 		return formTrial{}

@@ -32,6 +32,9 @@ var (
 	_ = define("reward-per-group",
 		"A reward function of TRL gets one group in each call instead of the whole batch.",
 		"Score each completion by itself, or compare it only with those of the same prompt. If you do, ignore this warning.")
+	_ = define("one-rank-works",
+		"The main process of `FocusTrainer` runs the rewards and environments of all ranks, and they take most of the time of a rollout.",
+		"Pass `all_ranks=True`, unless your code must see all calls in one process.")
 	_ = define("prompt-differs",
 		"A prompt has other token ids than `GRPOTrainer` would give it.",
 		"See the differences in `focus help reference/trainers`.")

@@ -18,13 +18,14 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, TypeVar
 
 from ._guests import Connection
 from ._keys import Keys
 from ._shared_loop import SharedLoop, in_object, outside_of_loop
 from ._signals import Handlers
+from ._wire import JobError
 
 T = TypeVar("T")
 Chore = Callable[[float], bool | None]
@@ -32,7 +33,8 @@ Chore = Callable[[float], bool | None]
 _TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
 _GLANCE = 0.005  # the same, where the end of the wait wakes no poll
 _MOST_REPEATS = 3
-_SIZE_DIGITS = 16
+HEADER_DIGITS = 16  # env/python/wire.md describes them
+_RANK_DIGITS = 4
 
 
 class Link:
@@ -42,6 +44,7 @@ class Link:
         self.objects = keys.objects
         self.tables = keys.tables
         self.arguments = keys.arguments
+        self._lines = keys.lines
         # Coroutines that have run in our loop stay there, because their clients now belong to it.
         self.uses_our_loop = False
         self.awaited_in: list[asyncio.AbstractEventLoop] = []  # one entry for each call of AsyncJob
@@ -76,17 +79,32 @@ class Link:
             connection.drop()
 
     def accept(self) -> None:
-        size, fds, _, _ = socket.recv_fds(self.socket, _SIZE_DIGITS, 1)
-        if fds:
-            self.connections.append(Connection(fds[0], int(size), self.objects, self._prepare))
-        elif size:
-            raise OSError("the job cannot reach your objects, because this process has too many open files")
-        else:
+        header, fds, _, _ = socket.recv_fds(self.socket, HEADER_DIGITS, 1)
+        self._take(header, fds)
+
+    def _take(self, header: bytes, fds: list[int]) -> None:
+        if not header:
             self.drop()
+            return
+        if not fds:
+            raise OSError("the job cannot reach your objects, because this process has too many open files")
+        rank = int(header[:_RANK_DIGITS]) - 1
+        if self._lines and rank < 0:
+            os.close(fds[0])
+            raise JobError(
+                "this build of focus is too old for all_ranks: build it again with the version of this package"
+            )
+        if self._lines and rank > 0:
+            self._lines[rank - 1].pass_connection(header, fds[0])
+        else:
+            self.connections.append(Connection(fds[0], int(header[_RANK_DIGITS:]), self.objects, self._prepare))
+
+    def _values_at(self, origin: str) -> Mapping[str, Any]:
+        return self.tables.values_at(origin)
 
     def _prepare(self, worker: Any) -> None:
         if hasattr(worker, "settle"):  # `program=` can name an older build
-            worker.values_at = self.tables.values_at
+            worker.values_at = self._values_at
             worker.knows_loop = self.uses_our_loop
         if not hasattr(worker, "arguments") and self.arguments.has_stand_ins():
             raise TypeError("this build of focus passes only JSON in `args`: upgrade it, or use functools.partial")
@@ -479,6 +497,11 @@ def _serve_until(done: Callable[[], bool], wake: list[int], seconds: float) -> N
         while not done():
             if not _server.serve(turns):
                 _readable(wake, _GLANCE)
+
+
+def can_read(readable: socket.socket) -> bool:
+    """Says whether a read would return at once."""
+    return bool(_readable([readable.fileno()], 0))
 
 
 def _readable(fds: list[int], seconds: float) -> list[int]:

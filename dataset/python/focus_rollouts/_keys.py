@@ -19,6 +19,7 @@ from .context._sections import is_built_in, section_of
 
 if TYPE_CHECKING:
     from . import keys as _types
+    from ._lines import Line
 
     JobKeys = _types.JobKeys
 else:  # The generated types would slow the import down, and `typing.get_type_hints` only needs some value.
@@ -58,6 +59,7 @@ class Keys:
         self.objects: dict[str, object] = {}
         self.tables = _tasks.Tables()
         self.arguments = _arguments.Arguments()
+        self.lines: list[Line] = []  # to the other ranks of a trainer, if they run rewards and environments too
         self._paths: dict[str, str] = {}  # of the objects, by the keys of their sections
         self._changed_args: list[str] = []
         keys = dict(keywords or {})
@@ -90,6 +92,10 @@ class Keys:
         has_files = bool(re.search(r"\.py\b", written))
         texts = [text for one in tables for text in one.warnings(has_objects=bool(self.objects), has_files=has_files)]
         return texts + self._changed_args
+
+    def has_object_in(self, section: str) -> bool:
+        """Says whether a section such as `reward` has an object, in the job or in one of its sources."""
+        return any(_place_of(key).removeprefix("mix.") == section for key in self._paths)
 
     def _members(self, prefix: str, values: Mapping[str, Any]) -> dict[str, Any]:
         """Converts some keys. It takes `args` last, because the path beside them says whether an object gets them."""

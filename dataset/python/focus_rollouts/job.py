@@ -104,11 +104,10 @@ class Job:
         }
         flags |= {"listen": listen} if listen else {}
         line = [f"--{name}={value}" for name, value in flags.items()]
-        unseen = {
-            "set": self._keys.settings,
-            "queue": queue,
-            "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer(),
-        }
+        trainer = {"max_steps": int(max_steps)} if max_steps else dict(self._trainer())
+        if self._keys.lines:
+            trainer["ranks"] = 1 + len(self._keys.lines)
+        unseen = {"set": self._keys.settings, "queue": queue, "trainer": trainer}
         self._link = _caller.Link(self._keys) if self._keys.objects else None
         self.pid: int | None = None
         self._run: Run | None = None
@@ -348,6 +347,8 @@ class Job:
         self._warn_of_values([table])
         if table.own and self._link:
             with self._keys.tables.during_call(table) as number:
+                for line in self._keys.lines:
+                    line.pass_values({name: one.own for name, one in self._keys.tables.copy().items() if one is table})
                 yield {"rows": records, "call": number}
         else:
             yield {"rows": records}

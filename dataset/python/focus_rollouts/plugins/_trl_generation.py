@@ -26,17 +26,42 @@ class Record:
     failures: int
 
 
+Results = tuple[list[list[Record]], dict[str, list[float]]]
+"""The records of each row, and the values from log_metric."""
+
+
 class Generation:
     """The rows stay here, and a task has only the place of its row. So columns keep their Python types."""
 
-    def __init__(self, trainer: Any, rows: list[dict[str, Any]]) -> None:
+    def __init__(self, trainer: Any, rows: list[dict[str, Any]], ranks: int = 1) -> None:
+        """ranks: how many processes call the functions."""
         self.trainer = trainer
+        self._ranks = ranks
         self.rows = rows
         self.records: list[list[Record]] = [[] for _ in rows]
         self.logged: dict[str, list[float]] = collections.defaultdict(list)  # from log_metric
         self.errors: list[Exception] = []  # TRL lets them end the training, so the trainer raises the first one
         pools = Internals(trainer).environment_pool if trainer.environment_factories else {}
         self.idle = {name: list(pool) for name, pool in pools.items()}
+
+    def results(self) -> Results:
+        """Returns what the functions have said on this rank, unless one of them has failed."""
+        self.raise_error()
+        return self.records, dict(self.logged)
+
+    def add(self, results: Results) -> None:
+        """Takes the `results` of another rank."""
+        records, logged = results
+        for own, theirs in zip(self.records, records, strict=True):
+            if own and theirs:  # a score names its record by a number that counts from 0 on each rank
+                raise RuntimeError("two ranks have scored the same group")
+            own += theirs
+        for name, values in logged.items():
+            self.logged[name] += values
+
+    def raise_error(self) -> None:
+        if self.errors:
+            raise self.errors[0]
 
     def prompt(self, place: int) -> Any:
         row = self.rows[place]
@@ -59,7 +84,9 @@ class Generation:
             return self.idle[source].pop(0)
         pool = Internals(self.trainer).environment_pool[source]
         # All rollouts of a group draw the same numbers. With those, their environments would choose the same port or folder.
-        with _seeded(f"{self.trainer.args.seed} {source} {len(pool)}"):
+        # So would those of two ranks.
+        number = len(pool) * self._ranks + self.trainer.accelerator.process_index
+        with _seeded(f"{self.trainer.args.seed} {source} {number}"):
             pool.append(self.trainer.environment_factories[source]())
         return pool[-1]
 

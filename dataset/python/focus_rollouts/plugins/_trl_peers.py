@@ -1,4 +1,4 @@
-"""Connects the ranks of one machine while all of them sample.
+"""Connects the ranks of one machine while all of them sample or run objects.
 
 It uses sockets, because a rank that waits in a collective operation can neither sample nor report an error.
 """
@@ -6,7 +6,11 @@ It uses sockets, because a rank that waits in a collective operation can neither
 from __future__ import annotations
 
 import contextlib
+import os
 import secrets
+import socket
+import sys
+import weakref
 from collections.abc import Callable, Iterator
 from multiprocessing.connection import Client, Connection, Listener
 from typing import Any, TypeVar
@@ -17,15 +21,20 @@ from .. import _caller
 from .._wire import JobError
 
 T = TypeVar("T")
+_QUESTION = "question"
+_all: weakref.WeakSet[Peers] = weakref.WeakSet()
 
 
 class Peers:
     """All ranks make the same calls. Each call raises `JobError` if another rank has failed or is gone."""
 
-    def __init__(self, rank: int) -> None:
+    def __init__(self, rank: int, count: int) -> None:
         self._rank = rank
+        self.count = count
+        self.answer: Callable[[], Any] = lambda: None  # what this rank says to `ask`
         self.links: dict[int, Connection] = {}  # by rank: the main process has all others, and they have only it
         self._failure = ""  # of another rank
+        _all.add(self)
 
     def exchange(self, value: Any) -> list[Any]:
         """Returns the values of all ranks, in their order."""
@@ -36,16 +45,37 @@ class Peers:
         self._send("value", values)
         return values
 
+    def send_socket(self, fd: int) -> None:
+        """Gives a socket to the main process, which calls `receive_sockets`."""
+        self._send("value", None)
+        with contextlib.suppress(OSError), _as_socket(os.dup(self.links[0].fileno())) as own:  # as in `_send`
+            socket.send_fds(own, [b"."], [fd])
+
+    def receive_sockets(self) -> list[socket.socket]:
+        """Returns the sockets of the other ranks, in their order."""
+        return [self._receive_socket(rank) for rank in sorted(self.links)]
+
     def in_main_process(self, work: Callable[[], T]) -> T | None:
-        """Calls `work` in the main process. The others wait as they would for a job, so that their models sample."""
+        """Calls `work` in the main process. The others wait as they would for a job, so that their models sample and their objects run."""
         if self._rank:
-            _caller.wait(self.links[0])
-            self._receive(0)
+            while _caller.wait(self.links[0]) and self._receive(0) == _QUESTION:
+                self._send("value", self.answer())
             return None
         with _caller.chore(self._raise_failures):
             result = work()
         self._send("value", None)
         return result
+
+    def ask(self) -> list[Any]:
+        """Returns the `answer` of each other rank, or nothing after a failure. Only `work` of `in_main_process` calls it."""
+        if self._failure:
+            return []
+        self._send("value", _QUESTION)
+        return [self._receive(rank) for rank in sorted(self.links)]
+
+    def close(self) -> None:
+        for link in self.links.values():
+            link.close()
 
     def report(self, error: BaseException) -> None:
         self._send("error", self._failure or f"rank {self._rank} has failed with {type(error).__name__}: {error}")
@@ -71,11 +101,35 @@ class Peers:
             raise JobError(value)
         return value
 
+    def _receive_socket(self, rank: int) -> socket.socket:
+        self._receive(rank)
+        with _as_socket(os.dup(self.links[rank].fileno())) as own:
+            _, fds, _, _ = socket.recv_fds(own, 1, 1)
+        if not fds:
+            raise JobError(f"rank {rank} has ended, or the main process has too many open files")
+        return _as_socket(fds[0])
+
+
+def _as_socket(fd: int) -> socket.socket:
+    made = socket.socket(fileno=fd)
+    made.setblocking(True)  # the script may have set a default timeout
+    made.set_inheritable(False)
+    return made
+
+
+def _close_in_fork() -> None:
+    """A pool of processes that a reward has started would keep the links open, and so hide the end of its rank."""
+    for peers in _all:
+        peers.close()
+
+
+os.register_at_fork(after_in_child=_close_in_fork)
+
 
 @contextlib.contextmanager
 def connected(rank: int, count: int) -> Iterator[Peers]:
     """Needs all ranks. An error within the block reaches the others."""
-    peers = Peers(rank)
+    peers = Peers(rank, count)
     try:
         if count > 1:
             peers.links = _join(rank) if rank else _accept(count - 1)
@@ -84,13 +138,14 @@ def connected(rank: int, count: int) -> Iterator[Peers]:
         peers.report(error)
         raise
     finally:
-        for link in peers.links.values():
-            link.close()
+        peers.close()
 
 
 def _accept(count: int) -> dict[int, Connection]:
     secret = secrets.token_bytes(32)
-    with Listener(("127.0.0.1", 0), backlog=count, authkey=secret) as listener:
+    # Only a Unix socket can carry other sockets. On Linux it needs no file, whose path could be too long.
+    address = f"\0focus-ranks-{secrets.token_hex(8)}" if sys.platform == "linux" else None
+    with Listener(address, "AF_UNIX", backlog=count, authkey=secret) as listener:
         broadcast_object_list([listener.address, secret])
         links = [listener.accept() for _ in range(count)]
     return {link.recv(): link for link in links}
@@ -98,6 +153,6 @@ def _accept(count: int) -> dict[int, Connection]:
 
 def _join(rank: int) -> dict[int, Connection]:
     address, secret = broadcast_object_list([None, None])
-    link = Client(address, authkey=secret)
+    link = Client(address, "AF_UNIX", authkey=secret)
     link.send(rank)
     return {0: link}

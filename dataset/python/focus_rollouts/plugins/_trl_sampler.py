@@ -7,19 +7,19 @@ import os
 import resource
 import shlex
 import socket
-from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from collections.abc import Iterator
+from typing import Any
 
 from accelerate.utils import gather_object
 
-from . import _trl_internals, _trl_peers
+from . import _trl_internals
 from ._jobfile import _OF_ANY_KIND, JobFile
 from ._sampler_requests import Engine
 from ._sampler_server import Server
 from ._sampler_transformers import TransformersEngine
 from ._sampler_vllm import VllmEngine
+from ._trl_peers import Peers
 
-T = TypeVar("T")
 _USUAL_CONNECTIONS = 512
 _USE_A_SERVER = (
     "Set use_vllm=True and vllm_mode='server', and start the server on a GPU that the trainer does not use (`focus new trl` writes a recipe):\n"
@@ -53,7 +53,7 @@ def _is_default(args: Any, file: JobFile) -> bool:
 def _obstacles(model: str, args: Any, file: JobFile, workers: object) -> dict[str, object]:
     server = _USE_A_SERVER.format(model=shlex.quote(model))
     found = {
-        f"the trainer's own model samples only on one machine, and this training has several. {server}": _has_several_machines(
+        f"the trainer's own model samples only on one machine, and this training has several. {server}": has_several_machines(
             args
         ),
         f"workers cannot reach the trainer's own model. {server}\n    Change --host to an address that they can reach": workers,
@@ -79,7 +79,7 @@ def _obstacles(model: str, args: Any, file: JobFile, workers: object) -> dict[st
     }
 
 
-def _has_several_machines(args: Any) -> bool:
+def has_several_machines(args: Any) -> bool:
     if local := os.environ.get("LOCAL_WORLD_SIZE"):  # accelerate and torchrun set it
         return bool(int(local) < args.world_size)
     return args.world_size > 1 and len(set(gather_object([socket.gethostname()]))) > 1
@@ -94,17 +94,14 @@ class Sampler:
         self._server: Server | None = None
         self._other_urls: list[str] = []
 
-    def during(self, work: Callable[[], T]) -> T:
-        """Lets all ranks sample while the main process calls `work`, and returns its result on all of them."""
-        accelerator = self._trainer.accelerator
-        with _trl_peers.connected(accelerator.process_index, accelerator.num_processes) as peers:
-            server = self._started()
-            server.key = peers.exchange(server.key)[0]  # a job has one key for all replicas
-            with self.serving():
-                self._other_urls = peers.exchange(server.url)[1:]
-                result = peers.in_main_process(work)
-            shared: T = peers.exchange(result)[0]
-            return shared
+    @contextlib.contextmanager
+    def serving_with(self, peers: Peers) -> Iterator[None]:
+        """Needs all ranks. Lets each of them sample for the job of the main process."""
+        server = self._started()
+        server.key = peers.exchange(server.key)[0]  # a job has one key for all replicas
+        with self.serving():
+            self._other_urls = peers.exchange(server.url)[1:]
+            yield
 
     def keys(self, tokenizer: str) -> dict[str, Any]:
         """Returns the job's keys for these servers. tokenizer: its folder."""

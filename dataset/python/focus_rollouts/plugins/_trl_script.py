@@ -15,6 +15,7 @@ from typing import Any
 from transformers.utils import get_json_schema
 
 from .._episodes import asked_by
+from .._wire import JobError
 from . import _trl_prompts
 from ._jobfile import JobFile
 from ._trl_advantages import EPS, mean, needs_batch, over_batch, set_advantage
@@ -22,6 +23,7 @@ from ._trl_episode import Episode
 from ._trl_generation import Generation, tools_of
 from ._trl_internals import Internals
 from ._trl_metrics import Completion, is_zero, metrics_of
+from ._trl_peers import Peers
 from ._trl_rewards import RECORD, Rollout, score
 
 _NO_LIMIT = 2**30
@@ -47,6 +49,7 @@ class Script:
         self._tasks = itertools.count()
         self._template = ""
         self.first_step: int | None = None  # since the jobs were last closed
+        self.others: Peers | None = None  # the ranks that call the functions too, during a generation
 
     def objects(self) -> dict[str, Any]:
         """Returns the sections of the job that run the script's code."""
@@ -100,19 +103,24 @@ class Script:
             generation.errors.append(error)
         return absent
 
-    @contextlib.contextmanager
-    def playing(self, trainer: Any, rows: list[dict[str, Any]], folder: str) -> Iterator[list[dict[str, Any]]]:
-        """Yields the tasks for the rows of a generation. folder: that of the job's tokenizer."""
-        self._generation = Generation(trainer, rows)
-        if self._episodes and isinstance(self._generation.prompt(0), str):
-            raise ValueError(
-                "with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]"
-            )
+    def begin(self, trainer: Any, rows: list[dict[str, Any]], ranks: int = 1) -> Generation:
+        """Lets the functions be called for the rows of a generation. ranks: how many processes call them."""
+        self._generation = Generation(trainer, rows, ranks)
         for name, kind in self._episodes.items():
             kind._tools = tuple(tools_of(trainer, name))
             kind._focus_relays = [get_json_schema(tool)["function"] for tool in kind._tools]
             kind.branching = (
                 _branching(Internals(trainer).environment_pool[name][0]) if trainer.environment_factories else "copy"
+            )
+        return self._generation
+
+    @contextlib.contextmanager
+    def playing(self, trainer: Any, rows: list[dict[str, Any]], folder: str) -> Iterator[list[dict[str, Any]]]:
+        """Yields the tasks for the rows of a generation, in the main process. folder: that of the job's tokenizer."""
+        self.begin(trainer, rows, self.others.count if self.others else 1)
+        if self._episodes and isinstance(self._generation.prompt(0), str):
+            raise ValueError(
+                "with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]"
             )
         template = _trl_prompts.write_template(trainer, folder, self._generation.prompt(0))
         if template != self._template:  # a job reads it only at its start
@@ -120,9 +128,17 @@ class Script:
         self._template = template
         try:
             yield [self._task(place) for place in range(len(rows))]
+        except JobError:
+            self._add_results_of_others()  # one of them may have the error that has stopped the job
+            raise
+        else:
+            self._add_results_of_others()
         finally:
-            if self._generation.errors:
-                raise self._generation.errors[0]
+            self._generation.raise_error()
+
+    def _add_results_of_others(self) -> None:
+        for results in self.others.ask() if self.others else ():
+            self._generation.add(results)
 
     def _task(self, place: int) -> dict[str, Any]:
         """Leaves out the other columns, because the job would give a meaning to some, such as `system` and `choices`."""

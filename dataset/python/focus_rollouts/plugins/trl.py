@@ -31,14 +31,16 @@ from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._metrics import HAND_OVER, handing_over
 from ._player import Player, received
 from ._samples import Sample, scored
+from ._trl_all_ranks import AllRanks, advice, all_ranks_problems
 from ._trl_check import Check
 from ._trl_lora import MergedLora
 from ._trl_loss import RowsTrainer
 from ._trl_metrics import add_to_table, completions_of, metrics_of_job
 from ._trl_packing import hindrance, unpackable
+from ._trl_peers import connected
 from ._trl_ranks import from_main_process
 from ._trl_rewards import parses_replies
-from ._trl_sampler import Sampler, sampler_problems, samples_itself
+from ._trl_sampler import Sampler, has_several_machines, sampler_problems, samples_itself
 from ._trl_script import Script
 from ._trl_served import model_keys, served_adapter
 from ._trl_settings import (
@@ -97,6 +99,7 @@ class FocusTrainer(RowsTrainer):
     workers: lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`. The job's code must then be in files.
     pack_tokens: the most tokens of a pack, which is one forward pass that computes shared prefixes once. None is the batch size of a device times the longest sequence. 0 switches packing off.
     check_logprobs: stops the training if its logprobs differ grossly from the sampler's. With False, that is only a warning.
+    all_ranks: lets the ranks of one machine share the calls of rewards, tools and environments that are objects. A group stays on one rank. By default, the main process makes all calls.
     more: other arguments of `GRPOTrainer`.
     """
 
@@ -132,6 +135,7 @@ class FocusTrainer(RowsTrainer):
         workers: Workers | None = None,
         pack_tokens: int | None = None,
         check_logprobs: bool = True,
+        all_ranks: bool = False,
         **more: Any,
     ) -> None:
         args = default_args(model) if args is None else args
@@ -154,7 +158,8 @@ class FocusTrainer(RowsTrainer):
             if value is not None
         }
         self._script = Script(tools, environment_factory, reward_funcs) if is_script(more) else None
-        file = JobFile(Keys(job, sections | (self._script.objects() if self._script else {}), set), program=program)
+        self._keys = Keys(job, sections | (self._script.objects() if self._script else {}), set)
+        file = JobFile(self._keys, program=program)
         self._own_tasks = train_dataset is None and not self._script
         self._whole_rollouts = bool(self._script) and not file.split and not file.has("credit")
         self._trains_trees = file.tree
@@ -168,6 +173,7 @@ class FocusTrainer(RowsTrainer):
             of_script
             | follow(args, more, file)
             | sampler_problems(model, args, file, workers)
+            | (all_ranks_problems(args, self._keys, workers) if all_ranks else {})
             | parallelism_problems(args.parallelism_config)
             | {
                 "nothing gives a reward: pass reward_funcs, an environment_factory with get_reward, or a job": job
@@ -191,6 +197,7 @@ class FocusTrainer(RowsTrainer):
         if not self._script:
             more["reward_funcs"] = _never_called
         own_sampler = samples_itself(args, file, workers)  # before vLLM starts, which can change LOCAL_WORLD_SIZE
+        can_share = args.world_size > 1 and bool(self._keys.objects) and not has_several_machines(args)
         super().__init__(model, args=args, train_dataset=train_dataset, **more)
         reason = "pack_tokens is 0" if pack_tokens == 0 else unpackable(self, RowsTrainer)
         self._pack_tokens = 0 if reason else pack_tokens
@@ -198,6 +205,8 @@ class FocusTrainer(RowsTrainer):
         self._warns_of_repeats = file.section("warnings").get("rows-repeat") != "ignore"
         self._explained = False
         self._sampler = Sampler(self, file) if own_sampler else None
+        self._all_ranks = AllRanks(self, self._keys, self._script) if all_ranks and can_share else None
+        self._may_advise_all_ranks = can_share and not all_ranks
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
         self._check = Check(self, self._warn, stops=check_logprobs)
@@ -236,6 +245,8 @@ class FocusTrainer(RowsTrainer):
             self._script.first_step = None
         if self._sampler:
             self._sampler.close()
+        if self._all_ranks:
+            self._all_ranks.close()
 
     def _before_checkpoint(self, output_dir: str) -> None:
         if self._own_tasks and self.accelerator.is_main_process:
@@ -263,15 +274,30 @@ class FocusTrainer(RowsTrainer):
         """Needs all ranks. If the generation is interrupted, the jobs of a script end."""
         work = functools.partial(self._generate_rows, mode, size, rows)
         try:
-            return (
-                self._sampler.during(work)
-                if self._sampler
-                else from_main_process(self.accelerator, self.args.ddp_timeout, work)
-            )
+            if self._sampler or self._all_ranks:
+                generated = self._with_all_serving(work, rows)
+            else:
+                generated = from_main_process(self.accelerator, self.args.ddp_timeout, work)
         except BaseException:
             if self._script:  # its open rollouts would go on, with the rows and environments of the next generation
                 self._player.close()
             raise
+        if self._may_advise_all_ranks and (text := advice(generated.metrics, self._keys)):
+            self._may_advise_all_ranks = False
+            self._warn("one-rank-works", text)
+        return generated
+
+    def _with_all_serving(self, work: Callable[[], _Generated], rows: list[dict[str, Any]]) -> _Generated:
+        """Calls `work` in the main process while all ranks serve its job, and returns its result on all of them."""
+        with connected(self.accelerator.process_index, self.accelerator.num_processes) as peers:
+            with contextlib.ExitStack() as serving:
+                if self._sampler:
+                    serving.enter_context(self._sampler.serving_with(peers))
+                if self._all_ranks:
+                    serving.enter_context(self._all_ranks.serving_with(peers, rows))
+                result = peers.in_main_process(work)
+            generated: _Generated = peers.exchange(result)[0]
+            return generated
 
     def _generate_rows(self, mode: str, size: int, rows: list[dict[str, Any]]) -> _Generated:
         """Generates for the rows of all ranks. The samples stay in this process, which deals them out later."""

@@ -1,0 +1,104 @@
+"""Lets other processes of this machine run the objects of a job too. Each has made the same objects itself.
+
+focus talks only to the process that has started it. That process passes each connection for another one along a `Line`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pickle
+import socket
+import threading
+from collections.abc import Mapping
+from typing import Any
+
+from . import _caller
+from ._keys import Keys
+from ._tasks import Table
+
+_VALUES = b"v"  # begins the header of a pickle, whose size follows
+
+
+class Line:
+    """Leads to the `FarLink` of another process. It raises no error if that process is gone: its owner must watch for that."""
+
+    def __init__(self) -> None:
+        self._socket: socket.socket | None = None
+        self._undelivered: list[int] = []
+        self._sending = threading.Lock()  # the sources of a mixture are played in threads
+
+    @property
+    def is_open(self) -> bool:
+        return self._socket is not None
+
+    def open(self, far_end: socket.socket) -> None:
+        self._socket = far_end
+
+    def close(self) -> None:
+        if self._socket:
+            with contextlib.suppress(OSError):  # the other process was faster
+                self._socket.shutdown(socket.SHUT_RDWR)
+            self._socket.close()
+        self._socket = None
+        while self._undelivered:
+            os.close(self._undelivered.pop())
+
+    def pass_connection(self, header: bytes, fd: int) -> None:
+        """Takes over a connection of focus."""
+        if self._socket:
+            with contextlib.suppress(OSError), self._sending:
+                socket.send_fds(self._socket, [header], [fd])
+                os.close(fd)
+                return
+        # If it were closed, focus would open the next one at once, and the calls would use up their tries.
+        self._undelivered.append(fd)
+
+    def pass_values(self, tables: Mapping[str, Mapping[int, Any]]) -> None:
+        """Sends `Table.own` of some tables, by their names. Call it before focus gets their rows."""
+        content = pickle.dumps(tables)
+        header = _VALUES + str(len(content)).zfill(_caller.HEADER_DIGITS - len(_VALUES)).encode()
+        if self._socket:
+            with contextlib.suppress(OSError), self._sending:
+                self._socket.sendall(header + content)
+
+
+class FarLink(_caller.Link):
+    """Gets the connections of all jobs of another process, whose `Line` has the socket `fd`."""
+
+    def __init__(self, keys: Keys) -> None:
+        super().__init__(keys)
+        self.socket.setblocking(True)  # the script may have set a default timeout
+        self.uses_our_loop = True  # no call of this process waits for these jobs, so none can lend its loop
+        self._passed: list[str] = []
+
+    def accept(self) -> None:
+        while not self.dropped and _caller.can_read(self.socket):
+            super().accept()
+
+    def forget_values(self) -> None:
+        """Frees those of the calls that have ended."""
+        while self._passed:
+            del self.tables[self._passed.pop()]
+
+    def _take(self, header: bytes, fds: list[int]) -> None:
+        if not header.startswith(_VALUES):
+            super()._take(header, fds)
+            return
+        size = int(header.removeprefix(_VALUES))
+        content = bytearray()
+        while len(content) < size:
+            chunk = self.socket.recv(size - len(content))
+            if not chunk:
+                self.drop()
+                return
+            content += chunk
+        for name, own in pickle.loads(content).items():
+            table = Table()
+            table.own = own
+            self.tables[name] = table
+            self._passed.append(name)
+
+    def _values_at(self, origin: str) -> Mapping[str, Any]:
+        self.accept()  # the values were sent before this frame, but over another socket
+        return super()._values_at(origin)
