@@ -109,6 +109,9 @@ class Engine(Protocol):
     def run(self, queue: Queue) -> None:
         """Works on pending requests. Those that it does not end go on in the next call."""
 
+    def forget(self) -> None:
+        """Drops what it has computed with the present weights."""
+
 
 @runtime_checkable
 class SteppingEngine(Engine, Protocol):

@@ -1,28 +1,66 @@
-"""Gives the logits of a whole prompt a few tokens at a time, because all of them can be larger than the model."""
+"""Scores whole prompts. It takes their logits a few tokens at a time, because all of them can be larger than the model."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import functools
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
+import numpy as np
 import torch
+from transformers import DynamicCache
 
 from .. import _head
+from . import _sampler_logits
+from ._sampler_requests import Request, Token
+from ._sampler_stems import common
 
 AT_ONCE = 256
 # TRL wraps the forward pass of each model that it trains. Its wrapper passes a plain call on.
 _PACKAGES = (*_head.KNOWN_PACKAGES, "trl")
 
 
-def logits_in_chunks(model: Any, inputs: Mapping[str, torch.Tensor]) -> Iterable[torch.Tensor]:
-    """Returns the logits that predict each id of one prompt but the first, in chunks of AT_ONCE."""
-    ids = inputs["input_ids"][0]
+def score(model: Any, request: Request, inputs: dict[str, torch.Tensor]) -> None:
+    """Answers the request without a cache. inputs: those of the model for its prompt."""
+    forward = functools.partial(model, **inputs, use_cache=False)
+    request.tokens = _scored(model, forward, inputs["input_ids"][0], request.top)
+    request.end("length")
+
+
+def score_together(model: Any, requests: Sequence[Request], argument: str) -> None:
+    """Answers the requests, for a model that `can_share`. Each computes only what the one before it lacks. argument: the model's name for its cache."""
+    cache = DynamicCache()  # without a config, it also keeps what is outside a sliding window
+
+    def forward(ids: torch.Tensor, start: int) -> Any:
+        if surplus := cache.get_seq_length() - start:
+            cache.crop(-surplus)
+        return model(input_ids=ids[None], **{argument: cache}, use_cache=True)
+
+    before = Request([], 0, 0)
+    for request in sorted(requests, key=lambda request: (request.top, request.prompt)):
+        shared = common(np.array(before.prompt), np.array(request.prompt)) if before.top == request.top else 0
+        start = max(shared - 1, 0)  # the last shared id predicts the first new one
+        ids = torch.tensor(request.prompt[start:], device=model.device)
+        request.tokens = before.tokens[:start] + _scored(
+            model, functools.partial(forward, ids, start), ids, request.top
+        )
+        request.end("length")
+        before = request
+
+
+def _scored(model: Any, forward: Callable[[], Any], ids: torch.Tensor, top: int) -> list[Token]:
+    """Returns each id but the first with its logprob. forward: the pass of the model over the ids."""
+    chunks = zip(_logits_in_chunks(model, forward, ids), ids[1:].split(AT_ONCE), strict=True)
+    return [token for logits, targets in chunks for token in _sampler_logits.scored(logits, targets, top)]
+
+
+def _logits_in_chunks(model: Any, forward: Callable[[], Any], ids: torch.Tensor) -> Iterable[torch.Tensor]:
     # Prompt tuning adds rows in front, so the positions count from the end.
     predictors = torch.arange(-len(ids), -1, device=ids.device)
     if len(predictors) > AT_ONCE and _head.separable(model, model, _PACKAGES):
         head = _head.Head(model, predictors)
         with head:
-            first = model(**inputs, use_cache=False).logits[0]
+            first = forward().logits[0]
         if head.reproduces(first):
             return map(head.logits, torch.split(head.hidden, AT_ONCE))
-    return list(torch.split(model(**inputs, use_cache=False).logits[0, -len(ids) : -1], AT_ONCE))
+    return list(torch.split(forward().logits[0, -len(ids) : -1], AT_ONCE))

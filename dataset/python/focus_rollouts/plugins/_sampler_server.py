@@ -75,6 +75,7 @@ class Server:
             self._serves = False
             # An engine lowers its size when the memory runs out. The next generation has other prompts.
             self._engine.batch_size = batch_size
+            self._engine.forget()
             for request in self._queue.pending():
                 request.end("unavailable", _NOT_NOW)
 

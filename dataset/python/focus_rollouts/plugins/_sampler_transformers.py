@@ -12,8 +12,9 @@ from transformers import LogitsProcessorList, StoppingCriteriaList
 
 from . import _sampler_logits, _sampler_pictures
 from ._modes import evaluating, without_sampling_defaults
+from ._sampler_prefixes import Prefixes, can_share
 from ._sampler_requests import Queue, Refused, Request, Token
-from ._sampler_scores import AT_ONCE, logits_in_chunks
+from ._sampler_scores import score, score_together
 
 _UNLIMITED_WINDOW = 2**20  # for a model without positions, such as Mamba
 # A batch begins again to take in new requests, but only after it has run this many times as long as that costs.
@@ -21,7 +22,7 @@ _RESTART_AFTER = 8
 
 
 class TransformersEngine:
-    """Runs one batch at a time. Between two batches it keeps nothing in the model or on the device."""
+    """Runs one batch at a time. Between two batches it keeps nothing in the model or on an accelerator."""
 
     def __init__(
         self,
@@ -41,6 +42,7 @@ class TransformersEngine:
         self._processor = processor
         self._tokenizer = getattr(processor, "tokenizer", processor)
         self._autocast = autocast
+        self._prefixes = Prefixes(model) if can_share(model) else None
 
     def run(self, queue: Queue) -> None:
         oldest = queue.pending()[: self.batch_size]
@@ -48,9 +50,7 @@ class TransformersEngine:
             if request.pictures and not request.shown:
                 self._expand(request)
         with torch.no_grad(), evaluating(self._model), self._autocast():
-            for request in oldest:
-                if request.scores and not request.finish:
-                    self._score(request)
+            self._score([request for request in oldest if request.scores and not request.finish])
             batch = self._batch([request for request in oldest if not request.finish])
             try:
                 if batch:
@@ -65,6 +65,11 @@ class TransformersEngine:
         queue = Queue()
         queue.add(Request(self._tokenizer.encode("Count: 1 2 3"), 2, 0))
         self.run(queue)
+        self.forget()
+
+    def forget(self) -> None:
+        if self._prefixes:
+            self._prefixes.forget()
 
     def _batch(self, requests: list[Request]) -> list[Request]:
         # With prompt tuning, padding would stand between the learned tokens and the prompt, and move its positions.
@@ -82,7 +87,7 @@ class TransformersEngine:
             request.end("refused", str(error))
 
     def _inputs(self, batch: Sequence[Request]) -> dict[str, Any]:
-        rows = [request.prompt + [token.id for token in request.tokens] for request in batch]
+        rows = list(map(_ids, batch))
         width = max(map(len, rows))
         inputs = _sampler_pictures.tensors(self._processor, rows, batch) | {
             "input_ids": torch.tensor([[self._tokenizer.pad_token_id] * (width - len(row)) + row for row in rows]),
@@ -90,11 +95,13 @@ class TransformersEngine:
         }
         return {name: tensor.to(self._model.device) for name, tensor in inputs.items()}
 
-    def _score(self, request: Request) -> None:
-        inputs = self._inputs([request])
-        chunks = zip(logits_in_chunks(self._model, inputs), inputs["input_ids"][0, 1:].split(AT_ONCE), strict=True)
-        request.tokens = [token for logits, ids in chunks for token in _sampler_logits.scored(logits, ids, request.top)]
-        request.end("length")
+    def _score(self, requests: Sequence[Request]) -> None:
+        # A single request would only pay the memory of a cache.
+        if self._prefixes and len(requests) > 1:
+            score_together(self._model, requests, self._prefixes.argument)
+            return
+        for request in requests:
+            score(self._model, request, self._inputs([request]))
 
     def _generate(self, batch: Sequence[Request], queue: Queue) -> None:
         """`generate` runs the model. It is greedy, and gets scores in which only the drawn token of each row is possible."""
@@ -102,6 +109,10 @@ class TransformersEngine:
         width = inputs["input_ids"].size(1)
         began = time.monotonic()
         seconds_per_position = 0.0
+        rows = list(map(_ids, batch))
+        if self._prefixes:
+            cache = self._prefixes.cache(rows)
+            inputs[self._prefixes.argument] = cache
 
         def stop(ids: Any, scores: Any, **_: Any) -> Any:
             nonlocal seconds_per_position
@@ -125,6 +136,8 @@ class TransformersEngine:
                 logits_processor=LogitsProcessorList([lambda _, logits: self._advance(batch, logits)]),
                 stopping_criteria=StoppingCriteriaList([stop]),
             )
+        if self._prefixes:  # the model has not read the last token of a reply
+            self._prefixes.keep([_ids(request)[:-1] for request in batch], [width - len(row) for row in rows], cache)
 
     def _advance(self, batch: Sequence[Request], logits: Any) -> Any:
         """Draws a token for each request that has not ended. Returns the scores that make `generate` take it."""
@@ -155,3 +168,7 @@ class TransformersEngine:
         last = request.tokens[-1 - max(len(stop.encode()) for stop in request.stop_strings) :]
         text = self._tokenizer.decode([token.id for token in last], clean_up_tokenization_spaces=False)
         return next((stop for stop in request.stop_strings if stop in text), None)
+
+
+def _ids(request: Request) -> list[int]:
+    return request.prompt + [token.id for token in request.tokens]

@@ -46,6 +46,9 @@ class VllmEngine:
         if self._running:
             self._engine.step()
 
+    def forget(self) -> None:
+        """Does nothing, because TRL empties vLLM's prefix cache when it sends weights."""
+
     def _add(self, request: Request) -> None:
         if request.pictures:
             request.end(

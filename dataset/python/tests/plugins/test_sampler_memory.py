@@ -23,7 +23,7 @@ class SamplerMemoryTest(unittest.TestCase):
             shapes.clear()
             queue = Queue()
             for seed in range(8):
-                queue.add(Request(prompt, 1, seed))
+                queue.add(Request([seed, *prompt[1:]], 1, seed))
             with server.serving():
                 while queue.pending():
                     engine.run(queue)

@@ -1,0 +1,70 @@
+"""Chooses the shared beginnings that the sampler computes before the rest of its prompts. A poor choice costs only time."""
+
+from __future__ import annotations
+
+import bisect
+import itertools
+from collections.abc import Iterable, Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+
+Ids = NDArray[np.int32]
+PASS = 64  # an estimate of what one more forward pass costs, in tokens
+
+
+def distinct(rows: Iterable[Ids]) -> list[Ids]:
+    """Returns each row once, in an order in which it shares most with its neighbours."""
+    found = {row.tobytes(): row for row in rows}
+    return [found[key] for key in sorted(found)]
+
+
+def matches(rows: Sequence[Ids], known: Sequence[Ids]) -> tuple[list[int], list[int]]:
+    """Returns for each row the place of the known one that begins most like it, and the number of their common ids."""
+    order = sorted(range(len(known)), key=lambda place: known[place].tobytes())
+    keys = [known[place].tobytes() for place in order]
+    places, lengths = [], []
+    for row in rows:
+        at = bisect.bisect(keys, row.tobytes())
+        neighbours = order[max(at - 1, 0) : at + 1]
+        length, place = max(((common(row, known[place]), place) for place in neighbours), default=(0, 0))
+        places.append(place)
+        lengths.append(length)
+    return places, lengths
+
+
+def cost(rows: Sequence[Ids], known: Sequence[Ids]) -> int:
+    """Returns the cost of one pass that computes what the known rows lack, with its padding."""
+    _, lengths = matches(rows, known)
+    widest = max(len(row) - length for row, length in zip(rows, lengths, strict=True))
+    return PASS + len(rows) * widest if widest else 0
+
+
+def stages(rows: Sequence[Ids]) -> list[Sequence[Ids]]:
+    """Returns the rows of each pass, such as a system prompt, the prompts of the groups, and `rows`, which must be `distinct`."""
+    stems = _stems(rows)
+    return [*stages(stems), rows] if stems else [rows]
+
+
+def _stems(rows: Sequence[Ids]) -> list[Ids]:
+    """Returns the common beginning of each run of neighbours, or nothing if one pass over the rows is cheaper."""
+    lengths = np.array([len(row) for row in rows])
+    shared = np.array([common(a, b) for a, b in itertools.pairwise(rows)], int)
+    lowest, best = len(rows) * lengths.max(), []
+    for least in np.unique(shared[shared > 0]):
+        joins = np.append(shared >= least, False)
+        firsts = np.flatnonzero(np.append(True, ~joins[:-1]))
+        # A stem ends where two rows of its run part, and at the latest with the run's last row.
+        stems = np.minimum.reduceat(np.where(joins, np.append(shared, 0), lengths), firsts)
+        rests = np.maximum.reduceat(lengths, firsts) - stems
+        tokens = PASS + len(firsts) * stems.max() + len(rows) * rests.max()
+        if tokens < lowest:
+            lowest = tokens
+            best = [rows[first][:stem] for first, stem in zip(firsts.tolist(), stems, strict=True)]
+    return distinct(best)
+
+
+def common(a: Ids, b: Ids) -> int:
+    """Returns the number of ids with which both begin."""
+    n = min(len(a), len(b))
+    return int(np.append(a[:n] != b[:n], True).argmax())
