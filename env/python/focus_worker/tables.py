@@ -1,4 +1,4 @@
-"""Copies the large plain containers of an environment many times as fast as copy.deepcopy, with the same result."""
+"""Copies the large plain containers of an environment faster than copy.deepcopy, with the same result."""
 
 from __future__ import annotations
 
