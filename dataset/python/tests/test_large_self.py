@@ -75,6 +75,7 @@ class LargeSelfTest(test_objects.ObjectTest):
             "object": {"context": self.code["Manager"]()},
             "search": {"search": {"path": "methods.py", "name": "Search"}},
             "value": {"search": stepwise, "value": {"path": "methods.py", "name": "Value", "workers": 2}},
+            "value object": {"search": stepwise, "value": self.code["Value"]()},
         }.items():
             with self.subTest(name):
                 with self.assertRaisesRegex(JobError, r"self\.table has changed"):
