@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/kvslot"
 	"focus/policy"
 	"focus/rollout"
@@ -24,6 +25,7 @@ func (a *Agent) Start(ctx context.Context, task rollout.Task, branch string) (ro
 	s := rollout.NewState(task, start.Messages, start.Session.State, start.Session.Workspace)
 	s.Branch = branch
 	if a.manager.initialize != nil {
+		defer account.Begin(ctx, account.Methods).End()
 		if s, err = a.manager.initialize(ctx, s, a); err != nil {
 			_ = start.Session.Close()
 			return rollout.State{}, &SetupError{Task: task.ID, Err: err}
@@ -148,6 +150,7 @@ func sessionName(state any) string {
 // score gets the environment's score for a rollout that has no answer. An
 // environment without a Score function gets an empty reply to Finish.
 func (a *Agent) score(ctx context.Context, s *rollout.State) error {
+	defer account.Begin(ctx, account.Environment).End()
 	session := env.Session{State: s.Env, Workspace: s.Workspace}
 	if a.envCan.Score != nil {
 		outcome, err := a.envCan.Score(ctx, session)

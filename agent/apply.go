@@ -7,6 +7,7 @@ import (
 	"time"
 
 	contexts "focus/context"
+	"focus/internal/account"
 	"focus/internal/content"
 	"focus/internal/private"
 	"focus/internal/replytext"
@@ -15,6 +16,7 @@ import (
 
 // apply sends the action of a reply to the environment and appends the turn.
 func (st *step) apply(ctx context.Context, parsed *Taken) error {
+	defer account.Begin(ctx, account.Methods).End()
 	a, s := st.agent, st.state
 	t := parsed.Turn
 	if err := st.chooseText(parsed); err != nil {

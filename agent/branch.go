@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/outside"
 	"focus/rollout"
 )
@@ -36,6 +37,7 @@ func (a *Agent) Branch(ctx context.Context, s rollout.State, branch string) (rol
 // Checkpoint returns a copy of s that stays valid while the rollout continues
 // from s.
 func (a *Agent) Checkpoint(ctx context.Context, s rollout.State) (rollout.State, error) {
+	defer account.Begin(ctx, account.Replay).End()
 	switch a.branching() {
 	case env.ByValue:
 		return s.Fork(s.Branch)
@@ -80,6 +82,7 @@ func withoutResources(s rollout.State) rollout.State {
 func sessionOf(s rollout.State) env.Session { return env.Session{State: s.Env, Workspace: s.Workspace} }
 
 func (a *Agent) fork(ctx context.Context, s rollout.State, branch string) (rollout.State, error) {
+	defer account.Begin(ctx, account.Replay).End()
 	forked, err := a.envCan.Fork(ctx, sessionOf(s))
 	if err != nil {
 		return s, fmt.Errorf("fork the session of task %s, branch %q, at turn %d: %w", s.Task.ID, s.Branch, s.Len(), err)

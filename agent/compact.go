@@ -9,6 +9,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/giventext"
 	"focus/internal/private"
 	"focus/rollout"
@@ -40,6 +41,7 @@ func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, er
 
 // fold lets m compact the conversation. It returns contexts.ErrDeclined if m has neither changed it nor asked the policy.
 func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) error {
+	defer account.Begin(ctx, account.Methods).End()
 	s := st.state
 	forced := why == contexts.ReasonThreshold && st.mustForce(m)
 	if forced {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/lazyregexp"
 	"focus/internal/outside"
 	"focus/internal/replay"
@@ -70,6 +71,7 @@ func (a *Agent) takeOver(s *rollout.State) bool {
 
 // leave returns the last checkpoint of an expansion. It keeps the session if that saves a replay.
 func (a *Agent) leave(ctx context.Context, s *rollout.State) rollout.State {
+	defer account.Begin(ctx, account.Environment).End()
 	h := a.handover
 	if h == nil || s.Done() || !a.branchReplays(s) {
 		return a.closeUnneeded(*s)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/outside"
 	"focus/internal/replies"
 	"focus/rollout"
@@ -50,6 +51,7 @@ func (e knownEnv) Abilities() env.Abilities { return *e.can }
 
 // reset starts a session. If its files lie outside the process, it opens them with the log.
 func (a *Agent) reset(ctx context.Context, task rollout.Task) (env.Start, error) {
+	defer account.Begin(ctx, account.Environment).End()
 	began := time.Now()
 	start, err := a.cfg.Env.Reset(ctx, task)
 	if err != nil {
@@ -65,6 +67,7 @@ func (a *Agent) reset(ctx context.Context, task rollout.Task) (env.Start, error)
 
 // forkValue returns a state on another branch, for an environment whose states are values.
 func (a *Agent) forkValue(ctx context.Context, s rollout.State, branch string) (rollout.State, error) {
+	defer account.Begin(ctx, account.Replay).End()
 	forked, err := s.Fork(branch)
 	if err != nil {
 		return forked, err

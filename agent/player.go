@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/hint"
 	"focus/internal/kvslot"
 	"focus/internal/outside"
@@ -74,6 +75,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	}()
 	ctx, held := kvslot.Begin(ctx)
 	defer held.End()
+	defer account.Begin(ctx, account.Loop).End()
 	a = a.playing(&e)
 	if err := a.begin(ctx, &e, &s); err != nil {
 		return path, err

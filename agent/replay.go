@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/content"
 	"focus/internal/replay"
 	"focus/rollout"
@@ -108,6 +109,7 @@ func (changedSessionError) Temporary() bool { return false }
 // replay resets the environment, applies the recorded actions again and compares
 // the hashes of all observations.
 func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out rollout.State, err error) {
+	defer account.Begin(ctx, account.Replay).End()
 	if sessionChanged(&s) {
 		return s, fmt.Errorf("replay task %s, branch %q: %w", s.Task.ID, s.Branch, changedSessionError{})
 	}

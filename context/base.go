@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"focus/env"
+	"focus/internal/account"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -75,6 +76,7 @@ func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, 
 	if next, rest := nextInList(a); next != nil {
 		return next.Apply(ctx, rs, action, rest, ending)
 	}
+	defer account.Begin(ctx, account.Environment).End()
 	apply := a.Env().Step
 	if ending {
 		apply = a.Env().Finish

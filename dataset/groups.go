@@ -64,7 +64,7 @@ func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 				g.node(row)
 			}
 			// The nodes of a group come after its samples, so these groups are complete.
-			notes := r.unplayed(pair)
+			notes := readNotes[unplayed](r, unplayedDir, pair)
 			for _, line := range g.lines {
 				if u, ok := notes[line.Tree]; ok {
 					line.Task, line.Source, line.Draw = u.Task, u.Source, u.Draw

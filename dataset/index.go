@@ -111,9 +111,10 @@ type Entry struct {
 	Turns, Folds, ToolCalls int32
 	// Tokens is the number of sampled tokens, and Length that of the longest row.
 	Tokens, Length int32
-	// Micros is the time of the model and of the environment along the branch, in
-	// microseconds.
-	Micros int64
+	// Micros is the total of Seconds, in microseconds. If the run has no Seconds, it is the
+	// time of the model and of the environment along the branch.
+	Micros  int64
+	Seconds rollout.Seconds
 	// Tools and Mistakes are names, each followed by a space. See [Mistake.String].
 	Tools, Mistakes string
 	// Versions has the versions of the weights that sampled its tokens, in their order, each followed by a space.
@@ -204,7 +205,8 @@ func (r *Run) Index(p Pair) (*Part, error) {
 			return nil, err
 		}
 	}
-	b.finish(r.unplayed(p.Number))
+	b.finish(readNotes[unplayed](r, unplayedDir, p.Number))
+	b.addSeconds(readNotes[map[int32]rollout.Seconds](r, secondsDir, p.Number))
 	b.markSuccesses()
 	b.keep()
 	return b.Part, nil

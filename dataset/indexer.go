@@ -222,3 +222,14 @@ func (b *indexer) finish(notes unplayedTrees) {
 	b.Rollouts = slices.Clip(b.Rollouts)
 	b.share()
 }
+
+// addSeconds gives each rollout its seconds, if the run has them.
+func (b *indexer) addSeconds(notes secondsOfTrees) {
+	for i := range b.Rollouts {
+		e := &b.Rollouts[i]
+		if s, ok := notes[b.Trees[e.Tree].ID][e.Node]; ok {
+			e.Seconds = s
+			e.Micros = int64(1e6 * s.Total())
+		}
+	}
+}

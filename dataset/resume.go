@@ -77,7 +77,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 	if err := sweepPictures(cfg); err != nil {
 		return nil, err
 	}
-	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}, pictures: picture.NewStore(cfg.Dir), receipts: map[string]receipt{}}
+	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, pictures: picture.NewStore(cfg.Dir), receipts: map[string]receipt{}}
 	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.commit(); err != nil {
 		return nil, err

@@ -30,7 +30,8 @@ func (w *Writer) commit() error {
 		if startsPair && (size <= w.cfg.MaxBytes || newest) {
 			break
 		}
-		old = append(old, filepath.Join(w.cfg.Dir, filepath.FromSlash(s.Name)), unplayedFile(w.cfg.Dir, number))
+		old = append(old, filepath.Join(w.cfg.Dir, filepath.FromSlash(s.Name)))
+		old = append(old, notesFile(w.cfg.Dir, unplayedDir, number), notesFile(w.cfg.Dir, secondsDir, number))
 		m.Shards = m.Shards[1:]
 		delete(w.receipts, s.Name)
 		m.Deleted++

@@ -78,6 +78,8 @@ type Checkpoint struct {
 type Rows struct {
 	Samples []*Sample
 	Nodes   []*Node
+	// Seconds has the time of each rollout, by the node at which it ended. It can be nil. Only [Entry] shows it.
+	Seconds map[int32]rollout.Seconds
 
 	unplayed unplayedTrees
 	// memory is nil unless the rows come from [Build].

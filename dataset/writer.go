@@ -91,8 +91,9 @@ type Writer struct {
 	// trees has all trees that were written. A tree that is written again could
 	// be trained twice.
 	trees map[rollout.TreeID]bool
-	// unplayed belongs to the open shards.
+	// unplayed and seconds belong to the open shards.
 	unplayed unplayedTrees
+	seconds  secondsOfTrees
 	pictures *picture.Store
 	err      error
 	// receipts has those of the shards that this writer has closed, by name.
@@ -128,6 +129,9 @@ func (w *Writer) Write(r Rows) error {
 		w.trees[n.Tree] = true
 	}
 	maps.Copy(w.unplayed, r.unplayed)
+	if len(r.Seconds) > 0 && len(r.Nodes) > 0 {
+		w.seconds[r.Nodes[0].Tree] = r.Seconds
+	}
 	if w.size() < w.cfg.ShardBytes {
 		return nil
 	}
@@ -210,10 +214,12 @@ func (w *Writer) seal() error {
 			return err
 		}
 	}
-	if err := w.unplayed.write(w.cfg.FS, w.cfg.Dir, w.manifest.next()); err != nil {
+	if err := writeNotes(w, unplayedDir, w.unplayed); err != nil {
 		return err
 	}
-	clear(w.unplayed)
+	if err := writeNotes(w, secondsDir, w.seconds); err != nil {
+		return err
+	}
 	var shards []Shard
 	for _, s := range open {
 		if err := s.publish(); err != nil {

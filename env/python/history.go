@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/account"
 	"focus/internal/content"
 	"focus/internal/replay"
 	"focus/rollout"
@@ -95,6 +96,7 @@ func (s *session) ready(ctx context.Context) error {
 
 // replay gives the session a new object, and plays its history in it.
 func (s *session) replay(ctx context.Context) (err error) {
+	defer account.Begin(ctx, account.Replay).End()
 	history := s.past
 	all := s.past.events()
 	s.discard()

@@ -5,6 +5,8 @@ import (
 	"math"
 
 	"golang.org/x/sync/semaphore"
+
+	"focus/internal/account"
 )
 
 // Gate lets many callers pass at once, until one shuts it. To pass takes one slot, and to shut takes all.
@@ -21,7 +23,10 @@ func (g Gate) Open() { g.slots.Release(math.MaxInt32) }
 
 // Pass waits until the gate is open, and calls f inside.
 func (g Gate) Pass(ctx context.Context, f func() error) error {
-	if err := g.slots.Acquire(ctx, 1); err != nil {
+	held := account.Begin(ctx, account.Held)
+	err := g.slots.Acquire(ctx, 1)
+	held.End()
+	if err != nil {
 		return err
 	}
 	defer g.slots.Release(1)

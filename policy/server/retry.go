@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"focus/internal/account"
 	"focus/internal/backoff"
 	"focus/internal/blame"
 	"focus/policy"
@@ -82,7 +83,7 @@ func (c *call) otherRankWorks() bool {
 // once waits for a replica and sends the request to it.
 func (c *call) once(ctx context.Context) error {
 	for {
-		if err := blame.Await(ctx, func() error { return c.acquire(ctx) }); err != nil {
+		if err := c.awaitReplica(ctx); err != nil {
 			return err
 		}
 		err := c.sending.Pass(ctx, func() (err error) {
@@ -102,6 +103,12 @@ func (c *call) once(ctx context.Context) error {
 		}
 		return err
 	}
+}
+
+// awaitReplica waits until a replica is up and has room for the request.
+func (c *call) awaitReplica(ctx context.Context) error {
+	defer account.Begin(ctx, account.Held).End()
+	return blame.Await(ctx, func() error { return c.acquire(ctx) })
 }
 
 func (c *call) acquire(ctx context.Context) error {

@@ -117,6 +117,11 @@ func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error
 	if err == nil && (sum.Stopped || ctx.Err() != nil) {
 		return &exit{ExitInterrupt, fmt.Errorf("a signal has stopped the run in %s; --resume continues it", dir)}
 	}
+	if !p.quiet && sum.Elapsed >= worthTuning.Seconds() {
+		for _, l := range timeLines(sum.Progress) {
+			p.events.say("note", l.name+": "+l.text)
+		}
+	}
 	sum.ResumeHelps = resumeHelps(sum, err)
 	return outcome(ctx, dir, sum, err)
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/tally"
@@ -130,10 +129,6 @@ func tasksText(s job.Summary) string {
 	return counted(s.Tasks, "task")
 }
 
-// worthTuning is the shortest run that gets advice on speed. In a shorter one, the start and the last rollouts
-// take much of the time, so its bottleneck says little about a long run.
-const worthTuning = 30 * time.Second
-
 // PrintSummary prints a finished run for a person, with the result first, or as JSON.
 func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if asJSON {
@@ -239,8 +234,8 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if again := tally.Recomputed(s.Servers); again > 0 {
 		line("cache", "%.1f %% of the prompt tokens had been computed before, and were computed again", 100*again)
 	}
-	if bound := s.Bound; bound.By != "" && s.Elapsed >= worthTuning.Seconds() {
-		line("bounded by", "%s: %s for %.0f %% of the time; %s", bound.By, bound.Reason, 100*bound.Share, bound.Advice)
+	for _, l := range timeLines(s.Progress) {
+		line(l.name, "%s", l.text)
 	}
 	if len(s.Workers) > 0 {
 		line("workers", "%s", workersText(s.Workers))

@@ -52,16 +52,19 @@ func TestTheSummaryCountsReplayedCalls(t *testing.T) {
 
 func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
 	var spent tally.Spent
-	spent.Add(tally.Moment{Servers: 8, Unwritten: true}, 3*time.Second)
-	spent.Add(tally.Moment{Servers: 8}, time.Second)
-	s := job.Summary{Bound: spent.Bound(tally.Parts{})}
+	spent.Add(tally.Moment{Unwritten: true}, 3*time.Second)
+	spent.Add(tally.Moment{}, time.Second)
+	var s job.Summary
+	s.Seconds = tally.Account{Rollouts: 2, Mean: rollout.Seconds{Server: 0.5, Reward: 1.5, Focus: 0.001}, Slowest: rollout.Seconds{Server: 3, Queue: 1}}
+	s.Bound = spent.Bound(tally.Parts{}, s.Seconds)
 	s.Elapsed = 4
 	var text, asJSON bytes.Buffer
 	require.NoError(t, errors.Join(PrintSummary(&text, s, false), PrintSummary(&asJSON, s, true)))
 	require.NotContains(t, text.String(), "bounded by", "a short run gets no advice on speed")
-	s.Elapsed = 30
+	require.Contains(t, text.String(), "mean time   2.00 s: reward 75 %, server 25 %\nslowest     4.00 s: server 75 %, queue 25 %\n")
+	s.Elapsed = 10
 	require.NoError(t, PrintSummary(&text, s, false))
-	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; put `output.dir` on a faster disk, or use less `output.compression`\n")
+	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; the writer needs a free core and a fast disk: put `output.dir` on one, or use less `output.compression`\n")
 	require.Equal(t, `["focus","output.dir",0.75]`, gjson.Get(asJSON.String(), "bound.[by,key,share]").Raw)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset"
+	"focus/internal/account"
 	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
@@ -40,6 +41,7 @@ var functions = template.FuncMap{
 	"taskQuery": taskQuery,
 	"quoted":    dataset.Quoted,
 	"seconds":   func(micros int64) string { return took(float64(micros) / 1e6) },
+	"account":   account.Describe,
 	"sorting": func(p *runPage, key, name string) any {
 		return struct {
 			P         *runPage

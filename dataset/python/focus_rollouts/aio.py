@@ -56,7 +56,7 @@ class AsyncJob:
     async def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
         """Waits for groups as `Job.batch` does, with the same `groups` and `timeout`."""
         with self.job._receipt() as route:  # a call can be cancelled after its thread has got the answer
-            return self.job._batch(await self._awaited(self.job._played)(route, {"groups": groups}, timeout))
+            return await self._awaited(self.job._batch)(route, {"groups": groups}, timeout)
 
     @contextlib.asynccontextmanager
     async def paused(self, version: int | str | None = None) -> AsyncIterator[None]:

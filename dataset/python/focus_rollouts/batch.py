@@ -24,6 +24,7 @@ class Batch(Sequence[list[Row]]):
 
     stream: The Arrow IPC stream that the job has sent.
     metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.
+    bound: What kept the batch from coming sooner, as `by`, `reason`, `share`, `key` and `advice`. It is empty if nothing was measured.
     version: The name of the newest weights.
     table: All training sequences as an Arrow table, with one chunk for each group.
     """
@@ -36,6 +37,7 @@ class Batch(Sequence[list[Row]]):
         self._files: dict[str, File] = {}
         self.table: pa.Table = pa.Table.from_batches(self._records, reader.schema)
         self.metrics: dict[str, float] = step["metrics"]
+        self.bound: dict[str, Any] = step.get("bound", {})
         self.version: str = step["version"]
 
     def _find_pictures(self, file_of: Callable[[str], File]) -> None:

@@ -12,6 +12,7 @@ import json
 import operator
 import os
 import threading
+import time
 import uuid
 import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -218,7 +219,7 @@ class Job:
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
         with self._receipt() as route:
-            return self._batch(self._played(route, {"groups": groups}, timeout))
+            return self._batch(route, {"groups": groups}, timeout)
 
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
         """Generates a group for each of your dataset rows with the current weights, and returns the groups in the same order.
@@ -228,7 +229,7 @@ class Job:
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
         with self._rows(rows) as given:
-            return self._batch(self._played("POST /v1/play", {**given, "source": source}, timeout))
+            return self._batch("POST /v1/play", {**given, "source": source}, timeout)
 
     def evaluate(
         self,
@@ -370,9 +371,14 @@ class Job:
                 _wire.request(self.url, self.key, f"DELETE {path}", timeout=5)
             raise
 
-    def _batch(self, stream: pa.Buffer) -> Batch:
-        batch = Batch(stream)
+    def _batch(self, route: str, body: object, timeout: float | None) -> Batch:
+        self._get_ready()  # the start of the job is no part of the hand-over
+        began = time.monotonic()
+        batch = Batch(self._played(route, body, timeout))
         batch._find_pictures(self._picture)
+        if "seconds/hand_over" in batch.metrics:  # the programs of earlier releases keep no account
+            on_the_way = time.monotonic() - began - batch.metrics["wait_s"]
+            batch.metrics["seconds/hand_over"] += max(0.0, on_the_way)
         return batch
 
     def _picture(self, sha256: str) -> File:

@@ -18,7 +18,7 @@ from typing import Any, Literal, cast, get_args
 
 import pyarrow as pa
 
-from . import _commands, _summary
+from . import _commands, _seconds, _summary
 from ._pictures import File, has_hash, is_hash, with_files
 from ._rollout_frame import frame_of
 from ._stored import episodes_of, episodes_with_rows
@@ -145,6 +145,11 @@ class Run:
         if not found["scored"]:
             found["mean_reward"] = None
         return {"left_out": {}, "hinted_successes": 0, "tasks_unfinished": 0, **found}
+
+    def seconds(self) -> dict[str, Any]:
+        """Says where the time went: `mean` and `slowest` have the seconds of a rollout by their parts, and `bound` says what bounded the job. It is empty until a group has ended, and for runs of releases before 0.7.0."""
+        self.manifest()  # refuses a folder that is no run
+        return _seconds.of_run(self.path)
 
     def tree(self, name: str) -> dict[str, Any]:
         """Returns a tree as `focus inspect --tree --json` does. The viewer shows the `expected_reward` of its `nodes`.

@@ -26,7 +26,7 @@ func TestResume(t *testing.T) {
 	require.Equal(t, cmd.ExitDone, code, errs)
 	require.Contains(t, errs, "is complete: there is nothing to resume")
 	for line := range strings.Lines(first) {
-		if !strings.Contains(line, "/s") && !strings.HasPrefix(line, "bounded by") && !strings.HasPrefix(line, "run ") { // these describe the playing
+		if !strings.Contains(line, "/s") && !strings.HasPrefix(line, "bounded by") && !strings.HasPrefix(line, "mean time") && !strings.HasPrefix(line, "slowest") && !strings.HasPrefix(line, "run ") { // these describe the playing
 			require.Contains(t, again, line, "the summary is that of the run")
 		}
 	}

@@ -1,11 +1,14 @@
-"""Checks what a mean leaves out, the values that people are shown, and the answer of a search."""
+"""Checks what a mean leaves out, the values and seconds that people are shown, and the answer of a search."""
 
 from collections import Counter
 from statistics import fmean
+from typing import Any
 
 import focus_rollouts
 from findings import Findings
 from rollouts import Rollout, Run, grouped
+
+TRAINING_PAUSE = 0.04  # seconds
 
 
 def role(rollout: Rollout) -> str:
@@ -24,7 +27,16 @@ def value(rollouts: list[Rollout], depth: int) -> float:
     return fmean(value(below, depth + 1) for below in children.values())
 
 
+def check_seconds(found: Findings, run: Run, account: dict[str, Any]) -> None:
+    if run.job.features["mode"] == "train":
+        # Each reply of a training waits so long. Its account also has the rollouts that its end has cancelled.
+        found.need("seconds of the server", account["mean"]["server"] * account["rollouts"] >= TRAINING_PAUSE * len(run.rollouts), account)
+    else:
+        found.equal("rollouts of the account", account["rollouts"], len(run.rollouts))
+
+
 def check(found: Findings, run: Run, stored: focus_rollouts.Run) -> None:
+    check_seconds(found, run, stored.seconds())
     summary = stored.summary()
     found.equal("left_out", summary["left_out"], Counter(role(r) for r in run.rollouts if role(r) != "counted"))
     found.equal("hinted_successes", summary["hinted_successes"], sum(r.solved for r in run.rollouts if r.hinted))

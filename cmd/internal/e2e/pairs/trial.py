@@ -158,7 +158,7 @@ class Trial(ExitStack):
 
     def train(self) -> list[check_readers.Batch]:
         """Takes batches one step off-policy, and changes the weights while replies are under way."""
-        self.policy.during_reply = lambda: time.sleep(0.04)
+        self.policy.during_reply = lambda: time.sleep(check_figures.TRAINING_PAUSE)
         batches = []
         with ExitStack() as stack:
             address = stack.enter_context(self.worker())

@@ -46,6 +46,8 @@ type Group struct {
 	Failure *rollout.Failure
 	// FirstValues is what [ConstantRewards] needs. It is empty after the first groups of an engine.
 	FirstValues []RewardValues
+	// Scored is when the group had its rewards and advantages. It is zero if another machine has played it.
+	Scored time.Time
 }
 
 // Config is what the engine needs beside tasks.

@@ -83,7 +83,6 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	defer e.sample()()
 	for name, s := range c.Sources {
 		e.sources[name] = c.open(s, c.Before(name))
-		e.sources[name].scorer.scoring = &e.gauges.scoring
 		e.sources[name].scorer.decode = e.decode
 		e.sources[name].scorer.hasTools = s.HasTools
 		e.sources[name].scorer.multiTurn = s.MultiTurn
@@ -229,6 +228,7 @@ func (e *engine) start(ctx context.Context) {
 		from := tree.Node(x.From)
 		at := &start{source: a.source, group: a, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
 		at.origin = originOf(tree, x)
+		at.way = a.times.wayTo(from)
 		at.needsSession = a.tries.forEnv > 0
 		if e.handOver(at, from) {
 			e.play(ctx, at)
@@ -251,8 +251,8 @@ func (e *engine) play(ctx context.Context, at *start) {
 	e.inFlight++
 	at.openings.moved = time.Now()
 	go func() {
-		result := e.attempts(ctx, at)
-		e.results <- played{group: at.group, origin: at.origin, result: *result, kept: at.handover.End.Load()}
+		result, way := e.timedAttempts(ctx, at)
+		e.results <- played{group: at.group, origin: at.origin, result: *result, way: way, kept: at.handover.End.Load()}
 	}()
 }
 

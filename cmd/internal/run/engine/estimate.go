@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/replies"
 	"focus/rollout"
@@ -45,8 +46,7 @@ func (e *engine) askValues(ctx context.Context, at *start, log *replies.Answers,
 	if len(states) == 0 {
 		return nil
 	}
-	e.gauges.scoring.Add(1)
-	defer e.gauges.scoring.Add(-1)
+	defer account.Begin(ctx, account.Methods).End()
 	with := Access{Task: &at.task, Player: at.Player, Log: log, Replies: at.replies, Policy: e.Policy, Count: at.count, cost: cost}
 	err := blame.Await(ctx, func() error {
 		return got.fill(func() ([]*float64, error) { return e.Values.Ask(ctx, with, &at.from, states) })

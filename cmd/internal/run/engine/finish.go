@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"focus/cmd/internal/run/rewind"
 	"focus/dataset"
+	"focus/internal/account"
 	"focus/internal/notice"
 	"focus/search"
 	"focus/search/credit"
@@ -21,11 +23,12 @@ func (e *engine) finish(ctx context.Context, a *active) {
 		return
 	}
 	e.beside(slotsOf(tree), func() func() {
-		if f := e.verify(ctx, tree.Task); f != nil {
+		timed := account.With(ctx, &a.times.shared)
+		if f := e.verify(timed, tree.Task); f != nil {
 			return func() { e.refuse(ctx, a, f) }
 		}
 		if a.scorer.together() {
-			a.scorer.tree(ctx, tree)
+			a.scorer.tree(timed, tree)
 		}
 		if a.treeNeedsEnv() {
 			return func() {
@@ -33,11 +36,12 @@ func (e *engine) finish(ctx context.Context, a *active) {
 				e.restart(ctx, a)
 			}
 		}
-		found := e.findForCredit(ctx, a)
+		found := e.findForCredit(timed, a)
 		if !e.willBeDropped(tree) {
-			e.askCredit(ctx, a)
-			a.rows, a.teacherErr = e.teach(ctx, a)
+			e.askCredit(timed, a)
+			a.rows, a.teacherErr = e.teach(timed, a)
 		}
+		a.times.scored = time.Now()
 		return func() { e.receiveScored(ctx, a, found) }
 	})
 }
@@ -59,8 +63,7 @@ func slotsOf(t *search.Tree) int {
 
 // askCredit describes a scored tree.
 func (e *engine) askCredit(ctx context.Context, a *active) {
-	e.gauges.scoring.Add(1)
-	defer e.gauges.scoring.Add(-1)
+	defer account.Begin(ctx, account.Methods).End()
 	t := a.search.Tree()
 	a.creditCall = CreditCall{Access: e.accessTo(a, e.Log.Answers(ctx, t.Task.Key(), "")), Tree: t, State: e.CreditStateOf(t.Task)}
 	var broken error

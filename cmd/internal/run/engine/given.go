@@ -9,6 +9,7 @@ import (
 
 	"focus/agent"
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/replies"
 	"focus/internal/secret"
@@ -47,6 +48,7 @@ func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error)
 	if at.task.Solved == nil || at.can.Follow == nil {
 		return nil, nil
 	}
+	defer account.Begin(ctx, account.Replay).End()
 	g := at.given
 	g.mu.Lock()
 	defer g.mu.Unlock()

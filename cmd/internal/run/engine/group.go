@@ -24,6 +24,7 @@ type active struct {
 	count       *tally.Counters
 	order       order
 	given       givenStart
+	times       times
 	queued      bool // in ready
 	neverScored bool // see [Config.NeverScored]
 	// playing counts its expansions without a result. stale says that it starts no more, because it will
@@ -65,6 +66,8 @@ type played struct {
 	result search.Result
 	// origin is the [originOf] the expansion.
 	origin figures.Rollout
+	// way is the time from the root to its end.
+	way way
 	// kept is the session that it has left, or nil.
 	kept *replay.Kept
 	// then takes the place of all that, and slots is what its work has held.
@@ -110,6 +113,7 @@ func (e *engine) receive(ctx context.Context, p played) {
 		return
 	}
 	a.openings.moved = time.Now()
+	a.times.record(p.result.Ticket, p.way)
 	if p.kept != nil {
 		e.keep(a, p.result.Ticket, p.kept)
 	} else {
@@ -286,6 +290,7 @@ func (e *engine) lastVerdict(b *Breaker[*active]) error {
 
 // drop releases the tree of a search that is not written.
 func (e *engine) drop(a *active) {
+	e.countSeconds(a)
 	a.release()
 	e.handBack(a)
 }
@@ -310,6 +315,7 @@ func (e *engine) handBack(a *active) {
 func (e *engine) enqueue(a *active) {
 	if !a.queued {
 		a.queued = true
+		a.times.ready = time.Now()
 		e.ready = append(e.ready, a)
 	}
 }

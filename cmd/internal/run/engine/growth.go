@@ -192,7 +192,8 @@ func (g *governor) engineKeepsUp(inFlight int) bool {
 	e := g.engine
 	m := e.moment()
 	starved := m.Busy || e.Starved != nil && e.Starved()
-	return !starved && !m.Unwritten && 2*(m.Servers+m.Environment) >= inFlight
+	playing := max(e.gauges.playing.Load(), e.gauges.asking.Load())
+	return !starved && !m.Unwritten && 2*int(playing) >= inFlight
 }
 
 // read finds out how many rollouts the machine has room for.

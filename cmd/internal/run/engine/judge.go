@@ -8,9 +8,9 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"focus/env/reward"
+	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/notice"
 	"focus/internal/scoring"
@@ -59,8 +59,6 @@ type judge struct {
 	single bool
 	// retries is how often a reward is asked again after an outage behind it.
 	retries int
-	// scoring counts the rollouts that wait for their rewards.
-	scoring *atomic.Int64
 	// decode is that of the policy's abilities, and hasTools that of the [Source].
 	decode   func([]rollout.TokenID) (string, []int)
 	hasTools bool
@@ -94,11 +92,10 @@ func (j *judge) score(ctx context.Context, why occasion, states ...*rollout.Stat
 	if len(states) == 0 || len(j.rewards) == 0 {
 		return
 	}
+	defer account.Begin(ctx, account.Reward).End()
 	j.warnIfAlone(why, len(states))
 	samples, unrendered := j.samples(ctx, states)
 	scores := make([][]reward.Score, len(j.rewards))
-	j.scoring.Add(int64(len(states)))
-	defer j.scoring.Add(-int64(len(states)))
 	// Observers come last. All rewards get one object of the environment, and even to read its log can empty it.
 	for _, uncounted := range []bool{false, true} {
 		var wg sync.WaitGroup

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"focus/internal/account"
 	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
@@ -30,6 +31,7 @@ type logged struct {
 }
 
 func (l logged) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	defer account.Begin(ctx, account.Request).End()
 	l.open.Add(1)
 	defer l.open.Add(-1)
 	from := policy.OriginOf(ctx)
@@ -44,6 +46,7 @@ func (l logged) Generate(ctx context.Context, p policy.Prompt, sp rollout.Sampli
 }
 
 func (l logged) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
+	defer account.Begin(ctx, account.Request).End()
 	l.open.Add(1)
 	defer l.open.Add(-1)
 	from := policy.OriginOf(ctx)

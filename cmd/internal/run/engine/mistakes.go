@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"focus/cmd/internal/run/rewind"
+	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/hint"
 	"focus/internal/secret"
@@ -29,8 +30,7 @@ func (e *engine) finder(a *active, ends []*search.Node, limit int) func(context.
 	var judge func(context.Context, rollout.State) rewind.Finding
 	if e.Judge != nil {
 		judge = func(ctx context.Context, s rollout.State) rewind.Finding {
-			e.gauges.scoring.Add(1)
-			defer e.gauges.scoring.Add(-1)
+			defer account.Begin(ctx, account.Reward).End()
 			c := rewind.Case{State: s}
 			if a.Solution != nil {
 				c.Solution = a.Solution(s.Task)

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"focus/agent"
+	"focus/internal/account"
 	"focus/internal/throttle"
 	"focus/rollout"
 	"focus/search"
@@ -79,6 +81,7 @@ func (e *engine) plan(ctx context.Context, a *active) {
 			}
 			e.evictAt(a, a.planner.LeftBehind())
 			a.search.Resume()
+			a.times.ready = time.Now() // the search may still be in the list of ready ones
 			e.advance(ctx, a)
 		}
 	})
@@ -86,6 +89,8 @@ func (e *engine) plan(ctx context.Context, a *active) {
 
 // planAttempts asks the planner, and tries again by the rules for a rollout.
 func (e *engine) planAttempts(ctx context.Context, a *active) (picks int, err error) {
+	ctx = account.With(ctx, &a.times.shared)
+	defer account.Begin(ctx, account.Methods).End()
 	log := e.Log.Answers(ctx, a.search.Tree().Task.Key(), planBranch)
 	turns, _ := a.Player.Bounds(rollout.State{}, 0)
 	r := retrier{limit: e.Retries, used: a.tries.retries, isFinal: permanent, onRetry: func(error) { a.count.Retry() }}

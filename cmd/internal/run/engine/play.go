@@ -12,6 +12,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/tally"
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/figures"
 	"focus/internal/hint"
@@ -52,6 +53,8 @@ type start struct {
 	group    *active
 	origin   figures.Rollout
 	handover replay.Handover
+	// way is the time of the rollout before this edge.
+	way way
 	// hasSession says that the present try has got one, and goneBefore is [crowding].gone at its start.
 	hasSession atomic.Bool
 	goneBefore int64
@@ -188,6 +191,7 @@ func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Rep
 
 // try plays an edge once, asks for its values, and adds its cost to cost.
 func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
+	defer account.Begin(ctx, account.Player).End()
 	began := time.Now()
 	x := e.expansion(ctx, at)
 	if x.From != nil {

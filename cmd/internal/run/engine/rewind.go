@@ -3,8 +3,10 @@ package engine
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"focus/cmd/internal/run/rewind"
+	"focus/internal/account"
 	"focus/search"
 )
 
@@ -22,7 +24,7 @@ func (e *engine) findMistakes(ctx context.Context, a *active) {
 	spent := e.takeLeftBehind(ctx, a)
 	e.beside(1, func() func() {
 		discardAll(spent)
-		found := find(ctx)
+		found := find(account.With(ctx, &a.times.shared))
 		return func() { e.rewind(ctx, a, found) }
 	})
 }
@@ -53,5 +55,6 @@ func (e *engine) rewind(ctx context.Context, a *active, found []rewind.Finding) 
 		return
 	}
 	a.search.Rewind(mistakes)
+	a.times.ready = time.Now() // the search may still be in the list of ready ones
 	e.advance(ctx, a)
 }

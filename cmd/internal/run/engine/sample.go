@@ -9,11 +9,11 @@ import (
 	"focus/policy"
 )
 
-// gauges count the rollouts that play, those of them that ask the policy, and those that are scored.
-type gauges struct{ playing, asking, scoring atomic.Int64 }
+// gauges count the rollouts that play, and those of them that ask the policy.
+type gauges struct{ playing, asking atomic.Int64 }
 
 // sample calls Config.Sample until the function that it returns is called. The gaps grow with the
-// run, so a short run has enough samples and a long one has few.
+// run up to a second, so that a short run and each batch of a long training have enough samples.
 func (e *engine) sample() (end func()) {
 	if e.Sample == nil {
 		return func() {}
@@ -24,11 +24,16 @@ func (e *engine) sample() (end func()) {
 		began := time.Now()
 		for last := began; ; {
 			select {
-			case <-time.After(5*time.Millisecond + last.Sub(began)/200):
+			case <-time.After(min(5*time.Millisecond+last.Sub(began)/200, time.Second)):
 			case <-stop:
 				return
 			}
 			now := time.Now()
+			if e.Count.InFlight.Load() == 0 {
+				last = now // the job waits for its trainer or for tasks
+				continue
+			}
+			asking := int(e.gauges.asking.Load())
 			m := e.moment()
 			m.Busy = m.Busy || e.Starved != nil && e.Starved()
 			if e.governor != nil {
@@ -36,9 +41,9 @@ func (e *engine) sample() (end func()) {
 			}
 			if servers != nil {
 				all := servers()
-				m.Queued, m.Held = queues(all, m.Servers)
+				m.Queued, m.Held = queues(all, asking)
 				m.CacheFull = slices.ContainsFunc(all, func(s policy.Server) bool { return s.CacheFull })
-				m.Paused = m.Servers > 0 && mostArePaused(all)
+				m.Paused = asking > 0 && mostArePaused(all)
 			}
 			e.Sample(m, now.Sub(last))
 			last = now
@@ -48,10 +53,8 @@ func (e *engine) sample() (end func()) {
 }
 
 func (e *engine) moment() tally.Moment {
-	asking := int(e.gauges.asking.Load())
 	unwritten := len(e.groups) == cap(e.groups)
 	return tally.Moment{
-		Servers: asking, Environment: max(0, int(e.gauges.playing.Load())-asking), Rewards: int(e.gauges.scoring.Load()),
 		Full: int(e.Count.InFlight.Load()) >= e.concurrency(), Unwritten: unwritten,
 		Busy: !unwritten && len(e.results) > e.Concurrency/4, // the one goroutine that takes them is behind
 	}

@@ -7,6 +7,7 @@ import (
 
 	"focus/cmd/internal/run/teacher"
 	"focus/dataset"
+	"focus/internal/account"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -18,6 +19,7 @@ func (e *engine) teach(ctx context.Context, a *active) (*dataset.Rows, error) {
 	if s.Teacher == nil || a.creditFailure != nil {
 		return nil, nil
 	}
+	defer account.Begin(ctx, account.Reward).End()
 	rows, err := a.buildRows()
 	if err != nil {
 		return nil, err

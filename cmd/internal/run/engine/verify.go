@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"focus/internal/account"
 	"focus/rollout"
 )
 
@@ -12,6 +13,7 @@ func (e *engine) verify(ctx context.Context, task rollout.Task) *rollout.Failure
 	if e.Verify == nil {
 		return nil
 	}
+	defer account.Begin(ctx, account.Methods).End()
 	r := retrier{limit: e.Retries, isFinal: permanent}
 	if err := r.run(ctx, func(ctx context.Context) error { return e.Verify(ctx, task) }); err != nil {
 		return failureOf(ctx, err, "method")

@@ -25,7 +25,9 @@ func (e *engine) write(a *active) {
 	if len(a.given.start.Given) == 0 {
 		a.count.Task(taskOf(a.search.Tree(), e.Strategy.SolvedAbove()))
 	}
+	seconds := e.countSeconds(a)
 	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: cmp.Or(a.creditFailure, a.failure(a.search.Tree()))}
+	g.Scored = a.times.scored
 	valued := a.countValued(g.Tree)
 	one := make(chan builtGroup, 1)
 	// The replies reach the file before the rows do, so that a run never has rows without their replies.
@@ -34,6 +36,7 @@ func (e *engine) write(a *active) {
 	go func() {
 		var err error
 		g.Rows, err = a.buildRows()
+		g.Rows.Seconds = seconds
 		a.markAnswer(g.Rows)
 		g.FirstValues = a.valuesOf(g.Tree, valued)
 		release(g.Tree)

@@ -7,6 +7,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/account"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -72,6 +73,8 @@ type branchState struct {
 	toReplay []int
 	// reachedBranchPoint says that the program has come to the branch point, with the workspace of the parent.
 	reachedBranchPoint bool
+	// replaying is open until a branch asks for its first new reply.
+	replaying account.Span
 	// inexact says that a message of the replay was only similar to the parent's.
 	inexact bool
 	// refusals becomes [Record.Refused].
@@ -82,11 +85,20 @@ type branchState struct {
 // isBranch reports whether the rollout begins with the replay of a parent.
 func (b *branchState) isBranch() bool { return len(b.past.Turns) > 0 }
 
+// endReplay lets the time from here on count for the program again. The caller holds the lock.
+func (b *branchState) endReplay() {
+	b.replaying.End()
+	b.replaying = account.Span{}
+}
+
 // OpenAt is [Gateway.Open] for a rollout that has branch points, or that is a branch of past.
 func (g *Gateway) OpenAt(ctx context.Context, m *Model, x agent.Expansion, workspace Workspace, past Past) *Session {
 	s := g.Open(ctx, m, x)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(past.Turns) > 0 {
+		s.replaying = account.Begin(ctx, account.Replay)
+	}
 	s.branchState = branchState{workspace: workspace, past: past, refusals: map[string]*wire.Error{}}
 	s.beginWorkspace = sync.OnceValue(func() error { return workspace.Begin(s.ctx) })
 	s.others.toReplay = past.othersBeforePoint()

@@ -47,6 +47,9 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 		t.id = rollout.DeriveID("reply", string(s.expansion.Task.Key()), s.expansion.Branch, request.Place)
 	}
 	s.addTurn(t)
+	if !t.isReplayed() {
+		s.endReplay()
+	}
 
 	s.reservedTokens += freeTokens
 	s.running++

@@ -167,6 +167,7 @@ func (s *Session) shutDown() {
 		s.err = s.playerCtx.Err()
 	}
 	s.cancel()
+	s.endReplay()
 	s.mu.Unlock()
 
 	s.gateway.sessions.Delete(s.id)

@@ -3,7 +3,10 @@ package job
 import (
 	"cmp"
 	"runtime/metrics"
+	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"focus/cmd/internal/run/tally"
 	"focus/internal/config"
@@ -17,8 +20,29 @@ func starved() bool {
 	return s[0].Value.Uint64()+s[1].Value.Uint64() > s[2].Value.Uint64()
 }
 
-// parts says how each part of the job gets faster.
-func (l *Live) parts(servers []policy.Server) tally.Parts {
+// load adds up what a run does since this process has started it. It is safe for concurrent use.
+type load struct {
+	// earlier is the account at that start.
+	earlier tally.Account
+
+	mu    sync.Mutex
+	spent tally.Spent
+}
+
+func (l *load) add(m tally.Moment, d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.spent.Add(m, d)
+}
+
+func (l *load) bound(p tally.Parts, now tally.Account) tally.Bound {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.spent.Bound(p, now.Since(l.earlier))
+}
+
+// Parts says how each part of the job gets faster.
+func (l *Live) Parts(servers []policy.Server) tally.Parts {
 	r := l.Plan.registry
 	var envs, rewards []config.Section
 	for _, s := range l.Sources {
@@ -27,10 +51,16 @@ func (l *Live) parts(servers []policy.Server) tally.Parts {
 	}
 	model := KindOf(&r.Policies, l.Plan.Config.Policy)
 	general := tally.Change("make that faster, or raise", "run.concurrency", " if it can do more at once")
+	scorers := cmp.Or(remedyOf(&r.Rewards, rewards), general)
+	if slices.ContainsFunc(l.Sources, func(s *Source) bool { return s.Plan.Config.Teacher.Given() }) {
+		scorers.Advice += "; or give `teacher` more servers"
+	}
 	return tally.Parts{
 		Servers:     cmp.Or(model.Faster, general),
 		Environment: cmp.Or(remedyOf(&r.Envs, envs), general),
-		Rewards:     cmp.Or(remedyOf(&r.Rewards, rewards), general),
+		Replay:      tally.Change("branch less often, or compare `replay` and `copy` as", "env.branching", ""),
+		Methods:     tally.Change("make the context manager, search, value model or estimator faster; code in files can use all", "python.workers", ""),
+		Rewards:     scorers,
 		Remote:      l.Can.Servers != nil,
 		Embedded:    model.Embedded,
 		Fixed:       l.fixedBy(),
@@ -43,6 +73,9 @@ func (l *Live) parts(servers []policy.Server) tally.Parts {
 func remedyOf(kinds config.Kinds, sections []config.Section) (all tally.Remedy) {
 	for _, s := range sections {
 		one := KindOf(kinds, s).Faster
+		if strings.HasPrefix(cmp.Or(s.Text("path"), s.Kind), "object:") {
+			one = tally.Change("an object runs in your own process: make it async if it waits, or put it into a file, which uses all", "python.workers", "")
+		}
 		if all.Key == "" {
 			all = one
 		} else if !strings.Contains(all.Advice, one.Advice) {

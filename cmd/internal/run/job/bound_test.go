@@ -123,4 +123,5 @@ func TestAdviceNamesTheLimitOfEachReward(t *testing.T) {
 	}
 	got := remedyOf(&r.Rewards, []config.Section{{Kind: "exact"}, {Kind: "score.py"}, {Kind: "math"}, {Kind: "command"}, {Kind: "exact"}})
 	assert.Equal(t, tally.Remedy{Key: "python.workers", Advice: "raise `python.workers`; or raise `reward.workers`"}, got)
+	assert.Contains(t, remedyOf(&r.Rewards, []config.Section{{Kind: "object:score"}}).Advice, "your own process", "more workers cannot help an object")
 }

@@ -43,7 +43,6 @@ func (Batch) probe(ctx context.Context, l *Live) error {
 
 func (Batch) play(ctx context.Context, r *running, f *feed, c engine.Config) (complete bool, err error) {
 	f.written = r.files.Rows.Trees()
-	c.Sample = r.spent.Add
 	tasks, err := r.withMemory(ctx, f)
 	if err != nil {
 		return false, err

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/rundir"
-	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/internal/blame"
 	"focus/internal/notice"
@@ -55,8 +54,6 @@ type Summary struct {
 	Distills bool `json:"distills,omitempty"`
 	// Parser is the name of the parser.
 	Parser string `json:"parser,omitempty"`
-	// Bound says what kept the job from being faster since its last start.
-	Bound tally.Bound `json:"bound,omitzero"`
 	// Stopped says that the job was stopped or gave up.
 	Stopped bool `json:"stopped"`
 	// ResumeHelps is set by the command, if the run has not ended well.

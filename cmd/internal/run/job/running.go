@@ -28,7 +28,7 @@ type running struct {
 	files      *rundir.Files
 	log        *replies.Log
 	count      *tally.Totals
-	spent      tally.Spent
+	load       load
 	started    time.Time
 	outageWait *blame.OutageWait
 	// memory is nil unless the feed has one. rested counts the tasks that it, or that of a driver, left out.
@@ -62,6 +62,8 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	l := r.live
 	c := l.engine(r.log, r.count)
 	c.Stop = r.Stop
+	c.Sample = r.load.add
+	r.load.earlier = r.count.Tally().Seconds
 	c.FlushAfter = r.sealEvery
 	r.outageWait = c.OutageWait
 	done := make(chan struct{})
@@ -93,7 +95,6 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 		Distills:  l.Estimate.distill.Weight != 0,
 		Parser:    l.Parser,
 		HasEpochs: l.Plan.hasEpochs(),
-		Bound:     r.spent.Bound(l.parts(progress.Servers)),
 	}
 	sum.setWarnings(l.kept.written)
 	return sum, cmp.Or(r.writeErr, err)
@@ -123,6 +124,7 @@ func (r *running) progress() rundir.Progress {
 	}
 	r.live.AddServers(&p, r.outageWait)
 	r.live.Plan.Workers.Progress(&p)
+	p.Bound = r.load.bound(r.live.Parts(p.Servers), p.Seconds)
 	if sampled := r.live.Can.Sampled; sampled != nil && len(p.Workers) == 0 {
 		p.Sampled = sampled()
 	}

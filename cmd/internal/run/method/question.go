@@ -9,6 +9,7 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/account"
 	"focus/internal/callid"
 	"focus/internal/content"
 	"focus/internal/private"
@@ -280,6 +281,7 @@ var errEpisodeOver = errors.New("the episode has ended")
 
 // act gives the action of a turn to the environment of the task.
 func (qs *questions) act(ctx context.Context, th *thread, t *rollout.Turn, action rollout.Action) error {
+	defer account.Begin(ctx, account.Environment).End()
 	session := env.Session{State: qs.c.Rollout.Env, Workspace: qs.c.Rollout.Workspace}
 	if qs.HasActed {
 		session = env.Session{State: qs.Env, Workspace: qs.Workspace}

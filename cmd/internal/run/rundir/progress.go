@@ -33,6 +33,8 @@ type Progress struct {
 	// waits, in seconds.
 	Waiting int     `json:"waiting_for_server,omitempty"`
 	Waited  float64 `json:"waited_s,omitempty"`
+	// Bound says what kept the job from being faster since the process started.
+	Bound tally.Bound `json:"bound,omitzero"`
 	// Servers are those of the policy, with their counts since the process started.
 	Servers []policy.Server `json:"servers,omitempty"`
 	// Workers play the tasks of a run on many machines.

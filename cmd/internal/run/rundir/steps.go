@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/rollout"
 )
@@ -27,6 +28,8 @@ type Step struct {
 	Updates int                   `json:"updates"`
 	Version rollout.PolicyVersion `json:"version"`
 	Metrics map[string]float64    `json:"metrics"`
+	// Bound says what kept the batch from coming sooner.
+	Bound tally.Bound `json:"bound,omitzero"`
 	// Taken has the trees of the batch, and Dropped those that were left out since the last one, each with the reason.
 	Taken   []rollout.TreeID          `json:"taken,omitempty"`
 	Dropped map[rollout.TreeID]string `json:"dropped,omitempty"`
@@ -35,6 +38,9 @@ type Step struct {
 	// Number is the step of the training, from 1. All batches between two updates have the same. [ReadTraining] sets it.
 	Number int `json:"-"`
 }
+
+// HandOver names the metric with the seconds from the last reward of a batch to its delivery.
+const HandOver = "seconds/hand_over"
 
 // RolledBack is the reason in Dropped for a group that began before a state was loaded.
 const RolledBack = "rolled-back"

@@ -2,15 +2,15 @@ package tally
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"focus/policy"
+	"focus/rollout"
 )
 
 // Moment is what a run does at one instant.
 type Moment struct {
-	// These count the rollouts that wait for a reply, for their environment and for their rewards.
-	Servers, Environment, Rewards int
 	// Full says that run.concurrency lets no more rollouts start.
 	Full bool
 	// Short is the resource of the machine that keeps the default of run.concurrency from growing, if any.
@@ -48,8 +48,7 @@ const (
 
 // Spent adds up moments, in seconds.
 type Spent struct {
-	total, full, queued, held, busy, unwritten, cacheFull float64
-	servers, environment, rewards, paused                 float64
+	total, full, queued, held, busy, unwritten, cacheFull, paused float64
 	// short has the part of full in which a resource held the limit down.
 	short map[Resource]float64
 }
@@ -57,9 +56,6 @@ type Spent struct {
 // Add counts a moment that stands for the time d.
 func (s *Spent) Add(m Moment, d time.Duration) {
 	t := d.Seconds()
-	s.servers += t * float64(m.Servers)
-	s.environment += t * float64(m.Environment)
-	s.rewards += t * float64(m.Rewards)
 	s.total += t
 	if m.Paused {
 		// Every queue fills during a pause, which says nothing about the size of a cache or a limit.
@@ -94,12 +90,17 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 
 // Bound says what kept a run from being faster.
 type Bound struct {
-	// By is servers, environment, rewards, run.concurrency, machine or focus.
+	// By is servers, environment, replay, methods, rewards, run.concurrency, machine or focus.
 	By string `json:"by"`
 	// Reason says what was so for a Share of the time.
 	Reason string  `json:"reason"`
 	Share  float64 `json:"share"`
 	Remedy
+}
+
+// String returns the bound as a sentence.
+func (b Bound) String() string {
+	return fmt.Sprintf("%s: %s for %.0f %% of the time; %s", b.By, b.Reason, 100*b.Share, b.Advice)
 }
 
 // Remedy is a key of the job file or a flag, and a sentence that says how to change it.
@@ -113,7 +114,7 @@ func Change(before, key, after string) Remedy { return Remedy{key, before + " `"
 
 // Parts has what a bound depends on in a job.
 type Parts struct {
-	Servers, Environment, Rewards Remedy
+	Servers, Environment, Replay, Methods, Rewards Remedy
 	// Remote says that the policy reports on its servers, and Embedded that it computes in this process.
 	Remote, Embedded bool
 	// Recomputed is the result of [Recomputed].
@@ -143,31 +144,56 @@ func findCacheSize() Remedy {
 	return Change("leave out", "policy.cache_tokens", ", so that focus finds the size, or "+offload)
 }
 
-// Bound returns the part that had a queue for most of the time, or else the one for which rollouts
+// HandOverBound returns the bound of a batch that has spent this share of its time in the hand-over.
+func HandOverBound(share float64) Bound {
+	return Bound{"focus", "finished groups waited to be written", share, writeLess()}
+}
+
+// writeLess is the remedy for a slow writer. focus cannot tell whether it lacks a core or a fast disk.
+func writeLess() Remedy {
+	return Change("the writer needs a free core and a fast disk: put", "output.dir", " on one, or use less `output.compression`")
+}
+
+func moreCores() Remedy {
+	return Change("give it more cores, or more machines with", "--listen", " and `focus work`")
+}
+
+// deciding returns the seconds that decide how long the job takes. If one rollout lasts most of that time, the job
+// waits for it, however fast the others are.
+func (s Spent) deciding(a Account) rollout.Seconds {
+	if a.Slowest.Total() > s.total/2 {
+		return a.Slowest
+	}
+	return a.Mean
+}
+
+// Bound returns the part that had a queue for most of the time, or else the one for which the rollouts of the account
 // waited longest. A slow process makes everything else look slow, so it is asked first. The result is
 // zero if nothing was played.
-func (s Spent) Bound(p Parts) Bound {
-	waited := s.servers + s.environment + s.rewards
+func (s Spent) Bound(p Parts, a Account) Bound {
+	t := s.deciding(a)
+	// A queue is never the cause: it forms behind the part that keeps the places.
+	waited := t.Total() - t.Queue
+	longest := max(t.Server, t.Environment, t.Replay, t.Methods, t.Reward, t.Focus)
 	half := s.total / 2
-	longest := max(s.servers, s.environment, s.rewards)
 	// The embedded policy computes in this process. If it keeps the cores busy, the bound is the model, not focus.
-	modelUsesCores := p.Embedded && longest == s.servers
+	modelUsesCores := p.Embedded && longest == t.Server
 	switch {
 	case s.busy > half && !modelUsesCores:
-		return Bound{"focus", "its work waited for a core", s.busy / s.total, Change("give it more cores, or more machines with", "--listen", " and `focus work`")}
+		return Bound{"focus", "its work waited for a core", s.busy / s.total, moreCores()}
 	case s.unwritten > half:
-		return Bound{"focus", "groups waited to be written", s.unwritten / s.total, Change("put", "output.dir", " on a faster disk, or use less `output.compression`")}
-	case waited == 0:
+		return Bound{"focus", "groups waited to be written", s.unwritten / s.total, writeLess()}
+	case longest == 0:
 		return Bound{}
 	case s.paused > s.total/3:
 		// A pause can empty the caches, so it comes before the prompts that were computed again.
 		return Bound{"servers", "they were paused", s.paused / s.total, Change("resume them sooner, or list others in", "policy.urls", "")}
-	case p.SetsCache && p.Recomputed >= thrashing && longest == s.servers:
-		return Bound{"servers", "rollouts waited while prompts were computed again", s.servers / waited, findCacheSize()}
+	case p.SetsCache && p.Recomputed >= thrashing && longest == t.Server:
+		return Bound{"servers", "rollouts waited while prompts were computed again", t.Server / waited, findCacheSize()}
 	case p.SetsCache && s.cacheFull > s.total/3:
 		return Bound{"servers", "conversations waited for room in the KV cache", s.cacheFull / s.total, findCacheSize()}
-	case p.Recomputed >= thrashing && longest == s.servers:
-		return Bound{"servers", "rollouts waited while prompts were computed again", s.servers / waited,
+	case p.Recomputed >= thrashing && longest == t.Server:
+		return Bound{"servers", "rollouts waited while prompts were computed again", t.Server / waited,
 			Change(offload+", switch on their prefix cache, list the replicas instead of a router in `policy.urls`, or lower", "run.concurrency", "")}
 	case s.cacheFull > s.total/3:
 		remedy := Remedy{p.Servers.Key, offload + ", or " + p.Servers.Advice}
@@ -182,17 +208,23 @@ func (s Spent) Bound(p Parts) Bound {
 		return s.shortOf(Processes, "raise `ulimit -u` or the container's limit of processes")
 	case s.short[OpenFiles] > half:
 		return s.shortOf(OpenFiles, "raise `ulimit -n`")
-	case s.full > half && p.Remote && p.Fixed == FixedByService && longest != s.rewards:
+	case s.full > half && p.Remote && p.Fixed == FixedByService && longest == max(t.Server, t.Environment):
 		// focus cannot tell whether the service is full or only slow to answer.
 		return s.limited(p.Fixed, " if the service can take more sessions")
-	case longest == s.environment:
+	case longest == t.Environment:
 		return Bound{"environment", "rollouts waited for it", longest / waited, p.Environment}
-	case longest == s.rewards:
+	case longest == t.Replay:
+		return Bound{"replay", "environments were replayed or copied", longest / waited, p.Replay}
+	case longest == t.Methods:
+		return Bound{"methods", "rollouts waited for them", longest / waited, p.Methods}
+	case longest == t.Focus:
+		return Bound{"focus", "it rendered prompts and parsed replies", longest / waited, moreCores()}
+	case longest == t.Reward:
 		return Bound{"rewards", "rollouts waited for them", longest / waited, p.Rewards}
 	case s.full > half && p.Remote:
 		return s.limited(cmp.Or(p.Fixed, FixedByKey), "")
 	}
-	return Bound{"servers", "rollouts waited for replies", s.servers / waited, p.Servers}
+	return Bound{"servers", "rollouts waited for replies", t.Server / waited, p.Servers}
 }
 
 // limited returns the bound of a run whose servers could have taken more rollouts than its concurrency.

@@ -5,26 +5,31 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"focus/rollout"
 )
+
+var onServers = Account{Mean: rollout.Seconds{Server: 8}}
 
 func TestTheAdviceAboutTheCache(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		moment     Moment
+		seconds    rollout.Seconds
 		recomputed float64
 		want       string
 	}{
-		{"conversations push each other out", Moment{Servers: 8, Queued: true}, 0.9, "or lower `run.concurrency`"},
-		{"the same without a queue", Moment{Servers: 8, Full: true}, 0.9, "or lower `run.concurrency`"},
-		{"they wait for the cache", Moment{Servers: 8, CacheFull: true, Held: true}, 0.05, "`--enable-hierarchical-cache`), or add `policy.urls`"},
-		{"offload comes first", Moment{Servers: 8}, 0.9, "`--enable-hierarchical-cache`), switch on"},
-		{"slow tools cost hits, not time", Moment{Servers: 1, Environment: 8}, 0.9, "raise `python.workers`"},
+		{"conversations push each other out", Moment{Queued: true}, rollout.Seconds{Server: 8}, 0.9, "or lower `run.concurrency`"},
+		{"the same without a queue", Moment{Full: true}, rollout.Seconds{Server: 8}, 0.9, "or lower `run.concurrency`"},
+		{"they wait for the cache", Moment{CacheFull: true, Held: true}, rollout.Seconds{Server: 8}, 0.05, "`--enable-hierarchical-cache`), or add `policy.urls`"},
+		{"offload comes first", Moment{}, rollout.Seconds{Server: 8}, 0.9, "`--enable-hierarchical-cache`), switch on"},
+		{"slow tools cost hits, not time", Moment{}, rollout.Seconds{Server: 1, Environment: 8}, 0.9, "raise `python.workers`"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var spent Spent
 			spent.Add(c.moment, time.Second)
 			parts := Parts{Servers: Change("add", "policy.urls", ""), Environment: Change("raise", "python.workers", ""), Remote: true, Recomputed: c.recomputed}
-			assert.Contains(t, spent.Bound(parts).Advice, c.want)
+			assert.Contains(t, spent.Bound(parts, Account{Mean: c.seconds}).Advice, c.want)
 		})
 	}
 }
@@ -41,43 +46,72 @@ func TestAPauseIsNoLackOfCache(t *testing.T) {
 		"a cache that is too small": {25, 75, 0, 0, "conversations waited for room in the KV cache"},
 	} {
 		var spent Spent
-		spent.Add(Moment{Servers: 8, Paused: true, CacheFull: true, Queued: true, Full: true}, c.paused*time.Second)
-		spent.Add(Moment{Servers: 8, CacheFull: true}, c.cacheFull*time.Second)
-		spent.Add(Moment{Servers: 8}, c.free*time.Second)
-		assert.Equal(t, c.reason, spent.Bound(Parts{Remote: true, Recomputed: c.recomputed}).Reason, name)
+		spent.Add(Moment{Paused: true, CacheFull: true, Queued: true, Full: true}, c.paused*time.Second)
+		spent.Add(Moment{CacheFull: true}, c.cacheFull*time.Second)
+		spent.Add(Moment{}, c.free*time.Second)
+		assert.Equal(t, c.reason, spent.Bound(Parts{Remote: true, Recomputed: c.recomputed}, onServers).Reason, name)
 	}
 }
 
 func TestASizeOfTheCacheThatTheJobSetsIsNamed(t *testing.T) {
 	for _, recomputed := range []float64{0, 0.9} {
 		var spent Spent
-		spent.Add(Moment{Servers: 8, CacheFull: recomputed == 0}, time.Second)
-		assert.Equal(t, "policy.cache_tokens", spent.Bound(Parts{Remote: true, SetsCache: true, Recomputed: recomputed}).Key)
+		spent.Add(Moment{CacheFull: recomputed == 0}, time.Second)
+		assert.Equal(t, "policy.cache_tokens", spent.Bound(Parts{Remote: true, SetsCache: true, Recomputed: recomputed}, onServers).Key)
 	}
 }
 
 func TestWhatHeldTheConcurrencyDown(t *testing.T) {
 	for name, c := range map[string]struct {
 		moment   Moment
+		seconds  rollout.Seconds
 		fixed    Fixed
 		by, says string
 	}{
-		"the key":                  {Moment{Servers: 8, Full: true}, FixedByKey, "run.concurrency", "no more rollouts could start"},
-		"a service":                {Moment{Servers: 1, Environment: 8, Full: true}, FixedByService, "run.concurrency", "sessions of your service"},
-		"a service with few tasks": {Moment{Servers: 1, Environment: 8}, FixedByService, "environment", "waited for it"},
-		"a service, slow rewards":  {Moment{Environment: 1, Rewards: 8, Full: true}, FixedByService, "rewards", "waited for them"},
-		"a service, full servers":  {Moment{Servers: 8, Full: true, Queued: true}, FixedByService, "servers", "full"},
-		"a time limit":             {Moment{Servers: 8, Full: true}, FixedByTimeout, "run.concurrency", "agent.generate_timeout"},
-		"memory":                   {Moment{Environment: 8, Full: true, Short: Memory}, "", "machine", "free memory"},
-		"processes":                {Moment{Servers: 8, Full: true, Short: Processes}, "", "machine", "free processes"},
-		"open files":               {Moment{Servers: 8, Full: true, Short: OpenFiles}, "", "machine", "free open files"},
-		"memory for all tasks":     {Moment{Servers: 8, Short: Memory}, "", "servers", "waited for replies"},
-		"memory, and a full cache": {Moment{Servers: 8, Full: true, Short: Memory, CacheFull: true}, "", "servers", "KV cache"},
+		"the key":                  {Moment{Full: true}, rollout.Seconds{Server: 8}, FixedByKey, "run.concurrency", "no more rollouts could start"},
+		"a service":                {Moment{Full: true}, rollout.Seconds{Server: 1, Environment: 8}, FixedByService, "run.concurrency", "sessions of your service"},
+		"a service with few tasks": {Moment{}, rollout.Seconds{Server: 1, Environment: 8}, FixedByService, "environment", "waited for it"},
+		"a service, slow rewards":  {Moment{Full: true}, rollout.Seconds{Environment: 1, Reward: 8}, FixedByService, "rewards", "waited for them"},
+		"a service, full servers":  {Moment{Full: true, Queued: true}, rollout.Seconds{Server: 8}, FixedByService, "servers", "full"},
+		"a time limit":             {Moment{Full: true}, rollout.Seconds{Server: 8}, FixedByTimeout, "run.concurrency", "agent.generate_timeout"},
+		"memory":                   {Moment{Full: true, Short: Memory}, rollout.Seconds{Environment: 8}, "", "machine", "free memory"},
+		"processes":                {Moment{Full: true, Short: Processes}, rollout.Seconds{Server: 8}, "", "machine", "free processes"},
+		"open files":               {Moment{Full: true, Short: OpenFiles}, rollout.Seconds{Server: 8}, "", "machine", "free open files"},
+		"memory for all tasks":     {Moment{Short: Memory}, rollout.Seconds{Server: 8}, "", "servers", "waited for replies"},
+		"memory, and a full cache": {Moment{Full: true, Short: Memory, CacheFull: true}, rollout.Seconds{Server: 8}, "", "servers", "KV cache"},
 	} {
 		var spent Spent
 		spent.Add(c.moment, time.Second)
-		got := spent.Bound(Parts{Remote: true, Fixed: c.fixed})
+		got := spent.Bound(Parts{Remote: true, Fixed: c.fixed}, Account{Mean: c.seconds})
 		assert.Equal(t, c.by, got.By, name)
 		assert.Contains(t, got.Reason, c.says, name)
 	}
+}
+
+func TestOneLongRolloutDecidesTheBound(t *testing.T) {
+	a := Account{Mean: rollout.Seconds{Server: 1, Reward: 0.2}, Slowest: rollout.Seconds{Server: 1, Reward: 18}}
+	for lasted, want := range map[time.Duration]string{20 * time.Second: "rewards", time.Hour: "servers"} {
+		var spent Spent
+		spent.Add(Moment{}, lasted)
+		assert.Equal(t, want, spent.Bound(Parts{}, a).By, lasted)
+	}
+}
+
+func TestAnAccountSinceAResume(t *testing.T) {
+	var c Counters
+	c.Timed("a", rollout.Seconds{Reward: 9})
+	c.Timed("b", rollout.Seconds{Reward: 3})
+	earlier := c.tally().Seconds
+	c.Timed("c", rollout.Seconds{Server: 2})
+	c.Timed("d", rollout.Seconds{Server: 4})
+	all := c.tally().Seconds
+	assert.InDelta(t, 1.5, all.Mean.Server, 1e-9)
+	assert.InDelta(t, 3, all.Mean.Reward, 1e-9)
+	assert.Equal(t, rollout.RolloutID("a"), all.SlowestID)
+
+	since := all.Since(earlier)
+	assert.Equal(t, 2, since.Rollouts)
+	assert.InDelta(t, 3, since.Mean.Server, 1e-9)
+	assert.InDelta(t, 0, since.Mean.Reward, 1e-9)
+	assert.Zero(t, since.Slowest, "the slowest rollout is an earlier one")
 }

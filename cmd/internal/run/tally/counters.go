@@ -29,6 +29,7 @@ func (c *Counters) tally() (t Tally) {
 		// Each line of metrics.jsonl has all sources, and would grow too long with the metrics of each.
 		own := c.t
 		own.Metrics = nil
+		own.Seconds = Account{}
 		t.source(c.source).Add(&own)
 	}
 	return t

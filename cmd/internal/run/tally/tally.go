@@ -117,7 +117,9 @@ type Tally struct {
 	SolvedTasks SolvedTasks `json:"solved_tasks,omitzero"`
 	// Gateway has what the gateway has counted for agent programs.
 	Gateway map[string]int `json:"gateway,omitempty"`
-	// Sources has the same counts for each source of a mixture, without Metrics.
+	// Seconds says where the time of the rollouts went. It has a group from its end on.
+	Seconds Account `json:"seconds,omitzero"`
+	// Sources has the same counts for each source of a mixture, without Metrics and Seconds.
 	Sources map[string]*Tally `json:"sources,omitempty"`
 
 	// First has the first example of each problem, for warnings. It is not stored.
@@ -143,6 +145,7 @@ func (t *Tally) Add(o *Tally) {
 	sum(&t.Stops, o.Stops)
 	sum(&t.SubAgents, o.SubAgents)
 	t.Limits.add(o.Limits)
+	t.Seconds.add(o.Seconds)
 	sum(&t.Hacks, o.Hacks)
 	sum(&t.Failures, o.Failures)
 	sum(&t.Visible, o.Visible)

@@ -181,7 +181,7 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 		})
 	}
 	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: s.batchMetrics(groups)}
-	b.Metrics["wait_s"] = time.Since(began).Seconds()
+	s.addSeconds(&b.Step, groups, began)
 	s.warnOfCost(groups)
 	b.Dropped = s.dropped.reasons
 	s.dropped = dropCounts{}

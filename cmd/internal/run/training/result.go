@@ -3,6 +3,7 @@ package training
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
@@ -18,6 +19,8 @@ type result struct {
 	tree  rollout.TreeID
 	rows  dataset.Encoded
 	count tally.Tally
+	// scored is when the group was complete, or when it came from another machine.
+	scored time.Time
 	// lengths has the sampled tokens of each rollout, also those that it shares.
 	lengths []int
 	// truncated counts the rollouts that a limit has ended or cut.
@@ -33,6 +36,7 @@ type result struct {
 
 func resultOf(g engine.Group, outcome job.Outcome) (r *result, err error) {
 	r = &result{source: g.Task.Source, count: g.Count, outcome: outcome, dropReason: "no reward"}
+	r.scored = cmp.Or(g.Scored, time.Now())
 	trainable := false
 	for _, s := range g.Rows.Samples {
 		if !r.measure(s) {

@@ -9,10 +9,12 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/ctxsync"
 	"focus/internal/notice"
 	"focus/internal/picture"
@@ -67,6 +69,8 @@ type Session struct {
 	draws        int
 	// dropped counts the groups that were not delivered since the last batch.
 	dropped dropCounts
+	// spent has what the job did since then.
+	spent tally.Spent
 	// lastTree is a tree of the last batch.
 	lastTree rollout.TreeID
 	// restoredTree is [State].Last of the state that was loaded last.
@@ -141,6 +145,11 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 	c.Policy = job.Pausable(c.Policy)
 	c.CreditState = s.creditState
 	c.Demand = func() engine.Demand { return engine.Demand{Groups: int(s.asked.Load() + s.lastSize.Load())} }
+	ofRun := c.Sample
+	c.Sample = func(m tally.Moment, d time.Duration) {
+		ofRun(m, d)
+		s.sample(m, d)
+	}
 	s.pause = c.Policy.Abilities().Pause
 	first := s.firstWeights(ctx, run, life)
 	s.change(func() {

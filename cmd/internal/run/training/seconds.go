@@ -1,0 +1,54 @@
+package training
+
+import (
+	"time"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/internal/account"
+	"focus/policy"
+)
+
+// sample notes what the job does for the next batch.
+func (s *Session) sample(m tally.Moment, d time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.spent.Add(m, d)
+}
+
+// addSeconds says in a step where the time of its batch went. The caller holds the lock.
+func (s *Session) addSeconds(step *rundir.Step, groups []*group, began time.Time) {
+	var all tally.Tally
+	all.Add(&s.dropped.count) // the batch has waited for them too
+	complete := began
+	for _, g := range groups {
+		all.Add(&g.result.count)
+		if g.result.scored.After(complete) {
+			complete = g.result.scored
+		}
+	}
+	m := step.Metrics
+	for _, p := range account.Parts(all.Seconds.Mean) {
+		m["seconds/"+p.Name+"/mean"] = p.Seconds
+	}
+	for _, p := range account.Parts(all.Seconds.Slowest) {
+		m["seconds/"+p.Name+"/slowest"] = p.Seconds
+	}
+	handOver := time.Since(complete).Seconds()
+	waited := time.Since(began).Seconds()
+	m[rundir.HandOver] = handOver
+	m["wait_s"] = waited
+
+	var servers []policy.Server
+	if s.run.Can.Servers != nil {
+		servers = s.run.Can.Servers()
+	}
+	step.Bound = s.spent.Bound(s.run.Parts(servers), all.Seconds)
+	if handOver > all.Seconds.Slowest.Total() {
+		step.Bound = tally.HandOverBound(handOver / waited)
+	}
+	if step.Bound.By != "" {
+		m["bounded_by/"+step.Bound.By] = step.Bound.Share
+	}
+	s.spent = tally.Spent{}
+}

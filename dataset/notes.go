@@ -1,0 +1,56 @@
+package dataset
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"focus/rollout"
+)
+
+// These folders have a file of notes for a pair of shards. The files only serve reports: they are not in the
+// manifest or the digest, and a run is whole without them.
+const (
+	// unplayedDir has the rollouts that failed before their first turn. Such a rollout has no row, and nodes do not
+	// name their task.
+	unplayedDir = "unplayed"
+	// secondsDir has [Rows].Seconds. In a row, they would make the rows of equal runs differ.
+	secondsDir = "seconds"
+)
+
+// secondsOfTrees has [Rows].Seconds of each tree.
+type secondsOfTrees map[rollout.TreeID]map[int32]rollout.Seconds
+
+func notesFile(run, folder string, pair int) string {
+	return filepath.Join(run, folder, fmt.Sprintf("%06d.json", pair))
+}
+
+// writeNotes writes the notes of the open shards, if there are any, and clears them.
+func writeNotes[T any](w *Writer, folder string, notes map[rollout.TreeID]T) error {
+	if len(notes) == 0 {
+		return nil
+	}
+	text, err := marshal(notes)
+	if err != nil {
+		return err
+	}
+	clear(notes)
+	if err := w.cfg.FS.MkdirAll(filepath.Join(w.cfg.Dir, folder)); err != nil {
+		return fmt.Errorf("make directory %s: %w", folder, err)
+	}
+	return replaceFile(w.cfg.FS, notesFile(w.cfg.Dir, folder, w.manifest.next()), text)
+}
+
+// readNotes returns the notes of a pair of shards, or nil if they cannot be read.
+func readNotes[T any](r *Run, folder string, pair int) map[rollout.TreeID]T {
+	text, err := os.ReadFile(notesFile(r.Dir, folder, pair))
+	if err != nil {
+		return nil
+	}
+	var notes map[rollout.TreeID]T
+	if err := json.Unmarshal(text, &notes); err != nil {
+		return nil
+	}
+	return notes
+}

@@ -1,0 +1,24 @@
+package rollout
+
+// Seconds divides the wall time of a rollout. Each moment counts for one part.
+type Seconds struct {
+	// Server is the time of requests to the policy.
+	Server float64 `json:"server"`
+	// Queue is the wait in focus for a place: in the job's concurrency, in the environment or on a server.
+	Queue float64 `json:"queue"`
+	// Environment is the time of resets, steps and tools, and of an agent program.
+	Environment float64 `json:"environment"`
+	// Replay is the time in which environments were replayed or copied for branches.
+	Replay float64 `json:"replay"`
+	// Methods is the time of context managers, searches, value models and estimators, without their requests.
+	Methods float64 `json:"methods"`
+	// Reward is the time of rewards, judges and teachers.
+	Reward float64 `json:"reward"`
+	// Focus is the rest of the agent's loop, which renders prompts and parses replies.
+	Focus float64 `json:"focus"`
+}
+
+// Total returns the sum of all parts.
+func (s Seconds) Total() float64 {
+	return s.Server + s.Queue + s.Environment + s.Replay + s.Methods + s.Reward + s.Focus
+}
