@@ -3,7 +3,6 @@ package job
 import (
 	"context"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,23 +41,23 @@ func (p pondering) Compact(context.Context, contexts.Compaction) (contexts.Resul
 	return contexts.Result{}, contexts.ErrDeclined
 }
 
-// slowEnv adds delays to an environment.
-type slowEnv struct {
+// delayedEnv adds delays to an environment.
+type delayedEnv struct {
 	env.Env
 	delays
 }
 
-func (e slowEnv) Reset(ctx context.Context, task rollout.Task) (env.Start, error) {
+func (e delayedEnv) Reset(ctx context.Context, task rollout.Task) (env.Start, error) {
 	time.Sleep(e.reset)
 	return e.Env.Reset(ctx, task)
 }
 
-func (e slowEnv) Step(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
+func (e delayedEnv) Step(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
 	time.Sleep(e.step)
 	return e.Env.Step(ctx, s, a)
 }
 
-func (e slowEnv) Abilities() env.Abilities {
+func (e delayedEnv) Abilities() env.Abilities {
 	can := e.Env.Abilities()
 	if fork := can.Fork; fork != nil {
 		can.Fork = func(ctx context.Context, s env.Session) (env.Session, error) {
@@ -69,15 +68,12 @@ func (e slowEnv) Abilities() env.Abilities {
 	return can
 }
 
-// delayed plays one task. Each rollout makes two calls and then answers.
+// delayed plays one task. Each rollout has two steps, and then a third reply as its final answer.
 func delayed(t *testing.T, d delays, e env.Env, strategy search.Strategy, set ...string) Summary {
-	r := withEnv(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+	r := withEnv(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 		time.Sleep(d.reply)
-		if strings.Count(c.Text(), "<tool_response>\nw") < 2 {
-			return call("note", map[string]string{"word": "w"}), nil
-		}
-		return reply("done"), nil
-	}, slowEnv{e, d})
+		return call("note", map[string]string{"word": "w"}), nil
+	}, delayedEnv{e, d})
 	config.Register(&r.Strategies, "given", "", func(Deps, none) (search.Strategy, error) { return strategy, nil })
 	config.Register(&r.Managers, "pondering", "", func(Deps, none) (contexts.Manager, error) { return pondering{takes: d.manager}, nil })
 	config.Register(&r.Estimators, "slow", "", func(Deps, none) (Estimator, error) {
@@ -93,7 +89,7 @@ func delayed(t *testing.T, d delays, e env.Env, strategy search.Strategy, set ..
 			return new(calls).length(ctx, s)
 		}}}, nil
 	})
-	set = append([]string{"tasks.count=1", "search={kind: given}", "context={kind: pondering}", "credit={kind: slow}", "reward={kind: slow}"}, set...)
+	set = append([]string{"tasks.count=1", "agent.max_steps=2", "search={kind: given}", "context={kind: pondering}", "credit={kind: slow}", "reward={kind: slow}"}, set...)
 	sum, err := opened(t, r, treeJob(t), set...).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
 	require.NoError(t, err)
 	return sum
@@ -115,8 +111,8 @@ func TestTheAccountNamesAPlantedDelay(t *testing.T) {
 	}{
 		"replies":   {delays{reply: s}, rollout.Seconds{Server: 3}, "servers"},
 		"the reset": {delays{reset: s}, rollout.Seconds{Environment: 1}, "environment"},
-		"steps":     {delays{step: s}, rollout.Seconds{Environment: 3}, "environment"},
-		"a manager": {delays{manager: s}, rollout.Seconds{Methods: 3}, "methods"},
+		"steps":     {delays{step: s}, rollout.Seconds{Environment: 2}, "environment"},
+		"a manager": {delays{manager: s}, rollout.Seconds{Methods: 2}, "methods"},
 		"a credit":  {delays{credit: s}, rollout.Seconds{Methods: 1}, "methods"},
 		"a reward":  {delays{reply: s, reward: 18 * s}, rollout.Seconds{Server: 3, Reward: 18}, "rewards"},
 	} {
