@@ -59,3 +59,13 @@ func TestThePartsAreTheFieldsInJSON(t *testing.T) {
 	assert.Equal(t, want, got)
 	assert.Equal(t, 127.0, s.Total())
 }
+
+// BenchmarkTurn has the activities of one turn with a context manager and a server.
+func BenchmarkTurn(b *testing.B) {
+	ctx := With(b.Context(), new(Clock))
+	for b.Loop() {
+		for _, a := range []Activity{Methods, Request, Held, Held, Methods, Environment} {
+			Begin(ctx, a).End()
+		}
+	}
+}
