@@ -22,8 +22,8 @@ var contextValues = map[string]string{
 	"internal/content/sampled.go WithSampled":  "one step; the released Env.Step takes only the action",
 	"env/remote/env.go apply":                  "one step; the released remote.Shown takes only a context and a text",
 	"internal/replies/deprecated.go ForLogged": "one rollout; the released env.Logged takes no log",
-	"internal/throttle/throttle.go Try":        "one try; it marks work within it, also behind a released Player, Env or Reward",
-	"internal/throttle/throttle.go With":       "one run of the engine; rewards and environments outlive it, and their released methods get only a context",
+	"internal/throttle/throttle.go withScope":  "one run of the engine, or one try in it; rewards and environments outlive it, and their released methods get only a context",
+	"internal/account/clock.go With":           "one expansion or group; it reaches code behind a released Player, Env or Policy, and decides no row",
 	"internal/secret/set.go With":              "users' tools and rewards are built without the job, and their released methods get only a context",
 	"internal/blame/await.go WithOutageWait":   "users build clients without the job, and a call before its start must not wait",
 }

@@ -5,7 +5,7 @@ import "context"
 // Queue counts the caller as one that waits for a part of the host, such as a Python worker, until it calls leave.
 // More rollouts at once would only make that queue longer.
 func Queue(ctx context.Context) (leave func()) {
-	t, _ := ctx.Value(throttleKey{}).(*throttle)
+	t := scopeOf(ctx).throttle
 	if t == nil {
 		return func() {}
 	}
@@ -15,7 +15,7 @@ func Queue(ctx context.Context) (leave func()) {
 
 // Queued returns how many callers of [Queue] wait.
 func Queued(ctx context.Context) int {
-	t, _ := ctx.Value(throttleKey{}).(*throttle)
+	t := scopeOf(ctx).throttle
 	if t == nil {
 		return 0
 	}

@@ -69,20 +69,34 @@ type throttle struct {
 	failure error
 }
 
-type (
-	throttleKey struct{}
-	insideKey   struct{}
-)
+// scope is what a context knows of its host.
+type scope struct {
+	// throttle is nil outside a job.
+	throttle *throttle
+	// inside says that the context is that of a try.
+	inside bool
+}
+
+type scopeKey struct{}
+
+func scopeOf(ctx context.Context) scope {
+	s, _ := ctx.Value(scopeKey{}).(scope)
+	return s
+}
+
+func withScope(ctx context.Context, s scope) context.Context {
+	return context.WithValue(ctx, scopeKey{}, s)
+}
 
 // With returns a context whose work shares one host. warnings is told of the first shortage, and can be nil.
 // If ctx already has a host, it is returned.
 func With(ctx context.Context, warnings *notice.Channel) context.Context {
-	if ctx.Value(throttleKey{}) != nil {
+	if scopeOf(ctx).throttle != nil {
 		return ctx
 	}
 	t := &throttle{warnings: warnings, lanes: map[*Lane]*lane{}}
 	t.leaveQueue = func() { t.queued.Add(-1) }
-	return context.WithValue(ctx, throttleKey{}, t)
+	return withScope(ctx, scope{throttle: t})
 }
 
 // Do calls try until it is not lost. If it does not fit alone, the error has the verdict [blame.Job].
@@ -115,9 +129,10 @@ type Work struct {
 
 // Work returns new work, for a caller that has a loop of tries of its own.
 func (l *Lane) Work(ctx context.Context) *Work {
-	t, _ := ctx.Value(throttleKey{}).(*throttle)
+	s := scopeOf(ctx)
+	t := s.throttle
 	// Inner work would wait for ever behind work that waits for the end of the outer one.
-	if t == nil || ctx.Value(insideKey{}) != nil {
+	if t == nil || s.inside {
 		return &Work{}
 	}
 	t.mu.Lock()
@@ -147,7 +162,7 @@ func (w *Work) Try(ctx context.Context, try func(context.Context) error) (err er
 			return ctx.Err()
 		}
 	}
-	return try(context.WithValue(ctx, insideKey{}, true))
+	return try(withScope(ctx, scope{throttle: w.throttle, inside: true}))
 }
 
 // queue returns where the work waits. The caller holds the lock.
