@@ -14,7 +14,8 @@ import (
 const tellsItsProcess = `import functools, os, random
 
 BOARDS = {}
-STARTED = 0
+LAST = {"goal": None}
+SECRET = 0
 
 @functools.cache
 def board(goal):
@@ -22,7 +23,7 @@ def board(goal):
 
 class Game:
     def reset(self, goal):
-        global STARTED
+        global SECRET
         %s
         return str(os.getpid())
 
@@ -39,7 +40,7 @@ func TestAGroupUsesAllWorkersUnlessItMustShareOne(t *testing.T) {
 		want        int
 	}{
 		{name: "nothing is shared", reset: "pass", want: 2},
-		{name: "a counter", reset: "STARTED += 1", want: 2},
+		{name: "a variable is only read", reset: "self.known = SECRET, LAST['goal']", want: 2},
 		{name: "a reward of texts", reset: "pass", want: 2, change: func(t *testing.T, w *World) { load(t, w.host, "def score(reply): return 0") }},
 		{name: "a reward reads the objects", reset: "pass", want: 1, change: func(t *testing.T, w *World) { load(t, w.host, reader) }},
 		{name: "a reward turns out to read them", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { w.host.sessions.expectLate(&scorer{}) }},
@@ -47,6 +48,8 @@ func TestAGroupUsesAllWorkersUnlessItMustShareOne(t *testing.T) {
 		{name: "rollouts share given turns", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { w.Starts = true }},
 		{name: "a run of 0.6.0", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { private.JobOf(w.host).BeforePlainLoops = true }},
 		{name: "a board in a dict", reset: "BOARDS.setdefault(goal, os.urandom(4))", want: 1},
+		{name: "a number in a variable", reset: "SECRET = SECRET or 1 + os.urandom(1)[0]", want: 1},
+		{name: "a value of a dict is replaced", reset: "LAST['goal'] = os.urandom(4)", want: 1},
 		{name: "a board in a cache", reset: "board(goal)", want: 1},
 		{name: "a folder from the common seed", reset: "self.folder = random.random()", want: 1},
 	} {

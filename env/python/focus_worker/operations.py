@@ -161,12 +161,13 @@ async def probe(frame: Frame) -> Frame:
     answer: Frame = {}
     seed_watch = SeedWatch(session.environment)
     variables = Globals(session.environment.kind) if frame.get("whole") and not GIVEN else None
+    held = variables.held() if variables else []
     try:
         await session.watched(lambda: session.open(frame))
         drawn = seed_watch.doubtful_generator(session.randomness)
         if not frame.get("whole"):
             answer = await session.copy_to(other, frame)
-        elif variables and variables.changed():
+        elif variables and (not variables.still_holds(held) or variables.changed()):
             answer = {"caches": True}
     except (Exception, Limit):
         if not frame.get("elsewhere"):
