@@ -16,7 +16,6 @@ import (
 
 // apply sends the action of a reply to the environment and appends the turn.
 func (st *step) apply(ctx context.Context, parsed *Taken) error {
-	defer account.Begin(ctx, account.Methods).End()
 	a, s := st.agent, st.state
 	t := parsed.Turn
 	if err := st.chooseText(parsed); err != nil {
@@ -30,7 +29,9 @@ func (st *step) apply(ctx context.Context, parsed *Taken) error {
 		done.Rollout = private.WithAsked(&done.Rollout, asked)
 	}
 	started := time.Now()
+	manager := account.Begin(ctx, account.Methods)
 	done, err := a.cfg.Context.Apply(content.WithSampled(ctx, content.SampledOf(t, *t.Reply)), done.Rollout, parsed.Action, a, contexts.Ending(st.wantsAnswer()))
+	manager.End()
 	t.Timing.Apply = time.Since(started)
 	if err != nil {
 		return applyError(s, err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 )
 
@@ -16,7 +17,7 @@ func (w *Writer) commit() error {
 	m := &w.manifest
 	size := int64(0)
 	for _, s := range m.Shards {
-		size += s.Bytes
+		size += w.bytesWithNotes(s)
 	}
 	var old []string
 	deletedPair := -1
@@ -35,7 +36,7 @@ func (w *Writer) commit() error {
 		m.Shards = m.Shards[1:]
 		delete(w.receipts, s.Name)
 		m.Deleted++
-		size -= s.Bytes
+		size -= w.bytesWithNotes(s)
 		deletedPair = number
 	}
 	if err := m.write(w.cfg.FS, w.cfg.Dir); err != nil {
@@ -47,6 +48,20 @@ func (w *Writer) commit() error {
 		}
 	}
 	return nil
+}
+
+// bytesWithNotes returns what a shard counts for the limit. The seconds of short rollouts can be as large as their
+// compressed rows, so they count with the nodes.
+func (w *Writer) bytesWithNotes(s Shard) int64 {
+	t, number, _ := s.parse()
+	if w.cfg.MaxBytes <= 0 || t != tableNodes {
+		return s.Bytes
+	}
+	notes, err := os.Stat(notesFile(w.cfg.Dir, secondsDir, number))
+	if err != nil {
+		return s.Bytes // a run is whole without them
+	}
+	return s.Bytes + notes.Size()
 }
 
 // deletedFrom reports whether the writer of the run in dir has deleted the shard.

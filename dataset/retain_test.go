@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
 )
 
 func TestOldShardsLeaveUnderAReader(t *testing.T) {
@@ -34,4 +36,30 @@ func TestOldShardsLeaveUnderAReader(t *testing.T) {
 	parts, err := early.Indexes()
 	require.NoError(t, err)
 	require.Len(t, parts, 1)
+}
+
+func TestSecondsCountForTheLimitAndLeaveWithTheirShards(t *testing.T) {
+	cfg := config(t, t.TempDir())
+	cfg.ShardBytes = 1
+	cfg.MaxBytes = 150_000
+	w, err := Create(cfg)
+	require.NoError(t, err)
+	for _, name := range []string{"a", "b"} {
+		rows := build(t, simple(name))
+		rows.Seconds = map[int32]rollout.Seconds{}
+		for node := range int32(1000) {
+			rows.Seconds[node] = rollout.Seconds{Reward: 2}
+		}
+		require.NoError(t, w.Write(rows))
+	}
+	require.NoError(t, w.Close())
+
+	require.NoFileExists(t, notesFile(cfg.Dir, secondsDir, 0))
+	run, err := Read(cfg.Dir)
+	require.NoError(t, err)
+	require.Less(t, 2*run.Manifest.Pairs()[0].Bytes(), cfg.MaxBytes, "both pairs would fit without their seconds")
+	parts, err := run.Indexes()
+	require.NoError(t, err)
+	require.Len(t, parts, 1)
+	require.EqualValues(t, 2e6, parts[0].Rollouts[0].Micros)
 }

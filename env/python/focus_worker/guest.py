@@ -30,7 +30,9 @@ from .rules import Rules
 from .wire import UNWINDING, Wire
 
 MT19937_BYTES = 4 * 625  # its words and its position
-MOST_DELAY = 0.002  # the seconds after which an answer waits for no further call
+MOST_DELAY = 0.002  # the seconds for which quick answers are collected
+# These can block for long, and a finished answer must not wait for them.
+SLOW_OPERATIONS = frozenset(("open", "step", "outcome", "score", "fork"))
 NO_ALARM = "Wait for the job in the main thread, or put the code into a file"
 
 
@@ -71,6 +73,8 @@ class Guest(Wire):
                 own_values.restore(frame, self.values_at)
             if self.arguments and frame["op"] == "load":
                 own_values.restore_args(frame, self.arguments)
+            if frame["op"] in SLOW_OPERATIONS:
+                self.flush()
             super().handle(frame)
 
     def go_on(self, answer: Coroutine[Any, Any, None], operation: str) -> None:

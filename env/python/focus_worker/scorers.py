@@ -13,7 +13,7 @@ from typing import Any
 from focus_rollouts.scoring import Node, Rollout, Score, Segment, TreeNode, Turn
 
 from .blame import JobError
-from .calls import Call, Unsupported
+from .calls import Unsupported
 from .dialogue import BadValue, Dialogue, Frame
 from .files import is_async
 from .method_reads import declaration
@@ -80,8 +80,7 @@ class Scorer:
                     self.line,
                 )
             self.unshared.check(self.function, self.advice)
-            # focus verifies a group before it asks for its advantages, and only on the group's own rank of a trainer.
-            if self.usual_name == "advantages" or Call.guard:
+            if self.usual_name == "advantages":  # focus verifies a group before it asks for its advantages
                 self.unshared.verify()
             return {"result": {"numbers": numbers, **(self.for_wire(more[self.offered]) if more else {})}}
 

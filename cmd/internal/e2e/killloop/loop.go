@@ -152,6 +152,10 @@ func same(want, got *job.Summary) error {
 	}
 	// The order of the groups decides how rewards are rounded.
 	got.Reward = want.Reward
+	if got.Seconds.Rollouts != want.Seconds.Rollouts {
+		return fmt.Errorf("the account has %d rollouts, want %d", got.Seconds.Rollouts, want.Seconds.Rollouts)
+	}
+	got.Seconds = want.Seconds // the times differ between equal runs
 	if got.Written != want.Written || !reflect.DeepEqual(got.Tally, want.Tally) {
 		return fmt.Errorf("the counts are %+v %+v, want %+v %+v", got.Written, got.Tally, want.Written, want.Tally)
 	}

@@ -147,6 +147,8 @@ func sameRun(t *testing.T, want, got job.Summary) {
 	t.Helper()
 	require.NotEmpty(t, want.Verified.Digest)
 	require.Equal(t, want.Verified.Digest, got.Verified.Digest)
+	require.Equal(t, want.Seconds.Rollouts, got.Seconds.Rollouts)
+	want.Seconds = got.Seconds // the times differ between equal runs
 	require.Equal(t, want.Tally, got.Tally)
 	require.Equal(t, want.Written, got.Written)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,7 +51,7 @@ func TestTheTextOfAProgramWhosePromptsDoNotChain(t *testing.T) {
 				got = samples[0].Text
 				return []reward.Score{{Value: new(1.0)}}
 			}}
-			j := judge{rewards: []Reward{{Reward: reads, OnError: ZeroOnError}}, text: can.Text, sequences: &sequencer{can: can}, scoring: new(atomic.Int64)}
+			j := judge{rewards: []Reward{{Reward: reads, OnError: ZeroOnError}}, text: can.Text, sequences: &sequencer{can: can}}
 			s := logOf(c.turns...).Ended(rollout.StopAnswered, nil)
 			j.score(t.Context(), ofWholeGroup, &s)
 			require.Equal(t, c.want, got)

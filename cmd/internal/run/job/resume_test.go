@@ -88,6 +88,8 @@ func TestResumedRunIsTheWholeRun(t *testing.T) {
 			require.Equal(t, whole.Written, sum.Written)
 			require.InDelta(t, whole.Reward, sum.Reward, 1e-9)
 			whole.Reward, whole.First.Unread = sum.Reward, sum.First.Unread // the example is from the last life
+			require.Equal(t, whole.Seconds.Rollouts, sum.Seconds.Rollouts)
+			whole.Seconds = sum.Seconds // the times differ between equal runs
 			require.Equal(t, whole.Tally, sum.Tally)
 			cut := int64(lives * 8) // at most one request of each rollout that was cut
 			require.LessOrEqual(t, asked, whole.Replies.Asked+cut, "no reply is sampled twice")
@@ -318,6 +320,8 @@ func everyWriteFails(t *testing.T, broken error, want Summary) {
 			got = &sum
 		}
 		require.Equal(t, want.Verified.Digest, got.Verified.Digest, "operation %d", n)
+		require.Equal(t, want.Seconds.Rollouts, got.Seconds.Rollouts, "operation %d", n)
+		got.Seconds = want.Seconds // the times differ between equal runs
 		require.Equal(t, want.Tally, got.Tally, "operation %d", n)
 	}
 }

@@ -28,7 +28,7 @@ type Step struct {
 	Updates int                   `json:"updates"`
 	Version rollout.PolicyVersion `json:"version"`
 	Metrics map[string]float64    `json:"metrics"`
-	// Bound says what kept the batch from coming sooner.
+	// Bound says what kept the batch from coming sooner. Only the trainer gets it: the run has its name in Metrics.
 	Bound tally.Bound `json:"bound,omitzero"`
 	// Taken has the trees of the batch, and Dropped those that were left out since the last one, each with the reason.
 	Taken   []rollout.TreeID          `json:"taken,omitempty"`

@@ -87,6 +87,7 @@ func (s *Session) Batch(ctx context.Context, n int) (*Batch, error) {
 func (s *Session) record(step rundir.Step) error {
 	s.recording.Lock()
 	defer s.recording.Unlock()
+	step.Bound = tally.Bound{} // its advice would fill the file
 	if err := step.AppendTo(s.run.Dir, s.run.Plan.Config.Output.SizeLimit()); err != nil {
 		return err
 	}
