@@ -109,8 +109,14 @@ func (k *code) answeredInTime(out any, err error) bool {
 	return k.host.inCaller() && err == nil && (!isStep || !step.LateScore)
 }
 
-// readCaller is [Host.answered] for the caller, which also names the calls that wait long.
+// readCaller is [Host.answered] for the caller, which also tells what has held its thread, and which calls wait long.
 func (h *Host) readCaller(s *slot, p *process, line []byte) time.Duration {
+	if bytes.HasPrefix(line, []byte(`{"held":`)) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.noteHold(s, gjson.GetBytes(line, "by").Uint(), time.Duration(gjson.GetBytes(line, "held").Num*float64(time.Second)))
+		return 0
+	}
 	if !bytes.HasPrefix(line, []byte(`{"waits":`)) {
 		return h.answered(s, p, line)
 	}

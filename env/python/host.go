@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/child"
 	"focus/internal/notice"
@@ -111,6 +112,8 @@ type Host struct {
 	// fatal says why a new worker could not load the files again. It stops the job.
 	fatal  error
 	lastID uint64
+	// heldByAll is the sum of [slot].held.
+	heldByAll account.Times
 	// dealt counts the calls of [Host.deal].
 	dealt uint
 	// waiting are the calls that any worker may answer, oldest first.
@@ -190,11 +193,13 @@ func (h *Host) exchange(ctx context.Context, c *call) answer {
 	if err := ctx.Err(); err != nil {
 		return answer{err: err}
 	}
+	c.activity = account.Doing(ctx)
 	if err := h.queue(c); err != nil {
 		return answer{err: err}
 	}
 	select {
 	case a := <-c.answer:
+		account.Charge(ctx, c.queued, c.others)
 		return a
 	case <-ctx.Done():
 		h.forget(c)
@@ -245,6 +250,7 @@ func (h *Host) queue(c *call) error {
 	}
 	h.lastID++
 	c.id, c.answer = h.lastID, make(chan answer, 1)
+	c.holding = holding{activity: c.activity, queued: time.Now(), before: h.heldFor(c)}
 	c.alone = c.alone || h.deadly[c.deadly] > 0 // if the worker ends again, this call is the reason
 	if c.home != nil {
 		c.home.own = append(c.home.own, c)

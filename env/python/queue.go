@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"focus/internal/account"
 	"focus/internal/blame"
 )
 
@@ -59,6 +60,7 @@ type call struct {
 	// loaded, or an old one ends.
 	again  bool
 	answer chan answer
+	holding
 }
 
 // answer is what came back for a call: the line of the worker, or the reason why there is
@@ -89,6 +91,10 @@ type slot struct {
 	// told is when the worker was first interrupted after since. Its patience begins then and not
 	// at the end of the limit, because focus itself could have been stopped meanwhile.
 	told time.Time
+	// held is how long the calls of each activity have held the worker. reported is the part of the time after since
+	// that [Host.noteHold] has counted.
+	held     account.Times
+	reported time.Duration
 	// pace is the mean time of the last calls.
 	pace time.Duration
 	// answered says that the process has answered a call.

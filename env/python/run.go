@@ -82,6 +82,7 @@ func (h *Host) answered(s *slot, p *process, line []byte) time.Duration {
 		fmt.Fprintf(&p.log, "focus got an answer to no call: %.200s\n", line)
 		return 0
 	}
+	h.noteAnswer(s, c)
 	s.answered, s.failed = true, 0
 	if c.alone && c.deadly != "" {
 		delete(h.deadly, c.deadly)

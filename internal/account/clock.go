@@ -35,7 +35,10 @@ type Clock struct {
 	mu    sync.Mutex
 	open  [activities]int32
 	since time.Time
-	spent [activities]time.Duration
+	spent Times
+	// charged is what [Charge] has moved for the calls that overlap with the one at chargedAt.
+	charged   Times
+	chargedAt time.Time
 }
 
 type key struct{}

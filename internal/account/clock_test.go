@@ -69,3 +69,22 @@ func BenchmarkTurn(b *testing.B) {
 		}
 	}
 }
+
+func TestCallsAtTheSameTimeChargeTheirWaitOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var clock Clock
+		ctx := With(t.Context(), &clock)
+		defer Begin(ctx, Reward).End()
+		assert.Equal(t, Reward, Doing(ctx))
+		began := time.Now()
+		time.Sleep(5 * time.Second)
+		Charge(ctx, began, Times{Environment: 2 * time.Second})
+		Charge(ctx, began, Times{Environment: 3 * time.Second, Reward: time.Second})
+		assert.Equal(t, rollout.Seconds{Environment: 3, Reward: 2}, clock.Seconds())
+
+		began = time.Now()
+		time.Sleep(time.Second)
+		Charge(ctx, began, Times{Environment: time.Second})
+		assert.Equal(t, rollout.Seconds{Environment: 4, Reward: 2}, clock.Seconds())
+	})
+}

@@ -75,6 +75,9 @@ class Guard(Protocol):
     def hears_of_pauses(self) -> bool:
         """Says whether the worker is told each time before the caller's own code runs."""
 
+    def has_held(self, call: Call, seconds: float) -> None:
+        """Gets the time for which a piece has kept the thread from other calls."""
+
     def waits_long(self, call: Call) -> None:
         """Gets a call that has waited for LONG_WAIT."""
 
@@ -162,6 +165,7 @@ class Call:
             self.randomness.save()
         if Call.guard:
             Call.guard.exit()
+            Call.guard.has_held(self, took)
         if Call.guard and error is not None:
             Call.guard.raised(error)
         if self.interrupted:  # also if the user's code has caught it

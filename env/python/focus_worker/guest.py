@@ -137,6 +137,13 @@ class Guest(Wire):
     def excuse(self, seconds: float) -> None:
         """Keeps the time in which the caller did its own work out of the time of the open calls."""
         Call.busy += seconds
+        self.report_hold(seconds, 0)
+
+    def report_hold(self, seconds: float, frame_id: int) -> None:
+        """Tells focus what other calls have waited for. The id 0 stands for the caller's own work."""
+        if seconds > MOST_DELAY:
+            self.write(to_json({"held": seconds, "by": frame_id}))
+            self.flush()
 
     def silence(self) -> None:
         """Lets no call begin or answer any more. Any thread and a signal handler may call it."""
@@ -226,6 +233,10 @@ class Guard:
 
     def hears_of_pauses(self) -> bool:
         return self.guest.gets_end and not self.around
+
+    def has_held(self, call: Call, seconds: float) -> None:
+        if call.frame.get("timed"):  # focus measures the other calls itself, because they run one at a time
+            self.guest.report_hold(seconds, call.frame["id"])
 
     def waits_long(self, call: Call) -> None:
         self.guest.write(to_json({"waits": name_of(call)}))

@@ -55,11 +55,20 @@ func (l *Live) Parts(servers []policy.Server) tally.Parts {
 	if slices.ContainsFunc(l.Sources, func(s *Source) bool { return s.Plan.Config.Teacher.Given() }) {
 		scorers.Advice += "; or give `teacher` more servers"
 	}
+	methods := tally.Change("make the context manager, search or estimator faster; code in files can use all", "python.workers", "")
+	if l.Plan.Config.Value.Given() {
+		methods.Advice += "; for a value model in a file, raise `value.workers` or `value.batch`"
+	}
+	onServers := cmp.Or(model.Faster, general)
+	// FocusTrainer serves its own model, and gives the job the key of that server in such a variable.
+	if strings.HasPrefix(l.Plan.Config.Policy.Text("api_key_env"), "FOCUS_SAMPLER_") {
+		onServers = tally.Change("the trainer's own model samples, so add ranks, or set", "use_vllm", " in its config; on a CPU, try the local engine")
+	}
 	return tally.Parts{
-		Servers:     cmp.Or(model.Faster, general),
+		Servers:     onServers,
 		Environment: cmp.Or(remedyOf(&r.Envs, envs), general),
 		Replay:      tally.Change("branch less often, or compare `replay` and `copy` as", "env.branching", ""),
-		Methods:     tally.Change("make the context manager, search, value model or estimator faster; code in files can use all", "python.workers", ""),
+		Methods:     methods,
 		Rewards:     scorers,
 		Remote:      l.Can.Servers != nil,
 		Embedded:    model.Embedded,
