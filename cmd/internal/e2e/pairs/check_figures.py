@@ -30,7 +30,11 @@ def value(rollouts: list[Rollout], depth: int) -> float:
 def check_seconds(found: Findings, run: Run, account: dict[str, Any]) -> None:
     if run.job.features["mode"] == "train":
         # Each reply of a training waits so long. Its account also has the rollouts that its end has cancelled.
-        found.need("seconds of the server", account["mean"]["server"] * account["rollouts"] >= TRAINING_PAUSE * len(run.rollouts), account)
+        found.need(
+            "seconds of the server",
+            account["mean"]["server"] * account["rollouts"] >= TRAINING_PAUSE * len(run.rollouts),
+            account,
+        )
     else:
         found.equal("rollouts of the account", account["rollouts"], len(run.rollouts))
 
