@@ -5,6 +5,7 @@ import json
 import numpy.random
 import pydantic
 import test_common_seed
+import test_randomness
 from focus_worker.adapters import BadArgument
 from focus_worker.typed_tools import TypedTool
 from test_typed_tools import ABOUT, BOOK, Case
@@ -65,3 +66,8 @@ class WithPydantic(Case):
 
 class WithNumPy(test_common_seed.Generators):
     module = numpy.random
+
+
+class DrawsOfNumPy(test_randomness.Draws):
+    def test_the_pieces_of_a_call_go_on_with_its_numbers(self):
+        self.check_pieces(numpy.random.random, lambda seed: numpy.random.RandomState(seed % 2**32))

@@ -1,7 +1,6 @@
 """The random numbers of calls that take turns. Generators with the same seeds are the oracle."""
 
 import asyncio
-import importlib.util
 import random
 import unittest
 from collections.abc import Callable
@@ -25,11 +24,6 @@ class Draws(unittest.TestCase):
 
     def test_the_pieces_of_a_call_go_on_with_its_numbers(self) -> None:
         self.check_pieces(random.random, random.Random)
-
-    @unittest.skipUnless(importlib.util.find_spec("numpy"), "it needs NumPy")
-    def test_the_same_holds_for_numpy(self) -> None:
-        numpy = importlib.import_module("numpy.random")
-        self.check_pieces(numpy.random, lambda seed: numpy.RandomState(seed % 2**32))
 
     def test_a_task_that_outlives_its_method_goes_on_with_its_numbers(self) -> None:
         drawn, tasks = [], []
