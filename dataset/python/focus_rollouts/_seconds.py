@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 _TAIL = 1 << 20  # bytes, more than the longest line of metrics.jsonl
+_WORTH_TUNING = 10  # the seconds of the shortest run that gets advice, as in the summary
 
 
 def of_run(path: pathlib.Path) -> dict[str, Any]:
@@ -35,13 +36,15 @@ def _last_progress(path: pathlib.Path) -> dict[str, Any]:
     return {}
 
 
-def lines(account: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+def lines(path: pathlib.Path) -> Iterator[tuple[str, str]]:
     """Yields the lines that the summary of `focus run` has."""
+    progress = _last_progress(path)
+    account, bound = progress.get("seconds"), progress.get("bound")
     if not account or not sum(account["slowest"].values()):
         return
     yield "mean time", _described(account["mean"])
     yield "slowest", _described(account["slowest"])
-    if bound := account["bound"]:
+    if bound and progress["elapsed_s"] >= _WORTH_TUNING:
         yield (
             "bounded by",
             f"{bound['by']}: {bound['reason']} for {100 * bound['share']:.0f} % of the time; {bound['advice']}",

@@ -38,7 +38,7 @@ def as_html(path: pathlib.Path, manifest: Mapping[str, Any]) -> str:
             str(sum(shard["rows"] for shard in manifest["shards"] if shard["name"].startswith("shards/samples-"))),
         )
     )
-    lines += _seconds.lines(_seconds.of_run(path))
+    lines += _seconds.lines(path)
     lines += _warnings(path)
     left = 'style="text-align: left"'
     body = "".join(f"<tr><th {left}>{name}</th><td {left}>{html.escape(text)}</td></tr>" for name, text in lines)

@@ -267,6 +267,7 @@ class EvaluationTest(InFolder):
         self.assertEqual(result.metrics["rewards/score/four"], scored.count(4) / len(scored))
         self.assertEqual(result.run.summary()["left_out"], {"without_reward": answers.count("1")})
         of_training = {key for key in batch.metrics if re.search("dropped|stale|wait", key)}
+        of_training |= {name for name in batch.metrics if name.startswith(("seconds/", "bounded_by/"))}
         self.assertEqual(set(result.metrics), set(batch.metrics) - of_training)
         self.assertNotIn("a test", str([*batch.rows(), *Run("run").rows()]))
         self.assertEqual(json.loads(json.dumps(result)), pickle.loads(pickle.dumps(result)))

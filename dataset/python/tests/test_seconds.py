@@ -64,6 +64,9 @@ class SecondsTest(unittest.TestCase):
         self.assertIn(account["slowest_rollout"], {row["rollout_id"] for row in run.rows()})
         for part in parts:
             self.assertGreaterEqual(account["mean"][part], PAUSE / 3)
+        with open(run.path / "metrics.jsonl", "r+") as metrics:
+            last = json.loads(metrics.readlines()[-1])
+            print(json.dumps(last | {"elapsed_s": 10}), file=metrics)  # a shorter run gets no advice
         self.assertRegex(run._repr_html_(), f"mean time.*slowest.*bounded by.*{account['bound']['by']}: ")
 
     def test_the_hand_over_has_the_time_of_this_process(self):
