@@ -1,9 +1,31 @@
-// Package env has the environments that answer the policy's actions and score
-// them: the [Env] interface, [ToolEnv] for environments made of tools,
-// workspaces, and call budgets. The task families that come with focus are
-// subpackages.
+// Package env has the environments that answer the model's actions and score them.
 //
-// Invariants:
+// Most environments are a few tools and a score. In this one, the state is the correct
+// answer from the row of the task:
+//
+//	add := env.NewTool("add", "Add two numbers.", func(_ context.Context, _ env.Call[string], a struct{ X, Y int }) (string, error) {
+//		return strconv.Itoa(a.X + a.Y), nil
+//	})
+//	sums, err := env.NewToolEnv(env.ToolConfig[string]{
+//		Tools: []env.Tool[string]{add},
+//		Open: func(_ context.Context, task rollout.Task) (string, []rollout.Message, error) {
+//			truth, err := env.TruthOf[string](task)
+//			return truth, nil, err // the model sees the prompt of the row
+//		},
+//		AnswerEnds: true,
+//		Answer:     grade, // func(truth, reply string) float64
+//		Score:      func(string) float64 { return 0 },
+//	})
+//
+// Set Score too. Without it, a rollout that ends with no answer has no reward, and so it is
+// missing from the mean.
+//
+// Give the environment to [focus/agent.Config], alone or in a [focus/cmd.Job]. A tool that
+// changes the state or ends the episode returns an [Effect]. For a game in plain text, set
+// [ToolConfig].Reply. For anything else, implement [Env]. The task families that come with
+// focus are subpackages.
+//
+// # Rules
 //
 //  1. The same task gives an equal session and the same first messages.
 //  2. A step never changes the state that it gets. It may change the workspace,
@@ -29,19 +51,6 @@
 //     not see each other's changes.
 //  10. Every handler has an owner: [ToolEnv.Close] waits for those that did not
 //     stop in time.
-//
-// An environment with one tool:
-//
-//	type guess struct{ secret int }
-//	type arguments struct{ N int }
-//	try := env.WriteTool(schema, func(_ context.Context, c env.Call[guess], a arguments) (env.Effect[guess], error) {
-//		if a.N < 0 {
-//			return env.Effect[guess]{}, env.Refuse("n is at least 0")
-//		}
-//		won := a.N == c.State.secret
-//		return env.Effect[guess]{State: c.State, Result: fmt.Sprint(won), Done: won}, nil
-//	})
-//	e, err := env.NewToolEnv(env.ToolConfig[guess]{Name: "guess", Tools: []env.Tool[guess]{try}, Open: open})
 //
 // Package envtest is the test suite that every environment passes.
 //

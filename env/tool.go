@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"focus/internal/scoring"
@@ -59,7 +60,7 @@ func (e Effect[S]) WithMetrics(m rollout.Metrics) Effect[S] {
 }
 
 // Tool is a function that the model can call. S is the type of the state. Use
-// [ReadTool] or [WriteTool] to make one.
+// [NewTool], [ReadTool] or [WriteTool] to make one.
 //
 // A handler returns [Refuse] for a mistake of the model. Any other error means
 // that the environment broke. A handler must return soon after its context ends.
@@ -73,21 +74,51 @@ type Tool[S any] struct {
 
 	concurrent bool
 	run        func(context.Context, Call[S], json.RawMessage) (Effect[S], error)
+	// noParameters says why the type of the arguments gave no schema.
+	noParameters error
+}
+
+// NewTool makes a tool whose JSON schema comes from A, a struct with one field for each argument.
+// The handler returns the text that the model reads, or an [Effect] if it changes the state,
+// gives a reward or ends the episode. The tool runs alone, after the calls before it.
+//
+// The model sees the fields in their order, under their JSON names. The tag `jsonschema:"…"`
+// describes a field. A field is required, unless it is a pointer or has the option omitempty or
+// omitzero. A call with another argument is refused. [NewToolEnv] reports a type that has no schema.
+//
+// To write the schema by hand, for example with an enum, use [ReadTool] or [WriteTool].
+func NewTool[S, A any, R string | Effect[S]](name, description string, handle func(context.Context, Call[S], A) (R, error)) Tool[S] {
+	schema := rollout.ToolSchema{Name: name, Description: description}
+	return WriteTool(schema, func(ctx context.Context, c Call[S], args A) (Effect[S], error) {
+		result, err := handle(ctx, c, args)
+		if text, ok := any(result).(string); ok {
+			return Effect[S]{State: c.State, Result: text}, err
+		}
+		return any(result).(Effect[S]), err
+	})
 }
 
 // ReadTool makes a tool that changes neither the state nor the workspace. Calls
 // of such tools may run at the same time. The arguments are decoded into A.
+// A schema without Parameters gets them from A, as in [NewTool].
 func ReadTool[S, A any](schema rollout.ToolSchema, handle func(context.Context, Call[S], A) (string, error)) Tool[S] {
-	return Tool[S]{Schema: schema, concurrent: true, run: decoded(func(ctx context.Context, c Call[S], args A) (Effect[S], error) {
+	t := WriteTool(schema, func(ctx context.Context, c Call[S], args A) (Effect[S], error) {
 		result, err := handle(ctx, c, args)
 		return Effect[S]{State: c.State, Result: result}, err
-	})}
+	})
+	t.concurrent = true
+	return t
 }
 
 // WriteTool makes a tool that may change the state or the workspace. It runs
-// alone, after the calls before it.
+// alone, after the calls before it. A schema without Parameters gets them from A,
+// as in [NewTool].
 func WriteTool[S, A any](schema rollout.ToolSchema, handle func(context.Context, Call[S], A) (Effect[S], error)) Tool[S] {
-	return Tool[S]{Schema: schema, run: decoded(handle)}
+	t := Tool[S]{Schema: schema, run: decoded(handle)}
+	if len(schema.Parameters) == 0 {
+		t.Schema.Parameters, t.noParameters = parametersOf(reflect.TypeFor[A]())
+	}
+	return t
 }
 
 func decoded[S, A any](handle func(context.Context, Call[S], A) (Effect[S], error)) func(context.Context, Call[S], json.RawMessage) (Effect[S], error) {

@@ -1,9 +1,11 @@
 package env
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -82,12 +84,13 @@ type ToolConfig[S any] struct {
 	// of the task's row follow; a system message of the row then replaces that of
 	// Open. Otherwise exactly these messages are sent, so add those of task.Messages
 	// that the model must see. [Opening] prefers the prompt of the row.
+	// Open is required, unless S is struct{}.
 	Open func(context.Context, rollout.Task) (S, []rollout.Message, error)
 	// Answer scores a text reply. Nil means that a text is never an answer.
 	Answer func(s S, reply string) float64
-	// AnswerEnds lets any reply without a tool call end the episode. When it is
-	// false, only the reply to the final instruction does; other text replies get
-	// Nudge.
+	// AnswerEnds lets any reply without a tool call end the episode, and needs Answer.
+	// When it is false, only the reply to the final instruction does; other text replies
+	// get Nudge.
 	AnswerEnds bool
 	// Nudge is the user message that answers a reply without a tool call.
 	// Default: "Call a tool."
@@ -98,15 +101,17 @@ type ToolConfig[S any] struct {
 	// its time limit, the episode ends and the rollout has no reward.
 	Reply func(ctx context.Context, c Call[S], reply string) (Effect[S], error)
 	// Score returns the outcome of an episode that ended without an answer, for
-	// example at a time limit. Nil means that such an episode has no outcome.
+	// example at a limit of steps, tokens or time. Most environments return 0.
+	// With nil such an episode has no outcome: it is missing from the mean reward,
+	// and the model does not learn to avoid it.
 	Score func(s S) float64
 	// Workspaces makes the workspace of each rollout. Default: [NoWorkspaces].
 	Workspaces Workspaces
 	Limits     Limits
 }
 
-// ToolEnv is an environment that is made of tools. The package doc has its
-// rules.
+// ToolEnv is an environment that is made of tools. [NewToolEnv] makes one, and the
+// package doc has its rules.
 type ToolEnv[S any] struct {
 	cfg    ToolConfig[S]
 	tools  map[string]*Tool[S]
@@ -126,6 +131,9 @@ func (e *ToolEnv[S]) ShareServer(other *ToolEnv[S]) { e.gate = other.gate }
 func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 	e := &ToolEnv[S]{tools: map[string]*Tool[S]{}, checks: map[string]argumentCheck{}, gate: &timelimit.Gate{}}
 	errs := []error{cfg.Limits.Validate()}
+	if cfg.Open == nil && reflect.TypeFor[S]().Size() == 0 {
+		cfg.Open = openWithoutState[S]
+	}
 	if cfg.Open == nil {
 		errs = append(errs, errors.New("ToolConfig.Open is missing"))
 	}
@@ -134,7 +142,11 @@ func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 		t := cfg.Tools[i]
 		name := t.Schema.Name
 		if name == "" || t.run == nil || e.tools[name] != nil {
-			errs = append(errs, fmt.Errorf("tool %d, %q: a tool needs a handler and a unique name", i, name))
+			errs = append(errs, fmt.Errorf("tool %d, %q: a tool needs a handler and a unique name; make it with NewTool", i, name))
+			continue
+		}
+		if len(t.Schema.Parameters) == 0 && t.noParameters != nil {
+			errs = append(errs, fmt.Errorf("tool %q: %w; change the type, or write Schema.Parameters by hand", name, t.noParameters))
 			continue
 		}
 		check, err := compileParameters(t.Schema)
@@ -159,12 +171,33 @@ func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 	return e, nil
 }
 
+// openWithoutState is the default of [ToolConfig].Open.
+func openWithoutState[S any](_ context.Context, task rollout.Task) (none S, _ []rollout.Message, _ error) {
+	if len(task.Messages) == 0 {
+		return none, nil, errors.New("it has no prompt: add a column `prompt`, or set ToolConfig.Open")
+	}
+	return none, nil, nil
+}
+
 // Abilities implements [Env].
 func (e *ToolEnv[S]) Abilities() Abilities {
-	return Abilities{
+	can := Abilities{
 		Tools: e.schemas(), Immutable: true, Score: e.Score, CheckTask: e.CheckTask,
 		Close: e.Close, IgnoresFinalAnswer: e.scoresOnlyCalls(),
 	}
+	if e.cfg.AnswerEnds && e.cfg.Answer == nil && e.cfg.Reply == nil {
+		warning := fmt.Sprintf("environment %s: ToolConfig.AnswerEnds has no effect without Answer, so no reply ends the episode: set Answer", e.cfg.Name)
+		can.Warnings = func() []string { return []string{warning} }
+	}
+	return can
+}
+
+// checkMade refuses a ToolEnv that was written as a literal.
+func (e *ToolEnv[S]) checkMade() error {
+	if e.gate == nil {
+		return errors.New("env.ToolEnv: make it with NewToolEnv")
+	}
+	return nil
 }
 
 // scoresOnlyCalls reports whether there are tools, and no function gets the reply to the final instruction.
@@ -190,7 +223,7 @@ func (e *ToolEnv[S]) Close() error {
 
 // Reset opens a task.
 func (e *ToolEnv[S]) Reset(ctx context.Context, task rollout.Task) (Start, error) {
-	if err := ctx.Err(); err != nil {
+	if err := cmp.Or(e.checkMade(), ctx.Err()); err != nil {
 		return Start{}, err
 	}
 	state, messages, err := e.cfg.Open(ctx, task)
@@ -210,6 +243,9 @@ func (e *ToolEnv[S]) Reset(ctx context.Context, task rollout.Task) (Start, error
 
 // CheckTask returns the reason why a task cannot be played.
 func (e *ToolEnv[S]) CheckTask(ctx context.Context, task rollout.Task) error {
+	if err := e.checkMade(); err != nil {
+		return err
+	}
 	_, _, err := e.cfg.Open(ctx, task)
 	return err
 }
