@@ -37,7 +37,6 @@ type managerBench struct {
 }
 
 func newManagerBench(t testing.TB, c python.Config) *managerBench {
-	slowtest.Mark(t)
 	slowtest.NeedPython(t)
 	c.Workers = 1
 	b := &managerBench{dir: t.TempDir()}
