@@ -203,6 +203,8 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 	cfg.question = private.QuestionOf(&d)
 	cfg.Stop = cfg.question.Stop
 	cfg.spent += cfg.question.Spent
+	cfg.scoreLog = a.cfg.scoreLog
+	cfg.countScores = a.cfg.countScores
 	// Use the same parser if it can read whole replies.
 	tools := len(e.Abilities().Tools) > 0
 	kinds := a.cfg.Parser.Abilities().Kinds

@@ -86,6 +86,9 @@ type Config struct {
 	// scorer returns the logprobs at temperature 1 without truncation, for
 	// replies that were sampled with other parameters than the run's.
 	scorer func(context.Context, rollout.Tokens, []rollout.TokenID) ([]float32, error)
+	// scoreLog and countScores are for [Agent.Score]. The agent of a fold has them too. Both are nil outside a job.
+	scoreLog    *replies.Answers
+	countScores func(tokens int)
 	// spent is how much of MaxRolloutTokens a fold cannot use: what the rollout has sampled, and its reserve.
 	spent int
 	// before walks the turns of the rollout that is folded, from the newest. It is nil if nothing needs them.
@@ -102,7 +105,8 @@ type job = private.Job
 func (c *Config) earlierRules() bool { return private.JobOf(c).EarlierRules }
 
 // Replies answers generate requests like [policy.Policy]. The log of replies of a run is one.
-// If it has a method Score like that of [policy.Abilities], the agent uses it too.
+// If it has a method Score like that of [policy.Abilities], the agent uses it too. If it has a method Policy like
+// [Agent.Policy], [Agent.Score] asks that policy.
 type Replies interface {
 	Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error)
 }

@@ -19,6 +19,7 @@ func (a *Agent) WithLog(log *replies.Answers) *Agent {
 	}
 	out := *a
 	out.log = log
+	out.cfg.scoreLog = log
 	if a.envCan.PlayOnce && log.Steps() != nil {
 		out.cfg.Env = env.WithLog(knownEnv{a.cfg.Env, &a.envCan}, log)
 		out.envCan = out.cfg.Env.Abilities()

@@ -37,6 +37,9 @@ type Expansion struct {
 	Sampling *rollout.SamplingParams
 	// Step, when set, is called with the new turns after each step.
 	Step func([]*rollout.Turn)
+	// Scored, when set, is called after each [Agent.Score] with the number of ids that the policy has read for it.
+	// Several calls can run at once.
+	Scored func(tokens int)
 	// Replies, when set, is used instead of [Config].Replies.
 	Replies Replies
 	// Log has what the environment has answered in this branch, so that a retry or a resumed run does not ask
@@ -145,6 +148,10 @@ func (a *Agent) moveOn(e *Expansion, s, next *rollout.State) (added []*rollout.T
 // playing returns the agent with the log, the replies, the handover and the sampling of an expansion.
 func (a *Agent) playing(e *Expansion) *Agent {
 	a = a.WithLog(e.Log).WithReplies(e.Replies).withHandover(e.Handover)
+	if e.Scored != nil {
+		a = new(*a)
+		a.cfg.countScores = e.Scored
+	}
 	if e.Sampling != nil {
 		a = a.withSampling(*e.Sampling)
 	}

@@ -26,8 +26,16 @@ type Access struct {
 	cost *search.Cost
 }
 
-// CountScores counts the tokens of requests for scores.
-func (a Access) CountScores(tokens int) {
+// Scorer returns one that logs its scores, and counts their tokens. It cannot be used in a rehearsal.
+func (a Access) Scorer() agent.Scorer {
+	s := agent.Scorer{Policy: a.Policy, Task: *a.Task, Log: a.Log, Count: a.countScores}
+	if toolsOf := a.Player.Abilities().Tools; toolsOf != nil {
+		s.Tools = toolsOf(*a.Task)
+	}
+	return s
+}
+
+func (a Access) countScores(tokens int) {
 	if a.Count != nil {
 		a.Count.Scores(tokens)
 	}

@@ -55,6 +55,9 @@ func (l logged) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.
 	})
 }
 
+// Policy returns the policy that computes the scores of [agent.Agent.Score].
+func (l logged) Policy() policy.Policy { return l.policy }
+
 // fullOf returns what the log keeps of [policy.ErrContextFull], and nil for other errors.
 func fullOf(err error) *replies.Full {
 	e, ok := errors.AsType[*policy.Error](err)

@@ -60,6 +60,8 @@ type start struct {
 	goneBefore int64
 	// hasRoom says that [engine.makeRoom] has closed the idle sessions for this edge.
 	hasRoom bool
+	// scoredTokens counts those of the player's scores that the tally has.
+	scoredTokens int
 	// lost says why the session that it took over was given up, or is nil.
 	lost error
 }
@@ -204,6 +206,8 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 		}
 	}
 	x.Log = e.Log.Answers(at.run, at.task.Key(), at.x.Branch)
+	var scored atomic.Int64 // a manager can score in several goroutines
+	x.Scored = func(tokens int) { scored.Add(int64(tokens)) }
 	steps := at.recordSteps(x)
 	if steps != nil {
 		ctx = replies.ForLogged(ctx, steps) // for users' players that call the released env.Logged
@@ -211,6 +215,7 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 	e.gauges.playing.Add(1)
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
 	e.gauges.playing.Add(-1)
+	at.countScores(int(scored.Load()), cost)
 	if err == nil {
 		err = cmp.Or(checkHint(x, path), e.Values.checkPictures(path))
 	}
@@ -236,6 +241,16 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 		}
 	}
 	return err
+}
+
+// countScores takes the tokens of all scores in one attempt. A retry asks for those of the earlier attempts again, and
+// they must count only once.
+func (at *start) countScores(tokens int, cost *search.Cost) {
+	cost.PromptTokens += tokens
+	if tokens > at.scoredTokens {
+		at.count.Scores(tokens - at.scoredTokens)
+		at.scoredTokens = tokens
+	}
 }
 
 // recordSteps makes the log of an expansion keep its steps. It returns nil if the player may play them again.

@@ -154,7 +154,6 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		return nil, err
 	}
 	l.methods.Policy = l.Policy
-	l.methods.Prepare = l.taskModel().prepare
 	l.python.Decode = l.Can.Decode
 	l.python.Text = l.Can.Text
 	if l.Values.Reads != nil {

@@ -19,16 +19,14 @@ import (
 	"focus/env/python"
 	"focus/internal/notice"
 	"focus/policy"
-	"focus/rollout"
 )
 
 // Job is what the methods of one job share.
 type Job struct {
 	Python *python.Host
 	Seed   int64
-	// Policy gives scores, and Prepare renders a conversation of a task for it. Both are set before the rehearsals.
-	Policy  policy.Policy
-	Prepare func(rollout.Task, []rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
+	// Policy is set before the rehearsals, which ask whether it can score.
+	Policy policy.Policy
 	// HidesNotes leaves the notes out of nodes, so that an older run finds its decisions in its log.
 	HidesNotes bool
 	// EarlierEpisodes gives an estimator its messages and its truth as release 0.6.0 did, for a run that it began.

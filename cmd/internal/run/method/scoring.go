@@ -83,14 +83,13 @@ func (s *scores) serveToEnd(ctx context.Context, d *dialogue) (step, error) {
 		case len(d.steps) > maxNeeds:
 			return last, s.badValueAt(last.Lines[0], fmt.Errorf("one call has waited for scores more than %d times: give its loop an end", maxNeeds))
 		}
-		answers, tokens, err := s.answer(ctx, last.needsWith(scoreOp, 0), nil)
+		answers, err := s.answer(ctx, last.needsWith(scoreOp, 0))
 		if err == nil {
 			err = d.answer(answers)
 		}
 		if err != nil {
 			return last, err
 		}
-		s.with.CountScores(tokens)
 	}
 }
 

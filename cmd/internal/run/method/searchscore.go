@@ -12,9 +12,19 @@ import (
 // score is the [operation] for the calls of score.
 func (p *planner) score(ctx context.Context, with engine.Access, needs []need) ([]any, search.Cost, error) {
 	s := scores{function: p.function, with: with, isRehearsal: p.isRehearsal, known: p.knownMessages(), sampledAt: p.sampledAt}
-	answers, tokens, err := s.answer(ctx, needs, func(tokens int) bool { return p.fits(search.Cost{PromptTokens: tokens}) })
-	with.CountScores(tokens)
-	return answers, search.Cost{PromptTokens: tokens}, err
+	var cost search.Cost
+	s.admit = func(tokens int) error {
+		cost.PromptTokens = tokens
+		if !p.fits(cost) {
+			return errBudgetSpent
+		}
+		return nil
+	}
+	answers, err := s.answer(ctx, needs)
+	if err != nil {
+		return nil, search.Cost{}, err
+	}
+	return answers, cost, nil
 }
 
 // knownMessages returns those of the tree so far.

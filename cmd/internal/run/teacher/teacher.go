@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"focus/dataset"
 	"focus/internal/blame"
 	"focus/internal/replies"
+	"focus/internal/logprobs"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -160,7 +160,7 @@ func (t *Teacher) ask(ctx context.Context, log *replies.Log, task rollout.Task, 
 		if err == nil {
 			got, err = t.Score(ctx, prefix, r.ids.Truncate(to).From(from), k)
 		}
-		if WorthWaiting(err) {
+		if worthWaiting(err) {
 			return blame.Mark(blame.Gone, err)
 		}
 		return err
@@ -182,30 +182,16 @@ func (t *Teacher) ask(ctx context.Context, log *replies.Log, task rollout.Task, 
 	return nil
 }
 
-// WorthWaiting reports whether an error may end by itself, as when a server restarts or is overloaded. A
+// worthWaiting reports whether an error may end by itself, as when a server restarts or is overloaded. A
 // refusal, a malformed reply or a mistake in the job would come again.
-func WorthWaiting(err error) bool {
+func worthWaiting(err error) bool {
 	e, ok := errors.AsType[*policy.Error](err)
 	return ok && e.Temporary() && e.Kind != policy.KindBadReply && blame.Of(err) != blame.Job
 }
 
 // Check refuses scores that are not those of n ids with k alternatives each. It rounds logprobs above 0 down.
 func Check(s policy.Scores, n, k int) error {
-	if len(s.Logprobs) != n || len(s.TopIDs) != n*k || len(s.TopLogprobs) != n*k {
-		return fmt.Errorf("it gives %d logprobs and %d most likely ids for %d ids and top_k %d", len(s.Logprobs), len(s.TopIDs), n, k)
-	}
-	for _, list := range [][]float32{s.Logprobs, s.TopLogprobs} {
-		for i, lp := range list {
-			// A logprob a little above 0 is a rounding error. NaN fails this comparison too. Like -Inf, it
-			// would become part of an advantage.
-			inRange := lp <= 1e-4
-			if !inRange || math.IsInf(float64(lp), 0) {
-				return fmt.Errorf("it gives the logprob %v", lp)
-			}
-			list[i] = min(lp, 0)
-		}
-	}
-	return nil
+	return logprobs.Check(s.Logprobs, s.TopIDs, s.TopLogprobs, n, k)
 }
 
 // fill writes the scores of a turn that begins at a position of a row.

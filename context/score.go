@@ -1,0 +1,35 @@
+package contexts
+
+import (
+	"context"
+	"fmt"
+
+	"focus/rollout"
+)
+
+// scorer is the method of agent.Agent that the released interface [Agent] cannot get.
+type scorer interface {
+	Score(ctx context.Context, task rollout.Task, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error)
+}
+
+// Score returns the logprobs that the policy gives to the reply of each request, as agent.Agent.Score does. It adds no
+// turn and costs no step. To refuse a policy that cannot score before a job starts, call agent.CheckScoring in the
+// manager's CheckPolicy.
+//
+// It reads only Agent and Rollout. So a hook such as Initialize can call it on a Compaction with these two fields.
+func (c *Compaction) Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
+	a := c.Agent
+	if listed, ok := a.(inList); ok {
+		a = listed.Agent
+	}
+	s, ok := a.(scorer)
+	if !ok {
+		return nil, fmt.Errorf("score: the agent %T has no method Score: use one of agent.New", a)
+	}
+	return s.Score(ctx, c.Rollout.Task, requests...)
+}
+
+// Score is [Compaction.Score] for a context tool.
+func (c OperationCall) Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
+	return (&Compaction{Agent: c.Agent, Rollout: c.Rollout}).Score(ctx, requests...)
+}
