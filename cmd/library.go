@@ -12,9 +12,11 @@ import (
 	"focus/cmd/internal/cli"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
+	"focus/env/reward"
 	"focus/internal/secret"
 	"focus/search"
 	"focus/search/credit"
+	"focus/search/value"
 )
 
 // Job is a job whose parts are Go values. It gives the same rows as the equal job file.
@@ -33,6 +35,15 @@ type Job struct {
 	// Credit computes the advantages. Options that are all zero mean [credit.DefaultOptions].
 	// Default: the estimator that Search names, or GRPO.
 	Credit credit.Estimator
+	// Rewards score the rollouts, and their values are added up. They replace the rewards of the environment, unless
+	// [reward.Env] is one of them. [reward.Func] makes one of a function. The caller closes them.
+	// Default: the rewards of the environment.
+	Rewards []reward.Reward
+	// Value estimates the expected reward at each node, for a search that ranks nodes by it. Default: none.
+	Value value.Func
+	// Register adds kinds that Keys can name, with functions such as [RegisterEnv]. It gets the built-in kinds.
+	// Default: no other kinds.
+	Register func(*Registry)
 	// Keys is the rest of the job as the text of a job file, such as "tasks: train.jsonl". It must not
 	// have a key that a field sets.
 	Keys string

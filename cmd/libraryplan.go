@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/kinds"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/shaping"
+	"focus/env/reward"
 	"focus/internal/config"
 	"focus/search"
 	"focus/search/credit"
@@ -47,6 +48,9 @@ func (j Job) plan() (*job.Plan, error) {
 		return nil, doc.Named(err)
 	}
 	r := Builtin()
+	if j.Register != nil {
+		j.Register(r)
+	}
 	keys := agentKeys(j.Agent)
 	maps.Copy(keys, j.register(r))
 	set, err := overrides(keys, written)
@@ -71,6 +75,11 @@ func (j Job) check(written []byte) error {
 	refuse(a.IgnoreInGiven != nil, "Agent.IgnoreInGiven: write tasks.start.ignore in Keys instead")
 	refuse(a.Env != nil && gjson.GetBytes(written, "mix").Exists(), "Agent.Env: each source of a mixture opens its own environment; add yours with RegisterEnv and use a job file")
 	refuse(j.Credit.Method == nil && !isZero(j.Credit.Options), "Credit.Method: is missing; for GRPO, use credit.Chain{Base: credit.BaseGRPO}")
+	refuse(len(j.Rewards) > 0 && gjson.GetBytes(written, "mix").Exists(), "Rewards: each source of a mixture has its own rewards; add yours with Register and name them in Keys")
+	for i, r := range j.Rewards {
+		refuse(r.Name == "" || r.Score == nil, fmt.Sprintf("Rewards[%d]: needs Name and Score; reward.Func makes a reward of a function", i))
+		refuse(j.rewardIndex(r.Name) < i, fmt.Sprintf("Rewards[%d]: an earlier reward has the name %q too; set its Name", i, r.Name))
+	}
 	if j.Search != nil {
 		if err := j.Search.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("search: %w", err))
@@ -126,7 +135,32 @@ func (j Job) register(r *Registry) map[string]any {
 		registerGo(&r.Estimators, j.estimator)
 		sections["credit"] = map[string]any{"kind": kinds.GoKind, "name": j.Credit.ID()}
 	}
+	if len(j.Rewards) > 0 {
+		sections["reward"] = j.registerRewards(r)
+	}
+	if j.Value != nil {
+		kind := job.Kind{Name: kinds.GoKind, Borrowed: true, ReadsEpisode: true}
+		job.Register(&r.Values, kind, func(job.Deps, goKeys) (ValueModel, error) { return job.ValueInGo(j.Value), nil })
+		sections["value"] = map[string]any{"kind": kinds.GoKind}
+	}
 	return sections
+}
+
+// registerRewards adds the kind go of rewards, and returns one section for each reward.
+func (j Job) registerRewards(r *Registry) (sections []map[string]any) {
+	kinds.RegisterReward(r, kinds.GoKind, "", func(keys goKeys) (reward.Reward, error) {
+		lent := j.Rewards[j.rewardIndex(keys.Name)]
+		lent.Close = nil
+		return lent, nil
+	})
+	for _, one := range j.Rewards {
+		sections = append(sections, map[string]any{"kind": kinds.GoKind, "name": one.Name})
+	}
+	return sections
+}
+
+func (j Job) rewardIndex(name string) int {
+	return slices.IndexFunc(j.Rewards, func(r reward.Reward) bool { return r.Name == name })
 }
 
 // lend registers a part that is ready for use and adds its section, unless the part is nil.

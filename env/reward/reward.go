@@ -125,6 +125,29 @@ func (s Sample) Answer() string {
 	return ""
 }
 
+// Truth returns the ground truth of the task: a text as it is, and any other value as JSON. It is empty if the task
+// has none.
+func (s Sample) Truth() string {
+	raw := s.Task.OriginalTruth()
+	var text string
+	if json.Unmarshal(raw, &text) != nil {
+		return string(raw)
+	}
+	return text
+}
+
+// Episode returns each reply of the rollout with its calls and observations. It panics if the sample does not have its
+// rollout, because an empty episode would get a wrong score. A job gives the rollout to each reward from [Func].
+func (s Sample) Episode() rollout.Episode {
+	end := private.SampleOf(&s).End
+	if end == nil {
+		panic("reward: the sample has no rollout; make the reward with reward.Func")
+	}
+	return end.Episode()
+}
+
+func takeEpisodes(r *Reward) { private.RewardOf(r).TakesEpisode = true }
+
 // Score is the result of one sample.
 type Score struct {
 	// Value is nil if the reward does not apply to the sample.

@@ -1,6 +1,11 @@
-// Package value gets the values of checkpoints from a value model: a server of
-// the user that reads token ids and answers with numbers.
+// Package value estimates the expected reward at the checkpoints of a search. A value model is a [Func], or a
+// server that a [Client] asks:
 //
+//	job.Value = func(ctx context.Context, s rollout.State) (float64, error) { return critic(ctx, s.Episode()) }
+//
+// # A server
+//
+// The server reads token ids and answers with numbers.
 // A request is one POST with at most Batch states:
 //
 //	{"states": [{"task_id": "t-1", "turns": 2, "token_ids": [1, 2, 3]}, …]}

@@ -20,6 +20,7 @@ import (
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
+	"focus/search/value"
 )
 
 // Deps has what every kind can use besides its own keys.
@@ -121,6 +122,8 @@ type ValueModel struct {
 
 	// python takes the place of Values; see [ValueInPython].
 	python *method.Value
+	// function does too; see [ValueInGo].
+	function value.Func
 }
 
 // Reward is one reward of a job file.

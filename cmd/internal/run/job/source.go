@@ -263,7 +263,7 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 		if l.Values.python != nil {
 			return c.Value.Under(l.Values.python.Rehearse(ctx, from.first.Messages))
 		}
-		if c.Value.Given() {
+		if c.Value.Given() && !l.Values.valuesEveryNode() {
 			return c.Value.Under(errors.New("the player cannot say what its next prompt is, so no value model can read it"))
 		}
 		return nil
