@@ -1,8 +1,27 @@
-// Package rollout has the types that all packages of focus share: tokens,
-// messages, turns, states, regions and branch points. It does no IO, reads no
-// clock and starts no goroutine. The file docs/reference/glossary.md explains the words.
+// Package rollout has the values that all packages of focus share: tokens, messages, turns and the state of a
+// rollout. Use it to read what an agent has played, and to write an environment or a context manager.
 //
-// Invariants:
+// Package agent returns a [State]. This reads its reward, its conversation and its training sequences:
+//
+//	reward, scored := s.Reward()
+//	for _, m := range s.Episode().Completion() {
+//		fmt.Println(m.Role, m.Content)
+//	}
+//	for _, region := range rollout.Regions(s.Turns()) {
+//		ids := region.Tokens().Slice() // region.Pieces says which of them the model has sampled
+//	}
+//
+// # The main types
+//
+//   - [Tokens] is a sequence of token ids, which branches share without a copy.
+//   - A [Turn] is one request to the model: its prompt, the sampled ids and the answer of the environment.
+//   - A [State] is a rollout so far. It has the log of its turns, and the messages that the model sees next.
+//   - An [Episode] is what has happened, also in messages that the model no longer sees. Rewards read it.
+//   - A [Region] is a run of turns that becomes one training sequence.
+//
+// The file docs/reference/glossary.md explains the other words.
+//
+// # Rules
 //
 //  1. Every value that a [State] refers to is immutable, except the workspace.
 //     Changing a State returns a new State, which shares what did not change.
@@ -27,16 +46,6 @@
 //  10. The [Episode] is computed from the log too. It has what happened, while [State].Messages
 //     has what the model sees next. Whatever judges a rollout reads the episode.
 //
-// A rollout of one turn:
-//
-//	s := rollout.NewState(task, seed, session.State, session.Workspace)
-//	turn := rollout.NewTurn(prompt, completion)
-//	turn.Transition = &rollout.Transition{Done: true, Outcome: &one}
-//	s = s.WithTurn(turn)
-//	s.Done()                   // true
-//	s.Reward()                 // 1, true
-//	rollout.Regions(s.Turns()) // one region: base, generated
-//
-// Package policy talks to a model, package env runs an environment, package
-// contexts decides what the model sees, and package search branches.
+// The package does no IO, reads no clock and starts no goroutine. Package policy talks to a model, package env runs an
+// environment, package contexts decides what the model sees, and package search branches.
 package rollout
