@@ -8,11 +8,12 @@ import tempfile
 import unittest
 from unittest import mock
 
-from focus_worker import files, operations
+from focus_worker import files, operations, provided
 from focus_worker.calls import FRAME
 from focus_worker.objects import GIVEN
 from focus_worker.rules import Rules
 
+PACKAGE = pathlib.Path(__file__).parents[3] / "dataset/python/focus_rollouts"
 NUMBERS = itertools.count()
 CHAT = [{"role": "user", "content": "Say."}]
 
@@ -45,6 +46,16 @@ class Played(unittest.TestCase):
         self.enterContext(mock.patch("focus_worker.versions.record_folder", id))
         self.enterContext(mock.patch.object(files, "put_first", id))
         self.warnings = ""
+
+    def provide_package(self):
+        """Makes focus_rollouts importable as it is in a process of focus, which needs no pyarrow."""
+        paths = [*PACKAGE.glob("context/*.py"), *(PACKAGE / f"{name}.py" for name in ("_episodes", "scoring"))]
+        texts = {".".join(path.relative_to(PACKAGE.parent).with_suffix("").parts): path.read_text() for path in paths}
+        self.enterContext(mock.patch.dict(sys.modules))
+        self.enterContext(mock.patch("sys.meta_path", list(sys.meta_path)))
+        self.enterContext(mock.patch.multiple(provided, OFFERED=[], MODULES={}))
+        provided.offer(texts)
+        provided.provide()
 
     def module(self, source):
         name = f"played_{next(NUMBERS)}"

@@ -11,7 +11,7 @@ import sys
 from importlib import import_module
 from unittest import mock
 
-from focus_worker import hints, provided
+from focus_worker import hints
 from focus_worker.calls import FRAME
 from focus_worker.episode_rewards import episodes_asked
 from focus_worker.forms import hinted_form
@@ -19,9 +19,8 @@ from focus_worker.games import GAME, hinted_role
 from focus_worker.rules import Rules
 from focus_worker.typed_tools import TypedTool
 from focus_worker.values import StoredState, read_state
-from played import Played, defined
+from played import PACKAGE, Played, defined
 
-PACKAGE = pathlib.Path(__file__).parents[3] / "dataset/python/focus_rollouts"
 HEAD = "import typing\nfrom typing import Annotated\nfrom focus_rollouts.scoring import Episode\n"
 FUTURE = "from __future__ import annotations\n"
 # Each has the first line of a module, further lines, and the hint for the type T. Nothing defines Missing.
@@ -66,14 +65,7 @@ class Store:
 class Boundary(Played):
     def setUp(self):
         super().setUp()
-        # The package comes as it does in a process of focus, which needs no pyarrow.
-        files = [*PACKAGE.glob("context/*.py"), *(PACKAGE / f"{name}.py" for name in ("_episodes", "scoring"))]
-        texts = {".".join(file.relative_to(PACKAGE.parent).with_suffix("").parts): file.read_text() for file in files}
-        self.enterContext(mock.patch.dict(sys.modules))
-        self.enterContext(mock.patch("sys.meta_path", list(sys.meta_path)))
-        self.enterContext(mock.patch.multiple(provided, OFFERED=[], MODULES={}))
-        provided.offer(texts)
-        provided.provide()
+        self.provide_package()
         self.managers = import_module("focus_worker.managers")
         self.addCleanup(FRAME.reset, FRAME.set({}))
 
