@@ -243,6 +243,8 @@ def score(
 ) -> Coroutine[Any, Any, Score]:
     """Returns the policy's logprobs of a reply. Await it in a search, a value model or an advantage estimator.
 
+    In a context manager, it is the same as `Compaction.score`.
+
     messages: The conversation before the reply. None is the prompt that a sampled reply has had.
     reply: A text, or a turn, segment or node, whose sampled tokens are then scored.
     top: How many of the most likely tokens to return for each place.
@@ -252,7 +254,8 @@ def score(
     scorer = _SCORER.get()
     if not scorer:
         raise RuntimeError(
-            "score works only in a search, a value model or an advantage estimator of a job, written as `async def`"
+            "score works only in a search, a value model, an advantage estimator or a context manager of a job, "
+            "written as `async def`"
         )
     return scorer(messages, reply, top, begin, tools)
 

@@ -8,6 +8,7 @@ from types import FrameType
 from typing import Any
 
 from focus_rollouts.context import Agent, Compaction, Message, Reply, Trigger
+from focus_rollouts.scoring import Score
 
 from .conversations import BadMessage, Conversation, copy_of
 from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
@@ -15,9 +16,11 @@ from .given_text import Writes
 from .manager_workspace import SavedTexts
 from .methods import code_object, definition_of
 from .questions import Question
+from .scores import Sampled, Scores, refuse
 from .values import StoredState, read_state
 
 OPEN_NAMES = ("open_ids", "open_text")
+MADE_UP_TOKENS = 4  # of a reply in a rehearsal
 
 
 class Given(Compaction):
@@ -29,7 +32,7 @@ class Given(Compaction):
     def __getattr__(self, name: str) -> Any:
         if name not in Compaction.__annotations__:
             raise NoAttribute(
-                f"`c` has no `{name}`. It has {', '.join(Compaction.__annotations__)}, write, last_turns and ask"
+                f"`c` has no `{name}`. It has {', '.join(Compaction.__annotations__)}, write, last_turns, ask and score"
             )
         value = vars(self)[name] = self._visit.read(name)
         return value
@@ -73,6 +76,12 @@ class Given(Compaction):
         question.set_tools(tools, steps)
         return question.start(self)
 
+    def score(
+        self, messages: Sequence[Message], reply: str | Message, top: int = 0, *, begin: str = "", tools: bool = True
+    ) -> Coroutine[Any, Any, Score]:
+        visit: Visit = self._visit
+        return visit.score(messages, reply, top, begin, tools)
+
 
 class NoAttribute(AttributeError):
     """The code has used a name that `c` does not have."""
@@ -99,7 +108,7 @@ class Visit:
             self.seed = copy_of(self.conversation.seed)
             return list(self.seed)
         if name == "agent":
-            return Agent(self.c.ask)
+            return Agent(self.c.ask, self.c.score)
         if name == "checkpoint":
             return self.c
         self.has_read = True
@@ -139,6 +148,22 @@ class Visit:
             return self.conversation.describe(messages, self.seed)
         except BadMessage as error:
             raise BadValue(f"{what}: {error}", line()) from None
+
+    def score(self, messages: Any, reply: Any, top: Any, begin: Any, tools: Any) -> Coroutine[Any, Any, Score]:
+        if messages is None:  # two equal replies of the conversation have had different prompts
+            refuse("a context manager must pass messages. For the reply c.messages[i], those are c.messages[:i]")
+        line = line_of(user_frame())
+        self.has_read = True
+        kinds = "an unchanged reply of the model in c.messages"
+        scores = Scores(self.dialogue, self.sampled, lambda given: self.describe(given, "score", lambda: line), kinds)
+        return scores(messages, reply, top, begin, tools)
+
+    def sampled(self, message: Any) -> Sampled | None:
+        """Finds a reply of the conversation. Among equal ones, the one that was copied counts, or else the last."""
+        conversation = self.conversation
+        equal = [at for at in conversation.replies if conversation.messages[at] == message]
+        copied = [at for at in equal if at < len(conversation.copies) and conversation.copies[at] is message]
+        return Sampled([(copied or equal)[-1]], MADE_UP_TOKENS) if equal else None
 
     def edited_messages(self) -> Any:
         """Returns c.messages if the code has changed them, and else None."""

@@ -13,6 +13,7 @@ from focus_rollouts.context import (
     IncompleteCompactionError,
     Reply,
 )
+from focus_rollouts.scoring import _SCORER
 
 from .blame import JobError
 from .calls import Unsupported, is_async_def
@@ -119,6 +120,7 @@ class Adapter:
             return {"result": result, "line": visit.line() if "messages" in result else ""}
 
         async def later(result: Awaitable[Frame]) -> Frame:
+            _SCORER.set(visit.score)
             try:
                 return answer(await result)
             except Exception as error:  # noqa: BLE001 (most are raised again)

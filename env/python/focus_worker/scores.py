@@ -29,8 +29,18 @@ def refuse(message: str) -> NoReturn:
 
 def allow_scores(dialogue: Dialogue, find: Callable[[Any], Sampled | None]) -> None:
     """Makes `score` work in the running task, and in those that it starts."""
+    _SCORER.set(Scores(dialogue, find, new_messages))
 
-    def score(messages: Any, reply: Any, top: Any, begin: Any, tools: Any) -> Coroutine[Any, Any, Score]:
+
+class Scores(NamedTuple):
+    """The function `score` in one call of a method."""
+
+    dialogue: Dialogue
+    find: Callable[[Any], Sampled | None]
+    describe: Callable[[Any], list[Frame]]  # the messages, for the wire
+    sampled_kinds: str = "a turn or node that this call was given"
+
+    def __call__(self, messages: Any, reply: Any, top: Any, begin: Any, tools: Any) -> Coroutine[Any, Any, Score]:
         top, tools = native(top), native(tools)
         if isinstance(top, bool) or not isinstance(top, numbers.Integral) or not 0 <= int(top) <= MOST_TOP:
             refuse(f"top is {top!r:.80}, and must be a whole number from 0 to {MOST_TOP}")
@@ -44,16 +54,14 @@ def allow_scores(dialogue: Dialogue, find: Callable[[Any], Sampled | None]) -> N
         asked = 2 if top == 1 else int(top)
         call: Frame = {"op": "score", "top": asked, "tools": tools}
         if messages is not None:
-            call["messages"] = new_messages(messages)
+            call["messages"] = self.describe(messages)
         if isinstance(reply, str):
             call.update(begin=begin, text=reply)
-        elif sampled := find(reply):
+        elif sampled := self.find(reply):
             call.update(sampled=sampled.place, made_up=sampled.tokens)
         else:
-            refuse(f"the reply is {reply!r:.80}, and must be a text, or a turn or node that this call was given")
-        return dialogue.need(call, lambda answer: score_of(answer, asked, int(top)))
-
-    _SCORER.set(score)
+            refuse(f"the reply is {reply!r:.80}, and must be a text, or {self.sampled_kinds}")
+        return self.dialogue.need(call, lambda answer: score_of(answer, asked, int(top)))
 
 
 def new_messages(messages: Any) -> list[Frame]:

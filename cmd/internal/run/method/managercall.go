@@ -92,6 +92,8 @@ type visit struct {
 	tree *search.Tree
 	// workspaceUses counts the calls of c.workspace.
 	workspaceUses int
+	// scoreRounds counts the steps in which the code has waited for scores.
+	scoreRounds int
 	// rewritten is nil unless the conversation has changed.
 	rewritten *conversation
 }
@@ -229,6 +231,10 @@ func (v *visit) converse(ctx context.Context, d *dialogue) (step, error) {
 // meet returns the answers to the needs of a step. The workspace answers at once, and the questions together.
 func (v *visit) meet(ctx context.Context, qs *questions, s step) ([]any, error) {
 	answers := make([]any, len(s.Needs))
+	hasScores, err := v.meetScores(ctx, s, answers)
+	if err != nil {
+		return nil, err
+	}
 	var asked []need
 	var places []int
 	for i, what := range s.Needs {
@@ -238,12 +244,17 @@ func (v *visit) meet(ctx context.Context, qs *questions, s step) ([]any, error) 
 		}
 		err := json.Unmarshal(what, &wanted)
 		switch {
+		case answers[i] != nil: // a score
 		case err != nil:
 			err = v.badValueAt(s.Lines[i], err)
 		case wanted.Workspace != nil:
 			answers[i], err = v.useWorkspace(wanted.Workspace, s.Lines[i])
 		case v.input.Initialize && wanted.Model == "":
 			err = v.badValueAt(s.Lines[i], errors.New("`initialize` cannot ask the policy: ask in `compact`"))
+		case hasScores:
+			// Code that has its scores may ask next. So all questions get the order, and the seeds, that they would have
+			// without the scores.
+			answers[i] = answer{Wait: true}
 		default:
 			asked = append(asked, need{what: what, line: s.Lines[i]})
 			places = append(places, i)

@@ -61,7 +61,7 @@ type answer struct {
 	Earlier []chatMessage[any] `json:"earlier,omitempty"`
 	// Paused is the number of a question that needs the results of Calls.
 	Paused int `json:"paused,omitempty"`
-	// Wait says that another question has the environment, so this one must be sent again.
+	// Wait says that another question has the environment, or that scores come first, so this one must be sent again.
 	Wait bool `json:"wait,omitempty"`
 }
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from ..scoring import Call
+    from ..scoring import Call, Score
 
 Message = dict[str, Any]
 """A message in the form of OpenAI's chat API. The reasoning of a reply is in `reasoning_content`."""
@@ -72,12 +72,18 @@ class Workspace(ABC):
         """Returns the sorted names."""
 
 
+def _cannot_score(*_: object, **__: object) -> Coroutine[Any, Any, Score]:
+    raise NotImplementedError  # a user's stand-in for tests needs no `score`
+
+
 @dataclass(frozen=True)
 class Agent:
     """What Python can use of the agent."""
 
     ask: Callable[..., Coroutine[Any, Any, Reply]]
     """The same function as `Compaction.ask`."""
+    score: Callable[..., Coroutine[Any, Any, Score]] = _cannot_score
+    """The same function as `Compaction.score`."""
 
 
 class Compaction(_Subscriptable, ABC):
@@ -147,6 +153,18 @@ class Compaction(_Subscriptable, ABC):
         steps: How many replies may call tools, 8 by default. Then the policy must answer in words.
         stop: A text, or several. The reply ends after the first that it has.
         """
+
+    def score(
+        self, messages: Sequence[Message], reply: str | Message, top: int = 0, *, begin: str = "", tools: bool = True
+    ) -> Coroutine[Any, Any, Score]:
+        """Returns the policy's logprobs of a reply after `messages`. It adds no turn, and costs no step. Await it.
+
+        reply: A text, or an unchanged reply of the model in `c.messages`, which is scored by all tokens that it has there.
+        top: How many of the most likely tokens to return for each place.
+        begin: The beginning of the reply before a text. It is not scored.
+        tools: Says that the prompt shows the tools of the task and of the manager.
+        """
+        raise NotImplementedError  # not abstract, so that a user's stand-in for tests needs none
 
 
 @dataclass(frozen=True)
