@@ -46,6 +46,12 @@ def check_summary(found: Findings, run: Run, got: Json, record: list[Sampled]) -
         of_search = sum(len(answer.hashes) for answer in set(record) if answer.review)
         want["generated_tokens"] = sum(turn.length for turn in run.turns) + of_search
     check_fields(found, "summary", got, want)
+    if "python" not in (run.job.features[name] for name in ("search", "credit", "value")):
+        has_scores = got.get("scored_tokens", 0) > 0
+        found.need(
+            "tokens are scored without a method that scores", run.job.features["context"] == "python" or not has_scores
+        )
+        found.met["scores of a manager"] += has_scores
     loops = {reply.turns[-1].id for r in run.rollouts for reply in r.replies if reply.turns and reply.looped}
     found.equal("loops", got.get("loops", {}).get("replies", 0), len(loops))
     found.equal(

@@ -93,6 +93,7 @@ EVENTS = [
     "rewritten by python",
     "rewritten by summarize",
     "rivals from Python",
+    "scores of a manager",
     "steps that read the reasoning",
     "segments that end at a text",
     "sub-agents without steps",

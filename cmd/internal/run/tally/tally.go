@@ -76,7 +76,7 @@ type Tally struct {
 	ToolCalls    int64 `json:"tool_calls"`
 	// ReplayedCalls counts the tool calls and moves that were repeated to rebuild an environment.
 	ReplayedCalls int64 `json:"replayed_calls,omitempty"`
-	// ScoredTokens is the part of PromptTokens that methods in Python have sent for scores.
+	// ScoredTokens is the part of PromptTokens that methods have sent for scores.
 	ScoredTokens int64 `json:"scored_tokens,omitempty"`
 	// Calls counts the complete replies with a tool call. Unread counts those of them that the
 	// parser could not read.

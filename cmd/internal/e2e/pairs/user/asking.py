@@ -1,18 +1,33 @@
-"""The questions of the manager in Python that are gathered, or that have tools."""
+"""The questions of the manager in Python that are gathered or that have tools, and its scores."""
 
 import asyncio
 
 import plans
 import service
 from focus_rollouts.context import Compaction, Message
+from focus_rollouts.scoring import TooLongError
 
 
 def user(text: str) -> Message:
     return {"role": "user", "content": text}
 
 
-def turn_round(word: str) -> str:
+async def score_last_reply(c: Compaction) -> None:
+    """The oracle expects the rows that the rollout would have without this score."""
+    last = c.last_turns(1)
+    if not last or last[0]["content"] == plans.EDITED.strip():  # an edited reply has lost its ids
+        return
+    try:
+        got = await c.score(c.seed, last[0])
+    except TooLongError:
+        return
+    assert len(got.logprobs) == len(got.ids) > 0
+    assert plans.first_letters(last[0]["content"]) in "".join(map(chr, got.ids))
+
+
+async def turn_round(c: Compaction, word: str) -> str:
     """Turns."""
+    await score_last_reply(c)
     return word[::-1]
 
 
@@ -22,6 +37,7 @@ async def gather_notes(c: Compaction, plan: plans.Plan, begin: str) -> str:
     replies = await asyncio.gather(
         c.ask([*before, user(request)], max_tokens=120, train=plan.train),
         c.ask([*before, user(request + plans.SHORT)], max_tokens=120, train=plan.train, begin=begin, stop=plans.STOP),
+        score_last_reply(c),
     )
     return replies[1]
 

@@ -4,7 +4,7 @@ import random
 
 import plans
 import service
-from asking import delegate, gather_notes, user
+from asking import delegate, gather_notes, score_last_reply, user
 from focus_rollouts.context import Compaction, ContextError, Message
 
 
@@ -52,6 +52,7 @@ class Manager:
         last = c.last_turns(1)
         plan = next_plan(self, c)
         trail = c.state["trail"]
+        await score_last_reply(c)
         notes = await take_notes(c, plan, self.begin)
         if plan.change in ("edit", "none"):  # with None, focus must forget the edits
             for message in last[:2]:
@@ -91,6 +92,7 @@ class WithTool(Manager):
     async def pin(self, c: Compaction, word: str) -> str:
         """Pins."""
         c.state["trail"] = plans.extended(c.state["trail"], word)
+        await score_last_reply(c)
         if plans.asks(word):
             report = await delegate(c, plans.ORDER_OF_TOOL, train=plans.trains(word))
             c.state["trail"] = plans.extended(c.state["trail"], report)
