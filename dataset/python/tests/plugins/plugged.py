@@ -148,6 +148,9 @@ class PluginTest(unittest.TestCase):
 
         def watched(*args, **more):
             batch = play(*args, **more)
+            # What bounds a batch depends on the machine. Here each batch has a bound of its own.
+            batch.metrics = {name: value for name, value in batch.metrics.items() if not name.startswith("bounded_by/")}
+            batch.metrics[f"bounded_by/part_{len(metrics)}"] = 0.75
             batch.metrics |= {"seconds/planted": 3.0 + len(metrics), "seconds/hand_over": 0.5}
             metrics.append(batch.metrics | {"seconds/hand_over": 0.5 + 1 + len(batch)})
             return batch

@@ -152,11 +152,9 @@ class SkyRLPluginTest(SkyRLTrainerTest):
             global_step=3,
         )
         evaluated = asyncio.run(trainer.eval())
-        self.assert_logged(
-            {name: (3 * value + batches[1][name]) / 4 for name, value in batches[0].items()},
-            evaluated,
-            "eval/all/focus/",
-        )
+        first, second = batches
+        of_both = {name: (3 * first[name] + second[name]) / 4 for name in first.keys() & second.keys()}
+        self.assert_logged(first | second | of_both, evaluated, "eval/all/focus/")
         self.play_and_close(trainer)
         self.assert_logged(batches[2], trainer.all_metrics)
         self.assertEqual((self.states(), self.states("eval-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
