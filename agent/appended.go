@@ -51,7 +51,7 @@ func (a appended) applyTo(ids rollout.Tokens) rollout.Tokens {
 // keepAppended notes what is appended in shown, which a manager has made of the open reply.
 func (st *step) keepAppended(shown []rollout.TokenID) {
 	s, last := st.state, st.reply.last
-	if ids := st.appendedIn(shown); len(ids) > 0 && !st.agent.cfg.earlierRules() {
+	if ids := st.appendedIn(shown); len(ids) > 0 && !st.agent.cfg.Legacy.AppendedIsNoReply {
 		*s = s.WithContextData(appendedKey, appendedAfter(s, last).with(0, ids))
 	}
 }

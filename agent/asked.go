@@ -53,7 +53,7 @@ func (st *step) takeSession(asked *private.Asked) error {
 	s.Env = asked.Env
 	s.Workspace = asked.Workspace
 	for _, t := range asked.Turns {
-		if !private.HasActed(t) {
+		if t.Kind() != rollout.SubAgentAction {
 			continue
 		}
 		if err := checkRewards(t.Transition); err != nil {
@@ -66,5 +66,5 @@ func (st *step) takeSession(asked *private.Asked) error {
 // actedSince reports whether a question has called a tool of the task after an earlier state.
 func actedSince(s, earlier *rollout.State) bool {
 	turns, _ := s.Edge(*earlier) // s descends from it
-	return slices.ContainsFunc(turns, private.HasActed)
+	return slices.ContainsFunc(turns, func(t *rollout.Turn) bool { return t.Kind() == rollout.SubAgentAction })
 }

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"math"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -41,7 +40,7 @@ func (c *Config) budgetAfter(spent int) budget {
 		response:    allowance{limit: c.MaxResponseTokens},
 		maxTokens:   c.MaxTokens,
 		finalAnswer: *c.FinalAnswer,
-		unreserved:  c.earlierRules(),
+		unreserved:  c.Legacy.NoReserveForReply,
 	}
 }
 
@@ -79,7 +78,7 @@ func sequencePrompt(ids rollout.Tokens, earlier iter.Seq[*rollout.Turn], tag rol
 		return ids
 	}
 	for t := range earlier {
-		if t.Tag == rollout.TagFold && (t.Unused() != "" || private.IsSideQuestion(t)) {
+		if t.Tag == rollout.TagFold && (t.Unused() != "" || t.IsSideQuestion()) {
 			continue // such notes have a row of their own, and end no other
 		}
 		if t.Tag != tag || !ids.HasPrefix(t.Context) {

@@ -2,13 +2,12 @@ package agent
 
 import (
 	"focus/internal/callid"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
 // numberCalls gives the calls of the next reply of s ids that s does not have yet.
 func (a *Agent) numberCalls(s *rollout.State, taken *Taken) {
-	if !private.JobOf(&a.cfg).UniqueCallIDs || len(taken.Message.ToolCalls) == 0 {
+	if !a.cfg.UniqueCallIDs || len(taken.Message.ToolCalls) == 0 {
 		return
 	}
 	ids := callid.After(s)

@@ -98,7 +98,7 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 
 // mustForce reports whether a rehearsal still waits for the first fold of m, and there is a reply to fold.
 func (st *step) mustForce(m *compactor) bool {
-	if !private.JobOf(&st.agent.cfg).ForcesFolds || st.open || st.agent.followsGiven || st.state.TurnsTaken() == 0 {
+	if !st.agent.cfg.ForceFolds || st.open || st.agent.followsGiven || st.state.TurnsTaken() == 0 {
 		return false
 	}
 	for r := range st.state.Rewrites.Backward() {
@@ -173,7 +173,7 @@ func folds(s *rollout.State, turns []*rollout.Turn, replaced rollout.Span, accep
 	for i, t := range turns {
 		c := *t
 		c.Tag, c.ContextVersion, c.Covers = rollout.TagFold, s.ContextVersion, 0
-		if !private.HasActed(t) {
+		if t.Kind() != rollout.SubAgentAction {
 			c.Transition = nil
 		}
 		c.Accepted, c.Replaced = accepted, replaced
@@ -198,7 +198,8 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 		MaxSteps: d.MaxSteps, MaxTokens: d.MaxTokens, GenerateTimeout: d.GenerateTimeout,
 		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens, MaxResponseTokens: a.cfg.MaxResponseTokens,
 		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: a.cfg.spent + d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
-		job: a.cfg.job, inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens,
+		inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens,
+		UniqueCallIDs: a.cfg.UniqueCallIDs, EnvIgnoresSegments: a.cfg.EnvIgnoresSegments, Legacy: a.cfg.Legacy,
 	}
 	cfg.question = private.QuestionOf(&d)
 	cfg.Stop = cfg.question.Stop

@@ -13,6 +13,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/legacy"
 	"focus/internal/private"
 	"focus/internal/replies"
 	"focus/parser"
@@ -80,8 +81,16 @@ type Config struct {
 	Seed int64
 	// IgnoreInGiven matches the text in which observations may differ from those of a solved conversation.
 	IgnoreInGiven *regexp.Regexp
+	// UniqueCallIDs numbers the tool calls through the whole rollout. Default: each reply begins with call_0.
+	UniqueCallIDs bool
+	// ForceFolds lets each context manager fold once without its trigger, so that a short rollout shows its notes.
+	ForceFolds bool
+	// EnvIgnoresSegments says that the environment does nothing with a part of a reply, so a game gets only whole
+	// replies. Default: a game gets each segment.
+	EnvIgnoresSegments bool
+	// Legacy is set by a job that resumes a run of an earlier release. Leave it at zero.
+	Legacy legacy.Behaviors
 
-	job
 	tag rollout.Tag
 	// scorer returns the logprobs at temperature 1 without truncation, for
 	// replies that were sampled with other parameters than the run's.
@@ -98,11 +107,6 @@ type Config struct {
 	// question is nil in the agent of a task.
 	question *private.QuestionFacts
 }
-
-type job = private.Job
-
-// earlierRules reports whether the agent plays for a resumed run of release 0.5.0 or before.
-func (c *Config) earlierRules() bool { return private.JobOf(c).EarlierRules }
 
 // Replies answers generate requests like [policy.Policy]. The log of replies of a run is one.
 // If it has a method Score like that of [policy.Abilities], the agent uses it too. If it has a method Policy like

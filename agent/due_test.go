@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/private"
 	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -180,7 +179,9 @@ func TestNotesLeaveRoomForAReply(t *testing.T) {
 		"an earlier run": {manager: summarizing(t, contexts.Turns{}, 5000), earlier: true, upToNotes: 800, sum: 1},
 	} {
 		cfg := Config{Policy: scripted.New(endless), Context: c.manager, MaxRolloutTokens: 800, MaxSteps: 3, FinalAnswer: new(false)}
-		private.JobOf(&cfg).EarlierRules = c.earlier
+		cfg.Legacy.QuestionsRepeat = c.earlier
+		cfg.Legacy.QuestionsEndRows = c.earlier
+		cfg.Legacy.NoReserveForReply = c.earlier
 		s := playTask(t, newAgent(t, cfg))
 		turns := slices.Collect(s.Turns())
 		require.Equal(t, c.upToNotes, len(turns[0].Sampled())+len(turns[1].Sampled()), name)
@@ -207,7 +208,9 @@ func TestASideQuestionEndsNoRow(t *testing.T) {
 		"an earlier run":            {earlier: true, rows: "t f t f t"},
 	} {
 		cfg := Config{Policy: scripted.New(undistracted(add(1), add(2), "done")), Env: counting{tools: true}, MaxResponseTokens: c.response}
-		private.JobOf(&cfg).EarlierRules = c.earlier
+		cfg.Legacy.QuestionsRepeat = c.earlier
+		cfg.Legacy.QuestionsEndRows = c.earlier
+		cfg.Legacy.NoReserveForReply = c.earlier
 		s := playDeciding(t, cfg, rollout.Task{}, contexts.Base{}, deciding{decide: func(ctx context.Context, in *contexts.Compaction) (res contexts.Result, err error) {
 			res.Turns, err = in.Ask(ctx, nil, notesQuestion)
 			res.Unchanged = c.rewrite == nil

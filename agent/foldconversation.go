@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -58,7 +57,7 @@ func splitAtQuotes(text string, quoted rollout.List[rollout.Message]) (pieces []
 // setAside gives the newest turns, those of a fold, a conversation of their own if the prompt after them continues
 // the row of the task. Otherwise they would end that row, and the next one would repeat all of it.
 func (st *step) setAside(turns []*rollout.Turn, prompt rollout.Tokens) {
-	if len(turns) == 0 || st.agent.cfg.earlierRules() {
+	if len(turns) == 0 || st.agent.cfg.Legacy.QuestionsEndRows {
 		return
 	}
 	for last := range st.state.Backward() {
@@ -90,7 +89,7 @@ func asideOf(c *rollout.FoldConversation, number int) *rollout.Conversation {
 // lastInRow returns the last turn that is no side question, or nil.
 func lastInRow(s *rollout.State) *rollout.Turn {
 	for t := range s.Backward() {
-		if !private.IsSideQuestion(t) {
+		if !t.IsSideQuestion() {
 			return t
 		}
 	}

@@ -11,7 +11,6 @@ import (
 
 	contexts "focus/context"
 	"focus/internal/content"
-	"focus/internal/private"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -203,7 +202,7 @@ func TestWhatAManagerAppendsIsAnUntrainedPartOfTheReply(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			sampled := len(ids(thought+call)) + 1
 			cfg := Config{Policy: scripted.New(undistracted(thought + call)), Env: counting{tools: true}, MaxSteps: 1, MaxTokens: sampled, FinalAnswer: new(false)}
-			private.JobOf(&cfg).EarlierRules = c.earlier
+			cfg.Legacy.AppendedIsNoReply = c.earlier
 			s := playDeciding(t, cfg, rollout.Task{}, segmentsOf(len(ids(thought))), deciding{decide: func(_ context.Context, in *contexts.Compaction) (contexts.Result, error) {
 				return contexts.Result{Messages: in.Messages, OpenIDs: ids(c.shown), Unchanged: in.Rollout.Len() > 1}, nil
 			}})

@@ -7,7 +7,6 @@ import (
 
 	"focus/env"
 	"focus/internal/account"
-	"focus/internal/hint"
 	"focus/internal/kvslot"
 	"focus/internal/outside"
 	"focus/internal/replay"
@@ -48,8 +47,8 @@ type Expansion struct {
 	// Handover lets the first continuation of a checkpoint take over its live session in place of a replay. It is
 	// nil outside a run. A player only passes it on to [Agent.Play].
 	Handover *replay.Handover
-
-	hintSlot
+	// Hint is given to the branch before its first turn. It can be nil.
+	Hint *rollout.Hint
 }
 
 // Checkpoint is a state that an expansion reached.
@@ -90,7 +89,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	if err != nil {
 		return path, err
 	}
-	if err := a.giveHint(&s, hint.Of(&e)); err != nil {
+	if err := a.giveHint(&s, e.Hint); err != nil {
 		return path, err
 	}
 	for decisions := 0; !ended(&s); {

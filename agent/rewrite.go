@@ -10,7 +10,6 @@ import (
 	"focus/env"
 	"focus/internal/foldnotes"
 	"focus/internal/giventext"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -50,7 +49,7 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 
 // markNotes marks the turns of the fold that has just rewritten the conversation. No other branch has them yet.
 func (st *step) markNotes(turns []*rollout.Turn, writes []giventext.Write) {
-	if len(turns) == 0 || private.JobOf(&st.agent.cfg).EarlierEpisodes {
+	if len(turns) == 0 || st.agent.cfg.Legacy.NotesAreLastReply {
 		return
 	}
 	added := foldnotes.Added(st.state)
@@ -74,7 +73,7 @@ func (st *step) rewriteOf(m *compactor, res *contexts.Result) rollout.Rewrite {
 	if a.mayReplay(s) {
 		_, hasStore := s.Workspace.(env.Store)
 		calledTool := func(t *rollout.Turn) bool {
-			return t.Transition != nil && t.Transition.ToolCalls > 0 && !private.HasActed(t)
+			return t.Transition != nil && t.Transition.ToolCalls > 0 && t.Kind() != rollout.SubAgentAction
 		}
 		r.ChangedSession = !sameState(res.State, s.Env) || hasStore && slices.ContainsFunc(res.Turns, calledTool)
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	contexts "focus/context"
-	"focus/internal/private"
 	"focus/parser"
 	"focus/rollout"
 )
@@ -18,7 +17,7 @@ func (a *Agent) chooseSegments() contexts.Defaults {
 	readsCalls := parser.Unnamed(c.Parser) && a.hasTools()
 	inChunks := SegmentsAreSteps(c.Context, c.Parser) && !readsCalls
 	// The steps of a game are its moves. If segments used them, the same replies would get another reward.
-	isGame := parser.Unnamed(c.Parser) && a.envCan.Moves && !a.envCan.OneMove && !c.earlierRules()
+	isGame := parser.Unnamed(c.Parser) && a.envCan.Moves && !a.envCan.OneMove && !c.Legacy.SegmentsUseMoves
 	if !ok || inChunks && !isGame {
 		return d
 	}
@@ -28,7 +27,7 @@ func (a *Agent) chooseSegments() contexts.Defaults {
 		return d
 	}
 	d = contexts.Defaults{FinalAnswer: true, BranchPoints: d.BranchPoints} // the others are for chunks that are steps
-	if inChunks && !private.JobOf(c).BuiltInEnv {
+	if inChunks && !c.EnvIgnoresSegments {
 		d.Action = rollout.ActionTokenChunk // a user's game in Go may read each chunk
 	}
 	return d

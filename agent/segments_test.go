@@ -12,7 +12,7 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/content"
-	"focus/internal/private"
+	"focus/internal/legacy"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -275,10 +275,10 @@ func (g game) Step(_ context.Context, at env.Session, a rollout.Action) (env.Ses
 	return at, &rollout.Transition{Reward: new(1.0), Done: len(*g.moves) == 4, Observations: []rollout.Message{rollout.User("Go on.")}}, nil
 }
 
-func playGame(t require.TestingT, c Config, g game, facts private.Facts) (o outcome, chunks int) {
+func playGame(t require.TestingT, c Config, g game, facts Config) (o outcome, chunks int) {
 	g.moves, g.chunks = &o.Told, &chunks
 	c.Env = g
-	*private.JobOf(&c) = facts
+	c.EnvIgnoresSegments, c.Legacy = facts.EnvIgnoresSegments, facts.Legacy
 	a, err := New(c)
 	require.NoError(t, err)
 	path, err := a.Play(context.Background(), Expansion{})
@@ -299,7 +299,7 @@ func TestSegmentsChangeNoRewardOfAGame(t *testing.T) {
 			MaxRolloutTokens: rapid.IntRange(0, 150).Draw(t, "rollout"), FinalInstruction: rapid.SampledFrom([]string{"", "Now."}).Draw(t, "final"),
 		}
 		window := rapid.IntRange(50, 400).Draw(t, "window")
-		facts := private.Facts{BuiltInEnv: rapid.Bool().Draw(t, "built in")}
+		facts := Config{EnvIgnoresSegments: rapid.Bool().Draw(t, "built in")}
 		play := func(m contexts.Manager) outcome {
 			c.Policy, c.Context = scripted.NewWindow(continuing(replies...), window), m
 			o, _ := playGame(t, c, game{}, facts)
@@ -313,21 +313,21 @@ func TestWhoGetsChunksAndPaysForThem(t *testing.T) {
 	// Each move has two segments, and there are four steps.
 	for name, c := range map[string]struct {
 		game          game
-		facts         private.Facts
+		facts         Config
 		parser        parser.Parser
 		moves, chunks int
 	}{
-		"a game of focus":    {facts: private.Facts{BuiltInEnv: true}, moves: 4},
+		"a game of focus":    {facts: Config{EnvIgnoresSegments: true}, moves: 4},
 		"a user's game":      {moves: 4, chunks: 4},
 		"a job of one reply": {game: game{oneMove: true}, moves: 2, chunks: 2},
 		"a parser of chunks": {parser: parser.TokenChunk(), moves: 2, chunks: 2},
-		"an earlier run":     {facts: private.Facts{BuiltInEnv: true, EarlierRules: true}, moves: 2, chunks: 2},
+		"an earlier run":     {facts: Config{EnvIgnoresSegments: true, Legacy: legacy.Behaviors{SegmentsUseMoves: true}}, moves: 2, chunks: 2},
 	} {
 		cfg := Config{Policy: scripted.New(continuing("e2-e4")), Context: segmentsOf(3), Parser: c.parser, MaxSteps: 4}
 		o, chunks := playGame(t, cfg, c.game, c.facts)
 		require.Equal(t, []int{c.moves, c.chunks}, []int{len(o.Told), chunks}, name)
 	}
 	neverContinued := Config{Policy: scripted.New(continuing("e2-e4")), Context: contexts.Segments{Tokens: 3}, MaxTokens: 9}
-	o, _ := playGame(t, neverContinued, game{}, private.Facts{})
+	o, _ := playGame(t, neverContinued, game{}, Config{})
 	require.Equal(t, rollout.StopMaxSteps, o.Reason)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	contexts "focus/context"
-	"focus/internal/private"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -31,9 +30,8 @@ func (a *Agent) newStep(s *rollout.State, d demand) *step {
 	st.demand = d
 	st.begun = len(s.Given)+s.Len() > 0
 	st.open = a.heldSegment(s) != nil
-	isEarlierRun := private.JobOf(&a.cfg).BeforePlainLoops
-	st.answerIgnored = a.envCan.IgnoresFinalAnswer && !isEarlierRun
-	st.noFreeFold = isEarlierRun
+	st.answerIgnored = a.envCan.IgnoresFinalAnswer && !a.cfg.Legacy.FoldTakesLastTurn
+	st.noFreeFold = a.cfg.Legacy.FoldTakesLastTurn
 	return st
 }
 
@@ -118,7 +116,7 @@ type lastQuestion struct {
 
 // noteQuestion keeps m from getting the same offer again. Its trigger would still fire, so it could ask for ever.
 func (st *step) noteQuestion(m *compactor, d decision) {
-	if !st.agent.cfg.earlierRules() {
+	if !st.agent.cfg.Legacy.QuestionsRepeat {
 		*st.state = st.state.WithContextData(m.questionKey, lastQuestion{taskTurns(st.state), d.full})
 	}
 }

@@ -8,16 +8,12 @@ import (
 	"strings"
 
 	"focus/internal/giventext"
-	"focus/internal/hint"
 	"focus/policy"
 	"focus/rollout"
 )
 
 // This file gives a reply what a manager writes and what a search hints. Both wait in the context data, and join the
 // rollout together with the next turn. So no rollout has text that the policy never read.
-
-// hintSlot is embedded under a name that is not exported.
-type hintSlot = hint.Slot //nolint:unused // Expansion embeds it
 
 // waitingKey names a [waiting] in the context data.
 const waitingKey = "focus.waiting"
@@ -57,11 +53,11 @@ func (givenError) Cause() string { return "given_text" }
 func (givenError) Temporary() bool { return false }
 
 // giveHint gives the first state of an expansion its hint, which may be nil.
-func (a *Agent) giveHint(s *rollout.State, h *hint.Hint) error {
+func (a *Agent) giveHint(s *rollout.State, h *rollout.Hint) error {
 	if h == nil {
 		return nil
 	}
-	hint.Mark(s, h)
+	s.Hint = h
 	a.addWaiting(s, h.Say, "")
 	if err := a.write(s, giventext.Write{Text: h.Begin}); err != nil {
 		return givenError{fmt.Errorf("t.expand: begin: %w", err)}

@@ -26,6 +26,7 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 		Sampling: rollout.SamplingParams{Temperature: 0.7, TopP: 0.9, TopK: 5, MinP: 1e-7}, Arrays: []string{rollout.ArraySamplingMask},
 		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, Stop: []string{"</a>", "\n\n", "null"},
 		FinalAnswer: new(false), FinalInstruction: "a=b: # \u0085 😀", GenerateTimeout: 90 * time.Second, Seed: math.MaxInt64,
+		UniqueCallIDs: true, // as in each new run
 	}
 	var unset []string
 	for field, value := range reflect.ValueOf(want).Fields() {
@@ -33,7 +34,7 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 			unset = append(unset, field.Name)
 		}
 	}
-	require.ElementsMatch(t, []string{"Replies", "RowTools", "BranchPoints", "IgnoreInGiven"}, unset, "these are refused")
+	require.ElementsMatch(t, []string{"Replies", "RowTools", "BranchPoints", "IgnoreInGiven", "ForceFolds", "EnvIgnoresSegments", "Legacy"}, unset, "these are refused")
 
 	j := Job{Agent: want, Keys: "tasks: {count: 6}"}
 	plan, err := j.plan()

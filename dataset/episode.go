@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -37,7 +36,7 @@ func noteEpisode(rows []builtRow, end *rollout.State) error {
 	episode := end.Episode().Main()
 	news := episode.Prompt
 	for _, reply := range episode.Replies {
-		if private.HasActed(reply.Turns[0]) {
+		if reply.Turns[0].Kind() == rollout.SubAgentAction {
 			continue // the main agent has seen neither the reply of a sub-agent nor its results
 		}
 		// What is new before a reply mostly stands right before it in its row. A given reply has no row.

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/hint"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -73,7 +71,7 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 func untrainedFirst(regions []rollout.Region) []rollout.Region {
 	var untrained, others []rollout.Region
 	for _, region := range regions {
-		if rollout.UnusedReason(region.Turns[0].Unused()) == rollout.UnusedUntrained || private.IsSideQuestion(region.Turns[0]) {
+		if rollout.UnusedReason(region.Turns[0].Unused()) == rollout.UnusedUntrained || region.Turns[0].IsSideQuestion() {
 			untrained = append(untrained, region)
 		} else {
 			others = append(others, region)
@@ -85,10 +83,10 @@ func untrainedFirst(regions []rollout.Region) []rollout.Region {
 // describe writes the messages and tools of a row with these turns.
 func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 	last := turns[len(turns)-1]
-	if f := s.Info.Turns[len(turns)-1].Fold; private.IsApart(last) && f != nil && !f.Accepted && f.Issue == "" {
+	if f := s.Info.Turns[len(turns)-1].Fold; last.Kind().Separate() && f != nil && !f.Accepted && f.Issue == "" {
 		s.volatile().SubAgent = true
 	}
-	if c := last.Conversation; c != nil && !private.IsSideQuestion(last) {
+	if c := last.Conversation; c != nil && !last.IsSideQuestion() {
 		s.Info.Unfinished = c.Unfinished
 		list := c.Messages.AppendTo(nil)
 		s.noteReplies(turns, list)
@@ -101,7 +99,7 @@ func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 	if err := r.describeTask(s, turns[:len(s.turnsOfMessages())]); err != nil {
 		return err
 	}
-	if last.Fold != nil && last.Accepted || private.IsApart(last) {
+	if last.Fold != nil && last.Accepted || last.Kind().Separate() {
 		return r.describeFold(s, turns)
 	}
 	return nil
@@ -148,7 +146,7 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 		s.Kind = KindFold
 	}
 	s.Info.Task, s.Info.Branch, s.Info.ZeroSpread, s.Info.RewoundTo = r.task, st.Branch, r.ZeroSpread, r.kept
-	s.Info.Hinted = hint.In(&r.end.State)
+	s.Info.Hinted = r.end.State.Hint != nil
 	s.Info.Estimate = r.end.Estimate
 	if r.end.Probe {
 		s.Kind = KindProbe
@@ -183,7 +181,7 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 		s.volatile().ApartAt = r.start
 	}
 	if last && s.Info.Hinted {
-		first := slices.IndexFunc(r.branch, func(n int32) bool { return hint.In(&r.Nodes[n].State) })
+		first := slices.IndexFunc(r.branch, func(n int32) bool { return r.Nodes[n].State.Hint != nil })
 		s.volatile().HintedAt = r.branch[first] // at the latest, that is the end
 	}
 	return s, err

@@ -68,13 +68,10 @@ func (t *Turn) round() int {
 // isNumbered reports whether the reply of a turn can be named as a mistake.
 func (t *Turn) isNumbered() bool {
 	if t.round() == 0 {
-		return t.IsReply() || t.hasActed()
+		return t.IsReply() || t.Kind() == SubAgentAction
 	}
 	return t.Tag == TagTask && t.Unused() == "" && !t.Conversation.Aside
 }
-
-// hasActed reports whether t answers a question of a context manager, and the environment has got its action.
-func (t *Turn) hasActed() bool { return t.Fold != nil && t.Conversation != nil && t.Transition != nil }
 
 // hadEffect reports whether a program has used the reply. That of an opponent has, although it is not trained.
 func (t *Turn) hadEffect() bool {

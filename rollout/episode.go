@@ -55,7 +55,7 @@ func (s State) Episode() Episode {
 			threads[t.threadID()] = th
 		}
 		switch {
-		case t.hasActed():
+		case t.Kind() == SubAgentAction:
 			replies = append(replies, Reply{Number: number, Turns: []*Turn{t}, At: placed.at, prompt: s.Seed})
 			number++
 		case t.Tag != TagTask:
@@ -139,7 +139,7 @@ func (e Episode) Conversations() []Episode {
 func (e Episode) Main() Episode {
 	answer := -1
 	for i := range e.Replies {
-		if r := &e.Replies[i]; (r.Turns[0].Main() || r.Turns[0].hasActed()) && (answer < 0 || r.At > e.Replies[answer].At) {
+		if r := &e.Replies[i]; (r.Turns[0].Main() || r.Turns[0].Kind() == SubAgentAction) && (answer < 0 || r.At > e.Replies[answer].At) {
 			answer = i
 		}
 	}

@@ -56,6 +56,8 @@ type State struct {
 	// Given are the turns of a solved conversation before the first sampled one. Their messages are in the
 	// conversation, but they are not in the log, so nothing counts or trains them as sampled.
 	Given []*Turn
+	// Hint is the last hint that a search has given on the way to this checkpoint, or nil.
+	Hint *Hint `json:"-"`
 
 	log List[*Turn]
 	// past holds the earlier conversations, by context version.

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"focus/internal/hint"
 	"focus/rollout"
 )
 
@@ -27,12 +26,9 @@ type Pick struct {
 	Apart bool
 	// Note says for people why this is chosen. It is recorded with the node.
 	Note string
-
-	hintSlot
+	// Hint is given to the new branch. It can be nil.
+	Hint *rollout.Hint `json:"-"`
 }
-
-// hintSlot is embedded under a name that is not exported.
-type hintSlot = hint.Slot
 
 // Expansion is a request to play from a node.
 type Expansion struct {

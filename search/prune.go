@@ -1,7 +1,5 @@
 package search
 
-import "focus/internal/hint"
-
 // prune marks the finished rollouts that are not trained.
 func (s *Search) prune() {
 	if s.strategy.Prune != nil {
@@ -18,7 +16,7 @@ func (s *Search) prune() {
 func (t *Tree) pruneCopies() {
 	kept := map[NodeID]bool{}
 	for n := range t.Leaves() {
-		trained := n.State.Done() && n.Failure == nil && !n.Pruned && !n.Probe() && !n.BeginsApart() && hint.Of(&n.Expansion) == nil
+		trained := n.State.Done() && n.Failure == nil && !n.Pruned && !n.Probe() && !n.BeginsApart() && n.Expansion.Hint == nil
 		if !trained || n.Parent == Root || n.State.Len() > t.Node(n.Parent).State.Len() {
 			continue
 		}

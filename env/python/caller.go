@@ -15,7 +15,6 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/notice"
-	"focus/internal/private"
 )
 
 const (
@@ -56,7 +55,7 @@ func (h *Host) hostOf(section, path string) *Host {
 
 // objectLimit returns the time limit of an object for which the job has written this one, or 0.
 func (h *Host) objectLimit(written time.Duration) time.Duration {
-	if private.JobOf(h.job).BeforeDeclarations {
+	if h.job.Legacy.UnlimitedObjects {
 		return noLimit
 	}
 	return cmp.Or(written, noLimit)

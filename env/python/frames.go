@@ -9,6 +9,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"focus/internal/content"
+	"focus/internal/legacy"
 	"focus/rollout"
 )
 
@@ -22,10 +23,8 @@ type frame struct {
 	Timed   bool `json:"timed,omitempty"`
 
 	ListedTypes []string `json:"listed_types,omitempty"`
-	// BeforeDeclarations, BeforePlainLoops and EarlierRewards say which older rules the run keeps.
-	BeforeDeclarations bool `json:"before_declarations,omitempty"`
-	BeforePlainLoops   bool `json:"before_plain_loops,omitempty"`
-	EarlierRewards     bool `json:"earlier_rewards,omitempty"`
+	// Legacy has the behaviours of earlier releases that the run keeps.
+	Legacy *legacy.Behaviors `json:"legacy,omitempty"`
 
 	Kind       string            `json:"kind,omitempty"`
 	Path       string            `json:"path,omitempty"`

@@ -59,7 +59,7 @@ func (w *World) sharesWorker(s *session) bool {
 		// A copy is made in the worker of its original. A replay must get the same answers, and those
 		// can have a value of the process, such as a folder that the import has made.
 		return true
-	case w.beforePlainLoops():
+	case w.host.job.Legacy.GroupInOneWorker:
 		// The groups that such a run already has were each played in one worker.
 		return true
 	}

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"focus/internal/private"
 )
 
 // tellsItsProcess is a game whose first observation names its worker. It takes one more line of `reset`.
@@ -46,7 +44,7 @@ func TestAGroupUsesAllWorkersUnlessItMustShareOne(t *testing.T) {
 		{name: "a reward turns out to read them", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { w.host.sessions.expectLate(&scorer{}) }},
 		{name: "rollouts branch", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { w.Whole = false }},
 		{name: "rollouts share given turns", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { w.Starts = true }},
-		{name: "a run of 0.6.0", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { private.JobOf(w.host).BeforePlainLoops = true }},
+		{name: "a run of 0.6.0", reset: "pass", want: 1, change: func(_ *testing.T, w *World) { w.host.Legacy.GroupInOneWorker = true }},
 		{name: "a board in a dict", reset: "BOARDS.setdefault(goal, os.urandom(4))", want: 1},
 		{name: "a number in a variable", reset: "SECRET = SECRET or 1 + os.urandom(1)[0]", want: 1},
 		{name: "a value of a dict is replaced", reset: "LAST['goal'] = os.urandom(4)", want: 1},

@@ -19,8 +19,8 @@ import (
 	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/child"
+	"focus/internal/legacy"
 	"focus/internal/notice"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -28,8 +28,6 @@ import (
 const defaultLimit = 10 * time.Second
 
 var errClosed = errors.New("the Python workers have ended, because the job has ended")
-
-type fromJob = private.Job
 
 // Host runs Python code in worker processes. It starts them when something is loaded. It is
 // safe for concurrent use.
@@ -60,8 +58,10 @@ type Host struct {
 	// Staged lets one worker load the files until [Host.StartWorkers], unless the Config has a number of workers.
 	// Set it before the first use of the host.
 	Staged bool
-
-	fromJob
+	// Modules has the texts of more modules that each file can import, by their names. Set it before the first use of the host.
+	Modules map[string]string
+	// Legacy is set by a job that resumes a run of an earlier release. Leave it at zero.
+	Legacy legacy.Behaviors
 
 	warnings notice.Channel
 	// telling protects the warnings that [Host.Warnings] will return.

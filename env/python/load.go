@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"focus/internal/private"
 )
 
 // importLimit is the time limit for loading a file. Packages such as torch need many
@@ -35,11 +33,9 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 // in all of them, into out.
 func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
 	f.Op, f.Owner = "load", h.owner
-	f.BeforeDeclarations = private.JobOf(h.job).BeforeDeclarations
-	f.BeforePlainLoops = private.JobOf(h.job).BeforePlainLoops
-	f.EarlierRewards = private.JobOf(h.job).EarlierRewards
-	if modules := private.JobOf(h.job).Modules; modules != nil && !h.inCaller() {
-		f.Modules = *modules
+	f.Legacy = &h.job.Legacy
+	if !h.inCaller() {
+		f.Modules = h.job.Modules
 	}
 	c, err := f.call(importLimit, f.Path)
 	if err != nil {

@@ -63,7 +63,8 @@ func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMes
 func (h *Host) methodApart(ctx context.Context, c MethodConfig) (*Method, json.RawMessage, error) {
 	c.Apart.Interpreter = h.cfg.Interpreter
 	own := New(c.Apart)
-	own.fromJob = h.job.fromJob
+	own.Modules = h.job.Modules
+	own.Legacy = h.job.Legacy
 	own.Notice = h.Notice
 	own.Environ = h.Environ
 	own.Outages = h.Outages

@@ -10,11 +10,10 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/opening"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
-func (w *World) beforePlainLoops() bool { return private.JobOf(w.host.job).BeforePlainLoops }
+func (w *World) joinsOpening() bool { return w.host.job.Legacy.JoinedOpening }
 
 // mayBeginEmpty reports whether a task is one that a game has made of a seed, also as a row with "prompt": []. No
 // question can be lost there, and released jobs play such games without any first message.
@@ -41,7 +40,7 @@ func (w *World) lacksPrompt(task rollout.Task) bool {
 
 // firstMessages returns the opening of a task, given the worker's answer to `open`.
 func (w *World) firstMessages(task rollout.Task, a stepped) ([]rollout.Message, error) {
-	if w.beforePlainLoops() || !w.lacksPrompt(task) {
+	if w.joinsOpening() || !w.lacksPrompt(task) {
 		return w.joined(task, a), nil
 	}
 	written := slices.Clone(a.Messages)
@@ -77,7 +76,7 @@ func (w *World) joined(task rollout.Task, a stepped) []rollout.Message {
 	// After a system message alone, the observation is the first message of the user. But GRPOTrainer continues
 	// even a system message in the column `prompt`, and a class that is written for it must get the same tokens.
 	asInTRL := w.loaded.Convention == "trl" && gjson.GetBytes(task.Row, "prompt.0").Exists()
-	continues := !opening.OnlySystem(prompt) || asInTRL || w.beforePlainLoops()
+	continues := !opening.OnlySystem(prompt) || asInTRL || w.joinsOpening()
 	if w.loaded.Convention == "textarena" {
 		continues = false // the user cannot begin the game's text with a separator
 	}

@@ -16,7 +16,6 @@ import (
 	"focus/internal/blame"
 	"focus/internal/notice"
 	"focus/internal/outline"
-	"focus/internal/private"
 	"focus/internal/scoring"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -141,16 +140,15 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: s.called(), NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)
 	r.ComparesAssumed = r.Compares && c.Compares == nil && !s.reads(partEpisode)
-	facts := private.RewardOf(&r)
-	facts.OfScript = s.isOfScript()
-	facts.TakesEpisode = s.reads(partEpisode)
-	facts.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
+	r.OfScript = s.isOfScript()
+	r.TakesEpisode = s.reads(partEpisode)
+	r.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
 	r.NoTokens = h.SetNoText && !s.IDs && !s.Rendered
 	if s.Input != "" {
 		r.Input = s.input
 	}
 	if s.OpenForm && !s.Sessions { // the sessions are closed once they have their scores
-		facts.OtherForm = s.otherForm
+		r.OtherForm = s.otherForm
 	}
 	return r, nil
 }

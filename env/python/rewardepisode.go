@@ -6,7 +6,6 @@ import (
 
 	"focus/env/reward"
 	"focus/internal/outline"
-	"focus/internal/private"
 )
 
 // addEpisode gives a sample its outline, if the function takes an Episode.
@@ -14,7 +13,7 @@ func (s *scorer) addEpisode(to *sample, from *reward.Sample, w *outline.Writer) 
 	if !s.reads(partEpisode) {
 		return nil
 	}
-	end := private.SampleOf(from).End
+	end := from.End
 	if end == nil {
 		return fmt.Errorf("%s: %s takes an Episode, so it can only be a reward of a job", s.path, s.Name)
 	}

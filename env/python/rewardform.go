@@ -55,7 +55,7 @@ func (t formTrial) values() string {
 	return strings.Join(all, ", ")
 }
 
-// otherForm is private.RewardFacts.OtherForm.
+// otherForm is the OtherForm of the reward.
 func (s *scorer) otherForm(ctx context.Context, samples []reward.Sample) string {
 	other := s.tryForm(ctx, samples, "other")
 	if other.values() == "" {

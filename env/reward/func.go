@@ -25,7 +25,7 @@ func Func(name string, score func(ctx context.Context, s Sample) (float64, error
 		all.Wait()
 		return scores
 	}}
-	takeEpisodes(&r)
+	r.TakesEpisode = true
 	return r
 }
 

@@ -2,8 +2,6 @@ package reward
 
 import (
 	"context"
-
-	"focus/internal/private"
 )
 
 // Env returns the reward that the environment gave at the end of the rollout. It combines
@@ -17,6 +15,6 @@ func Env() Reward {
 		}
 		return out
 	}}
-	private.RewardOf(&r).ReadsEnv = true
+	r.ReadsEnv = true
 	return r
 }

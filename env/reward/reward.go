@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -56,11 +55,18 @@ type Reward struct {
 	Code map[string]string
 	// Close releases what the reward holds; nil if it holds nothing.
 	Close func() error
-
-	forJob
+	// ReadsEnv says that Score reads the reward of the environment, or the state that it comes from. If no reward of
+	// a job says so, the job warns that the reward of its environment does not count.
+	ReadsEnv bool
+	// TakesEpisode says that Score reads [Sample].End.
+	TakesEpisode bool
+	// OfScript says that Score calls the reward functions of a script for TRL.
+	OfScript bool
+	// OtherForm scores a few samples of one task again, with messages in place of a text or the other way round. It
+	// returns sentences that show both results, or "" unless they differ. The job calls it while all of the first
+	// groups get the same value, and adds the result to that warning. It can be nil.
+	OtherForm func(ctx context.Context, samples []Sample) string
 }
-
-type forJob = private.Reward[Sample]
 
 // Sample is the episode of a rollout that has ended. It does not depend on what the model could still see.
 type Sample struct {
@@ -106,11 +112,10 @@ type Sample struct {
 	Agents map[string][]rollout.Message
 	// AgentOutcomes is what the program itself has given to each agent, or nil.
 	AgentOutcomes rollout.AgentScores
-
-	fromJob
+	// End is the ended rollout, whose Episode method gives the typed replies. It is nil unless a reward of the job
+	// sets [Reward].TakesEpisode.
+	End *rollout.State
 }
-
-type fromJob = private.Sample
 
 // Answer returns the text of the model's last message, without its reasoning, unless the job has chosen another text.
 func (s Sample) Answer() string {
@@ -139,14 +144,11 @@ func (s Sample) Truth() string {
 // Episode returns each reply of the rollout with its calls and observations. It panics if the sample does not have its
 // rollout, because an empty episode would get a wrong score. A job gives the rollout to each reward from [Func].
 func (s Sample) Episode() rollout.Episode {
-	end := private.SampleOf(&s).End
-	if end == nil {
+	if s.End == nil {
 		panic("reward: the sample has no rollout; make the reward with reward.Func")
 	}
-	return end.Episode()
+	return s.End.Episode()
 }
-
-func takeEpisodes(r *Reward) { private.RewardOf(r).TakesEpisode = true }
 
 // Score is the result of one sample.
 type Score struct {

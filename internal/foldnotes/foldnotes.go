@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -23,7 +22,7 @@ type Decode = func([]rollout.TokenID) (string, []int)
 
 // Mark sets [rollout.Turn].Notes in the turns of one fold. added has the texts that the fold has put into the conversation.
 func Mark(fold []*rollout.Turn, added []string, decode Decode) {
-	replies := slices.DeleteFunc(slices.Clone(fold), func(t *rollout.Turn) bool { return t.Reply == nil || private.HasActed(t) })
+	replies := slices.DeleteFunc(slices.Clone(fold), func(t *rollout.Turn) bool { return t.Reply == nil || t.Kind() == rollout.SubAgentAction })
 	notes := quoted(replies, added, decode)
 	// A manager that adds no text has only asked what to drop.
 	if notes == nil && len(replies) > 0 && len(added) > 0 {

@@ -1,7 +1,6 @@
 package outline
 
 import (
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -41,7 +40,7 @@ func LengthOf(s *rollout.State) Length {
 func tokensByQuestion(turns []*rollout.Turn) (tokens []int) {
 	begun := map[int]int{}
 	for _, t := range turns {
-		if private.IsApart(t) {
+		if t.Kind().Separate() {
 			if at, found := begun[t.Conversation.Number]; found {
 				tokens[at] += sampled(t)
 				continue

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -159,7 +158,7 @@ func (w *Writer) OfReplies(s *rollout.State, main rollout.Episode, replies []rol
 
 func (w *Writer) turn(r *rollout.Reply, message *rollout.Message, form Form) Turn {
 	out := Turn{Observations: len(r.Observations), Agent: r.Agent, Given: Given(r, w.Text)}
-	out.Delegated = private.HasActed(r.Turns[0])
+	out.Delegated = r.Turns[0].Kind() == rollout.SubAgentAction
 	if tag := r.Turns[0].Tag; tag != rollout.TagTask && !out.Delegated {
 		out.Kind = tag
 	}

@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"focus/internal/content"
-	"focus/internal/hint"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -18,7 +16,7 @@ import (
 // count as its prompt: many rewards read only the first message of a completion, and would score the hint.
 func Main(s *rollout.State, episode rollout.Episode) rollout.Episode {
 	e := episode.Main()
-	if !hint.In(s) || len(e.Replies) == 0 {
+	if s.Hint == nil || len(e.Replies) == 0 {
 		return e
 	}
 	e.Prompt = slices.Concat(e.Prompt, e.Replies[0].Before)
@@ -78,7 +76,7 @@ func PromptLen(main rollout.Episode) int {
 func answerAt(main rollout.Episode) int {
 	last := -1
 	for at, r := range positions(main) {
-		if r.Turns[0].IsReply() || private.HasActed(r.Turns[0]) {
+		if r.Turns[0].IsReply() || r.Turns[0].Kind() == rollout.SubAgentAction {
 			last = at
 		}
 	}

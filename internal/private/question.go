@@ -93,13 +93,3 @@ func AskedIn(s *rollout.State) *Asked {
 	}
 	return &Asked{}
 }
-
-// HasActed reports whether t answers a question, and the environment of the task has got its action.
-func HasActed(t *rollout.Turn) bool {
-	return t.Fold != nil && t.Conversation != nil && t.Transition != nil
-}
-
-// IsApart reports whether t answers a question with [QuestionFacts].Apart. Such conversations count down from -1.
-func IsApart(t *rollout.Turn) bool {
-	return t.Fold != nil && t.Conversation != nil && t.Conversation.Number < 0
-}

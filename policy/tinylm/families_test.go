@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/private"
 	"focus/internal/weightstest"
 	"focus/policy"
 	"focus/rollout"
@@ -178,7 +177,7 @@ func TestOnlyALargeModelIsFusedAndNewWeightsKeepThat(t *testing.T) {
 		want   form
 	}{{85, true, 0}, {86, true, fused}, {86, false, 0}} {
 		config := PolicyConfig{Model: weightstest.Deep(t, Bundled(), c.layers)}
-		private.JobOf(&config).MayFuse = c.may
+		config.FusedArithmetic = c.may
 		p, err := NewPolicy(config)
 		require.NoError(t, err)
 		require.Equal(t, c.want|paired, p.Engine().model.head.form)

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"focus/internal/defaults"
-	"focus/internal/private"
 	"focus/internal/replytext"
 	"focus/policy"
 	"focus/policy/render"
@@ -41,14 +40,13 @@ type PolicyConfig struct {
 	// Window is the context length in tokens, if it should be less than the model's own.
 	// Default: the model's own.
 	Window int `yaml:"window,omitempty"`
-
-	jobFacts `yaml:"-"`
+	// FusedArithmetic lets the engine compute a large model with fused multiply-add. That is faster, and changes the
+	// last digits of logprobs. A job sets it, unless it resumes a run that began without it.
+	FusedArithmetic bool `yaml:"-"`
 }
 
-type jobFacts = private.Job
-
 func (c PolicyConfig) loader() loader {
-	return loader{window: c.Window, mayFuse: private.JobOf(&c).MayFuse}
+	return loader{window: c.Window, mayFuse: c.FusedArithmetic}
 }
 
 // Validate reports every problem at once.

@@ -46,6 +46,9 @@ type Credit struct {
 	ZeroSpread bool
 	// Dropped says that [Options.DropZeroSpread] left out the rollouts.
 	Dropped bool
+	// Shares has, by the node at which a trained rollout ends, its share in the advantage of each of its last turns.
+	// It is set only for a method with a [TurnFunc].
+	Shares map[int][]float64
 
 	tree Tree // the tree after cut: the nodes after Nodes are parts of edges
 	// parts has the credit of every node of tree.
@@ -58,7 +61,6 @@ type Credit struct {
 	masked map[passage]bool
 	// byTurn says that the method has a [TurnFunc].
 	byTurn bool
-	forPython
 }
 
 // NodeCredit is the credit of the edge that leads to a node.

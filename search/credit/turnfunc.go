@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-
-	"focus/internal/private"
 )
 
 // TurnFunc is a method of your own that gives each turn of a rollout its own advantage, or masks it.
@@ -154,8 +152,6 @@ func (c *Credit) isUnscoredBranch(node int) bool {
 	return false
 }
 
-type forPython = private.Credit //nolint:unused // Credit embeds it
-
 // noteShares keeps ω_ℓ/ω_e for each turn of each row, so that numbers for tokens get the same mean as those for turns.
 func (c *Credit) noteShares() {
 	all := make(map[int][]float64, len(c.rows))
@@ -171,5 +167,5 @@ func (c *Credit) noteShares() {
 			}
 		}
 	}
-	private.CreditOf(c).Shares = all
+	c.Shares = all
 }

@@ -11,7 +11,6 @@ import (
 
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/training"
 	"focus/internal/notice"
 	"focus/rollout"
@@ -101,7 +100,7 @@ func (e *evaluation) tasks(o evalOptions, rows *training.Evaluated) ([]evaluate.
 	}
 	e.pickAnswers(out, trees)
 	// If an earlier release began the run, its tasks would look as if their searches had given up.
-	if e.plan.Rules >= rundir.RulesOfOneLoop {
+	if !e.plan.Legacy().NoReturnedAnswer {
 		e.noteReturned(out, trees, o.above)
 	}
 	return out, nil

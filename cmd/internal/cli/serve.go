@@ -18,7 +18,6 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/serve"
 	"focus/internal/hub"
-	"focus/internal/private"
 	"focus/policy"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
@@ -53,7 +52,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 				}
 			}
 			local := tinylm.PolicyConfig{Model: folder, Logprobs: rollout.LogprobMode(mode)}
-			private.JobOf(&local).MayFuse = true
+			local.FusedArithmetic = true
 			p, err := tinylm.NewPolicy(local)
 			if err != nil {
 				return refused(err)

@@ -12,9 +12,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
 	"focus/internal/hub"
-	"focus/internal/private"
 	"focus/policy"
 	"focus/policy/server"
 	"focus/policy/tinylm"
@@ -56,7 +54,7 @@ func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) 
 		}
 	}
 	d.Model.Found(job.Model{Folder: c.Folder, Weights: true})
-	private.JobOf(&c).MayFuse = job.RulesOf(d) >= rundir.RulesOfFusedArithmetic
+	c.FusedArithmetic = !job.LegacyOf(d).UnfusedArithmetic
 	return tinylm.NewPolicy(c)
 }
 

@@ -8,7 +8,6 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rewind"
-	"focus/cmd/internal/run/rundir"
 	"focus/search"
 )
 
@@ -145,7 +144,7 @@ func registerScored[S strategist](r *job.Registry, kind, doc string, defaults S,
 	c := scoredConfig[S]{Own: defaults, scoreKeys: scoreKeys{Score: (*score(&defaults)).Name()}, score: score}
 	registerWithDeps(r, kind, doc, c, func(d job.Deps, c scoredConfig[S]) (search.Strategy, error) {
 		s := c.scored()
-		if job.RulesOf(d) >= rundir.RulesOfOneLoop {
+		if !job.LegacyOf(d).SearchSeesNoNotes {
 			*score(&s) = withNotes{*score(&s)}
 		}
 		return s.Strategy(), nil

@@ -7,7 +7,7 @@ from typing import Any
 
 from .messages import Message, add_observation
 from .pictures import has_picture, is_picture
-from .rules import Rules
+from .rules import Legacy
 
 Event = tuple[int, Any, Any]  # the sender, the text and its ObservationType
 
@@ -32,7 +32,7 @@ class EventRecorder:
 def named_game(name: str, /, **options: object) -> Any:
     import textarena
 
-    if Rules.before_plain_loops:
+    if Legacy.raw_arena_games:
         return textarena.make(name.removesuffix("-raw") + "-raw", **options)
     game = innermost = textarena.make(name, **options)
     if isinstance(game, textarena.Wrapper):
@@ -70,7 +70,7 @@ def opening_of(prompt: list[Message], shown: object) -> list[Message]:
 
 def reward_of(reward: object, info: Any) -> object:
     """Returns the reward that a game means. Countdown and others swap it with the reason of an invalid move."""
-    if isinstance(reward, str) and not Rules.before_plain_loops:
+    if isinstance(reward, str) and not Legacy.arena_reward_as_given:
         with suppress(KeyError, ValueError):
             return float(str(info["reason"]).removeprefix("Invalid Move: "))
     return reward

@@ -14,7 +14,7 @@ from .games import GAME, gem_bases, role_of_step
 from .gym_environments import Gymnasium
 from .object_environments import complete, parts_of_object
 from .package_environments import ReasoningGym, SkyRL, TextArena, Verifiers
-from .rules import Rules
+from .rules import Legacy
 
 KINDS = {
     "reasoning_gym": ReasoningGym,
@@ -57,7 +57,7 @@ def text_for(environment: Environment, chosen: str) -> str:
     # The trainers of SkyRL and GEM pass all that was sampled, and text2sql gives -1 without <think>. The other
     # packages pass the `content` of a chat API. In TextArena, the first [move] of the reasoning would count.
     reads_all = isinstance(environment, SkyRL) or gem_bases(environment.kind)
-    return chosen or ("reply" if reads_all and not Rules.before_plain_loops else "answer")
+    return chosen or ("reply" if reads_all and not Legacy.env_reads_answer_only else "answer")
 
 
 async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]:

@@ -15,7 +15,7 @@ from .files import Signature, is_async
 from .messages import add_observation, content_text, for_wire, prompt_of
 from .pictures import has_picture
 from .results import as_score, describe, mistake_of, split_mistake
-from .rules import Rules
+from .rules import Legacy
 from .tools import is_method, self_names
 from .typed_tools import TypedTool
 from .values import native
@@ -78,14 +78,14 @@ class Environment:
             await call.run(state.__exit__, None, None, None)
         elif "aclose" not in self.methods and has_aclose(type(state)):
             await call.run(state.aclose)
-        elif hasattr(state, "__aexit__") and not Rules.before_declarations:
+        elif hasattr(state, "__aexit__") and not Legacy.no_async_close:
             await call.run(state.__aexit__, None, None, None)
 
 
 def has_aclose(kind: type) -> bool:
     """Says whether a class has a method `aclose` that releases what it holds."""
     exists = callable(getattr(kind, "aclose", None))
-    return exists and not Rules.before_declarations and not needs_arguments(kind, "aclose")
+    return exists and not Legacy.no_async_close and not needs_arguments(kind, "aclose")
 
 
 def needs_arguments(kind: type, name: str) -> bool:
@@ -115,14 +115,14 @@ class WithTools(Environment):
         try:
             if method is None:
                 raise BadArgument(f"Tool {name} not found.")
-            run = functools.partial(run_as_before, call) if Rules.before_plain_loops else call.run
+            run = functools.partial(run_as_before, call) if Legacy.tool_arguments_clash else call.run
             result, named = split_mistake(await self.typed[name].call(run, method, arguments))
             answer = {**tool_result(name, result), **named}
         except BadArgument as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
         except (Exception, SystemExit) as error:  # TRL shows the message to the model, and the episode goes on
             # A tool can run code of the model. If sys.exit() cost the reward, the model could escape a bad one with it.
-            if isinstance(error, SystemExit) and Rules.before_declarations:
+            if isinstance(error, SystemExit) and Legacy.exit_fails_tool:
                 raise
             message = f"SystemExit: {error.code}" if isinstance(error, SystemExit) else str(error)
             broke = describe(error)
@@ -136,7 +136,7 @@ class WithTools(Environment):
         # This is our addition: TRL has no way to end an episode from a tool. Only a boolean counts, because a class
         # can also have a tool, a list or a counter of this name.
         done = getattr(state, "done", None)
-        if (done if Rules.before_plain_loops else native(done)) is True:
+        if (done if Legacy.done_is_plain_bool else native(done)) is True:
             try:
                 return {**answer, "done": True, **await self.outcome(call, state), **named}
             except Limit:  # as an error of the frame, the model would read that its tool was late
@@ -208,7 +208,7 @@ def columns_for(state: Any, frame: Frame, row: Frame, **more: Any) -> Frame:
         and (frame.get("parts") or "pictures" not in signature.optional)
     ):
         offered["pictures"] = task_pictures(frame)
-    for name in () if Rules.before_declarations else bound_keywords(state.reset):
+    for name in () if Legacy.columns_replace_bound else bound_keywords(state.reset):
         offered.pop(name, None)
     missing = signature.missing(offered)
     if missing and frame["op"] == "probe":  # with the first row of the job

@@ -11,7 +11,7 @@ from typing import Any
 from .bodies import BATCH, COMPLETION, MESSAGES, TEXT, forms_used, ignores
 from .calls import Unsupported
 from .hints import class_of, hint_of, layers_of, without_none
-from .rules import Rules
+from .rules import Legacy
 
 LISTS = (list, Sequence, Collection, Iterable)
 WORDS = {TEXT: "a text", MESSAGES: "messages"}
@@ -75,7 +75,7 @@ class Form:
 
     def choose(self) -> str:
         released = MESSAGES if self.mentioned else ""
-        if Rules.earlier_rewards:
+        if Legacy.rewards_ignore_hints:
             return released
         # Release 0.5.0 read no hints, and many are wrong. `"<search>" in str(c)` has worked with `list[str]` and
         # messages. So a hint counts only if the code cannot work with the other form.
@@ -109,7 +109,7 @@ class Form:
         """Says why the hint does not count."""
         if self.used == {given}:
             return f"its code reads {WORDS[given]}. Write {self.hint_for(given)}"
-        if Rules.earlier_rewards:
+        if Legacy.rewards_ignore_hints:
             return "this run was started by a release that read no hints"
         if self.plug_in:
             return f"the trainer passes that form. {self.choices(given)}"

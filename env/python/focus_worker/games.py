@@ -15,7 +15,7 @@ from .calls import Unsupported
 from .declarations import Guesses
 from .files import Signature
 from .hints import class_of, hint_of, innermost
-from .rules import Rules
+from .rules import Legacy
 from .tools import is_method, self_names
 from .values import native
 
@@ -40,7 +40,7 @@ def role_of_step(kind: type) -> tuple[str, str]:
     # A tool such as step(direction) takes one text too, so only the name from focus's own interface counts. If that
     # method returns no step of a game, its first call fails with a message.
     names_reply = "reply" in Signature.of(step).names and "Args:" not in (step.__doc__ or "")
-    if (hinted == GAME or names_reply) and not returns_one_value(step) and not Rules.before_declarations:
+    if (hinted == GAME or names_reply) and not returns_one_value(step) and not Legacy.undeclared_games:
         return GAME, ""
     return TOOL, (
         f"focus takes {name} for a tool, because it cannot see that it returns a text, a reward and whether the game "
@@ -152,7 +152,7 @@ def methods_beside_step(kind: type, guesses: Guesses) -> tuple[list[str], list[s
 
 def gem_bases(kind: type) -> list[type]:
     """Returns the classes of the package GEM among a class and its bases."""
-    return [] if Rules.before_declarations else [base for base in kind.__mro__ if base.__module__.startswith("gem.")]
+    return [] if Legacy.undeclared_games else [base for base in kind.__mro__ if base.__module__.startswith("gem.")]
 
 
 def with_suffix(kind: type, observation: Any, info: Any, guesses: Guesses) -> Any:

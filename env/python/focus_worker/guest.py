@@ -26,7 +26,7 @@ from .files import short
 from .operations import OPERATIONS
 from .programs import PLAYING
 from .results import to_json
-from .rules import Rules
+from .rules import Legacy
 from .wire import UNWINDING, Wire
 
 MT19937_BYTES = 4 * 625  # its words and its position
@@ -69,7 +69,7 @@ class Guest(Wire):
         if not self.knows_loop and (self.held or frame.get("timed") or "later" in frame):
             self.held.append(functools.partial(self.handle, frame))
         elif not Call.ending:
-            if not Rules.before_declarations:
+            if not Legacy.rows_as_json:
                 own_values.restore(frame, self.values_at)
             if self.arguments and frame["op"] == "load":
                 own_values.restore_args(frame, self.arguments)
@@ -245,7 +245,7 @@ class Guard:
         """Passes on what the keyboard or another event loop has caused. The model reads a tool's other exceptions."""
         if not isinstance(error, BaseException) or not error.__traceback__:
             return
-        if not FATAL and not Rules.before_declarations and (why := other_loop.complaint(error)):
+        if not FATAL and not Legacy.other_loop_is_tool_error and (why := other_loop.complaint(error)):
             fatal(why)
         *_, (last, _) = traceback.walk_tb(error.__traceback__)
         quits = (

@@ -17,7 +17,7 @@ from .metrics import metrics_of
 from .pictures import has_picture
 from .resets import Reset
 from .results import as_score, text_of
-from .rules import Rules
+from .rules import Legacy
 
 INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
 
@@ -36,7 +36,7 @@ class Gymnasium(WithTools):
         if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
             self.tasks = "rows"  # it asks for columns
         takes_columns = reset.keywords or bool(set(reset.names) - {"seed"})
-        self.either = takes_columns and not reset.missing({"seed", "options"}) and not Rules.before_plain_loops
+        self.either = takes_columns and not reset.missing({"seed", "options"}) and not Legacy.reset_gets_all_columns
         only_named = as_written() or "gymnasium" in packages_of(self.kind)
         tools, self.unused = methods_beside_step(self.kind, Guesses() if only_named else self.guesses)
         named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
@@ -71,7 +71,7 @@ class Gymnasium(WithTools):
     def columns_of(self, frame: Frame) -> Frame:
         """Returns the columns that `reset` is offered."""
         row = dict(frame.get("row") or {})
-        if Rules.before_plain_loops:
+        if Legacy.reset_gets_all_columns:
             return row if self.tasks == "rows" else {}
         # The frame has this seed too, which is cut to what NumPy takes. It is GEM that refuses `options`.
         if self.tasks == "seeds" or "options" in self.reset.refused:

@@ -26,7 +26,7 @@ from .files import Signature, is_async
 from .hints import class_of, hints_of, options_of, written_hints
 from .methods import definition_of
 from .records import classes_in, is_enum
-from .rules import Rules
+from .rules import Legacy
 from .tools import SIMPLE_TYPES, type_schema
 from .typed_tools import TypedTool
 from .values import native
@@ -117,7 +117,7 @@ def own_parameters(method: object) -> list[str]:
     """Returns the parameters that get the Compaction: `c`, `compaction`, and those with that hint."""
     written, hints = written_hints(method), hints_of(method)
     names = [p for p in Signature.of(method).names if p in ("c", "compaction") or "Compaction" in str(written.get(p))]
-    if Rules.before_plain_loops:
+    if Legacy.compaction_by_name:
         return names
     # A hint comes before a name, so the model fills all of `solve(a: float, b: float, c: float)`.
     return [name for name in names if not is_for_model(hints.get(name))]

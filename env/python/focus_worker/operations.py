@@ -20,7 +20,7 @@ from .programs import cancel, load_program, play, used
 from .provided import offer
 from .reward_files import load_reward
 from .rewards import Reward
-from .rules import Rules
+from .rules import follow
 from .sessions import Frame, Session
 from .shared import Globals
 
@@ -29,9 +29,7 @@ SESSIONS: dict[str, Session] = {}  # open sessions, and those that rewards can s
 
 
 async def load(frame: Frame) -> Frame:
-    Rules.before_declarations = frame.get("before_declarations", False)
-    Rules.before_plain_loops = frame.get("before_plain_loops", False)
-    Rules.earlier_rewards = frame.get("earlier_rewards", False)
+    follow(frame.get("legacy", {}))
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:
         from .owner import watch

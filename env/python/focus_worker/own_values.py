@@ -36,7 +36,7 @@ class Arguments(Protocol):
 def restore_args(frame: dict[str, Any], arguments: Arguments) -> None:
     """Changes the frame `load`."""
     # Release 0.6.0 passed JSON. It refused a value that has none, so a job with such a value only reuses its run.
-    if frame.get("args") and (not frame.get("before_plain_loops") or arguments.has_stand_ins()):
+    if frame.get("args") and (not frame.get("legacy", {}).get("args_as_json") or arguments.has_stand_ins()):
         frame["args"] = arguments.restore(frame["path"], frame["args"])
 
 

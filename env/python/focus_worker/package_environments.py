@@ -13,7 +13,7 @@ from .messages import for_wire, prompt_of
 from .metrics import metrics_of
 from .resets import Reset
 from .results import as_number, as_score
-from .rules import Rules
+from .rules import Legacy
 
 ENDLESS_TASKS = 1000  # of verifiers, unless the job asks for more
 
@@ -67,13 +67,13 @@ class TextArena(Environment):
         reset, usual = self.reset.signature, {"num_players", "seed"}
         if reset.missing(usual):
             self.tasks = "rows"
-        elif not Rules.before_plain_loops:
+        elif not Legacy.raw_arena_games:
             self.either = reset.keywords or bool(set(reset.names) - usual)
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
         usual = {"num_players": 1, "seed": frame["seed"]}
-        if Rules.before_plain_loops:
+        if Legacy.raw_arena_games:
             await call.run(state.reset, **usual)
             return state, await call.run(self.events, state)
         row = {name: value for name, value in (frame.get("row") or {}).items() if name not in usual}
@@ -120,7 +120,7 @@ class ReasoningGym(Environment):
         from reasoning_gym.utils import extract_answer
 
         answer = extract_answer(text)
-        if Rules.before_plain_loops:
+        if Legacy.untagged_answer_counts:
             answer = answer or text.strip()
         score = await call.run(lambda: self.dataset.score_answer(answer, self.dataset[state]))
         outcome = as_number(self.dataset.score_answer, score)

@@ -10,7 +10,7 @@ from .declarations import Guesses
 from .environments import Frame, OpenAgain, columns_for, packages_of
 from .files import Signature
 from .hints import MOST_WRAPPERS
-from .rules import Rules
+from .rules import Legacy
 
 REFUSED_KEYWORD = re.compile(
     r"(?:(\w+)\(\) )?got (?:an unexpected keyword|multiple values for(?: keyword)?) argument '(.*?)'(?:$|\. )"
@@ -45,7 +45,7 @@ class Reset:
     def passed_on(self, error: TypeError) -> str:
         """Returns the keyword that another function has refused, or "" if the error is a fault of the class."""
         found = REFUSED_KEYWORD.search(str(error))
-        if not found or Rules.before_plain_loops:
+        if not found or Legacy.reset_gets_all_columns:
             return ""
         # In a class without these bases, **row asks for columns. So Config(**row) must fail on a misspelt one.
         return found[2] if found[1] == "reset" or packages_of(self.kind) & {"gymnasium", "textarena"} else ""

@@ -39,7 +39,7 @@ from .reward_texts import (
     rendered,
     text_as,
 )
-from .rules import Rules
+from .rules import Legacy
 from .trainers import (
     easyr1_input,
     easyr1_type,
@@ -76,7 +76,7 @@ class Reward:
         self.options = options
         self.form = form
         self.guesses = Guesses()
-        self.bound = set() if Rules.earlier_rewards else bound_keywords(function)
+        self.bound = set() if Legacy.reward_columns_replace_bound else bound_keywords(function)
         self.batch = convention in ("trl", "verl-batch", "openrlhf", "swift") or signature.names[:2] == [
             "args",
             "samples",
@@ -173,7 +173,7 @@ class Reward:
         self.named = {*names, *re.findall(r"'(\w+)'", source)}  # the columns whose pictures it gets as images
         self.keys: set[str] = set()  # the texts in all of its code, also in other modules
         self.ids = self.convention in ("slime", "easyr1") or "_ids" in f"{self.signature}{source}"
-        if not Rules.earlier_rewards and (self.reads_keys or self.convention == "slime"):
+        if not Legacy.reward_keys_unread and (self.reads_keys or self.convention == "slime"):
             self.keys = Reach(self.function, None).texts()
             # These trainers always pass the token ids. Only code that provably ignores them saves that work.
             self.ids |= self.convention in ("trl", "areal") or bool(self.keys & {"prompt_ids", "completion_ids"})

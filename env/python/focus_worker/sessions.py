@@ -11,7 +11,7 @@ from .calls import Call, Limit, Randomness, Scope
 from .environments import OpenAgain
 from .messages import for_wire
 from .results import text_of
-from .rules import Rules
+from .rules import Legacy
 from .shared import separate_copy
 from .tables import deep_copy
 
@@ -24,7 +24,7 @@ class Session:
     def __init__(self, environment: Any, randomness: Randomness) -> None:
         self.environment, self.randomness = environment, randomness
         self.state: Any = None
-        self.scope = None if Rules.before_declarations else Scope()
+        self.scope = None if Legacy.no_session_scope else Scope()
         self.copied = False  # it is a copy, or has one
         self.opening = self.closed = False
         self.settings: Frame = {}  # for a `close` that focus has sent no frame for

@@ -11,7 +11,7 @@ from contextlib import suppress
 
 from .files import Signature
 from .hints import UNIONS, hints_of, signature_of, union_of, variables_of, written_hints
-from .rules import Rules
+from .rules import Legacy
 
 
 def is_method(member: object) -> bool:
@@ -20,7 +20,7 @@ def is_method(member: object) -> bool:
         callable(member)
         and hasattr(member, "__get__")
         and not inspect.ismethod(member)
-        and not Rules.before_declarations
+        and not Legacy.wrapped_methods_are_no_tools
     ):
         return inspect.isfunction(member) or inspect.isfunction(inspect.unwrap(member))
     return inspect.isfunction(member)
@@ -30,7 +30,7 @@ def self_names(kind: type, name: str) -> set[str]:
     """Returns the names that stand for the object in a method. Python fills the first parameter, whatever its name."""
     method = getattr(kind, name)
     is_static = isinstance(inspect.getattr_static(kind, name, None), staticmethod)
-    if is_static or not is_method(method) or Rules.before_plain_loops:
+    if is_static or not is_method(method) or Legacy.self_by_name:
         return {"self"}
     first = list(signature_of(method).parameters.values())[:1]
     return {"self", *(one.name for one in first if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD))}
@@ -38,7 +38,7 @@ def self_names(kind: type, name: str) -> set[str]:
 
 def shown_hints(method: object) -> dict[str, object]:
     """Returns the hints from which the schema of a tool is made."""
-    if Rules.before_plain_loops:  # in the prompts of such a run, one unreadable hint has removed all types
+    if Legacy.hints_all_or_none:  # in the prompts of such a run, one unreadable hint has removed all types
         try:
             return typing.get_type_hints(method)
         except Exception:  # noqa: BLE001 (a hint that this version of Python cannot read)
@@ -49,7 +49,7 @@ def shown_hints(method: object) -> dict[str, object]:
 
 def parameter_hints(method: object) -> dict[str, object]:
     """Returns the types that the arguments of a tool can have. A default of None allows None."""
-    hints = earlier_hints(method) if Rules.before_plain_loops else hints_of(method)
+    hints = earlier_hints(method) if Legacy.hints_all_or_none else hints_of(method)
     parameters = signature_of(method).parameters if hints else {}
     return {
         name: union_of(hints[name], None) if one.default is None and is_type(hints[name]) else hints[name]

@@ -11,7 +11,7 @@ from .adapters import Adapter, BadArgument, Schema
 from .calls import FRAME, Unsupported
 from .hints import UNREAD, options_of, signature_of, written_hints
 from .records import classes_in, is_enum, is_typed_dict
-from .rules import Rules
+from .rules import Legacy
 from .tools import parameter_hints, tool_schema
 from .values import native
 
@@ -38,7 +38,7 @@ class TypedTool:
         self.hidden = hidden
         self.schema: Schema = tool_schema(name, function, hidden)
         self.converters: dict[str, Callable[[object], object]] = {}
-        hints = {} if Rules.before_declarations else parameter_hints(function)
+        hints = {} if Legacy.untyped_tool_arguments else parameter_hints(function)
         self.typed = [parameter for parameter in hints if parameter not in hidden and classes_in(hints[parameter])]
         for parameter, hint in hints.items():
             if parameter in self.typed:
@@ -46,7 +46,7 @@ class TypedTool:
             elif parameter not in hidden and UNREAD in options_of(hint):
                 why = f"focus cannot read {written_hints(function)[parameter]!r}"
                 self.warn(parameter, f"because {why}. Import or define its names at the top level of the module")
-        self.fields = {} if Rules.before_declarations else fields_of(function)
+        self.fields = {} if Legacy.untyped_tool_arguments else fields_of(function)
         # To read a signature and to bind it take longer than a quick tool, so the last results are kept.
         self.last_function: object = None
         self.signature = inspect.Signature()

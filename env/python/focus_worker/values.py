@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from .rules import Rules
+from .rules import Legacy
 
 TUPLE = "<focus: tuple>"  # the only key of the JSON object that stands for a tuple
 SCALARS = frozenset({str, int, float, bool, type(None)})
@@ -52,7 +52,7 @@ class StoredState:
             self.note(value, dict)
             return {self.as_key(key): self.as_json(inner) for key, inner in value.items()}
         # As a list, the position (1, 2) would equal no position in the next call.
-        if isinstance(value, tuple) and not Rules.before_plain_loops:
+        if isinstance(value, tuple) and not Legacy.tuples_as_lists:
             self.note(value, tuple)
             return {TUPLE: list(map(self.as_json, value))}
         if isinstance(value, (list, tuple)):

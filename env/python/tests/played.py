@@ -11,7 +11,7 @@ from unittest import mock
 from focus_worker import files, operations, provided
 from focus_worker.calls import FRAME
 from focus_worker.objects import GIVEN
-from focus_worker.rules import Rules
+from focus_worker.rules import NAMES, Legacy
 
 PACKAGE = pathlib.Path(__file__).parents[3] / "dataset/python/focus_rollouts"
 NUMBERS = itertools.count()
@@ -39,8 +39,7 @@ class Played(unittest.TestCase):
         self.enterContext(mock.patch("sys.path", [str(self.folder), *sys.path]))
         self.enterContext(mock.patch("sys.dont_write_bytecode", True))
         self.enterContext(mock.patch.object(files, "ROOTS", []))
-        present = {"before_declarations": False, "before_plain_loops": False, "earlier_rewards": False}
-        self.enterContext(mock.patch.multiple(Rules, **present))
+        self.enterContext(mock.patch.multiple(Legacy, **dict.fromkeys(NAMES, False)))
         # The digests of all files in the folder would take most of the time.
         self.enterContext(mock.patch.object(operations, "files_of_job", dict))
         self.enterContext(mock.patch("focus_worker.versions.record_folder", id))

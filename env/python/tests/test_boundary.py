@@ -16,7 +16,7 @@ from focus_worker.calls import FRAME
 from focus_worker.episode_rewards import episodes_asked
 from focus_worker.forms import hinted_form
 from focus_worker.games import GAME, hinted_role
-from focus_worker.rules import Rules
+from focus_worker.rules import NAMES, Legacy
 from focus_worker.typed_tools import TypedTool
 from focus_worker.values import StoredState, read_state
 from played import PACKAGE, Played, defined
@@ -100,7 +100,7 @@ class Boundary(Played):
             solve = defined(f"{HEAD}CompactionSize = int\ndef f(a, b, c: {hint}): return a, b, c")["f"]
             got = self.managers.use_tool(self.managers.tool_of("f", solve), '{"a": 1, "b": 2, "c": 3}', self)
             self.assertEqual(got, solve(1, 2, 3), hint)
-            with mock.patch.object(Rules, "before_plain_loops", True):
+            with mock.patch.object(Legacy, "compaction_by_name", True):
                 self.assertEqual(self.managers.own_parameters(solve), ["c"])
         for own in ("c", "c: object", "c: 'Missing | None'", "compaction: typing.Any", "x: 'Compaction'"):
             tool = self.managers.tool_of("f", defined(f"{HEAD}def f({own}): return list(locals().values())")["f"])
@@ -116,10 +116,11 @@ class Boundary(Played):
     def test_a_resumed_run_keeps_its_rules(self):
         error = str({"error": "Call.run() got multiple values for argument 'function'"})
         for before, want in {False: [{"type": "integer"}, 1, "sin", (1, 2)], True: [{}, 0, error, [1, 2]]}.items():
-            loaded = self.load("environment", STORE, "Store", before_plain_loops=before)
+            legacy = dict.fromkeys(NAMES, before) | {"untyped_tool_arguments": False}
+            loaded = self.load("environment", STORE, "Store", legacy=legacy)
             schema = loaded["tools"][0]["parameters"]["properties"]["count"]
-            reward, _ = self.play(STORE, "Store", {}, [("order", {"count": 1})], before_plain_loops=before)
-            self.play(STORE, "Store", {}, [("order", {"count": 1, "function": "sin"})], before_plain_loops=before)
+            reward, _ = self.play(STORE, "Store", {}, [("order", {"count": 1})], legacy=legacy)
+            self.play(STORE, "Store", {}, [("order", {"count": 1, "function": "sin"})], legacy=legacy)
             self.assertEqual([schema, reward, self.seen[-1]["content"], read_state(StoredState((1, 2)).text)], want)
 
     def test_an_unreadable_parameter_gives_a_warning(self):

@@ -30,6 +30,9 @@ def game(*methods):
     return "import typing\nclass Game:\n" + "".join(f"    {line}\n" for line in lines)
 
 
+EARLIER_REWARDS = dict.fromkeys(["reward_columns_replace_bound", "reward_keys_unread", "rewards_ignore_hints"], True)
+
+
 class Warned(Played):
     def assert_warning(self, want):
         self.assertIn(want, self.warnings)
@@ -136,15 +139,15 @@ class ChangedTest(Warned):
                 text = f"import json, {helpers}\n{source}"
                 self.assertEqual(self.scores(text, [one]), [new])
                 self.assert_warning("")
-                self.assertEqual(self.scores(text, [one], before_declarations=True), [new])
-                self.assertEqual(self.scores(text, [one], earlier_rewards=True), [old])
+                self.assertEqual(self.scores(text, [one], legacy={"columns_replace_bound": True}), [new])
+                self.assertEqual(self.scores(text, [one], legacy=EARLIER_REWARDS), [old])
 
     def test_a_bound_keyword_hides_a_column(self):
         source = "import functools\nscore = functools.partial(lambda response, scale: scale, scale=2)"
         for keys, want, warning in (
             ({}, 2, "args.scale"),
             ({"args": {"scale": 3}}, 3, ""),
-            ({"earlier_rewards": True}, 5, ""),
+            ({"legacy": EARLIER_REWARDS}, 5, ""),
         ):
             self.assertEqual(self.scores(source, [sample("", scale=5)], **keys), [want])
             self.assert_warning(warning)
@@ -178,7 +181,7 @@ class ChangedTest(Warned):
             source = game(f"def step{head}: return tuple(['', 2, True])")
             self.assertEqual(self.play(source, "Game", {}, ["go"]), (3, []))
             self.assert_warning("")
-            self.assertEqual(self.play(source, "Game", {}, ["go"], before_declarations=True), (1, ["step"]))
+            self.assertEqual(self.play(source, "Game", {}, ["go"], legacy={"undeclared_games": True}), (1, ["step"]))
 
     def test_add_get_reward_is_true_or_false(self):
         with self.assertRaisesRegex(Unsupported, "Game.add_get_reward is 'no'"):
@@ -191,6 +194,8 @@ class ChangedTest(Warned):
             ("gem.core", True, ["spawn"], ["Rules.", *moves]),
             ("mine", False, ["spawn"], ["Rules.", *moves]),
         ):
-            self.assertEqual(self.play(GEM % module, "Sudoku", {}, moves, before_declarations=is_old), (2, tools))
+            self.assertEqual(
+                self.play(GEM % module, "Sudoku", {}, moves, legacy={"undeclared_games": is_old}), (2, tools)
+            )
             self.assertEqual([message["content"] for message in self.seen], seen)
             self.assert_warning('info["suffix"]' if tools else "")

@@ -28,4 +28,6 @@ class SelfName(Played):
         self.assertEqual(self.play(SOURCE, "Game", {}, ["go"]), (1, []))
 
     def test_an_old_run_keeps_its_prompt(self):
-        self.assertEqual(self.required(before_plain_loops=True), {"add": ["s", "x"], "close": ["s"], "double": ["s"]})
+        self.assertEqual(
+            self.required(legacy={"self_by_name": True}), {"add": ["s", "x"], "close": ["s"], "double": ["s"]}
+        )

@@ -13,7 +13,7 @@ from focus_worker.calls import FRAME, Unsupported
 from focus_worker.declarations import Guesses
 from focus_worker.games import methods_beside_step
 from focus_worker.json_uses import json_use
-from focus_worker.rules import Rules
+from focus_worker.rules import Legacy
 from focus_worker.tools import parameter_hints
 from focus_worker.typed_tools import TypedTool
 
@@ -105,7 +105,7 @@ class Plain(Case):
         self.assertEqual(self.load("Dict")[0], {"type": "object"} | ABOUT)
 
     def test_an_older_run_keeps_json(self):
-        with mock.patch.object(Rules, "before_declarations", new=True):
+        with mock.patch.object(Legacy, "untyped_tool_arguments", new=True):
             schema, convert = self.load("Size", "x.value")
         self.assertEqual((schema, convert("big"), self.warnings), (ABOUT, "big", []))
 

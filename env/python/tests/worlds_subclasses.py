@@ -77,7 +77,7 @@ class Subclasses(Played):
         for name in "Usual", "PassesOn", "Wraps":
             self.assertEqual(self.first(GYM, name, row), ["{'level': 4}"], name)
         self.assertEqual(self.first(GYM, "Plain", row), [repr(row["options"])])
-        self.assertEqual(self.first(GYM, "Usual", row, before_plain_loops=True), ["None"])
+        self.assertEqual(self.first(GYM, "Usual", row, legacy={"reset_gets_all_columns": True}), ["None"])
 
     def test_a_lost_column_is_named(self):
         self.first(GYM, "limited", {"level": 7, "other": 1})
@@ -98,7 +98,7 @@ class Subclasses(Played):
         for name, tasks in {"Top": "seeds", "PassesOn": "seeds", "Needs": "rows"}.items():
             self.assertEqual(self.first(ARENA, name, row), [arena_text(500)], name)
             self.assertEqual(self.loaded["tasks"], tasks)
-        self.assertEqual(self.first(ARENA, "Top", row, before_plain_loops=True), [arena_text(20)])
+        self.assertEqual(self.first(ARENA, "Top", row, legacy={"raw_arena_games": True}), [arena_text(20)])
 
     def test_textarena_shows_the_prompt_and_its_own_text_once(self):
         text = arena_text(20)
@@ -118,7 +118,9 @@ class Subclasses(Played):
         self.assertGreater(game._progress(), 0)
         self.assertEqual(self.play(ARENA, "CryptarithmEnv", {}, moves)[0], game._progress())
         with self.assertRaises(NoScore):
-            self.play(ARENA, "CryptarithmEnv", {}, moves, before_plain_loops=True)
+            self.play(
+                ARENA, "CryptarithmEnv", {}, moves, legacy={"raw_arena_games": True, "arena_reward_as_given": True}
+            )
 
     def test_skyrl_can_write_the_prompt(self):
         self.assertEqual(self.first(SKYRL, "Asks", {"reward_spec": {"ground_truth": "4"}}), ["2+2"])

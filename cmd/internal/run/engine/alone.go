@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"focus/internal/notice"
-	"focus/internal/private"
 )
 
 // occasion says which rollouts are scored together. Its text tells the user why such a call can have only one.
@@ -29,7 +28,7 @@ func (j *judge) warnIfAlone(why occasion, rollouts int) {
 			continue
 		}
 		declare := "give it the key `compares: false`"
-		if private.RewardOf(&p).OfScript {
+		if p.OfScript {
 			declare = `pass set={"reward.compares": False}`
 		}
 		j.warnings.WarnEach(notice.RewardAlone, fmt.Sprintf("the reward %s got one rollout alone, because %s. "+

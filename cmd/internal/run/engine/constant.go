@@ -11,7 +11,6 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/reward"
 	"focus/internal/notice"
-	"focus/internal/private"
 	"focus/rollout"
 	"focus/search"
 )
@@ -37,7 +36,7 @@ type RewardValues struct {
 	Works bool
 	Value float64
 	Text  string
-	// OtherForm is the result of [private.RewardFacts].OtherForm.
+	// OtherForm is the result of [reward.Reward].OtherForm.
 	OtherForm string
 	// TakesEpisode says that no key chooses its text.
 	TakesEpisode bool
@@ -55,7 +54,7 @@ type earlyReward struct {
 // isOfEnv reports whether a part of the rewards comes from the environment. The part after the last reward stands
 // for the environment's own score.
 func (s *source) isOfEnv(part int) bool {
-	return part == len(s.Rewards) || s.Rewards[part].Input == nil && private.RewardOf(&s.Rewards[part]).ReadsEnv
+	return part == len(s.Rewards) || s.Rewards[part].Input == nil && s.Rewards[part].ReadsEnv
 }
 
 func (s *source) isWatched(part int) bool {
@@ -112,8 +111,8 @@ func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardVa
 			}
 			v.Text = p.Input(s.scorer.samplesFor(p, []reward.Sample{sample})[0])
 		}
-		v.TakesEpisode = private.RewardOf(&p).TakesEpisode
-		if r.constant && private.RewardOf(&p).OtherForm != nil {
+		v.TakesEpisode = p.TakesEpisode
+		if r.constant && p.OtherForm != nil {
 			v.OtherForm = s.tryOtherForm(p, first)
 		}
 		all = append(all, v)
@@ -133,7 +132,7 @@ func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), trialTime)
 	defer cancel()
-	return private.RewardOf(&p).OtherForm(ctx, s.scorer.samplesFor(p, samples))
+	return p.OtherForm(ctx, s.scorer.samplesFor(p, samples))
 }
 
 // valuesIn reads one part of the rewards in a tree, and returns the first few rollouts that have a value.

@@ -5,7 +5,6 @@ import (
 
 	"focus/dataset"
 	"focus/internal/figures"
-	"focus/internal/hint"
 	"focus/search"
 )
 
@@ -23,7 +22,7 @@ func taskOf(t *search.Tree, solvedAbove float64) (task figures.Task) {
 		reward, scored := n.State.Reward()
 		r := originOf(t, n.Expansion)
 		r.Scored = scored && finished(n)
-		r.Hinted = hint.In(&n.State)
+		r.Hinted = n.State.Hint != nil
 		task.Add(r.Role(), reward, solvedAbove)
 	}
 	return task

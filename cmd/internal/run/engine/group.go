@@ -10,7 +10,6 @@ import (
 	"focus/dataset"
 	"focus/internal/blame"
 	"focus/internal/figures"
-	"focus/internal/hint"
 	"focus/internal/replay"
 	"focus/policy"
 	"focus/rollout"
@@ -177,7 +176,7 @@ func (e *engine) countReward(a *active, s rollout.State, origin figures.Rollout)
 		return
 	}
 	origin.Scored = true // the counters note a missing reward themselves
-	origin.Hinted = hint.In(&s)
+	origin.Hinted = s.Hint != nil
 	if role := origin.Role(); role != figures.Counted {
 		a.count.RewardApart(role, s, e.Strategy.SolvedAbove())
 	} else {

@@ -11,11 +11,11 @@ import (
 )
 
 // HintInto returns what the edge into a node was given, or nil.
-func HintInto(n *search.Node) *hint.Hint {
+func HintInto(n *search.Node) *rollout.Hint {
 	if n.Parent != n.Expansion.From {
 		return nil
 	}
-	return hint.Of(&n.Expansion)
+	return n.Expansion.Hint
 }
 
 // hintAt names a hint, and the node at which it was given.
@@ -31,7 +31,7 @@ func statesByHint(t *search.Tree) (plain []*rollout.State, hinted map[hintAt][]*
 	for n := range t.Nodes() {
 		at := last[n.Parent]
 		if h := HintInto(n); h != nil {
-			at = hintAt{n.Parent, h.Key}
+			at = hintAt{n.Parent, hint.Key(h)}
 		}
 		if at == (hintAt{}) {
 			plain = append(plain, &n.State)
@@ -51,14 +51,14 @@ func (e *engine) separateHints(t *search.Tree, numbers credit.Tree) {
 	for n := range t.Nodes() {
 		if h := HintInto(n); h != nil {
 			numbers.Nodes[n.ID].Apart = true
-			numbers.Nodes[n.ID].Hint = h.Key
+			numbers.Nodes[n.ID].Hint = hint.Key(h)
 		}
 	}
 }
 
 // checkHint returns an error if a player has played an expansion without its hint.
 func checkHint(x *agent.Expansion, path []agent.Checkpoint) error {
-	if h := hint.Of(x); h != nil && hint.Latest(&path[len(path)-1].State) != h {
+	if h := x.Hint; h != nil && path[len(path)-1].State.Hint != h {
 		return errors.New("t.expand: this player takes no `begin` or `say`: let it pass its expansion on to Agent.Play")
 	}
 	return nil

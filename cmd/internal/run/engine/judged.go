@@ -8,7 +8,6 @@ import (
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/outline"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -47,7 +46,7 @@ func (j *judge) sample(s rollout.State) (reward.Sample, error) {
 	}
 	out.Notes = outline.Notes(&s, main)
 	if j.takesEpisodes() {
-		private.SampleOf(&out).End = new(s)
+		out.End = new(s)
 	}
 	if len(main.Replies) == 0 {
 		return out, nil
@@ -73,7 +72,7 @@ func (j *judge) sample(s rollout.State) (reward.Sample, error) {
 
 func (j *judge) takesEpisodes() bool {
 	for i := range j.rewards {
-		if private.RewardOf(&j.rewards[i]).TakesEpisode {
+		if j.rewards[i].TakesEpisode {
 			return true
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"focus/cmd/internal/run/rewind"
 	"focus/internal/account"
 	"focus/internal/blame"
-	"focus/internal/hint"
 	"focus/internal/secret"
 	"focus/rollout"
 	"focus/search"
@@ -156,7 +155,7 @@ func lastTurnOf(r rollout.Reply, s *rollout.State) int {
 // apartStart returns the last node at which the rollout of an expansion has branched off with [search.Pick].Apart or a
 // hint, or nil.
 func apartStart(t *search.Tree, x search.Expansion) *search.Node {
-	for !x.Apart && hint.Of(&x) == nil {
+	for !x.Apart && x.Hint == nil {
 		if x.From == search.Root {
 			return nil
 		}

@@ -15,7 +15,6 @@ import (
 	"focus/internal/account"
 	"focus/internal/blame"
 	"focus/internal/figures"
-	"focus/internal/hint"
 	"focus/internal/kvslot"
 	"focus/internal/replay"
 	"focus/internal/replies"
@@ -160,7 +159,7 @@ func (at *start) settle(ctx context.Context, err error) *rollout.Failure {
 		at.path = at.unplayed()
 	}
 	end := &at.path[len(at.path)-1].State
-	hint.Mark(end, hint.Of(&at.x)) // also if it has failed before the player took the hint
+	end.Hint = cmp.Or(at.x.Hint, end.Hint) // also if it has failed before the player took the hint
 	end.Failure = secret.Of(ctx).Failure(end.Failure)
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -281,7 +280,7 @@ func (e *engine) expansion(ctx context.Context, at *start) *agent.Expansion {
 		},
 	}
 	x.Handover = &at.handover
-	hint.Set(x, hint.Of(&at.x))
+	x.Hint = at.x.Hint
 	if at.x.From != search.Root {
 		x.From = &at.from
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"focus/internal/outline"
-	"focus/internal/private"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -54,7 +53,7 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 		}
 		covered++
 		// The prompts of a sub-agent have more than its calls.
-		if q.manager.Edits || private.HasActed(last) || private.HasActed(next.Turns[0]) || !next.Turns[0].Prefix().HasPrefix(last.Context) {
+		if q.manager.Edits || last.Kind() == rollout.SubAgentAction || next.Turns[0].Kind() == rollout.SubAgentAction || !next.Turns[0].Prefix().HasPrefix(last.Context) {
 			if messages == nil {
 				messages = slices.Concat(e.Prompt, e.Completion())
 			}
@@ -103,7 +102,7 @@ func (q *sequencer) prompt(task rollout.Task, e rollout.Episode) ([]rollout.Toke
 	first := e.Replies[0]
 	t := first.Turns[0]
 	isUnchanged := !q.manager.Edits && t.ContextVersion == 0 || t.Conversation != nil
-	if isUnchanged && !private.HasActed(t) {
+	if isUnchanged && t.Kind() != rollout.SubAgentAction {
 		return t.Prefix().Slice(), nil
 	}
 	p, err := q.policy.Prepare(slices.Concat(e.Prompt, first.Before), q.toolsOf(task, t))
@@ -155,7 +154,7 @@ func (q *sequencer) plain(messages []rollout.Message) []rollout.TokenID {
 }
 
 func (q *sequencer) toolsOf(task rollout.Task, t *rollout.Turn) []rollout.ToolSchema {
-	if t.Conversation != nil && !private.HasActed(t) {
+	if t.Conversation != nil && t.Kind() != rollout.SubAgentAction {
 		return t.Conversation.Tools
 	}
 	tools := q.tools(task)

@@ -7,7 +7,6 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/foldnotes"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -140,15 +139,15 @@ func (c *check) repliesIn(fold []*rollout.Turn) (replies []Notes) {
 
 // isOfSubAgent reports whether t belongs to a question that was given tools to call.
 func (c *check) isOfSubAgent(t *rollout.Turn, fold []*rollout.Turn) bool {
-	if !private.IsApart(t) || len(t.Fold.Tools) == 0 {
+	if !t.Kind().Separate() || len(t.Fold.Tools) == 0 {
 		return false
 	}
 	// A plain question within the task's conversation also shows tools: exactly those of the task, for one turn.
 	sameName := func(a, b rollout.ToolSchema) bool { return a.Name == b.Name }
 	sameQuestion := func(o *rollout.Turn) bool {
-		return o != t && private.IsApart(o) && o.Conversation.Number == t.Conversation.Number
+		return o != t && o.Kind().Separate() && o.Conversation.Number == t.Conversation.Number
 	}
-	return private.HasActed(t) || !slices.EqualFunc(t.Fold.Tools, c.tools, sameName) || slices.ContainsFunc(fold, sameQuestion)
+	return t.Kind() == rollout.SubAgentAction || !slices.EqualFunc(t.Fold.Tools, c.tools, sameName) || slices.ContainsFunc(fold, sameQuestion)
 }
 
 // refuses reports whether the prompt of next tells the model that the calls of t did not run.

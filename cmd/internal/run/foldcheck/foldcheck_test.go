@@ -40,7 +40,7 @@ func notesOf(t *testing.T, m contexts.Manager, item, reply string) []Notes {
 		return append(ids, scripted.IMEnd), nil
 	})
 	config := agent.Config{Policy: model, Env: shop, Context: m, MaxSteps: 2}
-	private.JobOf(&config).ForcesFolds = true // a guided fold would wait for a second turn
+	config.ForceFolds = true // a guided fold would wait for a second turn
 	a, err := agent.New(config)
 	require.NoError(t, err)
 	path, err := a.Play(t.Context(), agent.Expansion{Task: rollout.Task{ID: "task"}})

@@ -10,7 +10,6 @@ import (
 	"focus/agent"
 	"focus/env"
 	"focus/internal/defaults"
-	"focus/internal/private"
 	"focus/internal/replay"
 	"focus/parser"
 	"focus/policy"
@@ -65,7 +64,7 @@ type Model struct {
 	plainAgent *agent.Agent
 	// parser is that of toolAgent, and givenParser that of the job, or nil.
 	parser, givenParser parser.Parser
-	// uniqueCallIDs is that of [private.Facts].
+	// uniqueCallIDs is copied from the agent's configuration.
 	uniqueCallIDs bool
 	// reader knows the model's markers around reasoning, and reads its calls if any parser does.
 	reader    parser.Parser
@@ -106,7 +105,7 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	m := &Model{
 		textAgent:              textAgent,
 		givenParser:            c.Parser,
-		uniqueCallIDs:          private.JobOf(&c).UniqueCallIDs,
+		uniqueCallIDs:          c.UniqueCallIDs,
 		pictureProof:           new(pictureProof),
 		policy:                 c.Policy,
 		mainName:               r.Main,

@@ -26,7 +26,7 @@ func (s *Source) ignoresFinalTurn() bool {
 func (p *Plan) wantsFinalTurn() bool {
 	c := p.Config
 	switch {
-	case p.Rules < rundir.RulesOfOneLoop, c.Agent.FinalAnswer != nil, c.Agent.FinalInstruction != "":
+	case p.Legacy().AlwaysFinalTurn, c.Agent.FinalAnswer != nil, c.Agent.FinalInstruction != "":
 		return true
 	case c.Teacher.Given(), c.Value.Given(), c.Player.Given():
 		return true

@@ -18,7 +18,6 @@ import (
 	"focus/env/python"
 	"focus/internal/blame"
 	"focus/internal/config"
-	"focus/internal/private"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
 	"focus/policy"
@@ -85,10 +84,8 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.python.Notice = p.notices()
 	l.python.SetNoText = true
 	l.python.Staged = true
-	private.JobOf(l.python).EarlierRewards = p.EarlierRewards
-	private.JobOf(l.python).BeforeDeclarations = p.Rules < rundir.RulesOfDeclarations
-	private.JobOf(l.python).BeforePlainLoops = p.Rules < rundir.RulesOfPlainLoops
-	private.JobOf(l.python).Modules = new(method.ModuleTexts())
+	l.python.Legacy = p.Legacy()
+	l.python.Modules = method.ModuleTexts()
 	l.python.Outages = p.Config.Outages
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()
@@ -101,8 +98,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	}
 	l.methods = &method.Job{Python: l.python, Seed: p.Config.Seed, Notice: p.notices(), Reuses: p.reused != nil, ReusesDecisions: p.reusesDecisions()}
 	l.closers = append(l.closers, l.methods.Close)
-	l.methods.EarlierEpisodes = p.EarlierEpisodes
-	l.methods.HidesNotes = p.Rules < rundir.RulesOfOneLoop
+	l.methods.Legacy = p.Legacy()
 	p.Mode.prepare(l)
 	l.sandboxes.Hide(p.file, p.Config.Output.Dir)
 	l.sandboxes.Elsewhere = p.hasWorkers()
@@ -284,7 +280,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 
 		ComparesHints:    method.ComparesHints(l.Estimate.Method),
 		CreditsMistakes:  l.Estimate.readsMistakes(),
-		UnscoredKeepLoss: l.Plan.Rules < rundir.RulesOfOneLoop,
+		UnscoredKeepLoss: l.Plan.Legacy().UnscoredKeepLoss,
 	}
 	for _, s := range l.Sources {
 		s.Sandboxed = s.Env.Abilities().Terminal != nil

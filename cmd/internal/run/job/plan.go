@@ -18,6 +18,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/config"
+	"focus/internal/legacy"
 	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/policy"
@@ -242,4 +243,9 @@ var notInYAML = regexp.MustCompile(`[\x7f-\x9f\x{fffe}\x{ffff}]`)
 // AsYAML escapes the characters of a JSON text that YAML refuses, or reads as the end of a line.
 func AsYAML(text []byte) []byte {
 	return notInYAML.ReplaceAllFunc(text, func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, bytes.Runes(c)[0]) })
+}
+
+// Legacy returns the behaviours of earlier releases that the run keeps.
+func (p *Plan) Legacy() legacy.Behaviors {
+	return rundir.Legacy(p.Rules, p.EarlierRewards, p.EarlierEpisodes)
 }

@@ -6,8 +6,6 @@ import (
 
 	"focus/cmd/internal/run/method"
 	"focus/internal/giventext"
-	"focus/internal/hint"
-	"focus/internal/private"
 	"focus/rollout"
 	"focus/search"
 )
@@ -24,7 +22,7 @@ func (l *Live) fitSearchToRewards(from *Source) error {
 			return nil
 		}
 		// Each function of a script takes a list, so there that is no sign of a comparison. The engine warns of it.
-		if !private.RewardOf(&r).OfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
+		if !r.OfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
 			return fmt.Errorf("it reads node.reward, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
 				"If it does not, give it the key `compares: false`; otherwise choose by node.value. "+
 				"If the search reads no reward, write `reads_rewards = False` beside it", r.Name)
@@ -47,7 +45,7 @@ func (l *Live) checkPythonSearch(ctx context.Context, from *Source) error {
 		return err
 	}
 	for n := range s.Tree().Nodes() {
-		if h := hint.Of(&n.Expansion); h != nil && h.Begin != "" && !l.Can.ExactTokens {
+		if h := n.Expansion.Hint; h != nil && h.Begin != "" && !l.Can.ExactTokens {
 			return fmt.Errorf("t.expand: begin: %w", giventext.ErrNoTokenIDs)
 		}
 	}

@@ -8,12 +8,12 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
-	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/shaping"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/legacy"
 	"focus/internal/sandbox"
 	"focus/parser"
 	"focus/policy"
@@ -72,12 +72,12 @@ func MethodsOf(d Deps) *method.Job {
 	return d.live.methods
 }
 
-// RulesOf returns the [rundir.Rules] that the run began with.
-func RulesOf(d Deps) int {
+// LegacyOf returns the behaviours of earlier releases that the run keeps.
+func LegacyOf(d Deps) legacy.Behaviors {
 	if d.live == nil {
-		return rundir.Rules
+		return legacy.Behaviors{}
 	}
-	return d.live.Plan.Rules
+	return d.live.Plan.Legacy()
 }
 
 // Estimator turns the rewards of a task's tree into advantages; see package credit.

@@ -11,13 +11,11 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/engine"
-	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/starts"
 	"focus/cmd/internal/run/teacher"
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/opening"
-	"focus/internal/private"
 	"focus/internal/throttle"
 	"focus/policy"
 	"focus/rollout"
@@ -60,8 +58,9 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	s := &Source{Plan: p, teacherKeys: p.teacherKeys()}
 	manager, errContext := p.buildManager(d)
 	d.Folds = errContext == nil && contexts.Manages(manager)
-	d.Earlier = p.Rules < rundir.RulesOfGames
-	d.StepRewardsOnly = p.Rules < rundir.RulesOfGetReward
+	old := l.Plan.Legacy()
+	d.Earlier = old.CloseIsTool
+	d.StepRewardsOnly = old.StepRewardsOnly
 	d.Rewards = len(c.Reward) > 0
 	d.Driven = p.Driven()
 	d.TasksWanted = p.tasksWanted()
@@ -80,19 +79,13 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		MaxResponseTokens: c.Agent.MaxResponseTokens, Stop: c.Agent.Stop,
 		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
 		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
-		BranchPoints: points,
-	}
-	*private.JobOf(&s.agent) = private.Facts{
-		UniqueCallIDs:    p.Rules >= rundir.RulesOfDeclarations,
-		EarlierRules:     p.Rules < rundir.RulesOfOneLoop,
-		BeforePlainLoops: p.Rules < rundir.RulesOfPlainLoops,
-		EarlierEpisodes:  l.Plan.EarlierEpisodes,
-		ForcesFolds:      l.Plan.ForcesFolds,
-		BuiltInEnv:       KindOf(&r.Envs, c.Env).Needs != nil,
+		BranchPoints:  points,
+		UniqueCallIDs: !old.RepeatedCallIDs, ForceFolds: l.Plan.ForcesFolds, EnvIgnoresSegments: KindOf(&r.Envs, c.Env).Needs != nil,
+		Legacy: old,
 	}
 	// In a run that began before rundir.RulesOfGames, games get a final turn too. An instruction keeps that, so all
 	// rows of the run follow one rule.
-	if d.Earlier {
+	if old.GamesGetFinalTurn {
 		s.agent.FinalInstruction = cmp.Or(s.agent.FinalInstruction, agent.DefaultFinalInstruction)
 	}
 	if c.Parser.Given() {
@@ -161,7 +154,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	from.Manager = traceOf(from.agent.Context)
 	can := from.Env.Abilities()
 	from.HasTools = len(can.Tools) > 0
-	from.MultiTurn = p.Rules >= rundir.RulesOfGetReward && (from.HasTools || can.Moves && !can.OneMove)
+	from.MultiTurn = !p.Legacy().LoneReplyIsText && (from.HasTools || can.Moves && !can.OneMove)
 	// A program may return the reward itself.
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
 		return p.missingReward()
@@ -177,7 +170,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 			_, _ = fmt.Fprintln(d.Notice, "reward", r.Called) // a job needs no reader
 		}
 		l.closers = append(l.closers, r.Close)
-		if r.Text != "" && private.RewardOf(&r).TakesEpisode {
+		if r.Text != "" && r.TakesEpisode {
 			return s.Under(fmt.Errorf("text: the reward %s takes an Episode, which has all texts; remove the key", r.Name))
 		}
 		if r.NeedsSingle && (!from.Single || p.hasProgram()) {

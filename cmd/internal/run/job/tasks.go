@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/starts"
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -123,7 +122,7 @@ func (t Tasks) withSystem(can env.Abilities, task rollout.Task) rollout.Task {
 }
 
 // promptIsOptional is false for a run of an earlier release, which may have skipped rows without a prompt.
-func (p *Plan) promptIsOptional() bool { return p.Rules >= rundir.RulesOfPlainLoops }
+func (p *Plan) promptIsOptional() bool { return !p.Legacy().PromptRequired }
 
 // hubDataset matches a name as load_dataset takes it, such as openai/gsm8k.
 var hubDataset = regexp.MustCompile(`^\w[\w.-]*/[\w-]+$`)
@@ -228,7 +227,7 @@ func (p *Plan) enough(from string, have int) error {
 // for, and must resume with those.
 func (p *Plan) tasksWanted() int {
 	t := p.Config.Tasks
-	if t.Count == 0 || p.Rules < rundir.RulesOfPlainLoops {
+	if t.Count == 0 || p.Legacy().FewerTasksAllowed {
 		return 0
 	}
 	return t.Offset + t.Count

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/run/rundir"
 	"focus/internal/notice"
 	"focus/internal/suggest"
 	"focus/policy"
@@ -23,7 +22,7 @@ const kwargsColumn = "chat_template_kwargs"
 // only checks the form of the row.
 func (s *Source) withTemplate(t rollout.Task) (rollout.Task, error) {
 	values, err := kwargsOfRow(t)
-	if s.Plan.Rules < rundir.RulesOfTaskPrompts {
+	if s.Plan.Legacy().PlainTaskPrompts {
 		s.warnOfEarlierPrompts(t, values)
 		t.PlainTags = true
 		values, err = nil, nil

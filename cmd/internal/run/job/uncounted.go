@@ -3,7 +3,6 @@ package job
 import (
 	"slices"
 
-	"focus/cmd/internal/run/rundir"
 	"focus/internal/config"
 )
 
@@ -21,12 +20,12 @@ func (p *Plan) hasWeight(reward config.Section) bool {
 // shapesRollouts reports whether a reward may ask for a final answer or for longer replies. An observer may not, except
 // in a run of an earlier release and in one that reuses its replies.
 func (p *Plan) shapesRollouts(reward config.Section) bool {
-	return p.hasWeight(reward) || p.Rules < rundir.RulesOfPlainLoops
+	return p.hasWeight(reward) || p.Legacy().ObserversShapeRollouts
 }
 
 // isUncounted reports whether a reward of s stays out of the scores. A new run scores reused replies by the present rules.
 func (l *Live) isUncounted(s *Source, reward config.Section) bool {
-	return !s.Plan.hasWeight(reward) && !l.Plan.EarlierEpisodes && s.isScoredWithoutObservers()
+	return !s.Plan.hasWeight(reward) && !l.Plan.Legacy().ObserversCount && s.isScoredWithoutObservers()
 }
 
 // isScoredWithoutObservers reports whether anything would score a rollout if the observers were removed. If nothing

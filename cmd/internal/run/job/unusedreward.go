@@ -6,7 +6,6 @@ import (
 
 	"focus/cmd/internal/run/tally"
 	"focus/internal/notice"
-	"focus/internal/private"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -15,7 +14,7 @@ import (
 func (s *Source) dropsEnvReward() bool {
 	// If a reward looks for the answer, the 42 that a program returns is that answer, and no reward.
 	returnsAnswer := s.Plan.hasProgram() && !s.needs.Terminal
-	reads := func(r Reward) bool { return private.RewardOf(&r).ReadsEnv || returnsAnswer && r.FindsAnswer }
+	reads := func(r Reward) bool { return r.ReadsEnv || returnsAnswer && r.FindsAnswer }
 	return s.Judged() && !slices.ContainsFunc(s.Rewards, reads)
 }
 

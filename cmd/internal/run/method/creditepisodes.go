@@ -21,7 +21,7 @@ type creditEpisodes struct {
 	// Messages has the JSON of each message.
 	Messages textTable       `json:"messages"`
 	Segments []placedSegment `json:"segments"`
-	// Earlier is set if the run has [Job].EarlierEpisodes. It has the messages as that run's release spelled them.
+	// Earlier is set if the run has [Job].Legacy.EstimatorGetsJSON. It has the messages as that run's release spelled them.
 	Earlier *creditInput `json:"earlier,omitempty"`
 
 	// segmentAt has the position of each turn in Segments.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"focus/internal/outline"
-	"focus/internal/private"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -145,7 +144,7 @@ func (j *Job) describeGroup(g Group, leaves []credit.Leaf, nodes []credit.Node) 
 		w.episodes.Rollouts = append(w.episodes.Rollouts, creditEpisode{r.creditResult, outline.EndOf(&state, o)})
 	}
 	w.episodes.Nodes = w.Nodes
-	if j.EarlierEpisodes {
+	if j.Legacy.EstimatorGetsJSON {
 		w.episodes.Earlier = &w.creditInput
 	}
 	return w.creditInput
@@ -183,7 +182,7 @@ func (w *groupWriter) addTurns(r *creditRollout, s *rollout.State, episode rollo
 			continue
 		}
 		turn := creditTurn{Kind: first.Tag, Agent: first.AgentName(), Text: w.segments[first].Text, Observation: w.addText(observedText(reply.Observations))}
-		if private.HasActed(first) {
+		if first.Kind() == rollout.SubAgentAction {
 			turn.Kind = rollout.TagTask // as a reward gets it: the call of a sub-agent is no notes
 		}
 		if len(reply.Turns) > 1 {
@@ -218,7 +217,7 @@ func (g Group) rewardOf(t *rollout.Turn) float64 { return t.Penalty + g.Shares.S
 func repliesAndNotes(s *rollout.State, episode rollout.Episode) []rollout.Reply {
 	all := slices.DeleteFunc(slices.Clone(episode.Replies), func(r rollout.Reply) bool { return r.At < 0 })
 	for at, t := range slices.Collect(s.Turns()) {
-		if t.Tag != rollout.TagTask && t.Unused() == "" && !private.HasActed(t) {
+		if t.Tag != rollout.TagTask && t.Unused() == "" && t.Kind() != rollout.SubAgentAction {
 			all = append(all, rollout.Reply{Message: cmp.Or(t.Reply, &rollout.Message{}).Whole(), Agent: t.AgentName(), At: at, Turns: []*rollout.Turn{t}})
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"focus/cmd/internal/run/engine"
-	"focus/internal/private"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -38,7 +37,7 @@ func splitTokens(numbers []float64, weight float64) (ofTurn float64, differences
 
 // addTo adds the differences to a group, each with the share that the rollout has in the advantage of its turn.
 func (l leafTokens) addTo(g *engine.CreditCall, worth *credit.Credit) {
-	shares := private.CreditOf(worth).Shares[int(l.leaf)]
+	shares := worth.Shares[int(l.leaf)]
 	var backward []engine.TurnPlace
 	for n := range g.Tree.Path(l.leaf) {
 		turns, _ := g.Tree.Edge(n.ID) // each edge was checked when it was added

@@ -17,6 +17,7 @@ import (
 
 	modules "focus/dataset/python"
 	"focus/env/python"
+	"focus/internal/legacy"
 	"focus/internal/notice"
 	"focus/policy"
 )
@@ -27,10 +28,8 @@ type Job struct {
 	Seed   int64
 	// Policy is set before the rehearsals, which ask whether it can score.
 	Policy policy.Policy
-	// HidesNotes leaves the notes out of nodes, so that an older run finds its decisions in its log.
-	HidesNotes bool
-	// EarlierEpisodes gives an estimator its messages and its truth as release 0.6.0 did, for a run that it began.
-	EarlierEpisodes bool
+	// Legacy has the behaviours of earlier releases that the run keeps, so that it finds its decisions in its log.
+	Legacy legacy.Behaviors
 	// Notice gets lines and warnings before the start.
 	Notice io.Writer
 	// Reuses says that another run may have all replies, so no model has to be up.

@@ -10,7 +10,6 @@ import (
 	contexts "focus/context"
 	"focus/env/python"
 	"focus/internal/blame"
-	"focus/internal/private"
 )
 
 func rehearseManager(t *testing.T, m contexts.Manager) error {
@@ -81,7 +80,7 @@ func TestAHugeResultIsRefusedBeforeItIsEncoded(t *testing.T) {
 	_, err := reading{window: 4096}.try(t, m)
 	assert.ErrorContains(t, err, ".py:3: the new conversation has 5 MiB of text")
 
-	private.JobOf(b.job.Python).BeforeDeclarations = true
+	b.job.Python.Legacy.UncheckedContextSize = true
 	assert.True(t, reading{window: 4096}.play(t, m).Done(), "a resumed run of a release keeps its rule")
 }
 

@@ -3,7 +3,6 @@ package method
 import (
 	"fmt"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -16,7 +15,7 @@ const (
 // checkSize refuses a conversation that is far too long for the model, before the tokenizer spends much memory on it.
 // Only growth counts. A huge observation can be the model's doing, and its rollout must still be scored.
 func (v *visit) checkSize(items []item) error {
-	if private.JobOf(v.job.Python).BeforeDeclarations {
+	if v.job.Python.Legacy.UncheckedContextSize {
 		return nil // such a rollout has ended with a full context, and a resumed run keeps its rules
 	}
 	size := 0

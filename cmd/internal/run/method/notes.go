@@ -18,7 +18,7 @@ func (j *Job) notesIn(turns []*rollout.Turn) *nodeNotes {
 	var notes []*rollout.Turn
 	var texts []string
 	for _, t := range turns {
-		if t.Tag == rollout.TagFold && t.Main() && !j.HidesNotes {
+		if t.Tag == rollout.TagFold && t.Main() && !j.Legacy.SearchSeesNoNotes {
 			notes = append(notes, t)
 			texts = append(texts, j.sampledText(t))
 		}

@@ -18,7 +18,6 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
-	"focus/internal/private"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -90,7 +89,7 @@ func (c counting) newAgent(t testing.TB, m contexts.Manager) *agent.Agent {
 	}
 	c.Policy = scripted.NewWindow(c.reply, 4096)
 	c.Context = m
-	private.JobOf(&c.Config).UniqueCallIDs = true
+	c.Config.UniqueCallIDs = true
 	a, err := agent.New(c.Config)
 	require.NoError(t, err)
 	return a

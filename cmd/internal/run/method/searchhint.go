@@ -1,12 +1,10 @@
 package method
 
 import (
-	"encoding/json"
 	"errors"
 	"slices"
 
 	"focus/cmd/internal/run/engine"
-	"focus/internal/hint"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -19,12 +17,11 @@ type hintCall struct {
 }
 
 // hint returns nil if the call gives nothing.
-func (c hintCall) hint() *hint.Hint {
+func (c hintCall) hint() *rollout.Hint {
 	if c.Begin == "" && len(c.Say) == 0 {
 		return nil
 	}
-	text, _ := json.Marshal(c) // it was read as JSON
-	return &hint.Hint{Begin: c.Begin, Say: c.Say, Key: digestOf(text)}
+	return &rollout.Hint{Begin: c.Begin, Say: c.Say}
 }
 
 // checkAt returns an error if the call cannot be played from a node.

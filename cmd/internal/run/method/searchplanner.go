@@ -216,8 +216,8 @@ func (p *planner) addPicks(c expandCall, line string) error {
 		// Nothing goes on from within a probe, so it needs no checkpoints.
 		pick := search.Pick{From: id, Decisions: c.Steps, Keep: c.Train, Probe: !c.Train, Apart: c.Apart}
 		if given != nil {
-			hint.Set(&pick, given)
-			pick.Note = given.Note()
+			pick.Hint = given
+			pick.Note = hint.Note(given)
 		}
 		p.picks = append(p.picks, pick)
 	}

@@ -3,7 +3,6 @@ package tally
 import (
 	"slices"
 
-	"focus/internal/hint"
 	"focus/search"
 )
 
@@ -24,7 +23,7 @@ func (t *Trees) add(o Trees) {
 // because the trees without such a place end first.
 func (c *Counters) Reached(path []search.Checkpoint) {
 	canBranch := slices.ContainsFunc(path, func(at search.Checkpoint) bool { return at.Branchable })
-	if canBranch || len(path) > 0 && hint.In(&path[len(path)-1].State) {
+	if canBranch || len(path) > 0 && path[len(path)-1].State.Hint != nil {
 		c.Steered()
 	}
 }
