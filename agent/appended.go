@@ -4,15 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/branchdata"
 	"focus/parser"
 	"focus/rollout"
 )
 
 // This file finds what a context manager appends when it rewrites an open reply. That becomes a given part of the
 // reply, as what it writes does (write.go). Its other changes of the reply are only in the prompt.
-
-// appendedKey names an [appended] in the context data.
-const appendedKey = "focus.appended"
 
 // appended has the ids that managers or a search have added behind a segment. The next segment records them.
 type appended struct {
@@ -26,7 +24,7 @@ type appended struct {
 }
 
 func appendedAfter(s *rollout.State, last *rollout.Turn) appended {
-	if added, ok := s.ContextData(appendedKey).(appended); ok && added.after == last {
+	if added := branchdata.Get[appended](s); added.after == last {
 		return added
 	}
 	return appended{after: last}
@@ -52,7 +50,7 @@ func (a appended) applyTo(ids rollout.Tokens) rollout.Tokens {
 func (st *step) keepAppended(shown []rollout.TokenID) {
 	s, last := st.state, st.reply.last
 	if ids := st.appendedIn(shown); len(ids) > 0 && !st.agent.cfg.Legacy.AppendedIsNoReply {
-		*s = s.WithContextData(appendedKey, appendedAfter(s, last).with(0, ids))
+		*s = branchdata.With(s, appendedAfter(s, last).with(0, ids))
 	}
 }
 

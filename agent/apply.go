@@ -8,8 +8,8 @@ import (
 
 	contexts "focus/context"
 	"focus/internal/account"
+	"focus/internal/branchdata"
 	"focus/internal/content"
-	"focus/internal/private"
 	"focus/internal/replytext"
 	"focus/rollout"
 )
@@ -26,7 +26,7 @@ func (st *step) apply(ctx context.Context, parsed *Taken) error {
 
 	asked := st.askedByTools(t)
 	if asked != nil {
-		done.Rollout = private.WithAsked(&done.Rollout, asked)
+		done.Rollout = branchdata.With(&done.Rollout, asked)
 	}
 	started := time.Now()
 	manager := account.Begin(ctx, account.Methods)
@@ -37,7 +37,8 @@ func (st *step) apply(ctx context.Context, parsed *Taken) error {
 		return applyError(s, err)
 	}
 	if asked != nil {
-		done.Rollout = private.WithoutAsked(&done.Rollout)
+		done.Rollout = branchdata.With[*contexts.Asked](&done.Rollout, nil) // branches will share this state
+		asked.Close()
 		t.SubAgents = asked.SubAgents
 	}
 	return st.appendTurn(ctx, parsed, &done, asked)
@@ -48,7 +49,7 @@ func applyError(s *rollout.State, err error) error {
 }
 
 // appendTurn moves on to the state after the environment's answer.
-func (st *step) appendTurn(ctx context.Context, parsed *Taken, done *contexts.Applied, asked *private.Asked) error {
+func (st *step) appendTurn(ctx context.Context, parsed *Taken, done *contexts.Applied, asked *contexts.Asked) error {
 	a, s := st.agent, st.state
 	t := parsed.Turn
 	t.Transition = done.Transition

@@ -11,8 +11,8 @@ func (a *Agent) numberCalls(s *rollout.State, taken *Taken) {
 		return
 	}
 	ids := callid.After(s)
-	if q := a.cfg.question; q != nil {
-		ids.Join(q.Calls)
+	if q := a.cfg.question; q != nil && q.callsAfter != nil {
+		ids.Join(*callid.After(q.callsAfter))
 	}
 	ids.Number(&taken.Message, &taken.Action)
 	if taken.shown != nil {

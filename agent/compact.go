@@ -10,14 +10,15 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/account"
-	"focus/internal/giventext"
-	"focus/internal/private"
+	"focus/internal/branchdata"
 	"focus/rollout"
 )
 
 // Compact lets the context manager compact the conversation; of a list, the first one that does not
-// decline. If all decline, or a reply in segments is open, s does not change. If a fold gives no usable
+// decline. If all decline, or a reply in segments is open, the conversation does not change. If a fold gives no usable
 // summary, the rollout ends as fold_failed and keeps the turns of the fold.
+//
+// A rollout that has ended keeps its turns, its stop reason and its reward. Only its conversation changes.
 func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
 	a, err := a.ForTask(&s.Task)
 	if err != nil {
@@ -26,23 +27,40 @@ func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, er
 	if len(a.manager.compactors) == 0 {
 		return s, fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
 	}
-	st := a.newStep(&s, ordinaryReply)
-	if st.open {
-		return s, nil
+	after := s
+	err = a.compactByHand(ctx, &after)
+	switch {
+	case !s.Done(), after.Len() == s.Len() && after.Stop == s.Stop && after.Settled == s.Settled:
+		return after, err
+	case after.ContextVersion > s.ContextVersion:
+		// The last turn says how the rollout has ended, so the notes must not follow it.
+		return s.Rewritten(after.Messages.AppendTo(nil)), err
 	}
-	_ = st.prepare() // a compaction may remove what the template refuses
+	return s, err
+}
+
+// compactByHand offers s to each manager, until one does not decline.
+func (a *Agent) compactByHand(ctx context.Context, s *rollout.State) error {
 	for i := range a.manager.compactors {
-		if err := st.fold(ctx, &a.manager.compactors[i], contexts.ReasonManual); !errors.Is(err, contexts.ErrDeclined) {
-			return s, err
+		st := a.newStep(s, ordinaryReply)
+		if st.open {
+			return nil
+		}
+		_ = st.prepare() // a compaction may remove what the template refuses
+		err := st.fold(ctx, &a.manager.compactors[i], contexts.ReasonManual)
+		if !errors.Is(err, contexts.ErrDeclined) && !errors.Is(err, errOnlyAsked) {
+			return err
 		}
 	}
-	return s, nil
+	return nil
 }
+
+// errOnlyAsked says that a manager has asked the policy, and has then declined. The rollout has got those turns.
+var errOnlyAsked = errors.New("the context manager has asked, and then declined")
 
 // fold lets m compact the conversation. It returns contexts.ErrDeclined if m has neither changed it nor asked the policy.
 func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) error {
 	defer account.Begin(ctx, account.Methods).End()
-	s := st.state
 	forced := why == contexts.ReasonThreshold && st.mustForce(m)
 	if forced {
 		why = contexts.ReasonManual
@@ -50,50 +68,73 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	if why == contexts.ReasonThreshold && !st.fires(m) {
 		return contexts.ErrDeclined
 	}
-	asked := &private.Asked{EnvIsClosed: st.isEnvClosed()}
 	c := st.compaction(m, why)
-	c.Rollout = private.WithAsked(&c.Rollout, asked)
-	if forced {
-		c.Rollout = c.Rollout.WithContextData(private.ForcedFoldKey, true)
-	}
+	c.Forced = forced
 	res, err := m.Compact(ctx, *c)
-	if n := len(asked.Turns); n > 0 {
-		asked.Turns[n-1].SubAgents = asked.SubAgents
+	if turns := c.Asked.Close(); len(turns) > 0 {
+		last := turns[len(turns)-1]
+		if c.Asked.SubAgents != nil {
+			last.SubAgents = c.Asked.SubAgents
+		}
+		if c.Asked.HasEnded && last.Kind() == rollout.SubAgentAction {
+			// The episode is over, so the model reads nothing of what the manager has made of that.
+			res, err = contexts.Result{Unchanged: true, Turns: turns}, nil
+		}
 	}
-	if err := st.takeSession(asked); err != nil {
+	if err := st.takeSession(c.Asked); err != nil {
 		return err
 	}
-	if asked.HasActed {
-		res.State = s.Env
+	if err != nil {
+		return st.takeFailure(ctx, m, c.Asked, err)
 	}
-	all := rollout.Span{End: s.Messages.Len()}
+	return st.takeResult(m, c.Asked, &res)
+}
+
+// takeFailure goes on after the compaction of m has returned an error.
+func (st *step) takeFailure(ctx context.Context, m *compactor, asked *contexts.Asked, err error) error {
+	s := st.state
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
-		st.appendFold(m, folds(s, bad.Turns, all, false))
+		bad = new(*bad) // the manager may share its error between rollouts
+		bad.Turns = st.turnsOfFold(asked, bad.Turns)
+		st.appendFold(m, folds(s, bad.Turns, rollout.Span{End: s.Messages.Len()}, false))
 		return st.endFoldFailed(ctx, bad)
 	}
-	if err != nil {
-		return st.endIfRefused(ctx, fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, err))
+	if turns := st.turnsOfFold(asked, nil); len(turns) > 0 && errors.Is(err, contexts.ErrDeclined) {
+		free := *m
+		free.price = noStep
+		st.appendQuestions(&free, turns)
+		return errOnlyAsked
 	}
+	return st.endIfRefused(ctx, fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, err))
+}
+
+// takeResult applies what the compaction of m has returned.
+func (st *step) takeResult(m *compactor, asked *contexts.Asked, res *contexts.Result) error {
+	s := st.state
+	st.completeResult(asked, res)
 	for key, value := range res.Data {
 		*s = s.WithContextData(key, value)
 	}
-	writes, _ := res.Data[giventext.WritesKey].([]giventext.Write)
 	switch {
 	case res.Unchanged && len(res.Turns) == 0:
 		// To write is no fold, so the step goes on.
-		return cmp.Or(st.writeAll(writes), contexts.ErrDeclined)
+		return cmp.Or(st.writeAll(res.Writes), contexts.ErrDeclined)
 	case res.Unchanged:
-		turns := folds(s, res.Turns, rollout.Span{}, false)
-		st.appendFold(m, turns)
-		st.setAside(turns, st.prompt.Tokens)
-		st.agent.MarkCut(s) // a call of a question can have ended the rollout
-		return st.writeAll(writes)
+		st.appendQuestions(m, res.Turns)
+	default:
+		if err := st.rewrite(m, res); err != nil {
+			return err
+		}
 	}
-	res.Replaced = cmp.Or(res.Replaced, all)
-	if err := st.rewrite(m, &res); err != nil {
-		return err
-	}
-	return st.writeAll(writes)
+	return st.writeAll(res.Writes)
+}
+
+// appendQuestions appends the turns of a compaction that has left the conversation as it was.
+func (st *step) appendQuestions(m *compactor, asked []*rollout.Turn) {
+	turns := folds(st.state, asked, rollout.Span{}, false)
+	st.appendFold(m, turns)
+	st.setAside(turns, st.prompt.Tokens)
+	st.agent.MarkCut(st.state) // a call of a question can have ended the rollout
 }
 
 // mustForce reports whether a rehearsal still waits for the first fold of m, and there is a reply to fold.
@@ -111,7 +152,7 @@ func (st *step) mustForce(m *compactor) bool {
 
 // fires asks the trigger of m.
 func (st *step) fires(m *compactor) bool {
-	return m.ShouldCompact(private.AtPosition(st.state, m.position), st.prompt, st.agent)
+	return m.ShouldCompact(branchdata.AtPosition(st.state, m.position), st.prompt, st.agent)
 }
 
 // foldingAgent returns the agent from which a manager derives that of its questions.
@@ -130,8 +171,9 @@ func (st *step) foldingAgent() *Agent {
 func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compaction {
 	a, s := st.foldingAgent(), st.state
 	c := &contexts.Compaction{
-		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: private.AtPosition(s, m.position), Reason: why,
+		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: branchdata.AtPosition(s, m.position), Reason: why,
 		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.needOf(st.window), MaxSequence: st.window.limit,
+		Asked: st.newAsked(),
 	}
 	if last := lastInRow(s); last != nil && st.response.limit > 0 {
 		limit := sequencePrompt(last.Context, s.Backward(), a.cfg.tag).Len() + st.response.limit
@@ -187,6 +229,14 @@ func folds(s *rollout.State, turns []*rollout.Turn, replaced rollout.Span, accep
 	return out
 }
 
+// question has what only the agent of a fold needs of its [contexts.Derivation].
+type question struct {
+	begin        string
+	beginsAnswer bool
+	skipped      int
+	callsAfter   *rollout.State
+}
+
 // Derive returns an agent with the same policy and another environment, which
 // writes the summary of a fold. It cannot fold its own context.
 func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error) {
@@ -201,11 +251,14 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 		inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens,
 		UniqueCallIDs: a.cfg.UniqueCallIDs, EnvIgnoresSegments: a.cfg.EnvIgnoresSegments, Legacy: a.cfg.Legacy,
 	}
-	cfg.question = private.QuestionOf(&d)
-	cfg.Stop = cfg.question.Stop
-	cfg.spent += cfg.question.Spent
 	cfg.scoreLog = a.cfg.scoreLog
 	cfg.countScores = a.cfg.countScores
+	cfg.question = &question{skipped: d.Skipped, callsAfter: d.CallsAfter}
+	if q := d.Question; q != nil {
+		cfg.question.begin = q.Begin
+		cfg.question.beginsAnswer = q.BeginsAnswer
+		cfg.Stop = q.Stop
+	}
 	// Use the same parser if it can read whole replies.
 	tools := len(e.Abilities().Tools) > 0
 	kinds := a.cfg.Parser.Abilities().Kinds

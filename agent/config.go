@@ -14,7 +14,6 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/legacy"
-	"focus/internal/private"
 	"focus/internal/replies"
 	"focus/parser"
 	"focus/policy"
@@ -105,7 +104,7 @@ type Config struct {
 	// inPlace says that the prompts of the fold continue those turns.
 	inPlace bool
 	// question is nil in the agent of a task.
-	question *private.QuestionFacts
+	question *question
 }
 
 // Replies answers generate requests like [policy.Policy]. The log of replies of a run is one.

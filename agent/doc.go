@@ -1,6 +1,20 @@
 // Package agent plays rollouts: it sends prompts to a policy and the policy's
 // actions to an environment.
 //
+// One rollout:
+//
+//	a, err := agent.New(agent.Config{Policy: pol, Env: e, MaxSteps: 8})
+//	if err != nil {
+//		return err
+//	}
+//	s, err := a.Start(ctx, task, "0")
+//	if err == nil {
+//		s, err = a.Run(ctx, s)
+//	}
+//	reward, scored := s.Reward()
+//
+// [Agent.Step] makes one step of it. [Agent.Play] also continues a checkpoint on a new branch, as a search needs.
+//
 // All rollouts share one agent. The state of a rollout is a rollout.State value, and any state can be stepped again.
 //
 // # The loop
@@ -67,18 +81,6 @@
 //  11. A question of a manager is a short rollout of the same loop, within the budget of the one that it folds. Its
 //     turns have the tag fold. Those that have called the tools of the task keep their transitions, so they are
 //     scored and replayed as the others are.
-//
-// One rollout:
-//
-//	a, err := agent.New(agent.Config{Policy: pol, Env: e, MaxSteps: 8})
-//	if err != nil {
-//		return err
-//	}
-//	s, err := a.Start(ctx, task, "0")
-//	if err == nil {
-//		s, err = a.Run(ctx, s)
-//	}
-//	reward, scored := s.Reward()
 //
 // The agent does not retry, schedule or write files; [focus/cmd.Job] does.
 package agent

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/envtest"
+	"focus/internal/branchdata"
 	"focus/internal/replay"
 	"focus/rollout"
 )
@@ -34,7 +35,7 @@ func TestASessionIsKeptOnlyInAHandoverAndServesOnlyItsCheckpoint(t *testing.T) {
 	Release(h.End.Load().State)
 	allClosed(t, &e.Sessions)
 
-	require.False(t, a.branchReplays(new(own.WithContextData(changedByToolKey, true))), "a replay would fail")
+	require.False(t, a.branchReplays(new(branchdata.With(own, changedByTool(true)))), "a replay would fail")
 }
 
 func TestAnEndByAnErrorIsDoubtedAtOnce(t *testing.T) {

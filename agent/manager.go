@@ -28,8 +28,6 @@ type compactor struct {
 	noMessages           bool
 	relieve              func(state any) (any, error)
 	tokenLimit, maxNotes func(contexts.Agent) int
-	// questionKey names its [lastQuestion] in the context data.
-	questionKey string
 }
 
 // abilitiesOf asks a manager for its optional interfaces, so that the loop need not.
@@ -64,7 +62,7 @@ func abilitiesOf(manager contexts.Manager) *abilities {
 }
 
 func newCompactor(manager contexts.Compactor, member contexts.Member, position int) compactor {
-	c := compactor{Compactor: manager, position: position, questionKey: fmt.Sprint("focus.question.", position)}
+	c := compactor{Compactor: manager, position: position}
 	c.whenFull = contexts.Compacts(member.Manager)
 	if m, ok := manager.(contexts.OverflowCompactor); ok {
 		c.whenFull = m.CompactsOnOverflow()

@@ -9,6 +9,7 @@ import (
 
 	"focus/env"
 	"focus/internal/account"
+	"focus/internal/branchdata"
 	"focus/internal/content"
 	"focus/internal/replay"
 	"focus/rollout"
@@ -69,14 +70,14 @@ func (a *Agent) isContextTool(name string) bool {
 	return slices.ContainsFunc(a.manager.tools, func(tool rollout.ToolSchema) bool { return tool.Name == name })
 }
 
-// changedByToolKey is set in the context data once a context tool has changed the environment's state. Such a
+// changedByTool is set in a branch once a context tool has changed the environment's state. Such a
 // tool need not rewrite anything, so there may be no [rollout.Rewrite] to say it.
-const changedByToolKey = "focus.changed_session"
+type changedByTool bool
 
 // markChangeByTool notes in s if the context manager has answered t, and has left another state than before.
 func (a *Agent) markChangeByTool(s *rollout.State, t *rollout.Turn, before any) {
 	if a.mayReplay(s) && !a.reachedEnv(t) && !sameState(before, s.Env) {
-		*s = s.WithContextData(changedByToolKey, true)
+		*s = branchdata.With(s, changedByTool(true))
 	}
 }
 
@@ -92,7 +93,7 @@ func sessionChanged(s *rollout.State) bool {
 			return true
 		}
 	}
-	return s.ContextData(changedByToolKey) != nil
+	return bool(branchdata.Get[changedByTool](s))
 }
 
 // changedSessionError refuses such a replay.

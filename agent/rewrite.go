@@ -2,19 +2,98 @@ package agent
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/content"
 	"focus/internal/foldnotes"
-	"focus/internal/giventext"
+	"focus/internal/pairing"
+	"focus/policy"
 	"focus/rollout"
 )
 
 // unnamedEffect is that of a manager or a tool that names none.
 const unnamedEffect = "rewritten"
+
+// completeResult fills in what a manager may leave out of its result, and mends its conversation. It refuses nothing,
+// because a manager with a fault that [CheckResult] names can work with some models.
+func (st *step) completeResult(asked *contexts.Asked, res *contexts.Result) {
+	s := st.state
+	res.Turns = st.turnsOfFold(asked, res.Turns)
+	if res.State == nil || asked.HasActed {
+		res.State = s.Env
+	}
+	res.Replaced = cmp.Or(res.Replaced, rollout.Span{End: s.Messages.Len()})
+	if res.Unchanged || st.agent.cfg.Legacy.StrayResultsStay || !pairing.HasStrayResult(res.Messages) {
+		return
+	}
+	// If the environment itself gives results without calls, nothing tells those from the ones that have lost theirs.
+	if live := s.Messages.AppendTo(nil); !pairing.HasStrayResult(live) {
+		res.Messages, _ = pairing.WithoutStrayResults(res.Messages, slices.Concat(s.Seed, live))
+	}
+}
+
+// ErrBadResult says that a context manager has returned a conversation with which a rollout should not go on.
+var ErrBadResult = errors.New("bad result of a context manager")
+
+// badResult is an [ErrBadResult] with its own text. It hides a template's error, for which the model would get the blame.
+type badResult struct{ error }
+
+func (badResult) Is(target error) bool { return target == ErrBadResult }
+
+// CheckResult returns the result of a compaction without the tool results whose calls it has removed, as the agent
+// will apply it. An error that is [ErrBadResult] names what else is wrong:
+//
+//   - a call has lost its results, or a reply that the manager has written is followed by the result of another one;
+//   - OpenIDs has a token that would end the reply;
+//   - the chat template refuses the conversation, now or after the next reply.
+//
+// A manager in Python always fails with this error. A manager in Go can call CheckResult before it returns, or in a test.
+func CheckResult(c *contexts.Compaction, res contexts.Result) (contexts.Result, error) {
+	if res.Unchanged {
+		return res, nil
+	}
+	can := c.Agent.Abilities()
+	for _, id := range slices.Concat(can.StopIDs, can.PictureIDs) {
+		if slices.Contains(res.OpenIDs, id) {
+			return res, badResult{fmt.Errorf("message %d has the token %d in its `ids`, which would end the reply", len(res.Messages), id)}
+		}
+	}
+	live := c.Live().From(0)
+	messages, err := pairing.Check(res.Messages, slices.Concat(c.Seed, live))
+	if err != nil {
+		return res, badResult{err}
+	}
+	res.Messages = messages
+	if slices.EqualFunc(messages, live, content.Same) {
+		return res, nil // what the template makes of it is not the manager's doing
+	}
+	err = renderAhead(c, messages)
+	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
+		err = badResult{fmt.Errorf("the chat template refuses this conversation: %w", err)}
+	}
+	return res, err
+}
+
+// renderAhead returns the error that the chat template will have for a conversation, also if it comes only after the
+// next reply.
+func renderAhead(c *contexts.Compaction, messages []rollout.Message) error {
+	last := messages[len(messages)-1]
+	messages = slices.Clip(messages)
+	for _, call := range last.ToolCalls {
+		messages = append(messages, rollout.ToolResult(call, "Done."))
+	}
+	p := c.Agent.Policy()
+	_, err := p.Prepare(messages, c.Tools)
+	if err == nil && last.ToolCalls == nil && last.Role != rollout.RoleUser && last.Role != rollout.RoleTool {
+		_, err = p.Prepare(append(messages, rollout.Assistant("Yes."), rollout.User("Go on.")), c.Tools)
+	}
+	return err
+}
 
 // rewrite gives the rollout the conversation that m has made.
 func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
@@ -40,15 +119,14 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 		messages = append(messages, st.agent.unparsed(res.OpenIDs))
 	}
 	*s = s.Rewritten(messages)
-	writes, _ := res.Data[giventext.WritesKey].([]giventext.Write)
-	st.markNotes(turns, writes)
+	st.markNotes(turns, res.Writes)
 	prompt := st.recordRewrite(rewrite)
 	st.setAside(turns, prompt)
 	return nil
 }
 
 // markNotes marks the turns of the fold that has just rewritten the conversation. No other branch has them yet.
-func (st *step) markNotes(turns []*rollout.Turn, writes []giventext.Write) {
+func (st *step) markNotes(turns []*rollout.Turn, writes []contexts.Write) {
 	if len(turns) == 0 || st.agent.cfg.Legacy.NotesAreLastReply {
 		return
 	}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	contexts "focus/context"
+	"focus/internal/branchdata"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -66,6 +68,9 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 		case fold:
 			m, version := &st.compactors[d.candidate], st.state.ContextVersion
 			err := st.fold(ctx, m, d.reason)
+			if errors.Is(err, errOnlyAsked) {
+				err = nil // the budget has changed, so a new step must decide
+			}
 			if err == nil && st.state.ContextVersion == version {
 				st.noteQuestion(m, d)
 			}
@@ -95,7 +100,7 @@ func (st *step) findCandidates() {
 		if m.maxNotes != nil && st.tokens.limit > 0 {
 			c.notes = m.maxNotes(st.agent)
 		}
-		if q, ok := st.state.ContextData(m.questionKey).(lastQuestion); ok && q.after == taskTurns(st.state) {
+		if q, ok := branchdata.Get[lastQuestions](st.state)[m.position]; ok && q.after == taskTurns(st.state) {
 			c.passed, c.passedFull = true, q.full
 		}
 		for r := range st.state.Rewrites.Backward() {
@@ -114,11 +119,18 @@ type lastQuestion struct {
 	full  bool
 }
 
+// lastQuestions has the last such question of each manager, by its position.
+type lastQuestions map[int]lastQuestion
+
 // noteQuestion keeps m from getting the same offer again. Its trigger would still fire, so it could ask for ever.
 func (st *step) noteQuestion(m *compactor, d decision) {
-	if !st.agent.cfg.Legacy.QuestionsRepeat {
-		*st.state = st.state.WithContextData(m.questionKey, lastQuestion{taskTurns(st.state), d.full})
+	if st.agent.cfg.Legacy.QuestionsRepeat {
+		return
 	}
+	all := lastQuestions{}
+	maps.Copy(all, branchdata.Get[lastQuestions](st.state))
+	all[m.position] = lastQuestion{taskTurns(st.state), d.full}
+	*st.state = branchdata.With(st.state, all)
 }
 
 func taskTurns(s *rollout.State) int { return len(s.Given) + s.TurnsTaken() }

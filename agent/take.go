@@ -107,7 +107,7 @@ func (st *step) newExchange() *exchange {
 	// The stop string is the model's own text, and environments look for it, as for "</search>".
 	r := Request{Place: strconv.Itoa(s.Len()), Prompt: st.prompt, Tools: a.ToolsOf(s.Task), Before: s.Backward(), Stop: a.cfg.Stop, KeepStop: true}
 	if q := a.cfg.question; q != nil {
-		r.Place = strconv.Itoa(s.Len() + q.Skipped)
+		r.Place = strconv.Itoa(s.Len() + q.skipped)
 	}
 	x := &exchange{Request: r, agent: a, task: &s.Task, branch: s.Branch, budget: &st.budget, open: &st.reply, segments: a.segments, final: st.wantsAnswer()}
 	if x.final && !a.holdsSegments() {

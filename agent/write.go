@@ -7,6 +7,8 @@ import (
 	"sort"
 	"strings"
 
+	contexts "focus/context"
+	"focus/internal/branchdata"
 	"focus/internal/giventext"
 	"focus/policy"
 	"focus/rollout"
@@ -14,9 +16,6 @@ import (
 
 // This file gives a reply what a manager writes and what a search hints. Both wait in the context data, and join the
 // rollout together with the next turn. So no rollout has text that the policy never read.
-
-// waitingKey names a [waiting] in the context data.
-const waitingKey = "focus.waiting"
 
 // waiting is what the next turn is given if the agent holds no reply. Otherwise see [appended].
 type waiting struct {
@@ -31,9 +30,9 @@ type waiting struct {
 //go:noinline
 func (a *Agent) waitingIn(s *rollout.State) waiting {
 	if q := a.cfg.question; q != nil {
-		return waiting{text: q.Begin} // each reply of the question begins with it
+		return waiting{text: q.begin} // each reply of the question begins with it
 	}
-	if w, ok := s.ContextData(waitingKey).(waiting); ok && w.after == taskTurns(s) {
+	if w := branchdata.Get[waiting](s); w.after == taskTurns(s) {
 		return w
 	}
 	return waiting{}
@@ -41,7 +40,7 @@ func (a *Agent) waitingIn(s *rollout.State) waiting {
 
 func (a *Agent) addWaiting(s *rollout.State, say []rollout.Message, text string) {
 	w := a.waitingIn(s)
-	*s = s.WithContextData(waitingKey, waiting{after: taskTurns(s), say: slices.Concat(w.say, say), text: w.text + text})
+	*s = branchdata.With(s, waiting{after: taskTurns(s), say: slices.Concat(w.say, say), text: w.text + text})
 }
 
 // givenError says that a method has given something that cannot be used. The rollout gets no reward, because the
@@ -59,7 +58,7 @@ func (a *Agent) giveHint(s *rollout.State, h *rollout.Hint) error {
 	}
 	s.Hint = h
 	a.addWaiting(s, h.Say, "")
-	if err := a.write(s, giventext.Write{Text: h.Begin}); err != nil {
+	if err := a.write(s, contexts.Write{Text: h.Begin}); err != nil {
 		return givenError{fmt.Errorf("t.expand: begin: %w", err)}
 	}
 	if len(h.Say) == 0 {
@@ -73,7 +72,7 @@ func (a *Agent) giveHint(s *rollout.State, h *rollout.Hint) error {
 }
 
 // writeAll gives the reply what a manager has written, and the step its new prompt.
-func (st *step) writeAll(writes []giventext.Write) error {
+func (st *step) writeAll(writes []contexts.Write) error {
 	// A given turn has its whole reply already. And the call of a question can have ended the rollout.
 	if len(writes) == 0 || st.agent.followsGiven || ended(st.state) {
 		return nil
@@ -86,8 +85,8 @@ func (st *step) writeAll(writes []giventext.Write) error {
 	return st.prepare()
 }
 
-func (a *Agent) write(s *rollout.State, w giventext.Write) error {
-	if w == (giventext.Write{}) {
+func (a *Agent) write(s *rollout.State, w contexts.Write) error {
+	if w == (contexts.Write{}) {
 		return nil
 	}
 	if !a.can.ExactTokens || a.can.Encode == nil {
@@ -101,7 +100,7 @@ func (a *Agent) write(s *rollout.State, w giventext.Write) error {
 }
 
 // writeInReply changes the end of a held reply, both in the prompt and for the parser.
-func (a *Agent) writeInReply(s *rollout.State, last *rollout.Turn, w giventext.Write) error {
+func (a *Agent) writeInReply(s *rollout.State, last *rollout.Turn, w contexts.Write) error {
 	o := heldReply(s, last)
 	shown := shownIDs(s, last)
 	kept, rest, found := a.cutAtLast(shown, w.InsteadOf)
@@ -113,7 +112,7 @@ func (a *Agent) writeInReply(s *rollout.State, last *rollout.Turn, w giventext.W
 	added := appendedAfter(s, last).with(cut, ids)
 	added.shown = new(a.unparsed(slices.Concat(shown[:kept], ids)))
 	added.version = s.ContextVersion
-	*s = s.WithContextData(appendedKey, added)
+	*s = branchdata.With(s, added)
 	return nil
 }
 
@@ -146,7 +145,7 @@ func (st *step) addWaitingText() {
 	if text == "" {
 		return
 	}
-	if q := a.cfg.question; q != nil && q.BeginsAnswer {
+	if q := a.cfg.question; q != nil && q.beginsAnswer {
 		text = a.answerOpening(*p) + text
 	}
 	if !st.reply.delivered && p.Prefill == 0 {

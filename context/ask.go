@@ -8,65 +8,173 @@ import (
 	"strings"
 
 	"focus/internal/content"
-	"focus/internal/private"
+	"focus/internal/giventext"
 	"focus/rollout"
 )
 
-// Question is what a manager asks the policy during a compaction.
+// Question is what a manager asks the policy. Only Messages is required.
 type Question struct {
 	// Messages is the whole conversation. If it goes on from the live one, it has the tools of the task and continues
 	// its ids. It can also go on from the question before, with a message of the assistant that has the reply's content.
 	Messages []rollout.Message
-	// MaxTokens limits the reply. Default: the lesser of 2,048 and a quarter of the context length.
+	// MaxTokens limits the reply. Default: [Compaction.QuestionTokens].
 	MaxTokens int
 	// Untrained gives the turn a row of its own, which is not valid.
 	Untrained bool
-
-	ofMethod
+	// Begin is a text with which the reply begins. It is not trained, and it needs a policy with token ids.
+	Begin string
+	// BeginsAnswer puts Begin after the reasoning, which is then empty. Otherwise a model that reasons continues
+	// Begin as its reasoning.
+	BeginsAnswer bool
+	// Stop has texts that end the reply. The reply keeps the one that has ended it.
+	Stop []string
+	// Separate gives the question a conversation and a row of its own, as a sub-agent has. To continue it, pass its
+	// turns as the earlier ones, and add the last Reply and the answers to it to Messages.
+	Separate bool
+	// Tools are shown in the prompt. The manager runs their calls itself, or with [Compaction.Act]. They imply Separate.
+	Tools []rollout.ToolSchema
+	// Acts says that the reply may go to [Compaction.Act], so its calls must not repeat the ids of the rollout's
+	// calls. It implies Separate. Tools are then those of the environment by default.
+	Acts bool
+	// Number counts the requests of one compaction from 1, and decides the seed. By default it follows from the
+	// earlier turns. Give each of several equal questions its own number if goroutines ask them: each goroutine
+	// then gets the same reply in every run.
+	Number int
 }
 
-type ofMethod = private.Question
+// QuestionTokens returns the default limit of a reply to a question: the lesser of 2,048 and a quarter of the
+// context length.
+func (c *Compaction) QuestionTokens() int {
+	const most = 2048
+	return min(most, cmp.Or(windowOf(c.Agent)/4, most))
+}
 
-// Ask samples one fold turn, and returns it appended to the earlier turns of this compaction. These belong into
-// [Result].Turns. No tool runs. If the policy cannot reply, as when the question fills the context, the error is an
-// [IncompleteError].
+// AskOne is [Compaction.Ask] for a manager that keeps no list of turns. The question may go on from the one before.
+// The turn has the text in Reply.Content, and the logprobs of the sampled ids in Logprobs.
+func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, error) {
+	var earlier []*rollout.Turn
+	if !c.isSeparate(&q) && isAgentsGoroutine() {
+		earlier = c.Asked.inOrder()
+	}
+	turns, err := c.Ask(ctx, earlier, q)
+	if err != nil {
+		return nil, err
+	}
+	return turns[len(turns)-1], nil
+}
+
+// Ask samples one fold turn, and returns it appended to the earlier turns, which may be nil. No tool runs. If the
+// policy cannot reply, as when the question fills the context, the error is an [IncompleteError].
+//
+// The turn joins the rollout whether or not it is in [Result].Turns, and counts once. It is trained unless the
+// question is Untrained.
+//
+// Each call has its own seed. Other goroutines than that of Compact may ask too. Their calls have no order, so their
+// seeds come from what they ask, or from [Question].Number. Compact must wait for them.
 func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Question) ([]*rollout.Turn, error) {
-	q.MaxTokens = cmp.Or(q.MaxTokens, private.QuestionTokens(windowOf(c.Agent)))
-	facts := private.QuestionOf(&q)
+	if err := c.complete(&q); err != nil {
+		return earlier, err
+	}
 	from, messages, tools := c.startOf(earlier, q.Messages)
-	if facts.Apart {
-		from, tools = c.startApart(earlier, &q)
+	if q.Separate {
+		from, tools = c.startSeparate(earlier, &q)
 	}
 	prompt, err := appendTo(from, messages, tools, c.Agent)
 	if err != nil {
 		return earlier, err
 	}
-	longest := prompt.Tokens.Len() + len(facts.Begin) + q.MaxTokens // an id has at least one byte
+	r := c.Asked.begin(earlier, &q, prompt.Tokens)
+	longest := prompt.Tokens.Len() + len(q.Begin) + q.MaxTokens // an id has at least one byte
 	inPlace := from != nil && (from.InPlace || from.Tag == rollout.TagTask && c.sequenceHolds(longest))
 	own := inquiry{
-		c: c, env: foldEnv{ToolEnv: foldTools(), shown: tools}, maxTokens: q.MaxTokens,
-		prompts: appending{first: prompt, after: len(earlier)}, inPlace: inPlace && !q.Untrained, ofMethod: q.ofMethod,
+		c: c, env: foldEnv{ToolEnv: foldTools(), shown: tools}, maxTokens: q.MaxTokens, question: q,
+		prompts: appending{first: prompt, after: len(earlier)}, inPlace: inPlace && (q.Separate || !q.Untrained),
+		skipped: r.number - 1 - len(earlier), variant: r.variant, spent: r.spent,
 	}
-	end, err := own.ask(ctx, messages, earlier...)
+	if q.Acts {
+		own.callsAfter = new(c.Rollout.WithTurn(c.Asked.inOrder()...))
+	}
+	end, err := own.ask(ctx, messages, withoutEndings(earlier)...)
+	if err == nil && end.Len() == len(earlier) {
+		why := fmt.Sprintf("a limit leaves no room for a reply to a question of %d tokens", prompt.Tokens.Len())
+		err = &IncompleteError{Turns: earlier, Reasons: []string{why}, Truncated: true, Stop: stopWithoutReply(end)}
+	}
 	if err != nil {
+		c.Asked.cancel(r)
 		return earlier, err
 	}
-	if end.Len() == len(earlier) {
-		why := fmt.Sprintf("a limit leaves no room for a reply to a question of %d tokens", prompt.Tokens.Len())
-		return earlier, &IncompleteError{Turns: earlier, Reasons: []string{why}, Truncated: true, Stop: stopWithoutReply(end)}
+	t := new(*end.Last())
+	if q.Separate {
+		c.Asked.add(r, c.asSeparate(t, from, &q, r))
+	} else {
+		t.Transition = nil
+		if q.Untrained {
+			t.Conversation = &rollout.Conversation{Messages: end.Messages, Tools: tools, Unused: string(rollout.UnusedUntrained)}
+		}
+		c.Asked.add(r, t)
 	}
-	t := *end.Last()
-	if !facts.Apart {
-		t.Transition = nil // it would end the next question before its reply
-	}
-	if q.Untrained {
-		t.Conversation = &rollout.Conversation{Messages: end.Messages, Tools: tools, Unused: string(rollout.UnusedUntrained)}
-	}
-	turns := append(slices.Clip(earlier), &t)
+	turns := append(slices.Clip(earlier), t)
 	if end.Reason() == rollout.StopPictureToken {
+		if c.ofOperation && c.Asked != nil && r.rank == "" {
+			c.Asked.HasEnded = true // an operation has no result by which it could end the rollout
+		}
 		return turns, &IncompleteError{Turns: turns, Reasons: []string{rollout.StopPictureToken.Sentence()}}
 	}
 	return turns, nil
+}
+
+func (c *Compaction) isSeparate(q *Question) bool {
+	return q.Separate || q.Acts || q.Tools != nil || c.ofOperation
+}
+
+// complete fills in the defaults of q. It returns an error if q cannot be asked.
+func (c *Compaction) complete(q *Question) error {
+	can := c.Agent.Abilities()
+	switch {
+	case c.Asked != nil && c.Asked.HasEnded:
+		return ErrEnded
+	case q.Number < 0:
+		return fmt.Errorf("ask: Number is %d, must be at least 0", q.Number)
+	case q.Begin != "" && (!can.ExactTokens || can.Encode == nil):
+		return fmt.Errorf("ask: Begin: %w", giventext.ErrNoTokenIDs)
+	}
+	q.MaxTokens = cmp.Or(q.MaxTokens, c.QuestionTokens())
+	q.Separate = c.isSeparate(q)
+	if q.Acts && q.Tools == nil {
+		q.Tools = c.Agent.Env().Abilities().Tools
+	}
+	return nil
+}
+
+// withoutEndings returns turns without the transitions by which their own questions have ended. One of those would
+// end the next question before its reply.
+func withoutEndings(turns []*rollout.Turn) []*rollout.Turn {
+	turns = slices.Clone(turns)
+	for i, t := range turns {
+		if t.Transition != nil && t.Kind() != rollout.SubAgentAction {
+			turns[i] = new(*t)
+			turns[i].Transition = nil
+		}
+	}
+	return turns
+}
+
+// asSeparate returns the copy of t that the rollout gets for a separate question. from is the turn that it
+// continues, or nil.
+func (c *Compaction) asSeparate(t, from *rollout.Turn, q *Question, r *request) *rollout.Turn {
+	own := &rollout.Conversation{Number: -(c.Rollout.Len() + r.conversation), Aside: !q.Untrained, Tools: t.Fold.Tools}
+	if before := c.Asked.find(from); before != nil && before.Kind().Separate() {
+		own.Number = before.Conversation.Number
+	}
+	own.Messages = own.Messages.Append(q.Messages...).Append(*t.Reply)
+	if q.Untrained {
+		own.Unused = string(rollout.UnusedUntrained)
+	}
+	kept := new(*t)
+	kept.Conversation = own
+	kept.Transition = nil
+	kept.Before = nil
+	return kept
 }
 
 // sequenceHolds reports whether a new training sequence would give a fold of this length no more room than that of the task.
@@ -95,12 +203,12 @@ func (c *Compaction) startOf(earlier []*rollout.Turn, asked []rollout.Message) (
 	return nil, asked, nil
 }
 
-// startApart is startOf for a question with a conversation of its own.
-func (c *Compaction) startApart(earlier []*rollout.Turn, q *Question) (from *rollout.Turn, tools []rollout.ToolSchema) {
-	if n := len(earlier); n > 0 {
+// startSeparate is startOf for a question with a conversation of its own.
+func (c *Compaction) startSeparate(earlier []*rollout.Turn, q *Question) (from *rollout.Turn, tools []rollout.ToolSchema) {
+	if n := len(earlier); n > 0 && goesOnFrom(q.Messages, earlier[n-1]) {
 		from = earlier[n-1]
 	}
-	tools = private.QuestionOf(q).Tools
+	tools = q.Tools
 	if tools == nil && c.beginsLive(q.Messages, c.Live().Len()) {
 		tools = c.Tools
 	}
@@ -115,15 +223,21 @@ func (c *Compaction) beginsLive(asked []rollout.Message, n int) bool {
 
 // quotes reports whether messages go on from the question of a fold turn and the content of its reply.
 func quotes(messages []rollout.Message, t *rollout.Turn) bool {
-	reply := t.Covers - 1
-	if len(messages) <= t.Covers || len(t.Sampled()) == 0 || len(t.Reply.ToolCalls) > 0 {
+	return len(messages) > t.Covers && len(t.Sampled()) > 0 && len(t.Reply.ToolCalls) == 0 && goesOnFrom(messages, t)
+}
+
+// goesOnFrom reports whether messages begin with the question and the reply of a fold turn.
+func goesOnFrom(messages []rollout.Message, t *rollout.Turn) bool {
+	if len(messages) < t.Covers || t.Covers == 0 {
 		return false
 	}
+	reply := t.Covers - 1
 	for i, m := range t.Fold.Messages[:reply] {
 		m.Content = strings.Join(t.Fold.Contents[i], "")
 		if !content.Same(m, messages[i]) {
 			return false
 		}
 	}
-	return content.Same(messages[reply], rollout.Assistant(t.Reply.Content)) || content.Same(messages[reply], *t.Reply)
+	isQuoted := len(t.Reply.ToolCalls) == 0 && content.Same(messages[reply], rollout.Assistant(t.Reply.Content))
+	return isQuoted || content.Same(messages[reply], *t.Reply)
 }

@@ -1,11 +1,57 @@
-// Package contexts decides what the policy sees. A context manager makes each prompt and,
-// when its trigger fires, compacts the conversation: it replaces a part of the messages.
-// The agent records the turns and the effect of each compaction.
+// Package contexts decides what the policy sees. A context manager makes each prompt, and shortens the conversation
+// when it grows too long. That is a compaction, and one for which the policy writes notes is a fold.
+//
+// Give a manager to an agent:
+//
+//	notes, err := contexts.NewSummarize(contexts.SummarizeConfig{MaxPromptTokens: 4096})
+//	if err != nil {
+//		return err
+//	}
+//	a, err := agent.New(agent.Config{Policy: pol, Env: e, Context: notes})
+//
+// [AppendOnly] and [Segments] keep all messages. [KeepRecent], [MaskObservations], [Summarize]
+// and [PrefixSummary] compact when their trigger fires, or the context is full. With
+// [ContextTools] the model decides. [Combine] makes one manager of several.
 //
 // The folder is named context and the package contexts, so that it does not hide the
 // standard library's context.
 //
-// Invariants:
+// # Your own manager
+//
+// It embeds [Base], and defines only what it does differently:
+//
+//	type Recent struct{ contexts.Base }
+//
+//	func (Recent) Compact(_ context.Context, c contexts.Compaction) (contexts.Result, error) {
+//		from := max(c.SeedLen(), len(c.Messages)-4)
+//		return contexts.Result{Messages: slices.Concat(c.Seed, c.Messages[from:])}, nil
+//	}
+//
+//	manager := Recent{contexts.Base{Trigger: contexts.PromptTokens{Max: 4096}}}
+//
+// Besides changing messages, it can use the policy:
+//
+//   - [Compaction.AskOne] and [Compaction.Ask] sample a reply to any messages. That reply is trained.
+//   - [Compaction.Act] runs the calls of such a reply in the environment, as those of a sub-agent.
+//   - [Compaction.Score] returns the logprobs of a given text.
+//   - [Result].Writes adds text to a reply. That text is not trained.
+//   - [OperationCall.Compaction] lets a context tool ask and act.
+//
+// Rules for your own manager:
+//
+//   - To keep data of a branch, return it in [Result].Data, and read it with [rollout.State.ContextData].
+//     It forks with the rollout, so never change a value that you have returned.
+//   - The agent leaves out a tool result whose call you have removed. agent.CheckResult finds the other faults of a result.
+//   - Compact is also called when a prompt cannot be sent. To compact as soon as the context is full,
+//     or never without the trigger, implement [OverflowCompactor].
+//   - The trigger on turns works only through [Base.ShouldCompact].
+//   - If you define Prepare, RecordReply or Apply, call that of [Base] in it, which hands over to the
+//     next manager of a [List].
+//   - [Base.Prepare] continues the ids of the last turn, so it shows no edit from Prepare or RecordReply.
+//     To edit a reply in your own Prepare, copy it with its ToolCalls, set Sampled to nil, and pass the
+//     messages to the Prepare of the agent's policy.
+//
+// # Invariants
 //
 //  1. All rollouts and branches share one manager. It holds no state of any of them;
 //     that is in [rollout.State], where [Result].Data keeps a manager's own values.
@@ -14,7 +60,7 @@
 //  3. Only a compaction or a context operation replaces messages. Each of them
 //     increases the context version by one.
 //  4. A compaction costs one step of the agent, except with [MaskObservations], [WithoutStep] or a [Scheduler]. It
-//     does not change the state of the environment or the workspace.
+//     changes the state of the environment or the workspace only if your own manager does.
 //  5. A manager that cannot work with a policy returns an error when the agent is
 //     made, not in the middle of a rollout.
 //  6. A tool call and its results stay together.
@@ -34,35 +80,6 @@
 //  13. The managers of a [List] know nothing of each other. Each acts at most once between two
 //     replies, and none of them sees a reply before its last segment, unless its [Schedule] asks for that.
 //  14. A reply that a manager keeps as it is keeps its sampled ids. One that it edits is rendered anew.
-//
-// [AppendOnly] and [Segments] keep all messages. [KeepRecent], [MaskObservations], [Summarize]
-// and [PrefixSummary] compact when their trigger fires, or the context is full. With
-// [ContextTools] the model decides. [Combine] makes one manager of several.
-//
-// Your own manager embeds [Base] and defines only what it does differently:
-//
-//	type Recent struct{ contexts.Base }
-//
-//	func (Recent) Compact(_ context.Context, c contexts.Compaction) (contexts.Result, error) {
-//		recent := contexts.OrderToolResults(c.Messages[max(0, len(c.Messages)-4):])
-//		return contexts.Result{Messages: slices.Concat(c.Seed, recent), State: c.State}, nil
-//	}
-//
-//	manager := Recent{contexts.Base{Trigger: contexts.PromptTokens{Max: 4096}}}
-//
-// Rules for your own manager:
-//
-//   - To keep data of a branch, return it in [Result].Data, and read it with [rollout.State.ContextData].
-//     It forks with the rollout, so never change a value that you have returned.
-//   - [Compaction.Ask] samples a fold turn.
-//   - Compact is also called when a prompt cannot be sent. To compact as soon as the context is full,
-//     or never without the trigger, implement [OverflowCompactor].
-//   - The trigger on turns works only through [Base.ShouldCompact].
-//   - If you define Prepare, RecordReply or Apply, call that of [Base] in it, which hands over to the
-//     next manager of a [List].
-//   - [Base.Prepare] continues the ids of the last turn, so it shows no edit from Prepare or RecordReply.
-//     To edit a reply in your own Prepare, copy it with its ToolCalls, set Sampled to nil, and pass the
-//     messages to the Prepare of the agent's policy.
 //
 // The package does not choose where search branches, and it does not play rollouts.
 // Packages search and agent do that.

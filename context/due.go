@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"iter"
 
-	"focus/internal/private"
+	"focus/internal/branchdata"
 	"focus/rollout"
 )
 
@@ -108,7 +108,7 @@ func repliesAfter(rs *rollout.State, turns int) int {
 func countOwnRewrites(rs *rollout.State) int {
 	n := 0
 	for r := range rs.Rewrites.Backward() {
-		if r.Manager == private.Position(rs) {
+		if r.Manager == branchdata.Position(rs) {
 			n++
 		}
 	}
@@ -117,7 +117,7 @@ func countOwnRewrites(rs *rollout.State) int {
 
 func lastOwnRewrite(rs *rollout.State) (rollout.Rewrite, bool) {
 	for r := range rs.Rewrites.Backward() {
-		if r.Manager == private.Position(rs) {
+		if r.Manager == branchdata.Position(rs) {
 			return r, true
 		}
 	}

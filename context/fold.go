@@ -9,7 +9,6 @@ import (
 
 	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -94,7 +93,7 @@ func (f *fold) expectedTokens() int {
 	if f.hasWorkspace() || f.m.cfg.StructuredSummary {
 		return 2 * f.maxTokens // a call, a reminder or a repair comes before the notes
 	}
-	return len(private.QuestionOf(&f.inquiry).Begin) + f.maxTokens // an id has at least one byte
+	return len(f.question.Begin) + f.maxTokens // an id has at least one byte
 }
 
 // checkNotes keeps the turns of the fold, and returns the text of its last reply. It accepts notes that

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -41,9 +40,7 @@ func (c SummarizeConfig) checkGuided() error {
 func (f *fold) askGuided(ctx context.Context) (rollout.State, error) {
 	// A chat API cannot go on from given words, so it gets only the request.
 	if can := f.c.Agent.Abilities(); can.ExactTokens && can.Encode != nil {
-		facts := private.QuestionOf(&f.inquiry)
-		facts.Begin = guidedBegin
-		facts.BeginsAnswer = true
+		f.question = Question{Begin: guidedBegin, BeginsAnswer: true}
 	}
 	builtIn := guidedRequest
 	if f.m.cfg.SummaryTargetTokens > 0 {

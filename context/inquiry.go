@@ -22,7 +22,14 @@ type inquiry struct {
 	// prompts makes the prompts of the conversation. inPlace says that it continues the training sequence of the task.
 	prompts Manager
 	inPlace bool
-	ofMethod
+	// question has the beginning and the stop texts of each reply.
+	question Question
+	// skipped and variant move the seeds away from those of other requests of the compaction.
+	skipped int
+	variant string
+	// spent and callsAfter are as in [Derivation], but spent leaves out the ids of the rollout.
+	spent      int
+	callsAfter *rollout.State
 }
 
 // ask plays a conversation to its end. earlier has the turns that the compaction has sampled before.
@@ -30,14 +37,15 @@ func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier .
 	rs := &q.c.Rollout
 	runner, err := q.c.Agent.Derive(q.env, Derivation{
 		Context: q.prompts, InPlace: q.inPlace, Sampling: q.sampling, FinalInstruction: finalNotesInstruction,
-		MaxSteps: len(earlier) + max(1, q.steps), MaxTokens: q.maxTokens, Spent: rs.Generated(), ofMethod: q.ofMethod,
+		MaxSteps: len(earlier) + max(1, q.steps), MaxTokens: q.maxTokens, Spent: rs.Generated() + q.spent,
+		Question: &q.question, Skipped: q.skipped, CallsAfter: q.callsAfter,
 	})
 	if err != nil {
 		return rollout.State{}, fmt.Errorf("fold task %s: %w", rs.Task.ID, err)
 	}
 	start := rollout.NewState(rs.Task, messages, env.Episode[foldState]{State: foldState{Final: q.steps == 0}}, q.workspace)
 	// No other fold has this name, so two folds never sample with the same random numbers.
-	start.Branch = fmt.Sprintf("%s/fold-%d-%d", rs.Branch, rs.Len(), rs.Compactions)
+	start.Branch = fmt.Sprintf("%s/fold-%d-%d%s", rs.Branch, rs.Len(), rs.Compactions, q.variant)
 	end, err := runner.Run(ctx, start.WithTurn(earlier...))
 	if err != nil {
 		return rollout.State{}, fmt.Errorf("fold: %w", err)

@@ -123,6 +123,13 @@ type Compaction struct {
 	// MaxPrompt is the longest prompt that leaves room for a reply. MaxSequence is the length to which the ids of the last
 	// turn may grow. Each is 0 if no limit is known.
 	MaxPrompt, MaxSequence int
+	// Forced says that someone wants to see a compaction, as `focus doctor` does. So decline only if there is no other way.
+	Forced bool
+	// Asked records the turns of [Compaction.Ask]. The agent sets it. If it is nil, only [Result].Turns count.
+	Asked *Asked
+
+	// ofOperation says that a context tool asks, while its own call is open.
+	ofOperation bool
 }
 
 // SeedLen returns how many of Messages belong to the seed.
@@ -154,7 +161,7 @@ const (
 )
 
 // ErrDeclined is returned by Compact to leave the conversation as it is, because there
-// is nothing to replace or a hook refused. It costs no step.
+// is nothing to replace or a hook refused. It costs no step, also after [Compaction.Ask], whose turns stay.
 var ErrDeclined = errors.New("compaction declined: the conversation stays as it is")
 
 // OverflowCompactor says whether a full context is compacted although the trigger has not fired.
@@ -188,10 +195,12 @@ type Result struct {
 	// OpenIDs take the place of [Compaction].OpenIDs in the prompt, unless they are nil. The environment and the
 	// rewards still get the whole reply, and with it what the manager has appended to its end.
 	OpenIDs []rollout.TokenID
-	// Unchanged says that the context stays as it is. Only Turns and Data count then.
+	// Unchanged says that the context stays as it is. Only Turns, Data and Writes count then.
 	Unchanged bool
-	State     any
-	// Turns are the turns that were generated for the compaction, in order.
+	// State is the new state of the environment. Nil keeps it.
+	State any
+	// Turns are the turns that were generated for the compaction, in order. Those of [Compaction.Ask] may be left
+	// out. To give one of them an Issue or a Penalty, put a changed copy here.
 	Turns []*rollout.Turn
 	// Replaced is the range of messages that were replaced; zero means all.
 	Replaced rollout.Span
@@ -199,6 +208,16 @@ type Result struct {
 	Effect string
 	// Data has the values to keep for this branch, by their keys; see [rollout.State.WithContextData].
 	Data map[string]any
+	// Writes are added to the open reply in order, or begin the next one. They need a policy with token ids.
+	Writes []Write
+}
+
+// Write is a text that a manager gives to a reply. The parser and the rewards read it as a part of the reply. It is
+// not trained, and it costs no step.
+type Write struct {
+	Text string `json:"text"`
+	// InsteadOf, unless it is empty, first cuts the open reply where this text last begins.
+	InsteadOf string `json:"instead_of"`
 }
 
 // The effects of the built-in managers.
@@ -243,8 +262,12 @@ type Derivation struct {
 	Tag rollout.Tag
 	// InPlace says that its prompts continue the ids of the task; see [rollout.Turn].InPlace.
 	InPlace bool
-
-	ofMethod
+	// Question gives each reply its Begin, BeginsAnswer and Stop. Its other fields are not read. It may be nil.
+	Question *Question
+	// Skipped is added to the number of each turn, from which its seed is derived.
+	Skipped int
+	// CallsAfter is a rollout whose call ids the replies must not repeat. It may be nil.
+	CallsAfter *rollout.State
 }
 
 // Runner plays a rollout from a checkpoint to its end.

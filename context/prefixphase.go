@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"focus/context/internal/summary"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -126,7 +125,7 @@ func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixC
 // KeepRecentTokens stay if they would leave no room for the summary and a reply.
 func (m *PrefixSummary) selectCut(c *Compaction, view summary.View) (int, bool) {
 	cut, ok := summary.SelectCutWith(view, m.configFor(c.Agent).KeepRecentTokens, messageTokens(c.Agent))
-	if !ok && c.Rollout.ContextData(private.ForcedFoldKey) != nil {
+	if !ok && c.Forced {
 		return len(c.Messages) - c.SeedLen(), true // all of it is recent, but the user wants to see a summary
 	}
 	if !ok && c.Reason != ReasonOverflow || !c.fitsWindow(nil, len(c.Messages)) {

@@ -215,7 +215,7 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 		Replaced: rollout.Span{Start: c.SeedLen(), End: firstKept}, Effect: effectSummarised,
 	}
 	if m.cfg.FoldWorkspace == nil && savedTexts(&c.Rollout) != nil {
-		res.Data = map[string]any{savedTextsKey: ws}
+		res.Data = map[string]any{SavedTextsKey: ws}
 	}
 	return res, nil
 }

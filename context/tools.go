@@ -114,6 +114,7 @@ func (m *ContextTools) Operation(ctx context.Context, rs rollout.State, name str
 	done, err := op.Run(ctx, OperationCall{Rollout: rs, Name: name, Arguments: arguments, Agent: a})
 	if err != nil {
 		done.Rollout = rs
+		return afterQuestions(done, err)
 	}
 	return done, err
 }

@@ -4,17 +4,16 @@ import (
 	"context"
 
 	"focus/env"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
-// savedTextsKey names the [env.Memory] of a [Workspace] in the rollout's context data. Branches share it, so only
-// a new fork of it is ever written.
-const savedTextsKey = private.SavedTextsKey
+// SavedTextsKey names the [env.Store] of a [Workspace] in the context data of a rollout. Another manager of the list
+// can read it. Branches share it, so write only to a fork, and return that under this key in [Result].Data.
+const SavedTextsKey = "focus.workspace"
 
 // savedTexts returns the store of a [Workspace], or nil if the agent has none.
 func savedTexts(rs *rollout.State) rollout.Workspace {
-	ws, _ := rs.ContextData(savedTextsKey).(rollout.Workspace)
+	ws, _ := rs.ContextData(SavedTextsKey).(rollout.Workspace)
 	return ws
 }
 
@@ -47,7 +46,7 @@ func (m *Workspace) Initialize(ctx context.Context, rs rollout.State, a Agent) (
 	if err != nil {
 		return rs, err
 	}
-	return m.ContextTools.Initialize(ctx, rs.WithContextData(savedTextsKey, ws), a)
+	return m.ContextTools.Initialize(ctx, rs.WithContextData(SavedTextsKey, ws), a)
 }
 
 // run answers a call as the environment of a fold does.
@@ -65,5 +64,5 @@ func (m *Workspace) run(ctx context.Context, c OperationCall) (Operated, error) 
 	if tr.Failure != nil {
 		return Operated{}, &Error{result}
 	}
-	return Operated{Rollout: c.Rollout.WithContextData(savedTextsKey, ws), Result: result}, nil
+	return Operated{Rollout: c.Rollout.WithContextData(SavedTextsKey, ws), Result: result}, nil
 }

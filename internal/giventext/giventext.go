@@ -8,16 +8,6 @@ import (
 	"focus/rollout"
 )
 
-// Write is a text that a context manager gives to a reply. It makes no rollout hinted: all have the same manager.
-type Write struct {
-	Text string `json:"text"`
-	// InsteadOf, unless it is empty, first cuts the open reply where this text last begins.
-	InsteadOf string `json:"instead_of"`
-}
-
-// WritesKey names a list of [Write] in the data of a compaction's result.
-const WritesKey = "focus.writes"
-
 // EncodeAfter returns the ids of a text that follows ids whose text ends with tail.
 func EncodeAfter(tail, text string, encode func(string) []rollout.TokenID) []rollout.TokenID {
 	// Alone, SentencePiece would put a blank before the text. A line break stands in for a tail that merges with it.

@@ -125,6 +125,10 @@ type Behaviors struct {
 	SelfByName bool `json:"self_by_name,omitempty"`
 	// HintsAllOrNone drops all types of a tool if one of its hints cannot be read.
 	HintsAllOrNone bool `json:"hints_all_or_none,omitempty"`
+	// UnrecordedQuestions keeps only the turns that a manager in Go returns, and lets its questions share a seed.
+	UnrecordedQuestions bool `json:"unrecorded_questions,omitempty"`
+	// StrayResultsStay shows the model a result whose call a manager in Go has removed.
+	StrayResultsStay bool `json:"stray_results_stay,omitempty"`
 
 	// Such runs, but not those that only reuse their replies.
 

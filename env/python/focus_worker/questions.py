@@ -13,6 +13,7 @@ from focus_rollouts.scoring import Call
 
 from .dialogue import BadValue, Dialogue, Frame
 from .managers import is_mistake, tool_of, use_tool
+from .sampled import unpacked
 from .typed_tools import TypedTool
 from .values import native
 
@@ -131,6 +132,7 @@ def as_reply(answer: Frame) -> Reply:
     reply = Reply(answer["text"])
     reply.reasoning = answer["reasoning"]
     reply.truncated = answer["truncated"]
+    reply.logprobs = unpacked(answer["logprobs"]) if "logprobs" in answer else None
     reply.stop_reason = answer["stop"]
     reply.calls = calls_in([*answer.get("earlier", ()), {"role": "assistant", "tool_calls": answer.get("calls", ())}])
     return reply

@@ -15,7 +15,6 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/private"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -102,8 +101,7 @@ type asking struct {
 }
 
 func (m asking) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
-	q := contexts.Question{Messages: append(c.Messages, rollout.User(m.request))}
-	private.QuestionOf(&q).Begin = m.begin
+	q := contexts.Question{Messages: append(c.Messages, rollout.User(m.request)), Begin: m.begin}
 	turns, err := c.Ask(ctx, nil, q)
 	if err != nil {
 		return contexts.Result{}, err

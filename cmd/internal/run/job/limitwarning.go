@@ -9,7 +9,6 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/internal/notice"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -127,7 +126,7 @@ func (s *Source) subAgentWarning(t *tally.Tally, of string) string {
 
 // nestingWarning needs only one refused question, because thousands of replies can come before it.
 func nestingWarning(t *tally.Tally, of string) string {
-	for _, limit := range []rollout.StopReason{private.StopMaxQuestions, private.StopMaxDepth} {
+	for _, limit := range []rollout.StopReason{method.StopMaxQuestions, method.StopMaxDepth} {
 		if n := t.SubAgents[limit]; n > 0 {
 			return fmt.Sprintf("the limit %s has refused %d of the nested questions%s, and no key raises it. Give the deepest sub-agents no tool that asks, or lower `steps` of `ask`", limit, n, of)
 		}

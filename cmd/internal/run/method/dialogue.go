@@ -55,8 +55,8 @@ type dialogue struct {
 	// steps are those so far, and answers has a list for the needs of each.
 	steps   []step
 	answers []json.RawMessage
-	// after is the digest of the last answers.
-	after string
+	// after is the digest of the last answers. afterInRelease is the one without their logprobs, as older logs have it.
+	after, afterInRelease string
 	// logged has the steps of an earlier life, for as long as this one has gone the same way.
 	logged []step
 	// session names the function while a worker holds it.
@@ -69,7 +69,7 @@ func (d *dialogue) next(ctx context.Context) (step, error) {
 	if n == 0 && !d.log.Get(d.key, &d.logged) {
 		d.logged = nil
 	}
-	if n < len(d.logged) && d.logged[n].After == d.after {
+	if n < len(d.logged) && (d.logged[n].After == d.after || d.logged[n].After == d.afterInRelease) {
 		d.steps = append(d.steps, d.logged[n])
 		return d.logged[n], nil
 	}
@@ -92,6 +92,11 @@ func (d *dialogue) answer(list any) error {
 		text, err = json.Marshal(bare)
 	}
 	d.after = digestOf(text)
+	d.afterInRelease = d.after
+	if bare, differs := withoutLogprobs(list); differs && err == nil {
+		text, err = json.Marshal(bare)
+		d.afterInRelease = digestOf(text)
+	}
 	return err
 }
 

@@ -13,9 +13,7 @@ import (
 	contexts "focus/context"
 	"focus/internal/chatapi"
 	"focus/internal/content"
-	"focus/internal/giventext"
 	"focus/internal/notice"
-	"focus/internal/private"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -84,8 +82,6 @@ type manager struct {
 	*function
 	defined definition
 	models  map[string]*otherModel
-	// memoryKey names its [memory] in a rollout.
-	memoryKey string
 	// tasks has the key of each task whose conversations a worker keeps.
 	tasks sync.Map
 }
@@ -93,7 +89,6 @@ type manager struct {
 // NewManager loads a context manager. A trigger of the job takes the place of that in the file.
 func (j *Job) NewManager(ctx context.Context, c ManagerConfig, trigger contexts.Trigger) (_ contexts.Manager, err error) {
 	m := &manager{ContextTools: &contexts.ContextTools{}}
-	m.memoryKey = fmt.Sprintf("focus.python.%p", m)
 	m.function, err = j.load(ctx, "context", c.Config, &m.defined)
 	if err != nil {
 		return nil, err
@@ -194,9 +189,6 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	v.input.Due = v.isDue(c)
 	v.input.Fired = v.defined.Hooks.Decides && v.hasFired(c)
 	out, err := v.call(ctx)
-	if errors.Is(err, errEpisodeOver) {
-		return contexts.Result{Unchanged: true, Turns: v.asked.Turns}, nil
-	}
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
 		bad.Turns = v.asked.Turns // it knows only those of its own question
 	}
@@ -213,10 +205,7 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	if !out.Idle {
 		v.memory.compactedBefore = next
 	}
-	res := contexts.Result{State: c.State, Turns: v.asked.Turns, Data: v.branchData()}
-	if out.Writes != nil {
-		res.Data[giventext.WritesKey] = out.Writes
-	}
+	res := contexts.Result{Turns: v.asked.Turns, Data: v.branchData(), Writes: out.Writes}
 	if v.rewritten == nil {
 		// Only a rewrite fills a spent counter, and without that the environment would refuse all further calls.
 		res.Unchanged = c.OpenIDs != nil || !v.MustRelieve(c)
@@ -259,19 +248,14 @@ func changedSpan(before, after []rollout.Message) rollout.Span {
 // runTool answers one call of the model.
 func (m *manager) runTool(ctx context.Context, call contexts.OperationCall) (contexts.Operated, error) {
 	rs := call.Rollout
-	asked := private.AskedIn(&rs)
-	over := contexts.Operated{Rollout: rs, Result: "The episode has ended."}
-	if asked.HasEnded {
-		return over, nil
+	v := m.newVisit(call.Compaction())
+	if v.asked.HasEnded {
+		return contexts.Operated{}, contexts.ErrEnded
 	}
-	v := m.newVisit(&contexts.Compaction{Seed: rs.Seed, Rollout: rs, Agent: call.Agent, Tools: call.Agent.Tools()})
 	v.input.Tool = &chatFunction{call.Name, string(call.Arguments)}
 	sampled := content.SampledIn(ctx)
 	v.input.Tokens = sampled.PromptTokens + sampled.Tokens
 	out, err := v.call(ctx)
-	if asked.HasEnded {
-		return over, nil
-	}
 	if err != nil {
 		return contexts.Operated{}, err
 	}

@@ -338,6 +338,6 @@ func TestOnlyNewMessagesAreSent(t *testing.T) {
 		require.NoError(t, err)
 		assert.Len(t, added.Messages, 1)
 		assert.Equal(t, turn == 0, added.Start != nil)
-		rs = rs.WithContextData(m.memoryKey, &v.memory).WithMessages(rollout.User("more"))
+		rs = withData(rs, v.branchData()).WithMessages(rollout.User("more"))
 	}
 }

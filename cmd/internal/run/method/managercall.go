@@ -9,8 +9,8 @@ import (
 
 	contexts "focus/context"
 	"focus/env/python"
+	"focus/internal/branchdata"
 	"focus/internal/giventext"
-	"focus/internal/private"
 	"focus/internal/replies"
 	"focus/rollout"
 	"focus/search"
@@ -26,6 +26,9 @@ type memory struct {
 	askedBefore, compactedBefore int
 	sent                         sent
 }
+
+// memories has the memory of each manager that has been called in a branch.
+type memories map[*manager]*memory
 
 // managerInput is what method_context.py gets.
 type managerInput struct {
@@ -59,7 +62,7 @@ type openReply struct {
 type managerResult struct {
 	Messages []item
 	State    stateChange
-	Writes   []giventext.Write
+	Writes   []contexts.Write
 	// Changes has a warning for each type that the state does not keep.
 	Changes []string
 	// Unreturned says that `compact` has edited c.messages, and returned None.
@@ -87,7 +90,7 @@ type visit struct {
 	messages []rollout.Message
 	// questions counts the calls of c.ask, and asked has what the policy has answered in this step.
 	questions int
-	asked     *private.Asked
+	asked     *contexts.Asked
 	// tree is nil unless a search asks. Its rollouts then have the pictures.
 	tree *search.Tree
 	// workspaceUses counts the calls of c.workspace.
@@ -100,8 +103,11 @@ type visit struct {
 
 func (m *manager) newVisit(c *contexts.Compaction) *visit {
 	rs := &c.Rollout
-	v := &visit{manager: m, c: c, memory: memory{state: "{}"}}
-	if kept, ok := rs.ContextData(m.memoryKey).(*memory); ok {
+	if c.Asked == nil {
+		c.Asked = &contexts.Asked{} // a rehearsal has no agent that would read it
+	}
+	v := &visit{manager: m, c: c, asked: c.Asked, memory: memory{state: "{}"}}
+	if kept := branchdata.Get[memories](rs)[m]; kept != nil {
 		v.memory = *kept
 	}
 	if a, ok := c.Agent.(interface{ Log() *replies.Answers }); ok {
@@ -111,7 +117,7 @@ func (m *manager) newVisit(c *contexts.Compaction) *visit {
 		Task: rs.Task.Key(), Branch: rs.Branch, Tokens: c.Prompt.Len(), Turn: finishedReplies(rs),
 		Folds: v.memory.folds, State: v.memory.state, OwnTrigger: m.defined.OwnTrigger,
 	}
-	v.seed = rollout.DeriveSeed("context", string(v.input.Task), rs.Branch, fmt.Sprint(m.job.Seed, private.Position(rs), rs.Len(), v.memory.calls))
+	v.seed = rollout.DeriveSeed("context", string(v.input.Task), rs.Branch, fmt.Sprint(m.job.Seed, branchdata.Position(rs), rs.Len(), v.memory.calls))
 	if m.defined.InReply {
 		text, _ := c.Agent.Abilities().Decode(c.OpenIDs)
 		v.input.Open = &openReply{append([]rollout.TokenID{}, c.OpenIDs...), text}
@@ -210,7 +216,6 @@ func (v *visit) forgetAtEnd() {
 
 // converse answers the questions of the function, and returns its last step.
 func (v *visit) converse(ctx context.Context, d *dialogue) (step, error) {
-	v.asked = private.AskedIn(&v.c.Rollout)
 	qs := questions{visit: v, Asked: v.asked, name: "c.ask", progress: progress{paused: map[int]thread{}, taken: len(v.asked.Turns)}}
 	for {
 		s, err := d.next(ctx)

@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	contexts "focus/context"
+	"focus/internal/branchdata"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -46,7 +47,7 @@ func BranchPointsOf(list contexts.Manager) (chosen rollout.BranchPoints, err err
 // mustInitialize reports whether `initialize` is still to be called. That happens before the first turn, and not in
 // [contexts.Initializer], whose errors are never retried: a worker can end, and a service can be down.
 func (m *manager) mustInitialize(rs *rollout.State) bool {
-	return m.defined.Hooks.Initializes && rs.ContextData(m.memoryKey) == nil
+	return m.defined.Hooks.Initializes && branchdata.Get[memories](rs)[m] == nil
 }
 
 // initialize calls `initialize`, and returns what the branch keeps of it.

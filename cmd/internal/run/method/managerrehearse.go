@@ -11,6 +11,7 @@ import (
 	contexts "focus/context"
 	"focus/internal/blame"
 	"focus/internal/notice"
+	"focus/internal/outline"
 	"focus/rollout"
 )
 
@@ -109,5 +110,5 @@ func (v *visit) makeUpAnswer(q *thread) (answer, error) {
 	if q.Model == "" {
 		_, err = v.c.Agent.Policy().Prepare(q.messages, v.c.Tools)
 	}
-	return answer{Text: madeUp}, v.blameRefusal(q.line, err)
+	return answer{Text: madeUp, Logprobs: outline.Packed([]float32{-1})}, v.blameRefusal(q.line, err)
 }

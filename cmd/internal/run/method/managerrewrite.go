@@ -1,15 +1,17 @@
 package method
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"focus/agent"
+	contexts "focus/context"
 	"focus/internal/content"
 	"focus/internal/giventext"
+	"focus/internal/pairing"
 	"focus/internal/picture"
 	"focus/policy"
 	"focus/rollout"
@@ -51,43 +53,32 @@ func (v *visit) rewrite(items []item, line string) error {
 	if err := v.checkSize(items); err != nil {
 		return v.badValueAt(line, err)
 	}
-	next, err := v.resolve(items)
+	next, err := v.read(items)
 	if err != nil {
 		return v.badValueAt(line, err)
 	}
 	if v.input.Tool != nil {
 		// The calls of that reply are still open in the live conversation. That must not excuse a second copy of them.
 		kept, live := next.messages[:len(next.messages)-1], v.live()[:len(v.live())-1]
-		_, errOfResults := paired(kept, live, c.Seed)
-		if err := cmp.Or(checkAnswered(kept, live, c.Seed), errOfResults); err != nil {
+		if _, err := pairing.Check(kept, slices.Concat(c.Seed, live)); err != nil {
 			return v.badValueAt(line, err)
 		}
 	}
+	checked, err := agent.CheckResult(c, contexts.Result{Messages: next.messages, OpenIDs: next.openIDs})
+	if errors.Is(err, agent.ErrBadResult) {
+		return v.badValueAt(line, err)
+	}
+	if err != nil {
+		return err
+	}
+	next.messages = checked.Messages
 	// A rewrite begins a new training sequence, which an equal conversation does not need.
 	if slices.EqualFunc(next.messages, v.live(), content.Same) && (next.openIDs == nil || slices.Equal(next.openIDs, c.OpenIDs)) {
 		return nil
 	}
-	if err := v.render(next.messages); err != nil {
-		return v.blameRefusal(line, err)
-	}
 	v.rewritten = next
 	v.memory.folds++
 	return nil
-}
-
-// render returns the error that the chat template will have for a conversation, also if it comes only after the next reply.
-func (v *visit) render(messages []rollout.Message) error {
-	last := messages[len(messages)-1]
-	messages = slices.Clip(messages)
-	for _, call := range last.ToolCalls {
-		messages = append(messages, rollout.ToolResult(call, "Done."))
-	}
-	p := v.c.Agent.Policy()
-	_, err := p.Prepare(messages, v.c.Tools)
-	if err == nil && last.ToolCalls == nil && last.Role != rollout.RoleUser && last.Role != rollout.RoleTool {
-		_, err = p.Prepare(append(messages, rollout.Assistant("Yes."), rollout.User("Go on.")), v.c.Tools)
-	}
-	return err
 }
 
 // blameRefusal gives a line the blame if err says that the chat template refuses its conversation.
@@ -111,8 +102,24 @@ func (v *visit) effect() string {
 	return "dropped"
 }
 
-// resolve returns the messages of items, in which each call has its results.
-func (v *visit) resolve(items []item) (out *conversation, err error) {
+// resolve returns the messages of a question, in which each call has its results.
+func (v *visit) resolve(items []item) (*conversation, error) {
+	out, err := v.read(items)
+	if err != nil {
+		return nil, err
+	}
+	check := pairing.Check
+	if v.tree != nil {
+		// A search quotes whole rollouts, whose last reply may have a call that never ran. A refusal would let the model
+		// make its group fail.
+		check = pairing.Mended
+	}
+	out.messages, err = check(out.messages, slices.Concat(v.c.Seed, v.live()))
+	return out, err
+}
+
+// read returns the messages that items stand for.
+func (v *visit) read(items []item) (out *conversation, err error) {
 	out = &conversation{}
 	for i, it := range items {
 		switch {
@@ -131,18 +138,23 @@ func (v *visit) resolve(items []item) (out *conversation, err error) {
 			return nil, fmt.Errorf("message %d %w", i, err)
 		}
 	}
-	if err := checkOwnResults(items, v.live()); err != nil {
-		return nil, err
-	}
-	// A search quotes whole rollouts, whose last reply may have a call that never ran. A refusal would let the model
-	// make its group fail.
-	if v.tree == nil {
-		if err := checkAnswered(out.messages, v.live(), v.c.Seed); err != nil {
-			return nil, err
+	return out, checkOwnResults(items, v.live())
+}
+
+// checkOwnResults refuses a call that is followed by the result of another turn, as in messages[:3] + messages[-3:].
+// Ids need not show that, because a model that writes them itself can repeat one.
+func checkOwnResults(items []item, live []rollout.Message) error {
+	for i := 1; i < len(items); i++ {
+		call, result := items[i-1], items[i]
+		if call.At == nil || result.At == nil || call.Equal || result.Equal || live[*result.At].Role != rollout.RoleTool {
+			continue
+		}
+		calls := live[*call.At].ToolCalls
+		if distance := *result.At - *call.At; len(calls) > 0 && (distance < 1 || distance > len(calls)) {
+			return pairing.NoResultError(calls[0], i-1)
 		}
 	}
-	out.messages, err = paired(out.messages, v.live(), v.c.Seed)
-	return out, err
+	return nil
 }
 
 // newMessage reads a message that Python has sent in full.
@@ -243,11 +255,6 @@ func (v *visit) openIDsOf(pieces []any) ([]rollout.TokenID, error) {
 		return nil, nil // code that always returns a part of c.open_ids also runs before the reply begins
 	case v.c.OpenIDs == nil:
 		return nil, errors.New("has `ids`, but no reply is open: return it only if c.open_ids is not empty")
-	}
-	for _, id := range slices.Concat(can.StopIDs, can.PictureIDs) {
-		if slices.Contains(ids, id) {
-			return nil, fmt.Errorf("has the token %d in its `ids`, which would end the reply", id)
-		}
 	}
 	return ids, nil
 }

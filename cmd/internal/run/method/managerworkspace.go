@@ -3,9 +3,11 @@ package method
 import (
 	"errors"
 	"fmt"
+	"maps"
 
+	contexts "focus/context"
 	"focus/env"
-	"focus/internal/private"
+	"focus/internal/branchdata"
 )
 
 // maxWorkspaceUses ends an endless loop, as maxQuestions does.
@@ -24,7 +26,7 @@ type workspaceAnswer struct {
 // useWorkspace answers the call in a line.
 func (v *visit) useWorkspace(use *workspaceUse, line string) (workspaceAnswer, error) {
 	line += ": c.workspace"
-	store, ok := v.c.Rollout.ContextData(private.SavedTextsKey).(env.Store)
+	store, ok := v.c.Rollout.ContextData(contexts.SavedTextsKey).(env.Store)
 	if !ok {
 		return workspaceAnswer{}, v.badValueAt(line, errors.New("the job has none: add `workspace` to the list `context`, or use c.state"))
 	}
@@ -56,15 +58,18 @@ func (v *visit) saveText(shared env.Store, name, text string) error {
 	if err != nil {
 		return err
 	}
-	v.c.Rollout = v.c.Rollout.WithContextData(private.SavedTextsKey, fork)
+	v.c.Rollout = v.c.Rollout.WithContextData(contexts.SavedTextsKey, fork)
 	return fork.(env.Store).Write(name, []byte(text))
 }
 
 // branchData returns what the branch keeps of a call that has succeeded.
 func (v *visit) branchData() map[string]any {
-	data := map[string]any{v.memoryKey: new(v.memory)}
+	all := memories{}
+	maps.Copy(all, branchdata.Get[memories](&v.c.Rollout))
+	all[v.manager] = new(v.memory)
+	data := map[string]any{branchdata.Key[memories](): all}
 	if v.workspaceUses > 0 {
-		data[private.SavedTextsKey] = v.c.Rollout.ContextData(private.SavedTextsKey)
+		data[contexts.SavedTextsKey] = v.c.Rollout.ContextData(contexts.SavedTextsKey)
 	}
 	return data
 }

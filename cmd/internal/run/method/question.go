@@ -8,11 +8,6 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/env"
-	"focus/internal/account"
-	"focus/internal/callid"
-	"focus/internal/content"
-	"focus/internal/private"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -55,6 +50,8 @@ type answer struct {
 	Truncated bool       `json:"truncated"`
 	NoRoom    string     `json:"no_room,omitempty"`
 	Calls     []chatCall `json:"calls,omitempty"`
+	// Logprobs has a little-endian float32 for each sampled token of the reply. It is nil if the model gives none.
+	Logprobs []byte `json:"logprobs,omitzero"`
 	// Stop is empty while the question goes on.
 	Stop rollout.StopReason `json:"stop,omitempty"`
 	// Earlier has the messages between the question and that reply.
@@ -73,7 +70,7 @@ type thread struct {
 	messages []rollout.Message
 	asked    int
 	tools    []rollout.ToolSchema
-	// apart is as in [private.QuestionFacts]. Only such a thread has several turns.
+	// apart is [contexts.Question].Separate. Only such a thread has several turns.
 	apart bool
 	// turns are as they were sampled. number counts the turns of the step up to the first of them.
 	turns  []*rollout.Turn
@@ -116,39 +113,40 @@ func hasTool(tools []rollout.ToolSchema, name string) bool {
 
 // sampled is the result of one request. Without a turn, err says why.
 type sampled struct {
-	turn *rollout.Turn
-	err  error
+	// turn is as Ask has returned it, and logged as the rollout gets it.
+	turn, logged *rollout.Turn
+	err          error
 }
 
 // sample asks for the next turn of a thread, and changes nothing. ahead counts the requests before it that have no reply yet.
 func (qs *questions) sample(ctx context.Context, th *thread, ahead int) sampled {
-	q := contexts.Question{Messages: th.messages, MaxTokens: th.MaxTokens, Untrained: !th.Train && !th.apart}
+	q := contexts.Question{
+		Messages: th.messages, MaxTokens: th.MaxTokens, Untrained: !th.Train, Stop: th.Stop,
+		Separate: th.apart, Tools: th.tools, Acts: th.acts(), Number: qs.taken + ahead + 1,
+	}
 	earlier := th.turns
 	if !th.apart && ahead == 0 {
 		earlier = qs.Turns // the question may go on from the one before
 	}
-	facts := private.QuestionOf(&q)
-	facts.Stop = th.Stop
-	facts.Apart = th.apart
-	facts.Tools = th.tools
-	facts.Skipped = qs.taken + ahead - len(earlier)
-	if qs.affords == nil {
-		facts.Spent = qs.Spent + sampledIDs(qs.Turns) - sampledIDs(earlier)
-	}
 	switch len(th.turns) {
 	case 0:
-		facts.Begin = th.Begin
+		q.Begin = th.Begin
 	case th.Steps:
 		q.Messages = append(slices.Clip(q.Messages), rollout.User(agent.DefaultFinalInstruction))
 	}
-	if th.acts() {
-		facts.Calls = *callid.After(new(qs.c.Rollout.WithTurn(qs.Turns...)))
+	// A reply that was sampled ahead may be thrown away, so the request gets a copy of the record.
+	c := *qs.c
+	c.Asked = &contexts.Asked{Turns: slices.Clip(qs.Turns)}
+	if qs.affords == nil {
+		c.Asked.Spent = qs.Spent + sampledIDs(qs.Turns) - sampledIDs(earlier)
 	}
-	turns, err := qs.c.Ask(ctx, earlier, q)
+	turns, err := c.Ask(ctx, earlier, q)
 	if len(turns) == len(earlier) {
 		return sampled{err: err}
 	}
-	return sampled{turn: turns[len(earlier)], err: err}
+	t := turns[len(earlier)]
+	at := slices.IndexFunc(c.Asked.Turns, func(logged *rollout.Turn) bool { return logged.Fold == t.Fold })
+	return sampled{turn: t, logged: c.Asked.Turns[at], err: err}
 }
 
 func sampledIDs(turns []*rollout.Turn) (n int) {
@@ -166,9 +164,8 @@ func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, e
 	var action rollout.Action
 	if th.apart {
 		action = s.turn.Transition.Action
-		s.turn.Transition = nil // it would end the next turn before its reply
 	}
-	logged := qs.record(th, s.turn)
+	qs.record(th, s)
 	if s.err != nil && qs.affords != nil {
 		return th.endedAs(rollout.StopPictureToken), nil // a search has no rollout that a token of pictures could end
 	}
@@ -195,7 +192,7 @@ func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, e
 		th.refuse(action, noStepsLeft)
 	default:
 		// The environment also gets a broken call, since it may count those.
-		return answer{Paused: th.number}, qs.act(ctx, th, logged, action)
+		return answer{Paused: th.number}, qs.act(ctx, th)
 	}
 	return answer{Paused: th.number}, nil
 }
@@ -211,15 +208,15 @@ func (qs *questions) withoutTurn(th *thread, err error) (answer, error) {
 	switch {
 	case len(th.turns) > 0 && (isFull || refused):
 		// The model's own turns have led here, so the rollout must keep its reward.
-		return answer{Truncated: true, Stop: stop, Earlier: forPython(th.messages[th.asked:])}, nil
+		return answer{Truncated: true, Stop: stop, Earlier: forPython(th.messages[th.asked:]), Logprobs: []byte{}}, nil
 	case isFull:
 		return answer{NoRoom: full.Reasons[0], Stop: stop}, nil
 	}
 	return answer{}, qs.blameRefusal(th.line, err)
 }
 
-// record appends a turn to its thread, and returns the copy that the rollout gets.
-func (qs *questions) record(th *thread, t *rollout.Turn) *rollout.Turn {
+// record appends a turn to its thread, and to the turns of the step.
+func (qs *questions) record(th *thread, s sampled) {
 	qs.taken++
 	switch len(th.turns) {
 	case 0:
@@ -227,21 +224,9 @@ func (qs *questions) record(th *thread, t *rollout.Turn) *rollout.Turn {
 	case th.Steps:
 		th.add(rollout.User(agent.DefaultFinalInstruction))
 	}
-	th.add(*t.Reply)
-	th.turns = append(slices.Clip(th.turns), t)
-
-	logged := new(*t)
-	if th.apart {
-		c := &rollout.Conversation{Number: -(qs.c.Rollout.Len() + th.number), Aside: th.Train, Tools: t.Fold.Tools}
-		c.Messages = c.Messages.Append(th.messages...)
-		if !th.Train {
-			c.Unused = string(rollout.UnusedUntrained)
-		}
-		logged.Conversation = c
-		logged.Before = nil
-	}
-	qs.Turns = append(qs.Turns, logged)
-	return logged
+	th.add(*s.turn.Reply)
+	th.turns = append(slices.Clip(th.turns), s.turn)
+	qs.Turns = append(qs.Turns, s.logged)
 }
 
 func (th *thread) answer() answer {
@@ -250,7 +235,7 @@ func (th *thread) answer() answer {
 	reply := len(messages) - 1
 	return answer{
 		Text: t.Reply.Content, Reasoning: t.Reply.Reasoning, Truncated: t.Finish == rollout.FinishLength,
-		Calls: messages[reply].ToolCalls, Earlier: messages[:reply],
+		Calls: messages[reply].ToolCalls, Earlier: messages[:reply], Logprobs: packedLogprobs([]*rollout.Turn{t}),
 	}
 }
 
@@ -276,31 +261,12 @@ func (th *thread) refuse(action rollout.Action, why string) {
 	}
 }
 
-// errEpisodeOver says that a call of a question has ended the episode.
-var errEpisodeOver = errors.New("the episode has ended")
-
-// act gives the action of a turn to the environment of the task.
-func (qs *questions) act(ctx context.Context, th *thread, t *rollout.Turn, action rollout.Action) error {
-	defer account.Begin(ctx, account.Environment).End()
-	session := env.Session{State: qs.c.Rollout.Env, Workspace: qs.c.Rollout.Workspace}
-	if qs.HasActed {
-		session = env.Session{State: qs.Env, Workspace: qs.Workspace}
-	}
-	session, answered, err := qs.c.Agent.Env().Step(content.WithSampled(ctx, content.SampledOf(t, *t.Reply)), session, action)
+// act gives the action of the last turn to the environment of the task.
+func (qs *questions) act(ctx context.Context, th *thread) error {
+	answers, err := qs.c.Act(ctx, th.last())
+	th.add(answers...)
 	if err != nil {
 		return fmt.Errorf("%s: %w", th.line, err)
-	}
-	qs.HasActed = true
-	qs.Env = session.State
-	qs.Workspace = session.Workspace
-	t.Transition = new(*answered)
-	if t.Transition.Action == nil {
-		t.Transition.Action = action
-	}
-	th.add(answered.Observations...)
-	if answered.Done {
-		qs.HasEnded = true
-		return errEpisodeOver
 	}
 	return nil
 }

@@ -13,7 +13,6 @@ import (
 
 	contexts "focus/context"
 	"focus/internal/giventext"
-	"focus/internal/private"
 	"focus/rollout"
 )
 
@@ -33,7 +32,7 @@ const (
 // only where that makes no difference.
 type questions struct {
 	*visit
-	*private.Asked
+	*contexts.Asked
 	// name is what the user has called, such as c.ask.
 	name string
 	// affords is set in a search, whose questions belong to no rollout. It reports whether so many more requests
@@ -66,7 +65,7 @@ func (qs *questions) answerAll(ctx context.Context, needs []need) ([]any, error)
 		ready := qs.sampleTogether(ctx, together)
 		for i, th := range together {
 			a, err := qs.play(ctx, th, ready[i], threads)
-			if errors.Is(err, errEpisodeOver) {
+			if errors.Is(err, contexts.ErrEnded) {
 				a.Stop = rollout.StopEnvDone
 			}
 			qs.countEnd(th, a.Stop)
@@ -111,7 +110,7 @@ func (qs *questions) open(th *thread, need json.RawMessage) error {
 	th.messages = asked.messages
 	th.asked = len(asked.messages)
 	if th.Model == "" {
-		th.MaxTokens = cmp.Or(th.MaxTokens, private.QuestionTokens(qs.c.Agent.Abilities().Window))
+		th.MaxTokens = cmp.Or(th.MaxTokens, qs.c.QuestionTokens())
 	}
 	if th.AllTools || len(th.TaskTools)+len(th.OwnTools) > 0 {
 		err = th.chooseTools(qs.c.Agent.Env().Abilities().Tools)
@@ -213,7 +212,7 @@ func (qs *questions) begin(ctx context.Context, th *thread, round []*thread) (a 
 		err = qs.badValueAt(th.line, fmt.Errorf("one call may ask at most %d times: give its loop an end", maxQuestions))
 	case isInner && qs.inner > maxInnerQuestions:
 		a.NoRoom = fmt.Sprintf("the tools have asked %d times, which is the limit", maxInnerQuestions)
-		a.Stop = private.StopMaxQuestions
+		a.Stop = StopMaxQuestions
 	case qs.input.Rehearsal:
 		a, err = qs.makeUpAnswer(th)
 		a.Stop = rollout.StopAnswered

@@ -8,7 +8,6 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/engine"
 	contexts "focus/context"
-	"focus/internal/private"
 	"focus/rollout"
 	"focus/search"
 )
@@ -23,7 +22,7 @@ func (p *planner) ask(ctx context.Context, with engine.Access, needs []need) ([]
 		return nil, search.Cost{}, p.badValueAt(needs[0].line, err)
 	}
 	// After an error the same needs come again, so they work on a copy.
-	qs := questions{visit: v, Asked: &private.Asked{}, name: "t.ask", progress: p.asked}
+	qs := questions{visit: v, Asked: &contexts.Asked{}, name: "t.ask", progress: p.asked}
 	qs.paused = map[int]thread{}
 	maps.Copy(qs.paused, p.asked.paused)
 	qs.affords = func(requests, tokens int) bool { return p.fits(search.Cost{Turns: requests, GeneratedTokens: tokens}) }

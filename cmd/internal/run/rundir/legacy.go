@@ -69,6 +69,8 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.DoneIsPlainBool = true
 		b.SelfByName = true
 		b.HintsAllOrNone = true
+		b.UnrecordedQuestions = true
+		b.StrayResultsStay = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true

@@ -41,6 +41,8 @@ class Reply(str):
 
     reasoning: str
     """What the model has thought before it."""
+    logprobs: list[float] | None
+    """One for each token that the policy has sampled for it, also in the reasoning. None for a model that gives none."""
     truncated: bool
     """Says that a limit of tokens has ended the reply."""
     stop_reason: str

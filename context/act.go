@@ -1,0 +1,100 @@
+package contexts
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"focus/env"
+	"focus/internal/account"
+	"focus/internal/branchdata"
+	"focus/internal/content"
+	"focus/rollout"
+)
+
+// ErrEnded says that the action of a question has ended the episode. Return it from Compact or from an operation:
+// the rollout then ends with the reward of that action.
+var ErrEnded = errors.New("the episode has ended")
+
+const (
+	noStepsLeft  = "Not run: no steps are left."
+	episodeEnded = "The episode has ended."
+)
+
+// Act gives the action of a reply to the environment of the task, and returns what that answers. t must be the turn
+// that [Compaction.Ask] has returned last, for a question with Acts, in the goroutine of Compact.
+//
+// The rollout goes on from the new state of the environment, whatever [Result].State says, and it gets the reward of
+// the action. If the rollout has no step left, nothing runs, and the answer says so.
+func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) ([]rollout.Message, error) {
+	asked := c.Asked
+	recorded := asked.find(t)
+	inOrder := asked.inOrder()
+	switch {
+	case asked != nil && asked.HasEnded:
+		return nil, ErrEnded
+	case c.OpenIDs != nil:
+		return nil, errors.New("act: the tools of the task cannot run inside a reply: act only if OpenIDs is nil")
+	case len(inOrder) == 0 || recorded != inOrder[len(inOrder)-1] || recorded.Kind() != rollout.SeparateTurn || t.Transition == nil:
+		// A replay repeats the actions in the order of the turns.
+		return nil, errors.New("act: only the last turn of Ask can act, and only once: ask with Acts, in the goroutine of Compact")
+	case asked.EnvIsClosed:
+		return notRun(t.Transition.Action), nil
+	}
+	defer account.Begin(ctx, account.Environment).End()
+	session := env.Session{State: c.Rollout.Env, Workspace: c.Rollout.Workspace}
+	if asked.HasActed {
+		session = env.Session{State: asked.Env, Workspace: asked.Workspace}
+	}
+	action := t.Transition.Action
+	session, answered, err := c.Agent.Env().Step(content.WithSampled(ctx, content.SampledOf(recorded, *t.Reply)), session, action)
+	if err != nil {
+		return nil, err
+	}
+	asked.HasActed = true
+	asked.Env = session.State
+	asked.Workspace = session.Workspace
+	recorded.Transition = new(*answered)
+	if answered.Action == nil {
+		recorded.Transition.Action = action
+	}
+	if answered.Done {
+		asked.HasEnded = true
+		return answered.Observations, ErrEnded
+	}
+	return answered.Observations, nil
+}
+
+// notRun answers an action after the last step of the rollout.
+func notRun(action rollout.Action) (answers []rollout.Message) {
+	calls, ok := action.(rollout.Calls)
+	if !ok {
+		return []rollout.Message{rollout.User(noStepsLeft)}
+	}
+	for _, call := range calls.Calls {
+		answers = append(answers, rollout.ToolResult(call, noStepsLeft))
+	}
+	return answers
+}
+
+// Compaction returns the value with which an operation asks and acts. Each of its questions is Separate, and costs no
+// step. It has no Messages and no Prompt.
+func (c OperationCall) Compaction() *Compaction {
+	rs := c.Rollout
+	return &Compaction{
+		Seed: rs.Seed, State: rs.Env, Workspace: rs.Workspace, Rollout: rs, Agent: c.Agent, Tools: c.Agent.Tools(),
+		Asked: branchdata.Get[*Asked](&rs), ofOperation: true,
+	}
+}
+
+// afterQuestions turns an error of an operation into a result for the model, if one of its questions is the cause.
+// The rollout would otherwise lose its reward for something that the model did.
+func afterQuestions(done Operated, err error) (Operated, error) {
+	if asked := branchdata.Get[*Asked](&done.Rollout); asked != nil && asked.HasEnded {
+		return Operated{Rollout: done.Rollout, Result: episodeEnded}, nil
+	}
+	if full, ok := errors.AsType[*IncompleteError](err); ok && full.Stop != "" {
+		return done, &Error{strings.Join(full.Reasons, "; ")}
+	}
+	return done, err
+}
