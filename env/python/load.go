@@ -34,7 +34,7 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
 	f.Op, f.Owner = "load", h.owner
 	f.Legacy = &h.job.Legacy
-	if !h.inCaller() {
+	if h.job.Modules != nil && !h.inCaller() {
 		f.Modules = h.job.Modules
 	}
 	c, err := f.call(importLimit, f.Path)
