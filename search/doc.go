@@ -1,6 +1,46 @@
-// Package search builds a tree of checkpoints for one task. It chooses which
-// checkpoint to continue next. The caller plays the rollouts and reports the
-// results. The package does no I/O, reads no clock and starts no goroutine.
+// Package search decides where the rollouts of a task branch. It grows one tree of checkpoints for each task.
+//
+// Choose a built-in strategy, such as [Group] or [Pairs], or write a [Func]. Either can stand in cmd.Job.Search. This
+// one plays two steps of four rollouts, and finishes each of them twice:
+//
+//	search.Func{Run: func(ctx context.Context, t *search.FuncTree) error {
+//		paths, err := t.Expand(search.Fork{From: t.Root.Times(4), Steps: 2})
+//		if err != nil {
+//			return err
+//		}
+//		var twice search.Fork
+//		for _, path := range paths {
+//			twice.From = append(twice.From, path.End().Times(2)...)
+//		}
+//		_, err = t.Expand(twice)
+//		return err
+//	}}
+//
+// # Without a job
+//
+// A [Search] says what to play, and you report the results. Package agent plays the rollouts, and package credit
+// computes advantages. The values of nodes in this package only help to choose.
+//
+//	s, err := search.New(tree, strategy, search.Config{})
+//	defer s.Close()
+//	for !s.Done() {
+//		err := s.Plan(ctx, search.Abilities{}) // only a Func needs Plan and Close
+//		for x, ok := s.Next(); ok; x, ok = s.Next() {
+//			err := s.Apply(play(x))
+//		}
+//	}
+//
+// The example of [Search] plays several expansions at the same time. With [Rewind], the loop must also answer
+// [Search.Failed] when nothing is in flight, and with [Rewind.UntilSolved] after each round. With a [Waiter] of your
+// own, it must answer [Search.Waiting].
+//
+// # Strategies
+//
+// The type of each strategy states its rule: [Group], [Pairs], [TreeGRPO], [TreePO], [TreeRL],
+// [SPOTree], [VinePPO], [ARPO], [Beam], [BestFirst], [PUCT], [ValueRefinement] and [Rewind].
+// Those that branch where the policy is unsure use −log p of the sampled ids. That
+// is an unbiased estimate of the entropy only if the logprobs belong to the
+// distribution that was sampled from, as at temperature 1 without truncation.
 //
 // A [Strategy] is a list of passes, which run one after another. A [Pass] has
 // an [Allocator], which chooses the checkpoint, a budget, a [Gate], which
@@ -8,7 +48,9 @@
 // a [Proposal], which chooses the sampling parameters. A pass begins when all
 // expansions of the one before have a result.
 //
-// Invariants:
+// # Rules
+//
+// The package does no I/O and reads no clock. Its only goroutine runs a [Func] while the caller waits.
 //
 //  1. The same strategy with the same results makes the same choices. With
 //     order [Tickets], results join the tree in the order of their requests,
@@ -24,30 +66,6 @@
 //     limit is exceeded only if an expansion costs more than its reservation.
 //  6. When a search is done, nothing is in flight and nothing is reserved.
 //  7. A number that could not be computed is absent, never zero.
-//
-// The loop around it:
-//
-//	s, err := search.New(tree, search.Group{Size: 8}.Strategy(), search.Config{})
-//	for !s.Done() {
-//		for x, ok := s.Next(); ok; x, ok = s.Next() {
-//			go func() { results <- play(x) }()
-//		}
-//		err := s.Apply(<-results)
-//	}
-//
-// With [Rewind], the loop must also answer [Search.Failed] when nothing is in flight, and with
-// [Rewind.UntilSolved] after each round. With a [Waiter] of your own, it must answer [Search.Waiting].
-//
-// Package agent plays the rollouts, and package credit computes advantages. The
-// values of nodes in this package only help allocators to choose.
-//
-// # Strategies
-//
-// The type of each strategy states its rule: [Group], [Pairs], [TreeGRPO], [TreePO], [TreeRL],
-// [SPOTree], [VinePPO], [ARPO], [Beam], [BestFirst], [PUCT], [ValueRefinement] and [Rewind].
-// Those that branch where the policy is unsure use −log p of the sampled ids. That
-// is an unbiased estimate of the entropy only if the logprobs belong to the
-// distribution that was sampled from, as at temperature 1 without truncation.
 //
 // # Unbiased trees
 //

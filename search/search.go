@@ -176,7 +176,7 @@ func (s *Search) join(r Result) {
 // open begins a pass.
 func (s *Search) open() {
 	p := s.strategy.Passes[s.pass]
-	s.view = &View{tree: s.tree, gate: p.Gate, seed: s.cfg.Seed}
+	s.view = &View{tree: s.tree, gate: p.Gate, seed: s.cfg.Seed, budget: s.strategy.Budget}
 	s.spent, s.held = budget{limit: p.Budget}, nil
 	s.selector = p.Allocator.Open(s.view)
 	if own, ok := s.selector.(spender); ok {
@@ -255,5 +255,6 @@ func (s *Search) issue(p Pass, pick Pick, cost Cost) {
 
 func (s *Search) finish() {
 	s.done = true
+	s.Close()
 	s.prune()
 }

@@ -121,6 +121,8 @@ type View struct {
 	tree *Tree
 	gate Gate
 	seed string
+	// budget is that of the whole strategy.
+	budget Cost
 }
 
 // Tree returns the tree so far. Do not change it.
@@ -211,6 +213,9 @@ func (s Strategy) Validate() error {
 		}
 		if err := p.Budget.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("pass %d: %w", i, err))
+		}
+		if f, ok := p.Allocator.(interface{ checkIn(Strategy, Pass) error }); ok {
+			errs = append(errs, f.checkIn(s, p))
 		}
 		if v, ok := p.Proposal.(interface{ Validate() error }); ok {
 			errs = append(errs, v.Validate())

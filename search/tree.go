@@ -2,6 +2,7 @@ package search
 
 import (
 	"iter"
+	"slices"
 
 	"focus/rollout"
 )
@@ -102,6 +103,24 @@ func (n *Node) Probe() bool { return n.Expansion.Probe }
 // BeginsApart reports whether the edge is the first of a rollout that is [Pick.Apart].
 func (n *Node) BeginsApart() bool { return n.Expansion.Apart && n.Parent == n.Expansion.From }
 
+// Hint returns what the edge into the node was given, or nil. Only the first edge of an expansion has its hint.
+func (n *Node) Hint() *rollout.Hint {
+	if n.Parent != n.Expansion.From {
+		return nil
+	}
+	return n.Expansion.Hint
+}
+
+// Folds counts the rewrites of the context since the root. Those between given turns lie before the root.
+func (n *Node) Folds() int {
+	s := &n.State
+	given := 0
+	for given < s.Rewrites.Len() && s.Rewrites.At(given).At < len(s.Given) {
+		given++
+	}
+	return s.Rewrites.Len() - given
+}
+
 // TreeOf returns, for a child of the root, the child of the root whose subtree
 // it belongs to, often itself. See [Pick].
 func (n *Node) TreeOf() NodeID {
@@ -179,6 +198,22 @@ func (t *Tree) Edge(id NodeID) ([]*rollout.Turn, error) {
 		return nil, nil
 	}
 	return n.State.Edge(t.nodes[n.Parent].State)
+}
+
+// Messages returns the episode of the main agent up to a node, whatever a context manager has removed. The root has
+// the prompt and the given turns. Only a rollout shows them, so they are nil until one has begun.
+func (t *Tree) Messages(id NodeID) []rollout.Message {
+	if id != Root {
+		e := t.nodes[id].State.Episode().Main()
+		return slices.Concat(e.Prompt, e.Completion())
+	}
+	for _, child := range t.nodes[Root].children {
+		if e := t.nodes[child].State.Episode().Main(); len(e.Prompt) > 0 {
+			e.Replies = slices.DeleteFunc(slices.Clone(e.Replies), func(r rollout.Reply) bool { return r.At >= 0 })
+			return slices.Concat(e.Prompt, e.Completion())
+		}
+	}
+	return nil
 }
 
 // Subtrees returns the ids of each subtree, parents first. A subtree begins

@@ -10,14 +10,6 @@ import (
 	"focus/search/credit"
 )
 
-// HintInto returns what the edge into a node was given, or nil.
-func HintInto(n *search.Node) *rollout.Hint {
-	if n.Parent != n.Expansion.From {
-		return nil
-	}
-	return n.Expansion.Hint
-}
-
 // hintAt names a hint, and the node at which it was given.
 type hintAt struct {
 	start search.NodeID
@@ -30,7 +22,7 @@ func statesByHint(t *search.Tree) (plain []*rollout.State, hinted map[hintAt][]*
 	last := map[search.NodeID]hintAt{}
 	for n := range t.Nodes() {
 		at := last[n.Parent]
-		if h := HintInto(n); h != nil {
+		if h := n.Hint(); h != nil {
 			at = hintAt{n.Parent, hint.Key(h)}
 		}
 		if at == (hintAt{}) {
@@ -49,7 +41,7 @@ func (e *engine) separateHints(t *search.Tree, numbers credit.Tree) {
 		return
 	}
 	for n := range t.Nodes() {
-		if h := HintInto(n); h != nil {
+		if h := n.Hint(); h != nil {
 			numbers.Nodes[n.ID].Apart = true
 			numbers.Nodes[n.ID].Hint = hint.Key(h)
 		}

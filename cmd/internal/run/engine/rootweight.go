@@ -34,7 +34,7 @@ func RootWeightOf(t *search.Tree, comparesHints bool) RootWeight {
 		if n.ID == search.Root {
 			continue
 		}
-		isBeside[n.ID] = isBeside[n.Parent] || n.Probe() || n.BeginsApart() || HintInto(n) != nil && !comparesHints
+		isBeside[n.ID] = isBeside[n.Parent] || n.Probe() || n.BeginsApart() || n.Hint() != nil && !comparesHints
 		if isBeside[n.ID] {
 			continue
 		}

@@ -189,6 +189,9 @@ func (l *Live) buildKinds(d *Deps) error {
 	c, r := l.Plan.Config, l.Plan.registry
 	var errSearch, errCredit, errValue error
 	l.Strategy, errSearch = r.Strategies.Build(*d, c.Search)
+	if errSearch == nil {
+		l.Strategy, errSearch = l.methods.AdoptFunc(l.Strategy)
+	}
 	d.Branches = l.Strategy.Inner()
 	l.Estimate, errCredit = r.Estimators.Build(*d, c.Credit)
 	if c.Value.Given() {

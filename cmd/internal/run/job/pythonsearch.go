@@ -10,30 +10,36 @@ import (
 	"focus/search"
 )
 
-// fitSearchToRewards settles whether a search in Python gets rewards, if one of them may need its whole group.
+// fitSearchToRewards settles whether a search that is one function gets rewards, if one of them may need its whole group.
 func (l *Live) fitSearchToRewards(from *Source) error {
-	own := method.SearchOf(l.Strategy)
+	own, inPython := method.OwnSearchOf(l.Strategy), method.SearchOf(l.Strategy)
+	reading, declaration := "it has ReadsRewards", "remove that field"
+	if inPython != nil {
+		reading, declaration = "it reads node.reward", "write `reads_rewards = False` beside it"
+	}
 	for i, r := range from.Rewards {
 		if own == nil || !r.Compares {
 			continue
 		}
-		own.PreferWholeGroups()
+		if inPython != nil {
+			inPython.PreferWholeGroups()
+		}
 		if !own.ReadsRewards() {
 			return nil
 		}
 		// Each function of a script takes a list, so there that is no sign of a comparison. The engine warns of it.
 		if !r.OfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
-			return fmt.Errorf("it reads node.reward, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
+			return fmt.Errorf("%s, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
 				"If it does not, give it the key `compares: false`; otherwise choose by node.value. "+
-				"If the search reads no reward, write `reads_rewards = False` beside it", r.Name)
+				"If the search reads no reward, %s", reading, r.Name, declaration)
 		}
 	}
 	return nil
 }
 
-// checkPythonSearch refuses a search in Python that does not fit the budget, or fails its rehearsal.
-func (l *Live) checkPythonSearch(ctx context.Context, from *Source) error {
-	own := method.SearchOf(l.Strategy)
+// checkOwnSearch refuses a search that is one function, if it does not fit the budget, or fails its rehearsal.
+func (l *Live) checkOwnSearch(ctx context.Context, from *Source) error {
+	own := method.OwnSearchOf(l.Strategy)
 	if own == nil {
 		return nil
 	}

@@ -33,7 +33,7 @@ func (l *Live) rootWeight(ctx context.Context, from *Source) engine.RootWeight {
 // knownSize returns the [credit.Tree].Planned that follows from the strategy, or 0.
 func (l *Live) knownSize(from *Source) int {
 	switch s := l.Strategy; {
-	case method.SearchOf(s) != nil && s.PlannedRollouts > 0:
+	case method.OwnSearchOf(s) != nil && s.PlannedRollouts > 0:
 		return s.PlannedRollouts
 	case l.forksOnlyAtRoot(from), trainsOnlyRoots(s):
 		return credit.FirstRollouts

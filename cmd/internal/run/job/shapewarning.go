@@ -62,7 +62,7 @@ func (l *Live) wasteWarning(trees string, s tally.Shapes) string {
 // oversized is the factor from which a built-in search is too large for its rollouts. Early ends give `pairs` at most 2.
 const oversized = 3
 
-// sizeWarning is empty if a tree has had the size of the root's weight, or if a user has declared that size in Python.
+// sizeWarning is empty if a tree has had the size of the root's weight, or if a user has declared that size for a function.
 func (l *Live) sizeWarning(trees string, s tally.Shapes) string {
 	if s.AsPlanned > 0 {
 		return ""
@@ -77,7 +77,7 @@ func (l *Live) sizeWarning(trees string, s tally.Shapes) string {
 		cure = fmt.Sprintf("Declare the size beside the search, as in `planned_rollouts = %.0f`", math.Round(size))
 	case isCounted:
 		cure = fmt.Sprintf("Set PlannedRollouts of the strategy to %.0f", math.Round(size))
-	case !inPython && factor >= oversized:
+	case method.OwnSearchOf(l.Strategy) == nil && factor >= oversized:
 		cure = "Give the search only as many forks as the rollouts reach"
 	default:
 		return ""

@@ -236,7 +236,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	if err := l.affords(s); err != nil {
 		return c.Search.Under(err)
 	}
-	if err := l.checkPythonSearch(ctx, s); err != nil {
+	if err := l.checkOwnSearch(ctx, s); err != nil {
 		return c.Search.Under(err)
 	}
 	s.RootWeight = l.rootWeight(ctx, s)

@@ -4,24 +4,19 @@ import (
 	"context"
 	"fmt"
 
+	"focus/internal/notice"
 	"focus/search"
 )
 
-const (
-	// searchName is the name of the strategy and of its allocator in the rows.
-	searchName = "python"
-	// defaultLeaves is the budget of a job that has written none.
-	defaultLeaves = 256
-	// maxExpansions limits a tree whatever its budget is.
-	maxExpansions = 1 << 16
-)
+// searchName is the name of the strategy and of its allocator in the rows.
+const searchName = "python"
 
 // Search is a search in Python. The zero value stands for one while a job file is checked, and plays nothing.
 type Search struct {
 	*function
-	reads            searchReads
-	budget           search.Cost
-	hasDefaultBudget bool
+	reads searchReads
+	// budget is the one that the job has written.
+	budget search.Cost
 	// planned is the declaration `planned_rollouts`, or 0.
 	planned int
 }
@@ -47,11 +42,8 @@ func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *S
 	}
 	s.reads = about.searchReads
 	s.planned = about.Planned
-	// A budget of tool calls alone never runs out if the model calls no tool.
-	if budget == (search.Cost{ToolCalls: budget.ToolCalls}) {
-		s.budget.Leaves = defaultLeaves
-		s.hasDefaultBudget = true
-		s.say(fmt.Sprintf("each tree may have up to %d rollouts; search.budget changes that limit", defaultLeaves))
+	if limit := s.Strategy().Budget; limit != budget {
+		s.say(fmt.Sprintf("each tree may have up to %d rollouts; search.budget changes that limit", limit.Leaves))
 	}
 	return s, nil
 }
@@ -65,18 +57,24 @@ func SearchOf(s search.Strategy) *Search {
 	return own
 }
 
-// Strategy returns one pass. Its credit compares siblings, which is right for a tree of any shape, and uses probes.
+// declared returns what the search would declare if it were written in Go.
+func (s *Search) declared() search.Func {
+	return search.Func{ReadsRewards: s.reads.Reward, ReadsValues: s.reads.Value, Budget: s.budget, PlannedRollouts: s.planned}
+}
+
+// Strategy returns the strategy of a [search.Func], with s as its allocator.
 func (s *Search) Strategy() search.Strategy {
-	return search.Strategy{Name: searchName, Credit: "td", Budget: s.budget, PlannedRollouts: s.planned, Passes: []search.Pass{{Allocator: s}}}
+	strategy := s.declared().Strategy()
+	strategy.Name = searchName
+	strategy.Passes[0].Allocator = s
+	return strategy
 }
 
 // Name implements [search.Allocator].
 func (*Search) Name() string { return searchName }
 
 // Traits says what the code can do. Each tree records what it has done there.
-func (s *Search) Traits() search.Traits {
-	return search.Traits{Inner: true, OutcomeAdaptive: s.reads.Reward || s.reads.Value}
-}
+func (s *Search) Traits() search.Traits { return s.declared().Traits() }
 
 // ReadsRewards reports whether the code gets rewards. If not, they are never sent to it.
 func (s *Search) ReadsRewards() bool { return s.reads.Reward }
@@ -91,5 +89,13 @@ func (s *Search) PreferWholeGroups() {
 
 // Open returns a [search.Waiter]. It does not call Python.
 func (s *Search) Open(v *search.View) search.Selector {
-	return &planner{Search: s, tree: v.Tree(), released: map[search.NodeID]bool{}}
+	return &planner{Search: s, Rounds: search.NewRounds(v), tree: v.Tree(), released: map[search.NodeID]bool{}}
+}
+
+// warnOfDefaultBudget is for a search that has not returned. setting names what the user can write.
+func (f *function) warnOfDefaultBudget(declared search.Func, setting string) {
+	if limit := declared.Strategy().Budget; limit != declared.Budget {
+		notice.To(f.job.Notice).Warn(notice.SearchCut, fmt.Sprintf(
+			"search %s: the default budget of %d leaves has ended a search before it returned. Set %s", f.path, limit.Leaves, setting))
+	}
 }

@@ -18,7 +18,7 @@ import (
 const maxNeeds = 1 << 16
 
 // errBudgetSpent ends a search, as an expansion does that no longer fits its budget.
-var errBudgetSpent = errors.New("the budget of the search is spent")
+var errBudgetSpent = search.ErrEnded
 
 // need is something other than an expansion for which a user's code waits.
 type need struct {
@@ -49,7 +49,7 @@ func (p *planner) UseBudget(fits func(search.Cost) bool, charge func(search.Cost
 func (p *planner) serve(ctx context.Context, with engine.Access, s *step) error {
 	for i, what := range s.Needs {
 		op := opOf(what)
-		if op == "" || p.served[i] != nil || p.isSpent {
+		if op == "" || p.served[i] != nil || !p.Waits() {
 			continue
 		}
 		if p.earlierNeeds > maxNeeds {
@@ -57,8 +57,9 @@ func (p *planner) serve(ctx context.Context, with engine.Access, s *step) error 
 		}
 		needs := s.needsWith(op, p.earlierNeeds)
 		answers, cost, err := p.operations()[op](ctx, with, needs)
-		p.isSpent = errors.Is(err, errBudgetSpent)
-		if err != nil && !p.isSpent {
+		if errors.Is(err, errBudgetSpent) {
+			p.End()
+		} else if err != nil {
 			return err
 		}
 		p.charge(cost)
@@ -85,7 +86,7 @@ func (p *planner) allAnswers() []any {
 		return p.served
 	}
 	all := slices.Clone(p.served)
-	paths := p.answers()
+	paths := p.answers(p.TakePaths())
 	for i := range all {
 		if all[i] == nil {
 			all[i] = paths[0]

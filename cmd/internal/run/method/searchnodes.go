@@ -41,13 +41,12 @@ type messageChange struct {
 }
 
 // answers describes the paths of the last round.
-func (p *planner) answers() []expandAnswer {
+func (p *planner) answers(paths [][]*search.Node) []expandAnswer {
 	all := make([]expandAnswer, len(p.calls))
 	if p.rootMessages == nil {
-		p.rootMessages = rootMessagesOf(p.paths)
+		p.rootMessages = p.tree.Messages(search.Root)
 		all[0].Root = forPython(p.rootMessages)
 	}
-	paths := p.paths
 	var start *nodeMessages
 	for i, c := range p.calls {
 		for _, id := range c.Nodes {
@@ -61,23 +60,11 @@ func (p *planner) answers() []expandAnswer {
 	return all
 }
 
-// rootMessagesOf returns the prompt and the given turns, or nil if no rollout has begun.
-func rootMessagesOf(paths [][]*search.Node) []rollout.Message {
-	for _, path := range paths {
-		if e := path[0].State.Episode().Main(); len(e.Prompt) > 0 {
-			e.Replies = slices.DeleteFunc(slices.Clone(e.Replies), func(r rollout.Reply) bool { return r.At >= 0 })
-			return slices.Concat(e.Prompt, e.Completion())
-		}
-	}
-	return nil
-}
-
 func (p *planner) messagesAt(n *search.Node) []rollout.Message {
 	if n.ID == search.Root {
 		return p.rootMessages
 	}
-	e := n.State.Episode().Main()
-	return slices.Concat(e.Prompt, e.Completion())
+	return p.tree.Messages(n.ID)
 }
 
 // nodeMessages is a node with its messages, which are nil until [planner.messagesOf] needs them.
@@ -145,7 +132,7 @@ func (p *planner) addedAlong(path []*search.Node) (added [][]rollout.Message, at
 
 func (p *planner) describe(n *search.Node) searchNode {
 	s := &n.State
-	out := searchNode{ID: n.ID, Failed: n.Failure != nil, Done: s.Done() || n.Failure != nil, Value: n.Estimate, Folds: ownFolds(s)}
+	out := searchNode{ID: n.ID, Failed: n.Failure != nil, Done: s.Done() || n.Failure != nil, Value: n.Estimate, Folds: n.Folds()}
 	turns, _ := p.tree.Edge(n.ID) // the search has checked the edge
 	out.Text, out.Logprobs = p.sampledIn(turns)
 	out.Notes = p.job.notesIn(turns)
@@ -168,15 +155,6 @@ func (p *planner) sampledIn(turns []*rollout.Turn) (text string, logprobs []byte
 		return madeUp, logprobs
 	}
 	return p.job.sampledText(turns...), logprobs
-}
-
-// ownFolds counts the rewrites since the root. Those between given turns lie before it.
-func ownFolds(s *rollout.State) int {
-	given := 0
-	for given < s.Rewrites.Len() && s.Rewrites.At(given).At < len(s.Given) {
-		given++
-	}
-	return s.Rewrites.Len() - given
 }
 
 // changeOf returns what makes after from before. A segment adds only its own text to the open reply.

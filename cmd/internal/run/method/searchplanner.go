@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"focus/cmd/internal/run/engine"
-	"focus/internal/hint"
 	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/rollout"
@@ -43,13 +42,12 @@ type searchReport struct {
 // planner is the search of one tree. A round has all calls of t.expand for which the code waits together.
 type planner struct {
 	*Search
+	*search.Rounds
 	tree *search.Tree
 	// dialogue is nil before the first round.
 	dialogue *dialogue
-	// calls are those of this round, picks the ones that have not begun, and paths the results in order.
+	// calls are those of this round.
 	calls []expandCall
-	picks []search.Pick
-	paths [][]*search.Node
 	// unserved is a step whose other needs lack answers. served has those answers, with nil for each call of t.expand.
 	unserved *step
 	served   []any
@@ -67,40 +65,20 @@ type planner struct {
 	rootMessages []rollout.Message
 	// answer is the node that the function has returned, or the root.
 	answer search.NodeID
-	// expansions counts the picks of all rounds.
-	expansions int
 	// released has all nodes whose sessions are closed, and leftBehind the newest of them.
 	released   map[search.NodeID]bool
 	leftBehind []*search.Node
 
-	isRehearsal, hasRead, hasDiverged bool
-	// hasHindsight is the result of Hindsight.
-	hasHindsight bool
+	isRehearsal, hasDiverged bool
 	// hasUnscored says that a search with rewards was given a failed node.
 	hasUnscored bool
-	// hasReturned says that the function has ended, and isSpent that no round may follow.
-	hasReturned, isSpent bool
+	// hasReturned says that the function has ended.
+	hasReturned bool
 }
-
-func (p *planner) Next() (search.Pick, bool) {
-	if len(p.picks) == 0 {
-		return search.Pick{}, false
-	}
-	next := p.picks[0]
-	p.picks = p.picks[1:]
-	return next, true
-}
-
-// Applied relies on [search.Tickets].
-func (p *planner) Applied(_ search.Expansion, nodes []*search.Node) { p.paths = append(p.paths, nodes) }
-
-func (p *planner) Waits() bool { return !p.hasReturned && !p.isSpent }
 
 func (p *planner) Diverged() bool { return p.hasDiverged }
 
-func (p *planner) ReadOutcomes() bool { return p.hasRead }
-
-func (p *planner) Hindsight() bool { return p.hasHindsight }
+func (p *planner) beginRehearsal() { p.isRehearsal = true }
 
 func (p *planner) Answer() search.NodeID { return p.answer }
 
@@ -125,8 +103,7 @@ func (p *planner) Plan(ctx context.Context, with engine.Access, turns int) (pick
 		p.unserved = nil
 	}
 	p.hasDiverged = errors.Is(err, errDiverged)
-	p.limit(turns)
-	return len(p.picks), err
+	return p.Begin(turns), err
 }
 
 func (p *planner) nextStep(ctx context.Context) error {
@@ -136,7 +113,6 @@ func (p *planner) nextStep(ctx context.Context) error {
 		}
 		p.earlierNeeds += len(p.served)
 		p.calls = nil
-		p.paths = nil
 		p.served = nil
 	}
 	s, err := p.dialogue.next(ctx)
@@ -183,8 +159,13 @@ func (p *planner) take(s step) error {
 			p.warn(notice.MethodIgnored, text)
 		}
 	}
-	p.hasRead = p.hasRead || report.Read
-	p.hasReturned = s.Needs == nil
+	if report.Read {
+		p.MarkRead()
+	}
+	if s.Needs == nil {
+		p.hasReturned = true
+		p.End()
+	}
 	p.answer = result.Answer
 	p.calls = calls
 	for i, c := range calls {
@@ -197,39 +178,16 @@ func (p *planner) take(s step) error {
 }
 
 func (p *planner) addPicks(c expandCall, line string) error {
-	given := c.hint()
-	for _, id := range c.Nodes {
-		switch {
-		case p.released[id]:
-			// The code has run again with the same calls so far, but has kept another node this time.
-			p.dialogue.log.Drop(p.dialogue.key)
-			return errDiverged
-		case id < 0 || int(id) >= p.tree.Len() || !p.tree.Node(id).Branchable:
-			return p.badValueAt(line, fmt.Errorf("t.expand: the player cannot go on from node %d", id))
-		}
-		if err := c.checkAt(p.tree.Node(id)); err != nil {
-			return p.badValueAt(line, err)
-		}
-		if p.hasRead && c.Train && !c.Apart && given == nil && p.hasSampledPast(id) {
-			p.hasHindsight = true
-		}
-		// Nothing goes on from within a probe, so it needs no checkpoints.
-		pick := search.Pick{From: id, Decisions: c.Steps, Keep: c.Train, Probe: !c.Train, Apart: c.Apart}
-		if given != nil {
-			pick.Hint = given
-			pick.Note = hint.Note(given)
-		}
-		p.picks = append(p.picks, pick)
+	if slices.ContainsFunc(c.Nodes, func(id search.NodeID) bool { return p.released[id] }) {
+		// The code has run again with the same calls so far, but has kept another node this time.
+		p.dialogue.log.Drop(p.dialogue.key)
+		return errDiverged
+	}
+	how := search.Pick{Decisions: c.Steps, Probe: !c.Train, Apart: c.Apart, Hint: &rollout.Hint{Begin: c.Begin, Say: c.Say}}
+	if err := p.Add(c.Nodes, how); err != nil {
+		return p.badValueAt(line, fmt.Errorf("t.expand: %w", err))
 	}
 	return nil
-}
-
-// hasSampledPast reports whether a new branch from a node below the root would be compared with one that the code has seen.
-func (p *planner) hasSampledPast(id search.NodeID) bool {
-	return id != search.Root && slices.ContainsFunc(p.tree.Node(id).Children(), func(child search.NodeID) bool {
-		n := p.tree.Node(child)
-		return !n.BeginsApart() && engine.HintInto(n) == nil
-	})
 }
 
 // release notes the nodes from which nothing can go on any more.
@@ -244,30 +202,15 @@ func (p *planner) release(unheld []search.NodeID) {
 	}
 }
 
-// limit ends a search that expands more often than the leaves of its budget can have turns. A loop over single steps
-// from the root never makes a leaf, so the budget itself would never end it.
-func (p *planner) limit(turns int) {
-	most := maxExpansions
-	if leaves := p.budget.Leaves; leaves > 0 && turns > 0 {
-		most = min(most, min(leaves, most)*min(turns, most))
-	}
-	if left := most - p.expansions; len(p.picks) > left {
-		p.picks = p.picks[:left]
-		p.isSpent = true
-	}
-	p.expansions += len(p.picks)
-}
-
 // Finish logs the decisions. Those of half a search would not help: the code has to run again to go on from them.
 func (p *planner) Finish() {
 	p.dialogue.keep()
-	if p.hasUnscored && !p.hasRead && !p.reads.Declared {
+	if p.hasUnscored && !p.ReadOutcomes() && !p.reads.Declared {
 		p.warn(notice.MethodGuessed, "node.failed also tells of a reward that has broken, because the code names `reward`. "+
 			"Declare that with `reads_rewards = True` beside the search, or prevent it with False")
 	}
-	if !p.hasReturned && p.hasDefaultBudget {
-		notice.To(p.job.Notice).Warn(notice.SearchCut, fmt.Sprintf(
-			"search %s: the default budget of %d leaves has ended a search before it returned. Set search.budget, as in {leaves: 1024}", p.path, defaultLeaves))
+	if !p.hasReturned {
+		p.warnOfDefaultBudget(p.declared(), "search.budget, as in {leaves: 1024}")
 	}
 	p.Close()
 }

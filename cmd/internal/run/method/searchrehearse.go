@@ -18,11 +18,38 @@ const (
 	fullNodes  = 1 << 16
 )
 
-// Rehearse plays the first rounds of a search with made-up turns after start. Each node gets its estimate.
-// tree must be a new search of the strategy of s.
+// OwnSearch is the allocator of a search that a user has written as one function, in Python or in Go.
+type OwnSearch interface {
+	ReadsRewards() bool
+	// Rehearse plays the first rounds with made-up turns after start. Each node gets its estimate. tree must be a new
+	// search of this allocator.
+	Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error
+}
+
+// OwnSearchOf returns nil if a strategy is not one function.
+func OwnSearchOf(s search.Strategy) OwnSearch {
+	if len(s.Passes) == 0 {
+		return nil
+	}
+	own, _ := s.Passes[0].Allocator.(OwnSearch)
+	return own
+}
+
+// Rehearse implements [OwnSearch].
 func (s *Search) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
+	return s.rehearseSearch(ctx, player, tree, start)
+}
+
+func (f *function) rehearseSearch(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
 	err := madeUpPlay{player: player, start: start, turns: rehearsedTurns, rounds: rehearsedRounds}.grow(ctx, tree)
-	return s.afterRehearsal(err, "made-up turns", "A task in which that happens is not trained")
+	return f.afterRehearsal(err, "made-up turns", "A task in which that happens is not trained")
+}
+
+// rehearser is the selector of an [OwnSearch].
+type rehearser interface {
+	beginRehearsal()
+	Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error)
+	Close()
 }
 
 // GrowInFull plays a new search, in Python or in Go, with made-up rollouts that are as long as the player allows.
@@ -42,11 +69,11 @@ type madeUpPlay struct {
 }
 
 func (m madeUpPlay) grow(ctx context.Context, s *search.Search) error {
-	p, inPython := s.Waiting().(*planner)
-	if !inPython {
+	p, isFunction := s.Waiting().(rehearser)
+	if !isFunction {
 		return m.expandAll(s)
 	}
-	p.isRehearsal = true
+	p.beginRehearsal()
 	defer p.Close()
 	for round := 0; round < m.rounds && s.Waiting() != nil; round++ {
 		if _, err := p.Plan(ctx, engine.Access{Task: &s.Tree().Task, Player: m.player}, m.turns); err != nil {

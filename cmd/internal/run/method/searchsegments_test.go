@@ -36,7 +36,7 @@ func (o *onePath) Next() (search.Pick, bool) {
 }
 
 // plannerAfter returns a planner whose last round has played one rollout in segments.
-func plannerAfter(t *testing.T, r reading, tokens int, managers ...contexts.Manager) *planner {
+func plannerAfter(t *testing.T, r reading, tokens int, managers ...contexts.Manager) playedPath {
 	cut, err := contexts.NewSegments(tokens)
 	require.NoError(t, err)
 	played, err := r.newAgent(t, append(managers, cut)...).Play(t.Context(), agent.Expansion{Task: pagesTask, Branch: "0", Keep: true})
@@ -48,7 +48,7 @@ func plannerAfter(t *testing.T, r reading, tokens int, managers ...contexts.Mana
 	return plannerOf(t, states)
 }
 
-func plannerOf(t *testing.T, states []rollout.State) *planner {
+func plannerOf(t *testing.T, states []rollout.State) playedPath {
 	var path []search.Checkpoint
 	for _, s := range states {
 		path = append(path, search.Checkpoint{State: s, Branchable: !s.Done()})
@@ -61,17 +61,23 @@ func plannerOf(t *testing.T, states []rollout.State) *planner {
 	require.NoError(t, s.Apply(search.Result{Ticket: x.Ticket, Path: path, Attempt: 1}))
 	host := &python.Host{}
 	host.Text = func(ids []rollout.TokenID) string { return string(scripted.Bytes{}.AppendBytes(nil, ids)) }
-	return &planner{
+	p := &planner{
 		Search: &Search{function: &function{job: &Job{Python: host}}},
 		tree:   tree,
 		calls:  []expandCall{{Nodes: []search.NodeID{search.Root}}},
-		paths:  [][]*search.Node{one.nodes},
 	}
+	return playedPath{p, [][]*search.Node{one.nodes}}
+}
+
+// playedPath is a planner with the paths of its last round.
+type playedPath struct {
+	*planner
+	paths [][]*search.Node
 }
 
 // requirePlainChanges compares what Python gets of each node with the change between two whole episodes.
-func requirePlainChanges(t *testing.T, p *planner) {
-	described := p.answers()[0].Paths[0]
+func requirePlainChanges(t *testing.T, p playedPath) {
+	described := p.answers(p.paths)[0].Paths[0]
 	before := p.rootMessages
 	for i, n := range p.paths[0] {
 		e := n.State.Episode().Main()
@@ -157,7 +163,7 @@ func TestTheMemoryForSegmentsGrowsWithTheReplyAndNotWithItsSquare(t *testing.T) 
 		require.Len(t, p.paths[0], tokens/16+1)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		p.answers()
+		p.answers(p.paths)
 		runtime.ReadMemStats(&after)
 		return after.TotalAlloc - before.TotalAlloc
 	}

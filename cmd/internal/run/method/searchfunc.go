@@ -1,0 +1,88 @@
+package method
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/run/engine"
+	"focus/internal/blame"
+	"focus/rollout"
+	"focus/search"
+)
+
+// funcSearch is a [search.Func] with what a job offers to it.
+type funcSearch struct {
+	// function has no code. It names the search in errors and warnings.
+	*function
+	own search.Func
+}
+
+// AdoptFunc returns s with an allocator that the engine can run, if it is a [search.Func]. Otherwise it returns s.
+func (j *Job) AdoptFunc(s search.Strategy) (search.Strategy, error) {
+	for _, p := range s.Passes {
+		own, ok := p.Allocator.(search.Func)
+		if pointer, isPointer := p.Allocator.(*search.Func); isPointer {
+			own, ok = *pointer, true
+		}
+		if !ok {
+			continue
+		}
+		if err := s.Validate(); err != nil {
+			return s, fmt.Errorf("search: %w", err)
+		}
+		if s.Budget != own.Strategy().Budget {
+			own.Budget = s.Budget // it was changed in the strategy, so it is no default
+		}
+		p.Allocator = &funcSearch{function: &function{job: j, section: "search", path: s.Name}, own: own}
+		s.Passes = []search.Pass{p}
+	}
+	return s, nil
+}
+
+func (s *funcSearch) Name() string { return s.own.Name() }
+
+func (s *funcSearch) Traits() search.Traits { return s.own.Traits() }
+
+func (s *funcSearch) ReadsRewards() bool { return s.own.ReadsRewards }
+
+func (s *funcSearch) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
+	return s.rehearseSearch(ctx, player, tree, start)
+}
+
+func (s *funcSearch) Open(v *search.View) search.Selector {
+	return &funcPlanner{FuncRun: s.own.Open(v).(*search.FuncRun), of: s, tree: v.Tree()}
+}
+
+// funcPlanner is the search of one tree.
+type funcPlanner struct {
+	*search.FuncRun
+	of   *funcSearch
+	tree *search.Tree
+	// hasMadeUp says that the function has got something that a rehearsal has made up.
+	isRehearsal, hasMadeUp bool
+}
+
+func (p *funcPlanner) beginRehearsal() { p.isRehearsal = true }
+
+func (p *funcPlanner) Plan(ctx context.Context, _ engine.Access, turns int) (picks int, err error) {
+	can := search.Abilities{MaxTurns: turns, Text: p.of.job.textOf}
+	if p.isRehearsal {
+		can.Text = func([]rollout.TokenID) string { return madeUp }
+	}
+	picks, err = p.FuncRun.Plan(ctx, can)
+	// To parse a made-up text can fail although it never fails for a real one. That must not refuse the job.
+	isSure := ctx.Err() != nil || slices.Contains([]blame.Verdict{blame.Refused, blame.Job}, blame.Of(err))
+	if err != nil && p.hasMadeUp && !isSure {
+		return 0, doubt(err.Error())
+	}
+	p.hasMadeUp = p.isRehearsal
+	return picks, err
+}
+
+func (p *funcPlanner) Finish() {
+	if !p.Returned() {
+		p.of.warnOfDefaultBudget(p.of.own, "Func.Budget, as in search.Cost{Leaves: 1024}")
+	}
+	p.Close()
+}

@@ -1,0 +1,255 @@
+package cmd_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd"
+	"focus/dataset"
+	"focus/internal/slowtest"
+	"focus/rollout"
+	"focus/search"
+)
+
+// searchKeys is a job without its search. The embedded model fails in some of these tasks.
+const searchKeys = `
+env: calculator
+policy: tinylm
+tasks: {count: 3, offset: 2}
+agent: {max_steps: 10, max_tokens: 96}
+python: {workers: 1}
+`
+
+// searchRun is what a job has written and said.
+type searchRun struct {
+	rows []*dataset.Sample
+	log  string
+	err  error
+}
+
+func runSearch(ctx context.Context, t *testing.T, j cmd.Job) (run searchRun) {
+	var log strings.Builder
+	j.Log = &log
+	j.Keys = searchKeys + j.Keys
+	dir := filepath.Join(t.TempDir(), "run")
+	_, run.err = j.Run(ctx, dir)
+	run.log = log.String()
+	if run.err != nil {
+		return run
+	}
+	stored, err := dataset.Read(dir)
+	require.NoError(t, err)
+	for s, err := range stored.Samples() {
+		require.NoError(t, err)
+		run.rows = append(run.rows, s)
+	}
+	slices.SortFunc(run.rows, func(a, b *dataset.Sample) int { return cmp.Compare(a.SampleID, b.SampleID) })
+	return run
+}
+
+// trained has a line for each row, with all that a trainer reads.
+func (r searchRun) trained() (lines []string) {
+	for _, s := range r.rows {
+		isAnswer := s.Info.Volatile != nil && s.Info.Volatile.Returned
+		lines = append(lines, fmt.Sprint(s.SampleID, s.Seed, s.Branch, s.Kind, s.TokenIDs, s.LossMask, s.Advantages, s.Weights,
+			*cmp.Or(s.Reward, new(-99.0)), s.OutcomeAdaptive, s.Valid, s.Info.Hinted, isAnswer))
+	}
+	return lines
+}
+
+func searchFile(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "own.py")
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func gallerySearch(t *testing.T, name string) string {
+	path, err := filepath.Abs("../examples/methods/" + name)
+	require.NoError(t, err)
+	return path
+}
+
+// requireSearchTwins takes the run of the search in Python as the oracle, and returns that in Go.
+func requireSearchTwins(t *testing.T, inPython string, inGo search.Func, keys string) searchRun {
+	slowtest.NeedPython(t)
+	want := runSearch(t.Context(), t, cmd.Job{Keys: keys + "\nsearch: " + inPython})
+	require.NoError(t, want.err)
+	require.True(t, slices.ContainsFunc(want.rows, func(s *dataset.Sample) bool {
+		return slices.ContainsFunc(s.Advantages, func(a float32) bool { return a != 0 })
+	}), "the oracle has no advantage to compare")
+	got := runSearch(t.Context(), t, cmd.Job{Search: inGo, Keys: keys})
+	require.NoError(t, got.err)
+	require.Equal(t, want.trained(), got.trained())
+	return got
+}
+
+func mathShepherd(_ context.Context, t *search.FuncTree) error {
+	paths, err := t.Expand(search.Fork{From: t.Root.Times(2)})
+	if err != nil {
+		return err
+	}
+	probes := search.Fork{Probe: true}
+	for _, path := range paths {
+		for _, step := range path[:len(path)-1] {
+			if !path.End().Failed() {
+				probes.From = append(probes.From, step.Times(2)...)
+			}
+		}
+	}
+	_, err = t.Expand(probes)
+	return err
+}
+
+func TestMathShepherdInGoGivesTheRowsOfItsTwin(t *testing.T) {
+	inPython := fmt.Sprintf("{path: %q, args: {solutions: 2, completions: 2}}", gallerySearch(t, "math_shepherd.py"))
+	requireSearchTwins(t, inPython, search.Func{Run: mathShepherd}, "")
+}
+
+func stepBeam(_ context.Context, t *search.FuncTree) error {
+	type step struct {
+		from *search.FuncNode
+		text string
+	}
+	for beam := t.Root.Times(2); len(beam) > 0; beam = beam[:min(2, len(beam))] {
+		paths, err := t.Expand(search.Fork{From: slices.Repeat(beam, 2), Steps: 1})
+		if err != nil {
+			return err
+		}
+		beam = nil
+		seen := map[step]bool{}
+		for _, path := range paths {
+			if s := (step{path[0].Parent, path[0].Text()}); !path.End().Done() && !seen[s] {
+				seen[s] = true
+				beam = append(beam, path.End())
+			}
+		}
+		slices.SortStableFunc(beam, func(a, b *search.FuncNode) int { return cmp.Compare(valueOfStep(b), valueOfStep(a)) })
+		for _, n := range beam {
+			valueOfStep(n) // Python's sort also reads the value of a single node
+		}
+	}
+	return nil
+}
+
+func valueOfStep(n *search.FuncNode) float64 {
+	value, _ := n.Value()
+	return value
+}
+
+func TestStepBeamInGoGivesTheRowsOfItsTwin(t *testing.T) {
+	inPython := fmt.Sprintf("{path: %q, args: {keep: 2, children: 2}}", gallerySearch(t, "step_beam.py"))
+	value := fmt.Sprintf("value: %q", gallerySearch(t, "arithmetic/scorer.py"))
+	got := requireSearchTwins(t, inPython, search.Func{Run: stepBeam, ReadsValues: true}, value)
+	assert.True(t, slices.ContainsFunc(got.rows, func(s *dataset.Sample) bool { return s.OutcomeAdaptive }))
+}
+
+const hintedInPython = `
+async def search(t):
+    first, second = await t.expand([t.root] * 2)
+    await t.expand([first[0]] * 2, say=[{"role": "user", "content": "Check it."}])
+    await t.expand([t.root] * 2, begin="(")
+    if second[-1].reward is not None:
+        await t.expand([second[0]] * 2)
+    return second[-1]
+`
+
+func hintedInGo(_ context.Context, t *search.FuncTree) error {
+	paths, err := t.Expand(search.Fork{From: t.Root.Times(2)})
+	if err != nil {
+		return err
+	}
+	t.Answer = paths[1].End()
+	forks := []search.Fork{
+		{From: paths[0][0].Times(2), Say: []rollout.Message{rollout.User("Check it.")}},
+		{From: t.Root.Times(2), Begin: "("},
+	}
+	if _, ok := t.Answer.Reward(); ok {
+		forks = append(forks, search.Fork{From: paths[1][0].Times(2)})
+	}
+	_, err = t.Expand(forks...)
+	return err
+}
+
+func TestHintsAndHindsightInGoAreThoseOfPython(t *testing.T) {
+	got := requireSearchTwins(t, searchFile(t, hintedInPython), search.Func{Run: hintedInGo, ReadsRewards: true}, "reward: number")
+	assert.True(t, slices.ContainsFunc(got.rows, func(s *dataset.Sample) bool { return s.Info.Hinted }))
+	assert.Contains(t, got.log, "forked a rollout that had gone on already")
+}
+
+func TestAFuncThatCannotWorkIsRefusedAtTheStart(t *testing.T) {
+	run := runSearch(t.Context(), t, cmd.Job{Search: search.Func{Run: hintedInGo}})
+	require.ErrorContains(t, run.err, "check at the start")
+	require.ErrorContains(t, run.err, "Func.ReadsRewards")
+
+	compares := "reward: {kind: command, command: [\"true\"], compares: true}"
+	run = runSearch(t.Context(), t, cmd.Job{Search: search.Func{Run: hintedInGo, ReadsRewards: true}, Keys: compares})
+	require.ErrorContains(t, run.err, "`compares: false`")
+}
+
+func TestAFuncThatFailsTrainsNothingOfItsTree(t *testing.T) {
+	var broken atomic.Pointer[rollout.TaskID]
+	run := runSearch(t.Context(), t, cmd.Job{Keys: "run: {retries: -1}", Search: search.Func{Run: func(_ context.Context, tree *search.FuncTree) error {
+		broken.CompareAndSwap(nil, &tree.Task.ID)
+		_, err := tree.Expand(search.Fork{From: tree.Root.Times(2)})
+		if tree.Task.ID == *broken.Load() {
+			panic("no such move")
+		}
+		return err
+	}}})
+	require.NoError(t, run.err)
+	assert.Contains(t, run.log, "has failed on made-up turns", "the first task is that of the check at the start")
+	trained := 0
+	for _, s := range run.rows {
+		if slices.Contains(s.LossMask, 1) {
+			assert.NotEqual(t, *broken.Load(), s.TaskID)
+			trained++
+		}
+	}
+	assert.Equal(t, 4, trained)
+}
+
+func TestNoFuncOutlivesItsJob(t *testing.T) {
+	for name, c := range map[string]struct {
+		budget  search.Cost
+		cancels bool
+	}{
+		"its budget is spent": {budget: search.Cost{Leaves: 3}},
+		"it is cancelled":     {cancels: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			var running atomic.Int64
+			endless := func(_ context.Context, tree *search.FuncTree) error {
+				running.Add(1)
+				defer running.Add(-1)
+				for {
+					paths, err := tree.Expand(search.Fork{From: tree.Root.Times(2)})
+					if err != nil {
+						return err
+					}
+					if c.cancels && !strings.Contains(paths[0][0].Text(), "made up") {
+						cancel()
+					}
+				}
+			}
+			run := runSearch(ctx, t, cmd.Job{Search: search.Func{Run: endless, Budget: c.budget}})
+			assert.Zero(t, running.Load())
+			require.Equal(t, c.cancels, errors.Is(run.err, context.Canceled), run.err)
+			if !c.cancels {
+				assert.Len(t, run.rows, 3*c.budget.Leaves)
+			}
+		})
+	}
+}

@@ -1,0 +1,224 @@
+package search
+
+import (
+	"context"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+
+	"focus/rollout"
+)
+
+const (
+	// maxIdleCalls ends a loop over finished nodes. Such calls cost no budget, so nothing else would end it.
+	maxIdleCalls = 10_000
+	// maxCalls ends any other endless loop.
+	maxCalls = 1 << 17
+)
+
+// FuncTree is what a [Func] is given: the tree of one task. Only the goroutine that runs the function can call its
+// methods, because the order of calls from several would depend on timing. To do things at the same time, pass
+// several arguments to one call.
+type FuncTree struct {
+	// Root is the start of the task.
+	Root *FuncNode
+	// Task can have the ground truth.
+	Task rollout.Task
+	// Rand has random numbers that depend only on the seed of the run and on the task.
+	Rand *rand.Rand
+	// Answer can be set to a finished node. An evaluation then takes its rollout for the result of the search.
+	Answer *FuncNode
+
+	run       *FuncRun
+	yield     func(struct{}) bool
+	goroutine string
+	// calls counts those that have waited, and idleCalls the last ones in a row that have not.
+	calls, idleCalls int
+	// ended is the error that has told the function to return.
+	ended error
+}
+
+// Fork says from which nodes the policy goes on, and how.
+type Fork struct {
+	// From has the nodes to continue. List a node several times to get several branches; see [FuncNode.Times].
+	From []*FuncNode
+	// Steps ends each path after this many replies or segments. If the context is then full, the path also has the
+	// fold that follows. Default 0: a path goes to the end of its rollout.
+	Steps int
+	// Probe plays rollouts that only estimate the value of their node, and are not trained. Their paths have only their
+	// last node. It cannot be used with Steps or Apart.
+	Probe bool
+	// Apart compares the new branches of a node only with each other. Set it if you choose a node by what was sampled
+	// after it.
+	Apart bool
+	// Begin is a text with which the next reply begins, or the open one goes on. It is not trained.
+	Begin string
+	// Say has messages of the user or the system that come before the next reply. They are not trained. Only branches
+	// with the same Begin and Say are compared.
+	Say []rollout.Message
+}
+
+// Path has the new nodes of one branch, from top to bottom. It is never empty.
+type Path []*FuncNode
+
+// End returns the last node.
+func (p Path) End() *FuncNode { return p[len(p)-1] }
+
+// forkCall is a [Fork] without its finished nodes.
+type forkCall struct {
+	from []NodeID
+	how  Pick
+}
+
+// Expand lets the policy go on once from each node of each fork, all at the same time, and returns their paths in
+// that order. The path of a finished node has just that node. A rollout that fails is no error; see [FuncNode.Failed].
+func (t *FuncTree) Expand(forks ...Fork) ([]Path, error) {
+	if err := t.enter("Expand"); err != nil {
+		return nil, err
+	}
+	calls, err := t.callsOf(forks)
+	if err != nil {
+		return nil, t.end(t.run.refuse(err))
+	}
+	played, err := t.play(calls)
+	if err != nil {
+		return nil, err
+	}
+	var paths []Path
+	for _, f := range forks {
+		for _, n := range f.From {
+			if n.Done() {
+				paths = append(paths, Path{n})
+				continue
+			}
+			paths = append(paths, t.pathOf(played[0]))
+			played = played[1:]
+		}
+	}
+	return paths, nil
+}
+
+func (t *FuncTree) callsOf(forks []Fork) (calls []forkCall, err error) {
+	for _, f := range forks {
+		given := &rollout.Hint{Begin: f.Begin, Say: slices.Clone(f.Say)}
+		c := forkCall{how: Pick{Decisions: f.Steps, Probe: f.Probe, Apart: f.Apart, Hint: given}}
+		for _, n := range f.From {
+			switch {
+			case n == nil: // as the parent of the root is. Made-up turns can be the cause, so this is no misuse
+				panic("Expand got a nil node")
+			case n.run != t.run:
+				return nil, misusef("Expand got a node of another task: keep nodes in local variables")
+			case !n.Done():
+				c.from = append(c.from, n.ID)
+			}
+		}
+		if c.from != nil {
+			calls = append(calls, c)
+		}
+	}
+	return calls, nil
+}
+
+// play waits for a round.
+func (t *FuncTree) play(calls []forkCall) ([][]*Node, error) {
+	if calls == nil {
+		t.countIdle("Expand")
+		return nil, nil
+	}
+	answer, err := t.wait(calls, func(context.Context) (any, error) { return nil, t.run.addAll(calls) })
+	paths, _ := answer.([][]*Node)
+	return paths, err
+}
+
+func (r *FuncRun) addAll(calls []forkCall) error {
+	for _, c := range calls {
+		if at := slices.IndexFunc(c.from, func(id NodeID) bool { return r.nodes[id].isReleased }); at >= 0 {
+			return r.refuse(misusef("Expand: node %d was released", c.from[at]))
+		}
+		if err := r.Add(c.from, c.how); err != nil {
+			return r.refuse(misusef("Expand: %v", err))
+		}
+	}
+	return nil
+}
+
+func (t *FuncTree) pathOf(nodes []*Node) Path {
+	path := make(Path, len(nodes))
+	for i, n := range nodes {
+		path[i] = t.run.nodeAt(n.ID)
+	}
+	return path
+}
+
+// Release says that these nodes will not be expanded again, so a job can close their sessions before the tree is
+// done. It changes no row, and the nodes can still be read. It is worth calling if sessions are large, as sandboxes are.
+func (t *FuncTree) Release(nodes ...*FuncNode) {
+	if t.enter("Release") != nil {
+		return // the next call that waits has the error
+	}
+	for _, n := range nodes {
+		// A reward may still need the session of a finished rollout.
+		if n.run == t.run && n.ID != Root && !n.Done() && !n.isReleased {
+			n.isReleased = true
+			t.run.leftBehind = append(t.run.leftBehind, n.node)
+		}
+	}
+}
+
+// enter returns an error if the function may not make a call.
+func (t *FuncTree) enter(method string) error {
+	if goroutineID() != t.goroutine {
+		return t.run.refuse(misusef("%s was called by another goroutine than the search: pass several arguments to one call", method))
+	}
+	// A function that ignores errors could loop forever. [FuncRun.start] recovers this.
+	if t.ended != nil {
+		panic(t.ended)
+	}
+	return t.end(t.run.refused())
+}
+
+// end notes that the function is told to return, unless err is nil.
+func (t *FuncTree) end(err error) error {
+	t.ended = err
+	return err
+}
+
+func (t *FuncTree) countIdle(method string) {
+	t.idleCalls++
+	if t.idleCalls > maxIdleCalls {
+		panic(method + " has had nothing to do 10,000 times in a row: end the loop when all its nodes are done")
+	}
+}
+
+// wait hands a call to [FuncRun.Plan], and returns its answer.
+func (t *FuncTree) wait(request any, serve func(context.Context) (any, error)) (any, error) {
+	r := t.run
+	number := t.calls
+	t.calls++
+	t.idleCalls = 0
+	if number >= maxCalls {
+		return nil, t.end(r.refuse(misusef("the search has waited more than %d times: give its loop an end", maxCalls)))
+	}
+	if number < len(r.calls) {
+		if !reflect.DeepEqual(request, r.calls[number].request) {
+			return nil, t.end(r.refuse(errDiverged))
+		}
+		return r.calls[number].answer, nil
+	}
+	c := &call{request: request, serve: serve}
+	r.calls = append(r.calls, c)
+	r.unserved = c
+	if !t.yield(struct{}{}) {
+		return nil, t.end(ErrEnded)
+	}
+	return c.answer, nil
+}
+
+// goroutineID reads the number of the goroutine from its stack, which begins with "goroutine 18 [".
+func goroutineID() string {
+	var text [40]byte
+	id, _, _ := strings.Cut(string(text[:runtime.Stack(text[:], false)]), "[")
+	return id
+}

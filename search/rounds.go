@@ -1,0 +1,163 @@
+package search
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync/atomic"
+
+	"focus/internal/hint"
+	"focus/rollout"
+)
+
+// maxExpansions limits a tree of [Rounds], whatever its budget is.
+const maxExpansions = 1 << 16
+
+// Rounds is a [Waiter] for code that asks for some expansions, waits for all of them, and then decides again. It has
+// the rules of a [Func]. Use it directly only for code that is no Go function, such as a search in another language.
+//
+// While the search waits, call [Rounds.TakePaths], then [Rounds.Add] or [Rounds.End], then [Rounds.Begin] and
+// [Search.Resume]. The strategy must have the order [Tickets] and no [Gate].Width.
+type Rounds struct {
+	view *View
+	// picks are those of this round that have not begun, and paths its results in order.
+	picks []Pick
+	paths [][]*Node
+	// expansions counts the picks of all rounds.
+	expansions int
+
+	hasRead                atomic.Bool
+	hasHindsight, hasEnded bool
+}
+
+// NewRounds returns the selector for [Allocator].Open.
+func NewRounds(v *View) *Rounds { return &Rounds{view: v} }
+
+// Add puts one expansion from each node into the next round. It uses Decisions, Probe, Apart and Hint of how. An
+// error says what is wrong with these arguments.
+func (r *Rounds) Add(from []NodeID, how Pick) error {
+	pick, err := checkedPick(how)
+	if err != nil {
+		return err
+	}
+	tree := r.view.tree
+	for _, id := range from {
+		if id < 0 || int(id) >= tree.Len() || !tree.Node(id).Branchable {
+			return fmt.Errorf("the player cannot go on from node %d", id)
+		}
+		if pick.Hint != nil && len(pick.Hint.Say) > 0 && isInReply(&tree.Node(id).State) {
+			return errors.New("`say` needs a node between two replies, and this one has an open reply: use `begin` there")
+		}
+		isCompared := !pick.Probe && !pick.Apart && pick.Hint == nil
+		if r.hasRead.Load() && isCompared && r.hasSampledPast(id) {
+			r.hasHindsight = true
+		}
+		pick.From = id
+		r.picks = append(r.picks, pick)
+	}
+	return nil
+}
+
+func checkedPick(how Pick) (Pick, error) {
+	if how.Decisions < 0 {
+		return Pick{}, fmt.Errorf("the number of steps is %d, and must be at least 0; 0 runs to the end", how.Decisions)
+	}
+	if how.Probe && (how.Decisions > 0 || how.Apart) {
+		return Pick{}, errors.New("a probe runs to the end, and gives its node a value: it takes neither `steps` nor `apart`")
+	}
+	// Nothing goes on from within a probe, so it needs no checkpoints.
+	pick := Pick{Decisions: how.Decisions, Keep: !how.Probe, Probe: how.Probe, Apart: how.Apart}
+	if how.Hint == nil || how.Hint.Begin == "" && len(how.Hint.Say) == 0 {
+		return pick, nil
+	}
+	if err := checkSaid(how.Hint.Say); err != nil {
+		return Pick{}, err
+	}
+	pick.Hint = &rollout.Hint{Begin: how.Hint.Begin, Say: slices.Clone(how.Hint.Say)}
+	pick.Note = hint.Note(pick.Hint)
+	return pick, nil
+}
+
+func checkSaid(messages []rollout.Message) error {
+	for i, m := range messages {
+		// A reward would take a message of the assistant or of a tool for something that the model has done.
+		if m.Role != rollout.RoleUser && m.Role != rollout.RoleSystem {
+			return fmt.Errorf("say[%d] has the role '%s', and needs user or system. `begin` speaks for the model", i, m.Role)
+		}
+		if !reflect.DeepEqual(m, rollout.Message{Role: m.Role, Content: m.Content}) {
+			return fmt.Errorf("say[%d] must have only a role and a content", i)
+		}
+	}
+	return nil
+}
+
+func isInReply(s *rollout.State) bool {
+	for t := range s.Backward() {
+		if t.IsReply() {
+			return t.LeavesReplyOpen() && len(t.Transition.Observations) == 0
+		}
+	}
+	return false
+}
+
+// hasSampledPast reports whether a new branch from a node below the root would be compared with one that the code has seen.
+func (r *Rounds) hasSampledPast(id NodeID) bool {
+	tree := r.view.tree
+	return id != Root && slices.ContainsFunc(tree.Node(id).children, func(child NodeID) bool {
+		n := tree.Node(child)
+		return !n.BeginsApart() && n.Hint() == nil
+	})
+}
+
+// Begin closes the round, and returns the number of its expansions. turns is the most that a rollout can have, or 0.
+//
+// It ends a search that expands more often than the leaves of its budget can have turns. A loop over single steps from
+// the root never makes a leaf, so the budget itself would never end it.
+func (r *Rounds) Begin(turns int) int {
+	most := maxExpansions
+	if leaves := r.view.budget.Leaves; leaves > 0 && turns > 0 {
+		most = min(most, min(leaves, most)*min(turns, most))
+	}
+	if left := most - r.expansions; len(r.picks) > left {
+		r.picks = r.picks[:left]
+		r.End()
+	}
+	r.expansions += len(r.picks)
+	return len(r.picks)
+}
+
+// End says that no further round follows.
+func (r *Rounds) End() { r.hasEnded = true }
+
+// TakePaths returns the new nodes of each expansion since its last call, in the order of [Rounds.Add].
+func (r *Rounds) TakePaths() [][]*Node {
+	paths := r.paths
+	r.paths = nil
+	return paths
+}
+
+// MarkRead says that the code has read a reward or a value.
+func (r *Rounds) MarkRead() { r.hasRead.Store(true) }
+
+// ReadOutcomes reports whether the code has read a reward or a value. The rows of its tree are then outcome-adaptive.
+func (r *Rounds) ReadOutcomes() bool { return r.hasRead.Load() }
+
+// Hindsight reports whether it has then forked a rollout that had gone on already; see [Traits].Hindsight.
+func (r *Rounds) Hindsight() bool { return r.hasHindsight }
+
+// Next implements [Selector].
+func (r *Rounds) Next() (Pick, bool) {
+	if len(r.picks) == 0 {
+		return Pick{}, false
+	}
+	next := r.picks[0]
+	r.picks = r.picks[1:]
+	return next, true
+}
+
+// Applied implements [Selector].
+func (r *Rounds) Applied(_ Expansion, nodes []*Node) { r.paths = append(r.paths, nodes) }
+
+// Waits implements [Waiter].
+func (r *Rounds) Waits() bool { return !r.hasEnded }
