@@ -280,3 +280,57 @@ func TestAContextToolInGoAsksAndActs(t *testing.T) {
 		assert.Contains(t, s.Messages.At(2).Content, c.result, name)
 	}
 }
+
+func TestAQuestionActsNoMoreInAClosedEnvironment(t *testing.T) {
+	s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		c.Asked.EnvIsClosed = true
+		q := say(add(10))
+		q.Acts = true
+		turn, err := c.AskOne(ctx, q)
+		require.NoError(t, err)
+		answers, err := c.Act(ctx, turn)
+		assert.Equal(t, []rollout.Message{rollout.ToolResult(turn.Reply.ToolCalls[0], "Not run: no steps are left.")}, answers)
+		turn.Issue = "!"
+		return contexts.Result{Unchanged: true, Turns: []*rollout.Turn{turn}}, err
+	})
+	assert.Equal(t, 1.0, reward(t, s))
+	assert.Equal(t, []string{"2 task", "1 separate"}, rowsOf(s))
+	texts, _ := askedIn(s)
+	assert.Equal(t, []string{"!"}, texts, "the recorded turn takes the issue of the returned one")
+}
+
+func TestActionsKeepTheirOrderWhateverTheManagerReturns(t *testing.T) {
+	s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		err := delegate(ctx, c, add(10), add(100))
+		return contexts.Result{Unchanged: true, Turns: []*rollout.Turn{c.Asked.Turns[1], c.Asked.Turns[0]}}, err
+	})
+	turns := slices.Collect(s.Turns())
+	assert.Equal(t, "11", turns[1].Transition.Observations[0].Content)
+	assert.Equal(t, "111", turns[2].Transition.Observations[0].Content)
+}
+
+func TestATurnThatALaterFoldReturnsCountsOnce(t *testing.T) {
+	var kept []*rollout.Turn
+	m := deciding{decide: func(ctx context.Context, c *contexts.Compaction) (res contexts.Result, err error) {
+		res = contexts.Result{Unchanged: true, Turns: kept}
+		if kept == nil {
+			kept, err = c.Ask(ctx, nil, notesQuestion)
+		}
+		return res, err
+	}}
+	s := playDeciding(t, Config{Policy: scripted.New(undistracted(add(1), add(2), "done")), Env: counting{tools: true}}, rollout.Task{}, contexts.Base{}, m)
+	assert.Equal(t, 1, s.Tagged(rollout.TagFold))
+}
+
+func TestAskOneGoesOnFromTheQuestionBefore(t *testing.T) {
+	s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		q := say("a")
+		_, _ = c.AskOne(ctx, q)
+		q.Messages = append(q.Messages, rollout.Assistant("a"), rollout.User("Say b"))
+		_, err := c.AskOne(ctx, q)
+		return contexts.Result{Unchanged: true}, err
+	})
+	_, seeds := askedIn(s)
+	assert.Equal(t, []int64{releasedSeed(s, "0"), releasedSeed(s, "1")}, seeds)
+	assert.Equal(t, []string{"2 task", "2 fold"}, rowsOf(s))
+}

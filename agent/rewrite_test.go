@@ -104,3 +104,17 @@ func TestCompactGoesOnAfterAManagerThatAsksAndDeclines(t *testing.T) {
 	assert.Equal(t, 1, s.Tagged(rollout.TagFold))
 	assert.Equal(t, 1, s.Messages.Len())
 }
+
+func TestAStrayResultOfTheEnvironmentStays(t *testing.T) {
+	keeps := once{contexts.Base{Trigger: eachTurn{}}, func(_ context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		return contexts.Result{Messages: c.Messages}, nil
+	}}
+	a := newAgent(t, Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: keeps})
+	s, err := a.Start(t.Context(), rollout.Task{}, "0")
+	require.NoError(t, err)
+	s, err = a.Step(t.Context(), s)
+	require.NoError(t, err)
+	s, err = a.Compact(t.Context(), s.WithMessages(s.Messages.At(2))) // a second result of the same call
+	require.NoError(t, err)
+	assert.Equal(t, 4, s.Messages.Len())
+}
