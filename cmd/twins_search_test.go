@@ -15,9 +15,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/agent"
 	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/slowtest"
+	"focus/policy/scripted"
 	"focus/rollout"
 	"focus/search"
 )
@@ -185,6 +187,126 @@ func TestHintsAndHindsightInGoAreThoseOfPython(t *testing.T) {
 	got := requireSearchTwins(t, searchFile(t, hintedInPython), search.Func{Run: hintedInGo, ReadsRewards: true}, "reward: number")
 	assert.True(t, slices.ContainsFunc(got.rows, func(s *dataset.Sample) bool { return s.Info.Hinted }))
 	assert.Contains(t, got.log, "forked a rollout that had gone on already")
+}
+
+func reflection(_ context.Context, t *search.FuncTree) error {
+	paths, err := t.Expand(search.Fork{From: t.Root.Times(2)})
+	if err != nil {
+		return err
+	}
+	var questions []search.Question
+	var retries []search.Fork
+	for _, path := range paths {
+		if reward, ok := path.End().Reward(); !ok || reward > 0.5 {
+			continue
+		}
+		reflect := rollout.User("That attempt has failed. Say in two sentences what went wrong, and what to do instead.")
+		questions = append(questions, search.Question{Messages: append(path.End().Messages(), reflect)})
+		starts := append(search.Path{t.Root}, path[:len(path)-1]...)
+		retries = append(retries, search.Fork{From: starts[len(starts)/2].Times(2)})
+	}
+	advice, err := t.Ask(questions...)
+	if err != nil {
+		return err
+	}
+	for i, a := range advice {
+		retries[i].Say = []rollout.Message{rollout.User("An earlier attempt from here has failed. Your advice was: " + a.Text)}
+	}
+	_, err = t.Expand(retries...)
+	return err
+}
+
+func TestReflectionInGoGivesTheRowsOfItsTwin(t *testing.T) {
+	inPython := fmt.Sprintf("{path: %q, args: {rollouts: 2, retries: 2}}", gallerySearch(t, "reflection.py"))
+	got := requireSearchTwins(t, inPython, search.Func{Run: reflection, ReadsRewards: true}, "")
+	assert.True(t, slices.ContainsFunc(got.rows, func(s *dataset.Sample) bool { return s.Info.Hinted }))
+}
+
+// Both searches write what they are told into a hint, and so into the ids of a row. They ask until the budget is spent.
+const probingInPython = `
+from focus_rollouts.scoring import score
+
+def total(logprobs):
+    return int(sum(logprobs) * -1000)
+
+async def search(t):
+    [path] = await t.expand([t.root], steps=1)
+    await t.expand([path[-1]] * 3)
+    while True:
+        text, own = await score(t.root.messages, "12", begin="("), await score(None, path[0])
+        reply = await t.ask(t.root.messages, 8, begin="(", stop=[")"])
+        told = f"{total(text.logprobs)} {total(own.logprobs)} {total(reply.logprobs)} {reply}"
+        await t.expand([t.root], say=[{"role": "user", "content": told}])
+`
+
+func probingInGo(_ context.Context, t *search.FuncTree) error {
+	total := func(logprobs []float32) int {
+		sum := 0.0
+		for _, p := range logprobs {
+			sum += float64(p)
+		}
+		return int(sum * -1000)
+	}
+	paths, err := t.Expand(search.Fork{From: t.Root.Times(1), Steps: 1})
+	if err == nil {
+		_, err = t.Expand(search.Fork{From: paths[0].End().Times(3)})
+	}
+	for err == nil {
+		var scores []rollout.ScoreResult
+		var replies []search.Reply
+		scores, err = t.Score(rollout.ScoreRequest{Messages: t.Root.Messages(), Begin: "(", Text: "12"}, rollout.ScoreRequest{Turns: paths[0][0].Sampled()})
+		if err == nil {
+			replies, err = t.Ask(search.Question{Messages: t.Root.Messages(), MaxTokens: 8, Begin: "(", Stop: []string{")"}})
+		}
+		if err == nil {
+			told := fmt.Sprintf("%d %d %d %s", total(scores[0].Logprobs), total(scores[1].Logprobs), total(replies[0].Logprobs), replies[0].Text)
+			_, err = t.Expand(search.Fork{From: t.Root.Times(1), Say: []rollout.Message{rollout.User(told)}})
+		}
+	}
+	return err
+}
+
+func TestScoresAndQuestionsInGoAreThoseOfPython(t *testing.T) {
+	inPython := fmt.Sprintf("{path: %q, budget: {prompt_tokens: 6000}}", searchFile(t, probingInPython))
+	got := requireSearchTwins(t, inPython, search.Func{Run: probingInGo, Budget: search.Cost{PromptTokens: 6000}}, "")
+	hinted := slices.DeleteFunc(got.rows, func(s *dataset.Sample) bool { return !s.Info.Hinted })
+	assert.Greater(t, len(hinted), 3, "a tree has asked more than once")
+}
+
+func TestAQuestionOfAFuncCanCallItsTools(t *testing.T) {
+	model := scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+		text := "4"
+		switch prompt := c.Text(); {
+		case strings.Contains(prompt, "it is Paris"):
+			text = "Paris"
+		case strings.Contains(prompt, "Where?"):
+			text = `<tool_call>{"name": "look", "arguments": {}}</tool_call>`
+		}
+		return append(scripted.Encode(text), scripted.IMEnd), nil
+	})
+	var last atomic.Value
+	asks := func(_ context.Context, tree *search.FuncTree) error {
+		look := search.Question{
+			Messages: []rollout.Message{rollout.User("Where?")},
+			Tools:    []rollout.ToolSchema{{Name: "look", Parameters: []byte(`{"type": "object"}`)}},
+			RunTool:  func(_ context.Context, c rollout.ToolCall) (string, error) { return c.Name + ": it is Paris", nil },
+		}
+		// The check at the start must answer all of them, too.
+		plain := slices.Repeat([]search.Question{{Messages: []rollout.Message{rollout.User("2+2?")}}}, 20)
+		replies, err := tree.Ask(append(plain, look)...)
+		if err != nil {
+			return err
+		}
+		last.Store(replies[0].Text + " " + replies[20].Text)
+		_, err = tree.Expand(search.Fork{From: tree.Root.Times(1)})
+		return err
+	}
+	var log strings.Builder
+	j := cmd.Job{Agent: agent.Config{Policy: model}, Search: search.Func{Run: asks}, Keys: "{env: calculator, tasks: {count: 1}}", Log: &log}
+	_, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
+	require.NoError(t, err)
+	assert.Equal(t, "4 Paris", last.Load())
+	assert.NotContains(t, log.String(), "made-up turns")
 }
 
 func TestAFuncThatCannotWorkIsRefusedAtTheStart(t *testing.T) {

@@ -19,7 +19,7 @@ const defaultLeaves = 256
 // the weight of the root. After Run has failed, a job can call it again for the same tree: its earlier calls of t then
 // get the same answers at once.
 type Func struct {
-	// Run grows the tree of one task. It must return when a call of t fails. If it fails or panics, nothing of its
+	// Run grows the tree of one task. It must return when Expand fails. If it fails or panics, nothing of its
 	// tree is trained. Required.
 	Run func(ctx context.Context, t *FuncTree) error
 	// ReadsRewards allows [FuncNode.Reward]. Each rollout is then scored as soon as it ends, so a job refuses a reward
@@ -82,6 +82,11 @@ type Abilities struct {
 	MaxTurns int
 	// Text turns sampled ids into text without special tokens, as Text in the abilities of a policy does.
 	Text func([]rollout.TokenID) string
+	// Ask returns a reply for each question, and their cost. It calls fits before it sends anything, and returns
+	// [ErrEnded] with the cost so far if the budget is too small. After another error, it can get the same questions again.
+	Ask func(ctx context.Context, questions []Question, fits func(Cost) bool) ([]Reply, Cost, error)
+	// Score is like Ask, for the scores of agent.Scorer. A request that is too long is no error here.
+	Score func(ctx context.Context, requests []rollout.ScoreRequest, fits func(Cost) bool) ([]rollout.ScoreResult, Cost, error)
 }
 
 // ErrEnded is what the calls of a [FuncTree] return once its search has ended, as when the budget is spent. The

@@ -103,7 +103,8 @@ func withMadeUpTurn(rs rollout.State, a contexts.Agent) rollout.State {
 
 // makeUpAnswer answers a question of a rehearsal, if the chat template takes it.
 func (v *visit) makeUpAnswer(q *thread) (answer, error) {
-	if v.questions > rehearsedQuestions {
+	// The rehearsal of a search is limited by its rounds, and one of them can have many questions.
+	if v.tree == nil && v.questions > rehearsedQuestions {
 		return answer{}, errRehearsed
 	}
 	var err error

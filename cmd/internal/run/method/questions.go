@@ -13,6 +13,7 @@ import (
 
 	contexts "focus/context"
 	"focus/internal/giventext"
+	"focus/internal/pairing"
 	"focus/rollout"
 )
 
@@ -53,7 +54,7 @@ type progress struct {
 func (qs *questions) answerAll(ctx context.Context, needs []need) ([]any, error) {
 	threads := make([]*thread, len(needs))
 	for i, n := range needs {
-		threads[i] = &thread{line: n.line + ": " + qs.name}
+		threads[i] = &thread{line: n.line + ": " + qs.name, messages: n.messages}
 		if err := qs.open(threads[i], n.what); err != nil {
 			return nil, qs.badValueAt(threads[i].line, err)
 		}
@@ -91,7 +92,7 @@ func (qs *questions) open(th *thread, need json.RawMessage) error {
 		}
 		return nil
 	}
-	asked, err := qs.resolve(th.Messages)
+	asked, err := qs.conversationOf(th)
 	switch {
 	case err != nil:
 		return err
@@ -117,6 +118,15 @@ func (qs *questions) open(th *thread, need json.RawMessage) error {
 	}
 	th.apart = th.tools != nil || len(th.Within) > 0 || qs.input.Tool != nil || qs.affords != nil
 	return err
+}
+
+// conversationOf returns the messages that a new thread asks.
+func (qs *questions) conversationOf(th *thread) (*conversation, error) {
+	if th.messages == nil {
+		return qs.resolve(th.Messages)
+	}
+	messages, err := pairing.Mended(th.messages, nil) // a search in Go has given them
+	return &conversation{messages: messages}, err
 }
 
 // countTogether returns how many of the first threads can be sampled at the same time. That is at least one.

@@ -69,14 +69,18 @@ func (f *function) readScoreCall(n need) (c scoreCall, _ error) {
 	if err := json.Unmarshal(n.what, &c); err != nil {
 		return c, f.badValueAt(n.scoreLine(), err)
 	}
-	// A run that reuses another may find all scores in its log.
-	if can := f.job.Policy.Abilities(); f.job.Reuses && can.ExactTokens && can.Encode != nil {
-		return c, nil
-	}
-	if err := agent.CheckScoring(f.job.Policy, c.Top); err != nil {
+	if err := f.job.checkScoring(c.Top); err != nil {
 		return c, fmt.Errorf("%s: %w", n.scoreLine(), err)
 	}
 	return c, nil
+}
+
+// checkScoring is [agent.CheckScoring], unless the run may find all scores in the log of one that it reuses.
+func (j *Job) checkScoring(top int) error {
+	if can := j.Policy.Abilities(); j.Reuses && can.ExactTokens && can.Encode != nil {
+		return nil
+	}
+	return agent.CheckScoring(j.Policy, top)
 }
 
 // withScoreLine puts the user's line in the place of the number of a request.

@@ -59,14 +59,19 @@ type funcPlanner struct {
 	*search.FuncRun
 	of   *funcSearch
 	tree *search.Tree
+	// with is that of the present call of Plan.
+	with engine.Access
+	// asked is how far its questions have come.
+	asked progress
 	// hasMadeUp says that the function has got something that a rehearsal has made up.
 	isRehearsal, hasMadeUp bool
 }
 
 func (p *funcPlanner) beginRehearsal() { p.isRehearsal = true }
 
-func (p *funcPlanner) Plan(ctx context.Context, _ engine.Access, turns int) (picks int, err error) {
-	can := search.Abilities{MaxTurns: turns, Text: p.of.job.textOf}
+func (p *funcPlanner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
+	p.with = with
+	can := search.Abilities{MaxTurns: turns, Text: p.of.job.textOf, Ask: p.ask, Score: p.score}
 	if p.isRehearsal {
 		can.Text = func([]rollout.TokenID) string { return madeUp }
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/run/engine"
+	"focus/rollout"
 	"focus/search"
 )
 
@@ -24,6 +25,8 @@ var errBudgetSpent = search.ErrEnded
 type need struct {
 	what json.RawMessage
 	line string
+	// messages are those of a question from Go. They are not in what, because JSON would lose their pictures.
+	messages []rollout.Message
 	// number counts all needs of the call before this one. It does not depend on timing.
 	number int
 }

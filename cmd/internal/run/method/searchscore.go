@@ -13,18 +13,23 @@ import (
 func (p *planner) score(ctx context.Context, with engine.Access, needs []need) ([]any, search.Cost, error) {
 	s := scores{function: p.function, with: with, isRehearsal: p.isRehearsal, known: p.knownMessages(), sampledAt: p.sampledAt}
 	var cost search.Cost
-	s.admit = func(tokens int) error {
-		cost.PromptTokens = tokens
-		if !p.fits(cost) {
-			return errBudgetSpent
-		}
-		return nil
-	}
+	s.admit = admitScores(p.fits, &cost)
 	answers, err := s.answer(ctx, needs)
 	if err != nil {
 		return nil, search.Cost{}, err
 	}
 	return answers, cost, nil
+}
+
+// admitScores returns the Admit of a scorer that must fit the budget of a search. It writes the cost of the scores.
+func admitScores(fits func(search.Cost) bool, cost *search.Cost) func(tokens int) error {
+	return func(tokens int) error {
+		cost.PromptTokens = tokens
+		if !fits(*cost) {
+			return errBudgetSpent
+		}
+		return nil
+	}
 }
 
 // knownMessages returns those of the tree so far.
