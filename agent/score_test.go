@@ -323,7 +323,7 @@ func TestAContextToolInAListScores(t *testing.T) {
 	tools, err := contexts.NewContextTools(contexts.Operation{
 		Schema: rollout.ToolSchema{Name: "add"},
 		Run: func(ctx context.Context, c contexts.OperationCall) (contexts.Operated, error) {
-			got, err := c.Score(ctx, rollout.ScoreRequest{Messages: c.Rollout.Seed, Text: "7"})
+			got, err := c.Compaction().Score(ctx, rollout.ScoreRequest{Messages: c.Rollout.Seed, Text: "7"})
 			return contexts.Operated{Rollout: c.Rollout, Result: fmt.Sprint(got[0].Logprobs[0])}, err
 		},
 	})

@@ -16,7 +16,8 @@ type scorer interface {
 // turn and costs no step. To refuse a policy that cannot score before a job starts, call agent.CheckScoring in the
 // manager's CheckPolicy.
 //
-// It reads only Agent and Rollout. So a hook such as Initialize can call it on a Compaction with these two fields.
+// A context tool calls it on [OperationCall.Compaction]. It reads only Agent and Rollout, so a hook such as Initialize
+// can call it on a Compaction with these two fields.
 func (c *Compaction) Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
 	a := c.Agent
 	if listed, ok := a.(inList); ok {
@@ -27,9 +28,4 @@ func (c *Compaction) Score(ctx context.Context, requests ...rollout.ScoreRequest
 		return nil, fmt.Errorf("score: the agent %T has no method Score: use one of agent.New", a)
 	}
 	return s.Score(ctx, c.Rollout.Task, requests...)
-}
-
-// Score is [Compaction.Score] for a context tool.
-func (c OperationCall) Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
-	return (&Compaction{Agent: c.Agent, Rollout: c.Rollout}).Score(ctx, requests...)
 }

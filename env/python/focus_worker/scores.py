@@ -5,6 +5,7 @@ from __future__ import annotations
 import array
 import numbers
 from collections.abc import Callable, Coroutine
+from dataclasses import dataclass
 from typing import Any, NamedTuple, NoReturn
 
 from focus_rollouts.scoring import _SCORER, Score, TooLongError
@@ -32,7 +33,8 @@ def allow_scores(dialogue: Dialogue, find: Callable[[Any], Sampled | None]) -> N
     _SCORER.set(Scores(dialogue, find, new_messages))
 
 
-class Scores(NamedTuple):
+@dataclass
+class Scores:
     """The function `score` in one call of a method."""
 
     dialogue: Dialogue

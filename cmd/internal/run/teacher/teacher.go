@@ -13,8 +13,8 @@ import (
 
 	"focus/dataset"
 	"focus/internal/blame"
-	"focus/internal/replies"
 	"focus/internal/logprobs"
+	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
 )
