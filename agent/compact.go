@@ -240,7 +240,7 @@ type question struct {
 // Derive returns an agent with the same policy and another environment, which
 // writes the summary of a fold. It cannot fold its own context.
 func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error) {
-	if contexts.Compacts(d.Context) {
+	if hasTrigger(d.Context) {
 		return nil, fmt.Errorf("agent: the agent of a fold cannot compact its context, but the context manager %T does", d.Context)
 	}
 	cfg := Config{

@@ -15,6 +15,7 @@ import (
 	"focus/env"
 	"focus/internal/legacy"
 	"focus/internal/replies"
+	"focus/internal/unmade"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -39,7 +40,7 @@ type Config struct {
 	// contexts.AppendOnly.
 	Context contexts.Manager
 	// BranchPoints says from which checkpoints a search may branch. Default: the
-	// context manager's.
+	// context manager's; see [contexts.BranchPointsOf].
 	BranchPoints rollout.BranchPoints
 	// Sampling are the sampling parameters of all replies. MaxTokens, MaxRepeated, Seed, StopIDs and
 	// StopStrings are set for each request. The zero value means temperature 1
@@ -127,7 +128,7 @@ const (
 	DefaultFinalInstruction = "No steps are left. Reply with your final answer now, in words and without calling a tool."
 )
 
-// Agent plays rollouts of a policy in an environment. It is safe for concurrent use.
+// Agent plays rollouts of a policy in an environment. [New] makes one. It is safe for concurrent use.
 type Agent struct {
 	cfg Config
 	// dialect is the name of the parser if it was chosen by the chat template.
@@ -161,6 +162,12 @@ func New(cfg Config) (*Agent, error) {
 	}
 	if cfg.Context == nil {
 		cfg.Context = contexts.AppendOnly{}
+	}
+	if err := errors.Join(unmade.Check(cfg.Policy), unmade.Check(cfg.Env)); err != nil {
+		return nil, fmt.Errorf("agent: %w", err)
+	}
+	if _, isList := cfg.Context.(*contexts.List); !isList {
+		cfg.Context = contexts.Members(cfg.Context)[0].Manager // completes the literal of a built-in manager
 	}
 	a := &Agent{cfg: cfg, can: cfg.Policy.Abilities(), envCan: cfg.Env.Abilities(), parsers: &taskParsers{given: cfg.Parser}}
 	a.manager = abilitiesOf(cfg.Context)
@@ -196,7 +203,7 @@ func (a *Agent) fill() {
 		c.MaxReplyTokens = c.MaxTokens
 	}
 	if c.BranchPoints == nil {
-		c.BranchPoints = d.BranchPoints
+		c.BranchPoints, _ = contexts.BranchPointsOf(c.Context)
 	}
 	if c.FinalAnswer == nil {
 		c.FinalAnswer = new(d.FinalAnswer && (!a.envCan.Moves || c.FinalInstruction != ""))

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	contexts "focus/context"
 	"focus/policy"
@@ -63,7 +64,7 @@ func abilitiesOf(manager contexts.Manager) *abilities {
 
 func newCompactor(manager contexts.Compactor, member contexts.Member, position int) compactor {
 	c := compactor{Compactor: manager, position: position}
-	c.whenFull = contexts.Compacts(member.Manager)
+	c.whenFull = hasTrigger(member.Manager)
 	if m, ok := manager.(contexts.OverflowCompactor); ok {
 		c.whenFull = m.CompactsOnOverflow()
 		c.whenTight = c.whenFull
@@ -90,4 +91,14 @@ func newCompactor(manager contexts.Compactor, member contexts.Member, position i
 		c.maxNotes = m.MaxNotesTokens
 	}
 	return c
+}
+
+// hasTrigger reports whether a manager of m compacts and says that it has a trigger, or does not embed [contexts.Base].
+// One that only has its own ShouldCompact decides alone, so a full context does not call its Compact.
+func hasTrigger(m contexts.Manager) bool {
+	return slices.ContainsFunc(contexts.Members(m), func(each contexts.Member) bool {
+		_, compacts := each.Manager.(contexts.Compactor)
+		t, tells := each.Manager.(interface{ HasTrigger() bool })
+		return compacts && (!tells || t.HasTrigger())
+	})
 }

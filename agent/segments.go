@@ -26,7 +26,7 @@ func (a *Agent) chooseSegments() contexts.Defaults {
 	if d.Action != rollout.ActionTokenChunk {
 		return d
 	}
-	d = contexts.Defaults{FinalAnswer: true, BranchPoints: d.BranchPoints} // the others are for chunks that are steps
+	d = contexts.Defaults{FinalAnswer: true} // the others are for chunks that are steps
 	if inChunks && !c.EnvIgnoresSegments {
 		d.Action = rollout.ActionTokenChunk // a user's game in Go may read each chunk
 	}

@@ -327,7 +327,14 @@ func TestWhoGetsChunksAndPaysForThem(t *testing.T) {
 		o, chunks := playGame(t, cfg, c.game, c.facts)
 		require.Equal(t, []int{c.moves, c.chunks}, []int{len(o.Told), chunks}, name)
 	}
-	neverContinued := Config{Policy: scripted.New(continuing("e2-e4")), Context: contexts.Segments{Tokens: 3}, MaxTokens: 9}
+	neverContinued := Config{Policy: scripted.New(continuing("e2-e4")), Context: restarting{segmentsOf(3)}, MaxTokens: 9}
 	o, _ := playGame(t, neverContinued, game{}, Config{})
 	require.Equal(t, rollout.StopMaxSteps, o.Reason)
+}
+
+// restarting begins a new reply after each segment.
+type restarting struct{ contexts.Segments }
+
+func (m restarting) Prepare(rs rollout.State, a contexts.Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	return m.Base.Prepare(rs, a, tools)
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 
@@ -11,6 +12,9 @@ import (
 // ForTask returns the agent whose policy and parser are those of one task; see policy.Abilities.ForTask. All methods
 // that get a task or a state do this themselves. A player that renders prompts on its own takes the policy from here.
 func (a *Agent) ForTask(task *rollout.Task) (*Agent, error) {
+	if a.manager == nil {
+		return nil, errors.New("agent.Agent: make it with agent.New")
+	}
 	if a.can.ForTask == nil {
 		return a, nil
 	}

@@ -17,6 +17,7 @@ import (
 	"focus/cmd/internal/run/shaping"
 	"focus/env/reward"
 	"focus/internal/config"
+	"focus/internal/unmade"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -69,6 +70,7 @@ func (j Job) check(written []byte) error {
 		}
 	}
 	a := j.Agent
+	errs = append(errs, unmade.Check(a.Policy), unmade.Check(a.Env))
 	refuse(a.Replies != nil, "Agent.Replies: the run has its own log of replies; wrap Agent.Policy instead")
 	refuse(a.RowTools, "Agent.RowTools: the run sees whether its tasks have tools; leave it out")
 	refuse(a.BranchPoints != nil, "Agent.BranchPoints: set BranchPoints of the search.Strategy instead")
@@ -130,7 +132,7 @@ func (j Job) register(r *Registry) map[string]any {
 	lend(sections, "context", &r.Managers, j.Agent.Context)
 	lend(sections, "parser", &r.Parsers, j.Agent.Parser)
 	if j.Search != nil {
-		s := j.strategy()
+		s := j.Search.Strategy()
 		registerGo(&r.Strategies, func() (search.Strategy, error) { return s, nil })
 		sections["search"] = map[string]any{"kind": kinds.GoKind, "name": s.Name, "solved_above": s.SolvedAbove()}
 	}
@@ -179,18 +181,10 @@ func registerGo[T any](registry *config.Registry[job.Deps, T], build func() (T, 
 	job.Register(registry, job.Kind{Name: kinds.GoKind, Borrowed: true}, func(job.Deps, goKeys) (T, error) { return build() })
 }
 
-// strategy returns Search with the branch points of a job file, unless it has its own.
-func (j Job) strategy() search.Strategy {
-	s := j.Search.Strategy()
-	if s.BranchPoints != nil {
-		return s
-	}
-	return kinds.WithDefaultKeys(s)
-}
-
 // estimator returns Credit with the defaults of a job file.
 func (j Job) estimator() (Estimator, error) {
 	e := j.Credit
+	e.Method = methodByValue(e.Method)
 	if isZero(e.Options) {
 		e.Options = credit.DefaultOptions()
 	}
@@ -200,6 +194,22 @@ func (j Job) estimator() (Estimator, error) {
 		rules = new(shaping.DefaultFoldRules())
 	}
 	return job.EstimatorOf(e, rules), e.Validate()
+}
+
+// methodByValue returns m without pointers to methods, because a run knows a method by its type.
+func methodByValue(m credit.Method) credit.Method {
+	if v := reflect.ValueOf(m); v.Kind() == reflect.Pointer && v.Type().Elem().PkgPath() == reflect.TypeFor[credit.Chain]().PkgPath() {
+		m = v.Elem().Interface().(credit.Method)
+	}
+	sum, ok := m.(credit.Combine)
+	if !ok {
+		return m
+	}
+	sum.Terms = slices.Clone(sum.Terms)
+	for i, term := range sum.Terms {
+		sum.Terms[i].Method = methodByValue(term.Method)
+	}
+	return sum
 }
 
 func shapesFolds(m credit.Method) bool {

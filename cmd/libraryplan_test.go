@@ -15,6 +15,7 @@ import (
 	"focus/parser"
 	"focus/policy/scripted"
 	"focus/rollout"
+	"focus/search/credit"
 )
 
 // A new field of agent.Config fails here, until Job passes it on or refuses it.
@@ -53,4 +54,12 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, alone.Sampling().Temperature, agentKeys(j.Agent)["sampling.temperature"], "%+v", s)
 	}
+}
+
+// Without its type, FoldShape would get no rules and be plain GRPO.
+func TestAPointerToAMethodIsTheMethod(t *testing.T) {
+	fold := credit.DefaultFoldShape()
+	given := &credit.Combine{Terms: []credit.Term{{Weight: 1, Method: &fold}}}
+	require.True(t, shapesFolds(methodByValue(given)))
+	require.Same(t, &fold, given.Terms[0].Method, "the caller's terms stay")
 }

@@ -79,7 +79,7 @@ func (m AppendOnly) RecordReply(rs rollout.State, p policy.Prompt, reply rollout
 	return rs
 }
 
-// Defaults asks for a final-answer turn and sparse checkpoints.
+// Defaults asks for a final-answer turn and sparse checkpoints. These are no choice; see [BranchPointsOf].
 func (AppendOnly) Defaults() Defaults {
-	return Defaults{FinalAnswer: true, BranchPoints: rollout.SparseCheckpoints{}}
+	return Defaults{FinalAnswer: true, BranchPoints: defaultBranchPoints{}}
 }

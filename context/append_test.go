@@ -50,7 +50,10 @@ func (a of) Policy() policy.Policy { return a.policy }
 
 func TestAppendOnlyDefaults(t *testing.T) {
 	var m contexts.AppendOnly
-	require.Equal(t, contexts.Defaults{FinalAnswer: true, BranchPoints: rollout.SparseCheckpoints{}}, m.Defaults())
+	d := contexts.AppendOnly{}.Defaults()
+	require.True(t, d.BranchPoints.Branchable(rollout.State{}), "the root")
+	d.BranchPoints = nil // TestBranchPointsOf has them
+	require.Equal(t, contexts.Defaults{FinalAnswer: true}, d)
 	require.NoError(t, m.CheckPolicy(words{}), "whole conversations need no exact ids")
 	_, err := m.Initialize(t.Context(), rollout.State{}, of{policy: words{}})
 	require.NoError(t, err)

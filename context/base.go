@@ -14,8 +14,9 @@ import (
 // Base has the default behaviour of a manager. Embed it. In a [List], its Prepare, RecordReply and Apply hand
 // over to the next manager.
 type Base struct {
-	// Trigger decides when to compact; nil means never. The agent refuses a manager that
-	// has a trigger and no Compact method.
+	// Trigger decides when to compact; nil means never, unless the manager has its own
+	// ShouldCompact. A job warns of a Compact method that nothing calls. The agent refuses
+	// a manager that has a trigger and no Compact method.
 	Trigger Trigger
 }
 
@@ -112,5 +113,5 @@ func (b Base) Relieve(state any) (any, error) {
 	return state, nil
 }
 
-// HasTrigger reports whether the manager may ask for a compaction.
+// HasTrigger reports whether Trigger is set. [Compacts] also knows of a manager's own ShouldCompact.
 func (b Base) HasTrigger() bool { return b.Trigger != nil }

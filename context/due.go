@@ -32,6 +32,7 @@ func leaves(t Trigger) iter.Seq[Trigger] {
 }
 
 func yieldLeaves(t Trigger, yield func(Trigger) bool) bool {
+	t = byValue(t)
 	several, ok := t.(AnyOf)
 	if !ok {
 		return t == nil || yield(t)

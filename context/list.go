@@ -22,11 +22,13 @@ type Member struct {
 	NoStep bool
 }
 
-// Members returns the managers of a list, or else m alone.
+// Members returns the managers of a list, or else m alone. The literal of a built-in manager with private
+// options, such as Summarize{}, becomes what its constructor returns by default.
 func Members(m Manager) []Member {
 	if l, ok := m.(*List); ok {
 		return l.Members()
 	}
+	m = asConstructed(m)
 	_, noStep := m.(interface{ costsNoStep() })
 	return []Member{{Manager: m, NoStep: noStep}}
 }
@@ -103,19 +105,19 @@ func implementing[T any](l *List) (all []T) {
 	return all
 }
 
-// Defaults has the lowest limit of the managers, a final answer if all want one, and the first branch points
-// that are not sparse. Segments choose only the branch points.
+// Defaults has the lowest limit of the managers, a final answer if all want one, and the branch points of
+// [BranchPointsOf]. Segments choose only the branch points.
 func (l *List) Defaults() Defaults {
 	all := AppendOnly{}.Defaults()
+	if points, chosen := BranchPointsOf(l); chosen || points != (rollout.SparseCheckpoints{}) {
+		all.BranchPoints = points
+	}
 	for _, each := range l.members {
 		m, ok := each.Manager.(Defaulter)
 		if !ok {
 			continue
 		}
 		d := m.Defaults()
-		if _, sparse := all.BranchPoints.(rollout.SparseCheckpoints); sparse && d.BranchPoints != nil {
-			all.BranchPoints = d.BranchPoints
-		}
 		if _, cuts := SegmentationOf(each.Manager); cuts {
 			continue
 		}

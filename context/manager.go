@@ -37,6 +37,12 @@ type Applied struct {
 
 // Defaults are the agent settings that a manager prefers. The agent's own settings take
 // precedence, except that a reply never has more than MaxTokens.
+//
+// A literal without FinalAnswer removes the final answer. To change only one setting, begin
+// with the usual ones:
+//
+//	d := contexts.AppendOnly{}.Defaults()
+//	d.MaxTokens = 64
 type Defaults struct {
 	// MaxTokens limits each reply, in tokens; 0 leaves the limit to the agent.
 	MaxTokens int
@@ -44,7 +50,7 @@ type Defaults struct {
 	FinalAnswer bool
 	// Action is the kind of action that the manager needs; empty means any.
 	Action rollout.ActionKind
-	// BranchPoints says from which checkpoints a search may continue.
+	// BranchPoints says from which checkpoints a search may continue. Nil chooses none; see [BranchPointsOf].
 	BranchPoints rollout.BranchPoints
 }
 
@@ -185,7 +191,7 @@ func Compacts(m Manager) bool {
 		return false
 	}
 	t, ok := m.(interface{ HasTrigger() bool })
-	return !ok || t.HasTrigger()
+	return !ok || t.HasTrigger() || decidesItself(m)
 }
 
 // Result is the compacted context.

@@ -63,6 +63,7 @@ func (m *MaskObservations) CompactsOnOverflow() bool { return m.HasTrigger() }
 
 // Compact clears the old observations.
 func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, error) {
+	m = m.constructed() // a user's manager can embed a literal
 	keep := m.cfg.keep()
 	old := m.selectOld(&c, keep)
 	for m.cfg.Keep == nil && c.Reason == ReasonOverflow && keep > 0 && !c.leavesRoom(maskedAt(c.Messages, old)[c.SeedLen():], len(c.Messages), 0) {

@@ -15,6 +15,8 @@ import (
 //
 // Beyond Keep, it keeps results that the model has not read, the user's latest request and the notes of
 // other managers, as far as they fit the context length.
+//
+// A literal needs a Trigger, or else it compacts only by hand. [NewKeepRecent] sets one.
 type KeepRecent struct {
 	Base
 	// Keep is the number of messages that stay after the first messages of the task. With 0 only the

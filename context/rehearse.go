@@ -12,6 +12,7 @@ import (
 // Rehearse makes the agent of a fold and renders its first prompt with its tools. So a
 // chat template that cannot show tools is found before the run.
 func (m *Summarize) Rehearse(ctx context.Context, rs rollout.State, a Agent) (err error) {
+	m = m.constructed()
 	ws, err := m.workspace(ctx, Compaction{Rollout: rs, Workspace: rs.Workspace})
 	if err != nil {
 		return err

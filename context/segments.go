@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -60,7 +61,8 @@ func (s Segments) Segmentation() (Segmentation, bool) {
 	return cut, true
 }
 
-// NewSegments checks tokens and makes the manager.
+// NewSegments checks tokens and makes the manager. The literal Segments{Tokens: tokens} samples the same ids, but
+// refuses a policy without token ids only when a reply is cut.
 func NewSegments(tokens int) (Segments, error) {
 	s := Segments{AppendOnly: AppendOnly{Continuation: true}, Tokens: tokens}
 	if err := s.Validate(); err != nil {
@@ -78,6 +80,19 @@ func (s Segments) Validate() error {
 		return errors.New("stop: has an empty text; remove it")
 	}
 	return nil
+}
+
+// Prepare continues an unfinished reply, whatever Continuation says.
+func (s Segments) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	continuing := s.AppendOnly
+	continuing.Continuation = true
+	// Without Continuation, the agent has accepted any policy. One without ids works until a reply is cut.
+	if !s.Continuation && continuing.unfinished(rs) != nil {
+		if err := continuing.CheckPolicy(a.Policy()); err != nil {
+			return policy.Prompt{}, err
+		}
+	}
+	return continuing.Prepare(rs, a, tools)
 }
 
 // Defaults limits each request to Tokens, branches after every chunk and adds no

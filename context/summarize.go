@@ -167,7 +167,7 @@ func NewSummarize(c SummarizeConfig) (*Summarize, error) {
 }
 
 // Config is the options with the defaults of a long context filled in.
-func (m *Summarize) Config() SummarizeConfig { return m.cfg }
+func (m *Summarize) Config() SummarizeConfig { return m.constructed().cfg }
 
 // CompactsOnOverflow implements [OverflowCompactor].
 func (m *Summarize) CompactsOnOverflow() bool { return m.HasTrigger() }
@@ -175,6 +175,7 @@ func (m *Summarize) CompactsOnOverflow() bool { return m.HasTrigger() }
 // Compact runs the fold and puts its notes in place of the messages between the seed and the kept
 // turns. It returns an [IncompleteError] when the model wrote no usable notes.
 func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err error) {
+	m = m.constructed() // a user's manager can embed a literal
 	if c.onlySeed() || m.cfg.MaxFolds > 0 && countOwnRewrites(&c.Rollout) >= m.cfg.MaxFolds {
 		return Result{}, ErrDeclined
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"focus/env"
 	"focus/internal/defaults"
@@ -13,6 +14,9 @@ import (
 // Trigger decides when to compact. It gets the prompt that would be sent and the
 // environment's state. All rollouts share one trigger, so it must not hold data of any of
 // them.
+//
+// The state of an [env.ToolEnv] is an [env.Episode], which has that of the tools in its
+// field State. [OnState] makes a trigger that gets it from there.
 type Trigger interface {
 	Fires(prompt rollout.Tokens, state any) bool
 }
@@ -20,6 +24,47 @@ type Trigger interface {
 // StateChecker is a trigger that reads the environment's state. Check is called once,
 // before generation. Its error names what the state lacks.
 type StateChecker interface{ Check(state any) error }
+
+// OnState returns a trigger that fires while the function returns true. S is the type of the environment's state,
+// or of the state of the tools in an [env.ToolEnv]. An environment with another state is refused before generation.
+//
+// A compaction does not change the state, so the trigger fires before each turn until a step does.
+func OnState[S any](fires func(S) bool) Trigger { return &onState[S]{fires} }
+
+type onState[S any] struct{ fires func(S) bool }
+
+func (t *onState[S]) Fires(_ rollout.Tokens, state any) bool {
+	s, ok := stateAs[S](state)
+	return ok && t.fires(s)
+}
+
+func (t *onState[S]) Check(state any) error {
+	if _, ok := stateAs[S](state); !ok {
+		return fmt.Errorf("OnState: the function takes %s, but the environment's state is %T", reflect.TypeFor[S](), state)
+	}
+	return nil
+}
+
+func stateAs[S any](state any) (S, bool) {
+	if episode, ok := state.(env.Episode[S]); ok {
+		return episode.State, true
+	}
+	s, ok := state.(S)
+	return s, ok
+}
+
+// byValue returns the trigger behind a pointer, if it is one of those that [Base] evaluates itself.
+func byValue(t Trigger) Trigger {
+	switch t := t.(type) {
+	case *PromptTokens:
+		return *t
+	case *Turns:
+		return *t
+	case *AnyOf:
+		return *t
+	}
+	return t
+}
 
 // PromptTokens fires when a prompt has more than Max tokens.
 type PromptTokens struct {

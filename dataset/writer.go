@@ -107,8 +107,8 @@ var errClosed = errors.New("the dataset writer is closed")
 // stores their pictures first, and closes full shards. After a [RefusedError], the writer can write other
 // groups.
 func (w *Writer) Write(r Rows) error {
-	if w.err != nil {
-		return w.err
+	if err := w.usable(); err != nil {
+		return err
 	}
 	pictures := r.Pictures()
 	infos, err := w.admit(r, pictures)
@@ -197,10 +197,18 @@ func (w *Writer) size() int {
 
 // Seal makes all rows so far durable and lists them in the manifest.
 func (w *Writer) Seal() error {
-	if w.err != nil {
-		return w.err
+	if err := w.usable(); err != nil {
+		return err
 	}
 	w.err = w.seal()
+	return w.err
+}
+
+// usable returns the reason why w can write nothing, or nil.
+func (w *Writer) usable() error {
+	if w.trees == nil {
+		return errors.New("dataset.Writer: make it with dataset.Create")
+	}
 	return w.err
 }
 

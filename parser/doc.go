@@ -1,6 +1,20 @@
 // Package parser reads finished replies. It finds the tool calls, the text and the
 // reasoning in a reply, and says what is wrong with a call that cannot be read. Each
-// format of tool calls is called a dialect and has a file of its own.
+// format of tool calls is called a dialect.
+//
+// An agent finds the dialect in the model's chat template, so most programs name none. To
+// read a reply yourself:
+//
+//	got := parser.Hermes().Parse(parser.Finished(text, "<|im_end|>"))
+//	switch a := got.Action.(type) {
+//	case rollout.Calls: // run a.Calls
+//	case rollout.Text: // an answer
+//	case rollout.Invalid: // tell the model a.Feedback
+//	}
+//
+// [Named] returns one of the [Dialects], and [Detect] finds the one that a chat template writes.
+// [Accept] tolerates certain mistakes, and [WithReasoning] sets the markers of reasoning.
+// Give the result to [focus/agent.Config].Parser.
 //
 // # Invariants
 //
@@ -62,19 +76,6 @@
 // the id connects a result with its call. Across turns the order of messages does, and
 // most chat templates use only that. For templates that use ids, package render numbers
 // the calls of the whole conversation.
-//
-// # Example
-//
-//	p := parser.Hermes()
-//	got := p.Parse(parser.Reply{
-//		Tokens: c.Tokens, Text: text, Ends: ends,
-//		Finish: c.Finish, Matched: c.Matched, Tools: tools,
-//	})
-//	switch a := got.Action.(type) {
-//	case rollout.Calls: // run a.Calls
-//	case rollout.Text: // an answer
-//	case rollout.Invalid: // tell the model a.Feedback
-//	}
 //
 // # What the package does not do
 //

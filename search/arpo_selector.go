@@ -11,6 +11,9 @@ import (
 // Open starts a pass. With a root split, the tree already has the first
 // rollout.
 func (c ARPO) Open(v *View) Selector {
+	if c.Score == nil {
+		c.Score = DefaultARPO().Score
+	}
 	s := &arpoSelector{ARPO: c, v: v}
 	for n := range v.Tree().Leaves() {
 		if n.State.Done() {

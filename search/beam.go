@@ -66,6 +66,9 @@ func (c Beam) Traits() Traits {
 
 // Open starts a pass.
 func (c Beam) Open(v *View) Selector {
+	if c.Score == nil {
+		c.Score = DefaultBeam().Score
+	}
 	s := &beamSelector{Beam: c, v: v, queue: queue{view: v}}
 	s.queue.add(Pick{From: Root, Decisions: 1}, c.Keep*c.Children)
 	return s

@@ -7,6 +7,9 @@ import (
 
 // Open starts a pass. Its frontier is every checkpoint that can be continued.
 func (c BestFirst) Open(v *View) Selector {
+	if c.Score == nil {
+		c.Score = DefaultBestFirst().Score
+	}
 	s := &frontierSelector{BestFirst: c, v: v, frontier: frontier{at: map[NodeID]int{}}, entropy: map[NodeID]*float64{}, backed: backed{}}
 	for n := range v.Tree().Nodes() {
 		s.back(n)

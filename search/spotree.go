@@ -63,7 +63,9 @@ func (l Levels) Traits() Traits { return Traits{Inner: len(l.Widths) > 1} }
 // Open queues the children of the root.
 func (l Levels) Open(v *View) Selector {
 	s := &levelSelector{queue: queue{view: v}, levels: l}
-	s.addChildren(Root, 0)
+	if len(l.Widths) > 0 {
+		s.addChildren(Root, 0)
+	}
 	return s
 }
 

@@ -23,7 +23,8 @@ type Strategy struct {
 	// Prune is called at the end. It returns the finished rollouts that are not
 	// trained. It may be nil.
 	Prune func(t *Tree, v *View) []NodeID
-	// BranchPoints replace those of the context manager. Nil keeps them.
+	// BranchPoints replace those of the context manager. Nil keeps them. If the manager has chosen none,
+	// a job lets a strategy that branches continue after every decision.
 	BranchPoints rollout.BranchPoints
 	// Rollouts is the number of rollouts of each tree, or 0 if it is not known
 	// in advance.

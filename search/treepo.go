@@ -90,6 +90,9 @@ func (c TreePO) Traits() Traits {
 
 // Open starts a pass.
 func (c TreePO) Open(v *View) Selector {
+	if c.Score == nil {
+		c.Score = DefaultTreePO().Score
+	}
 	return &treePOSelector{TreePO: c, v: v, queue: queue{view: v}}
 }
 

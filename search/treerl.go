@@ -89,7 +89,7 @@ type UncertainPlaces struct {
 	Penalty float64
 	// MinScore is the lowest score of a candidate. 0 allows any.
 	MinScore float64
-	// Score ranks the edges. An edge without a score is not a candidate.
+	// Score ranks the edges. An edge without a score is not a candidate. Default [MaxSurprise].
 	Score Uncertainty
 }
 
@@ -103,6 +103,9 @@ func (UncertainPlaces) Traits() Traits { return Traits{Inner: true, Logprobs: tr
 
 // Open chooses all places of the pass.
 func (a UncertainPlaces) Open(v *View) Selector {
+	if a.Score == nil {
+		a.Score = DefaultTreeRL().Score
+	}
 	out := &queue{view: v}
 	for _, tree := range v.Tree().Subtrees() {
 		for _, p := range a.choose(a.places(v, tree)) {

@@ -129,6 +129,8 @@ type Behaviors struct {
 	UnrecordedQuestions bool `json:"unrecorded_questions,omitempty"`
 	// StrayResultsStay shows the model a result whose call a manager in Go has removed.
 	StrayResultsStay bool `json:"stray_results_stay,omitempty"`
+	// GoBranchPointsIgnored lets a search branch after every decision, whatever a manager or a strategy in Go has chosen.
+	GoBranchPointsIgnored bool `json:"go_branch_points_ignored,omitempty"`
 
 	// Such runs, but not those that only reuse their replies.
 

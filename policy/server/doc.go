@@ -1,7 +1,17 @@
 // Package server is a policy that samples from replicas of vLLM, SGLang or llama-server. Prompts
 // are sent as token ids, and replies come back as token ids with one logprob each.
 //
-// Invariants:
+//	cfg := server.Defaults()
+//	cfg.URL = "http://localhost:8000"
+//	cfg.Tokenizer = "Qwen/Qwen3-0.6B"
+//	model, err := server.Open(ctx, cfg)
+//	if err != nil {
+//		return err
+//	}
+//	defer model.Close()
+//	err = model.Probe(ctx) // a cmd.Job does that itself
+//
+// # Rules
 //
 //  1. Each request sets every sampling parameter, so the server's own defaults
 //     never apply. A reply ends soon after a stop string, also on a server that takes none.

@@ -19,7 +19,7 @@ func Example() {
 
 	cfg := Defaults()
 	cfg.URL, cfg.Tokenizer = srv.URL, "models/tiny"
-	pol, err := New(cfg, scripted.NewChat()) // vllm.Open would load the tokenizer from the folder
+	pol, err := New(cfg, scripted.NewChat()) // Open would load the tokenizer from the folder
 	if err != nil {
 		fmt.Println(err)
 		return

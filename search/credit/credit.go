@@ -94,10 +94,20 @@ type row struct {
 }
 
 // Validate reports every option and parameter out of range.
-func (e Estimator) Validate() error { return errors.Join(e.Options.Validate(), e.Method.Validate()) }
+func (e Estimator) Validate() error {
+	if e.Method == nil {
+		return errors.New("the Method is missing; for GRPO, use credit.Chain{Base: credit.BaseGRPO}")
+	}
+	return errors.Join(e.Options.Validate(), e.Method.Validate())
+}
 
 // ID returns the id of the method.
-func (e Estimator) ID() string { return e.Method.ID() }
+func (e Estimator) ID() string {
+	if e.Method == nil {
+		return "none"
+	}
+	return e.Method.ID()
+}
 
 // MarshalJSON returns {"id": …, "options": {…}}.
 func (e Estimator) MarshalJSON() ([]byte, error) {

@@ -33,7 +33,7 @@ type treeKeys struct {
 	// BranchPoints says from which nodes a search may continue. manager: those
 	// that the context manager offers. every_decision: after every reply. sparse: the
 	// root, and right after the context was compacted. Default: every_decision if the
-	// strategy branches, otherwise manager.
+	// strategy branches and your own manager has chosen none, otherwise manager.
 	BranchPoints string `yaml:"branch_points"`
 	// Proposal is a list of sampling parameters. One of them is drawn for each edge.
 	// Default: all edges use the sampling parameters of the run.
@@ -102,9 +102,6 @@ func (l proposedKeys) validate() error {
 	return errors.Join(errs...)
 }
 
-// WithDefaultKeys returns s as a job file gives it that has none of the keys of every strategy.
-func WithDefaultKeys(s search.Strategy) search.Strategy { return treeKeys{}.on(s) }
-
 // on applies the keys to a strategy. A key that is absent changes nothing.
 func (k treeKeys) on(s search.Strategy) search.Strategy {
 	if k.Budget != (search.Cost{}) {
@@ -113,11 +110,8 @@ func (k treeKeys) on(s search.Strategy) search.Strategy {
 	if k.Order != "" {
 		s.Order = k.Order
 	}
-	switch {
-	case k.BranchPoints != "":
+	if k.BranchPoints != "" {
 		s.BranchPoints = branchPoints[k.BranchPoints]
-	case s.Inner():
-		s.BranchPoints = rollout.EveryDecision{}
 	}
 	s.Passes = slices.Clone(s.Passes)
 	for i := range s.Passes {

@@ -10,7 +10,8 @@ import (
 func traceOf(m contexts.Manager) (trace engine.ManagerTrace) {
 	for _, each := range contexts.Members(m) {
 		switch each.Manager.(type) {
-		case nil, contexts.AppendOnly, contexts.Segments, contexts.KeepRecent, *contexts.MaskObservations, *contexts.Summarize, *contexts.PrefixSummary:
+		case nil, contexts.AppendOnly, contexts.Segments, contexts.KeepRecent, *contexts.MaskObservations, *contexts.Summarize, *contexts.PrefixSummary,
+			*contexts.AppendOnly, *contexts.Segments, *contexts.KeepRecent:
 			// Between two rewrites, these only append. A manager of a user may add a reminder, or shorten a result.
 		default:
 			trace.Edits = trace.Edits || !method.OnlyRewrites(each.Manager)

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"focus/cmd/internal/run/method"
 	contexts "focus/context"
 	"focus/internal/config"
+	"focus/internal/notice"
 	"focus/rollout"
+	"focus/search"
 )
 
 // managerSections returns the section of each context manager, with its default kind. There is at least one.
@@ -65,30 +68,69 @@ func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 		return nil, err
 	}
 	if len(managers) == 1 {
-		method.WarnOfOpenReplies(managers[0])
-		return managers[0], nil
+		m := managers[0]
+		if _, isList := m.(*contexts.List); !isList {
+			m = contexts.Members(m)[0].Manager // completes the literal of a built-in manager
+		}
+		method.WarnOfOpenReplies(m)
+		p.warnOfUncalled(m)
+		return m, nil
 	}
 	list, err := contexts.Combine(managers...)
 	if err != nil {
 		return nil, p.Config.underContext(err)
 	}
 	method.WarnOfOpenReplies(list)
+	p.warnOfUncalled(list)
 	return list, nil
 }
 
-// branchPoints returns those that the job names, or else those that a manager in Python has chosen, or else the
-// default of the search.
-func (p *Plan) branchPoints(ofSearch rollout.BranchPoints, manager contexts.Manager) (rollout.BranchPoints, error) {
+// branchPoints returns those that the job or its strategy names, or else those that a user's manager has chosen, or
+// else every decision if the strategy branches. Nil leaves them to the agent.
+func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollout.BranchPoints, error) {
 	written, _ := config.LongForm(&p.registry.Strategies, p.Config.Search)["branch_points"].(string)
-	if ofSearch != nil && written != "" {
-		return ofSearch, nil
+	// A job of Go values is never resumed. It only has earlier rules because it reuses replies.
+	ignoresGo := p.Legacy().GoBranchPointsIgnored && !p.borrowedShapesRequests() && written == "" && s.Inner()
+	if s.BranchPoints != nil && !ignoresGo {
+		return s.BranchPoints, nil
 	}
-	chosen, err := method.BranchPointsOf(manager)
+	inPython, err := method.BranchPointsOf(manager)
 	if err != nil {
 		return nil, p.Config.underContext(err)
 	}
-	if chosen == nil {
-		return ofSearch, nil
+	points, chosen := contexts.BranchPointsOf(manager)
+	switch {
+	case ignoresGo:
+		return cmp.Or[rollout.BranchPoints](inPython, rollout.EveryDecision{}), nil
+	case chosen:
+		return points, nil
+	case written == "" && s.Inner():
+		return rollout.EveryDecision{}, nil
 	}
-	return chosen, nil
+	return nil, nil
+}
+
+// warnOfUncalled warns of each manager in Go whose Compact the agent never calls.
+func (p *Plan) warnOfUncalled(manager contexts.Manager) {
+	for _, member := range contexts.Members(manager) {
+		m := member.Manager
+		if advice := uncalledAdvice(m); advice != "" {
+			p.Warnings.WarnAbout(notice.MethodIgnored, fmt.Sprintf("%T", m), fmt.Sprintf("the context manager %T never compacts. %s", m, advice))
+		}
+	}
+}
+
+// uncalledAdvice says why the Compact of m is never called. It is empty if that can happen, or there is none.
+func uncalledAdvice(m contexts.Manager) string {
+	if _, ok := m.(contexts.Compactor); !ok {
+		if m != nil && reflect.PointerTo(reflect.TypeOf(m)).Implements(reflect.TypeFor[contexts.Compactor]()) {
+			return "Its methods have a pointer receiver, so pass a pointer"
+		}
+		return ""
+	}
+	overflow, ok := m.(contexts.OverflowCompactor)
+	if contexts.Compacts(m) || ok && overflow.CompactsOnOverflow() || method.IsManager(m) {
+		return ""
+	}
+	return "Set its Trigger, as contexts.NewKeepRecent does, or give it a method ShouldCompact"
 }

@@ -72,7 +72,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		l.closeAtEnd(&r.Envs, c.Env, can.Close)
 		s.needs = needsOfEnv(can)
 	}
-	points, errPoints := p.branchPoints(l.Strategy.BranchPoints, manager)
+	points, errPoints := p.branchPoints(l.Strategy, manager)
 	s.agent = agent.Config{
 		Env: s.Env, Context: manager, Sampling: c.Sampling.params(), Arrays: c.arrays(), Seed: c.Seed,
 		MaxReplyTokens: c.Agent.MaxReplyTokens, MaxRepeatedTokens: c.Agent.MaxRepeatedTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,

@@ -149,7 +149,7 @@ func (m *manager) Schedule() contexts.Schedule {
 }
 
 func (m *manager) Defaults() contexts.Defaults {
-	return contexts.Defaults{MaxTokens: m.defined.MaxTokens, FinalAnswer: m.defined.FinalAnswer, BranchPoints: rollout.SparseCheckpoints{}}
+	return contexts.Defaults{MaxTokens: m.defined.MaxTokens, FinalAnswer: m.defined.FinalAnswer, BranchPoints: m.branchPoints()}
 }
 
 // ShouldCompact reports whether Python must be called. A trigger of the user's own is asked in that call.

@@ -28,11 +28,22 @@ func BuiltInOf(m contexts.Manager) string {
 	return ""
 }
 
-// BranchPointsOf returns those that the managers in Python have chosen, or nil.
-func BranchPointsOf(list contexts.Manager) (chosen rollout.BranchPoints, err error) {
+// IsManager reports whether m is a manager in Python.
+func IsManager(m contexts.Manager) bool {
+	_, ok := m.(*manager)
+	return ok
+}
+
+// branchPoints returns those that m has chosen, or nil.
+func (m *manager) branchPoints() rollout.BranchPoints {
 	byName := map[string]rollout.BranchPoints{"every_decision": rollout.EveryDecision{}, "sparse": rollout.SparseCheckpoints{}}
+	return byName[m.defined.Hooks.BranchPoints]
+}
+
+// BranchPointsOf returns those that the managers in Python have chosen, or nil. It refuses different choices.
+func BranchPointsOf(list contexts.Manager) (chosen rollout.BranchPoints, err error) {
 	for _, m := range managersIn(list) {
-		points := byName[m.defined.Hooks.BranchPoints]
+		points := m.branchPoints()
 		if points == nil {
 			continue
 		}

@@ -71,6 +71,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.HintsAllOrNone = true
 		b.UnrecordedQuestions = true
 		b.StrayResultsStay = true
+		b.GoBranchPointsIgnored = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true

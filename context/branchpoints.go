@@ -1,0 +1,36 @@
+package contexts
+
+import "focus/rollout"
+
+// defaultBranchPoints are the sparse checkpoints of a manager that has not chosen any. They have a type of their
+// own, so that they stay a default in a manager that embeds [AppendOnly] or begins with its Defaults.
+type defaultBranchPoints struct{ rollout.SparseCheckpoints }
+
+// BranchPointsOf returns from which checkpoints m lets a search continue, and whether m has chosen them itself.
+// A manager that only has the defaults of a built-in one has not. A job then lets a search that branches
+// continue after every decision.
+//
+// A list has the choice of its managers. If these differ, it has the first that is not [rollout.SparseCheckpoints].
+func BranchPointsOf(m Manager) (points rollout.BranchPoints, chosen bool) {
+	var choice rollout.BranchPoints
+	var unchosen rollout.BranchPoints = rollout.SparseCheckpoints{}
+	for _, each := range Members(m) {
+		own, ok := each.Manager.(Defaulter)
+		if !ok {
+			continue
+		}
+		wanted := own.Defaults().BranchPoints
+		_, cuts := SegmentationOf(each.Manager)
+		switch {
+		case wanted == nil, wanted == defaultBranchPoints{}:
+		case cuts && wanted == rollout.EveryDecision{}:
+			unchosen = wanted // the default of Segments
+		case choice == nil, choice == rollout.SparseCheckpoints{}:
+			choice = wanted
+		}
+	}
+	if choice == nil {
+		return unchosen, false
+	}
+	return choice, true
+}
