@@ -266,3 +266,15 @@ func TestArgumentsBecomeTexts(t *testing.T) {
 	assert.JSONEq(t, `[{"name": "add", "arguments": "{\"n\": oops"}]`, string(got))
 	assert.Equal(t, calls, m.ToolCalls, "the rollout keeps its own calls")
 }
+
+func TestAHintBeforeTheFirstReplyIsPartOfThePrompt(t *testing.T) {
+	hint := &rollout.Hint{Say: []rollout.Message{rollout.User("tip")}}
+	first := reply("a")
+	first.Before = hint.Say
+	s := stateOf(first)
+	s.Hint = hint
+	o := outlineOf(s)
+	assert.Equal(t, []string{"task", "tip", "a"}, contents(o))
+	assert.Equal(t, 2, o.Prompt)
+	assert.Equal(t, 2, o.Answer)
+}
