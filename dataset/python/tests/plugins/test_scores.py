@@ -195,7 +195,7 @@ class ScoresTest(PluginTest):
         with self.assertRaisesRegex(JobError, "check at the start.*cannot score, because it shows no token ids"):
             play(METHODS / "supo.yaml", credit=own_scores, quiet=True)
         self.assertRaisesRegex(
-            RuntimeError, "only in a search, a value model or an advantage estimator", score, ASKED, "7"
+            RuntimeError, "only in a search, a value model, an advantage estimator or a", score, ASKED, "7"
         )
 
     def test_igpo(self):
