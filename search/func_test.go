@@ -170,6 +170,16 @@ func TestOnlyTheFirstEdgeOfABranchHasItsHint(t *testing.T) {
 	assert.Equal(t, `hinted: say "a"`, tree.Node(1).Expansion.Note)
 }
 
+func TestOnlyBeginGoesOnWithAnOpenReply(t *testing.T) {
+	tree := NewTree("tree", rollout.Task{})
+	segment := &rollout.Turn{Tag: rollout.TagTask, Transition: &rollout.Transition{Action: rollout.TokenChunk{}}}
+	open := []NodeID{tree.add(Node{State: rollout.State{}.WithTurn(segment), Branchable: true}).ID}
+	rounds := NewRounds(&View{tree: tree})
+	require.ErrorContains(t, rounds.Add(open, Pick{Hint: &rollout.Hint{Say: []rollout.Message{rollout.User("a")}}}), "open reply")
+	require.NoError(t, rounds.Add(open, Pick{Hint: &rollout.Hint{Begin: "a"}}))
+	assert.Equal(t, 1, rounds.Begin(0))
+}
+
 func TestAMisuseFailsTheSearchEvenIfItIsIgnored(t *testing.T) {
 	var stranger *FuncNode
 	other := newFuncPlay(t, Func{Run: body(func(tree *FuncTree) error {

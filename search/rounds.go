@@ -64,7 +64,7 @@ func checkedPick(how Pick) (Pick, error) {
 		return Pick{}, fmt.Errorf("the number of steps is %d, and must be at least 0; 0 runs to the end", how.Decisions)
 	}
 	if how.Probe && (how.Decisions > 0 || how.Apart) {
-		return Pick{}, errors.New("a probe runs to the end, and gives its node a value: it takes neither `steps` nor `apart`")
+		return Pick{}, errors.New("an untrained rollout runs to the end, and gives its node a value: a probe (train=False) takes neither `steps` nor `apart`")
 	}
 	// Nothing goes on from within a probe, so it needs no checkpoints.
 	pick := Pick{Decisions: how.Decisions, Keep: !how.Probe, Probe: how.Probe, Apart: how.Apart}

@@ -33,10 +33,7 @@ def hint_of(begin: Any, say: Any) -> Frame:
 def checked_message(message: Any, what: str) -> Frame:
     if not isinstance(message, dict) or message.keys() != {"role", "content"}:
         raise bad(f"{what} is {message!r:.80}, and must be a dict with only `role` and `content`")
-    # A reward would take a message of the assistant or of a tool for something that the model has done.
-    if message["role"] not in ("user", "system"):
-        raise bad(f"{what} has the role {message['role']!r}, and needs user or system. `begin` speaks for the model")
-    return {"role": message["role"], "content": checked_text(message["content"], f"{what}: content")}
+    return {key: checked_text(message[key], f"{what}: {key}") for key in ("role", "content")}
 
 
 class Writes:

@@ -182,10 +182,6 @@ class GivenTree(Tree):
         steps = native(steps)
         if isinstance(steps, bool) or not isinstance(steps, numbers.Integral) or not 0 <= steps < 2**31:
             refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 runs to the end")
-        if not train and (steps or apart):
-            refuse(
-                "t.expand: an untrained rollout runs to the end, and gives its node a value: with train=False, remove `steps` and `apart`"
-            )
         hint = hint_of(begin, say)
         unfinished = [node.id for node in starts if not node.done]
         if (begin or say) and len(unfinished) < len(starts):
