@@ -156,7 +156,10 @@ func TestStepBeamInGoGivesTheRowsOfItsTwin(t *testing.T) {
 	assert.True(t, slices.ContainsFunc(got.rows, func(s *dataset.Sample) bool { return s.OutcomeAdaptive }))
 }
 
+// The declared size is above the default budget, which must not lower it.
 const hintedInPython = `
+planned_rollouts = 300
+
 async def search(t):
     first, second = await t.expand([t.root] * 2)
     await t.expand([first[0]] * 2, say=[{"role": "user", "content": "Check it."}])
@@ -184,7 +187,7 @@ func hintedInGo(_ context.Context, t *search.FuncTree) error {
 }
 
 func TestHintsAndHindsightInGoAreThoseOfPython(t *testing.T) {
-	got := requireSearchTwins(t, searchFile(t, hintedInPython), search.Func{Run: hintedInGo, ReadsRewards: true}, "reward: number")
+	got := requireSearchTwins(t, searchFile(t, hintedInPython), search.Func{Run: hintedInGo, ReadsRewards: true, PlannedRollouts: 300}, "reward: number")
 	assert.True(t, slices.ContainsFunc(got.rows, func(s *dataset.Sample) bool { return s.Info.Hinted }))
 	assert.Contains(t, got.log, "forked a rollout that had gone on already")
 }
