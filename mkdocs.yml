@@ -25,6 +25,7 @@ nav:
       - guides/results.md
   - More guides:
       - guides/python.md
+      - guides/go.md
       - guides/training.md
       - guides/models.md
       - guides/gpu.md

@@ -138,6 +138,14 @@ func TestRewardOfTheGuideIsThatOfTheExample(t *testing.T) {
 }
 
 // A block may show only some sections of a job.
+func TestGuideToGoShowsItsProgram(t *testing.T) {
+	guide := read(t, "docs/guides/go.md")
+	for _, file := range files(t, "examples/module/guide/*.go") {
+		_, code, _ := strings.Cut(read(t, file), "\n)\n\n") // without its imports
+		assert.Contains(t, guide, "```go\n"+code+"```", file)
+	}
+}
+
 func TestJobsFitTheSchema(t *testing.T) {
 	schema, err := jsonschema.NewCompiler().Compile("../examples/job.schema.json")
 	require.NoError(t, err)
