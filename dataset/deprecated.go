@@ -18,7 +18,7 @@ const ShardsDir = shardsDir
 // Deprecated: Read the rule from the metadata of a shard.
 const OwnershipRule = ownershipRule
 
-// Deprecated: Use [Open] and [Run.Manifest].
+// Deprecated: Use [Read] and [Run].Manifest.
 func ReadManifest(dir string) (Manifest, error) { return readManifest(dir) }
 
 // Deprecated: Use [taskfile.Read].

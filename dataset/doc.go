@@ -1,6 +1,27 @@
-// Package dataset writes the results of a run: Arrow IPC stream files that any
-// trainer can read, and a manifest that lists them. It also verifies finished
-// runs. Package taskfile reads the tasks.
+// Package dataset writes and reads the results of a run: Arrow files with one row for each training sequence, which
+// any trainer can read.
+//
+// To read a run, rollout by rollout or row by row:
+//
+//	run, err := dataset.Read(dir)
+//	for e, err := range run.Episodes() {
+//		fmt.Println(e.Answer, len(e.Turns), e.StopReason)
+//	}
+//	for row, err := range run.Samples() {
+//		train(row.TokenIDs, row.LossMask, row.Advantages)
+//	}
+//
+// [focus/cmd.Job] writes a whole run. To write one yourself, get the rows of each task from [focus/agent/group]:
+//
+//	w, err := dataset.Create(dataset.Config{Dir: dir, Metadata: dataset.Metadata{RunID: "mine"}})
+//	rows, err := player.Rows(searched, estimator)
+//	err = w.Write(rows) // a *RefusedError names the rollout, the row and the turn
+//	err = w.Close()
+//	report, err := dataset.Verify(dir)
+//
+// [Build] makes the rows of a [Tree] that you have filled yourself. Package taskfile reads the tasks.
+//
+// # The files
 //
 // The directory of a run has a manifest.json and the folder shards/ with two
 // kinds of files. samples has one row for each region of a rollout, which is
@@ -56,17 +77,6 @@
 //
 // The input is a [Tree] with each node once. The turns of an edge, the rollouts
 // and their rows are computed from it.
-//
-// To write a run and verify it:
-//
-//	w, err := dataset.Create(dataset.Config{Dir: dir, Metadata: md})
-//	…
-//	rows, err := dataset.Build(tree)
-//	…
-//	if err := w.Write(rows); err != nil { … } // a *RefusedError names rollout, row, turn
-//	if err := w.Close(); err != nil { … }
-//	report, err := dataset.Verify(dir)
-//	report.OK(), report.Digest
 //
 // Package credit computes the advantages, and package search decides where a
 // tree branches.

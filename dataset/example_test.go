@@ -60,3 +60,30 @@ func Example() {
 	// true 1 2
 	// [1 2 3 4 5] [0 0 0 1 1] 1
 }
+
+func ExampleRun_Episodes() {
+	run, err := dataset.Read("../cmd/testdata/released/0.6.0/guided-fold/run")
+	if err != nil {
+		panic(err)
+	}
+	for e, err := range run.Episodes() {
+		if err != nil {
+			panic(err)
+		}
+		fmt.Println(len(e.Turns), "turns,", e.Folds, "folds, reward", *e.Reward)
+		fmt.Println("first call:", e.Turns[0].Calls[0].Name, e.Turns[0].Calls[0].Arguments)
+		break
+	}
+	// Output:
+	// 7 turns, 1 folds, reward 0
+	// first call: search map[query:Bruno]
+}
+
+func ExampleVerify() {
+	report, err := dataset.Verify("../cmd/testdata/released/0.6.0/guided-fold/run")
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(report.OK(), report.State, report.Rollouts, "rollouts")
+	// Output: true complete 6 rollouts
+}

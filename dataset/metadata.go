@@ -22,6 +22,7 @@ const ownershipRule = "loss_mask is 1 where a token was sampled and its turn is 
 // Metadata describes the run in each of its files. It has no time and no host,
 // so that the same rows give the same bytes.
 type Metadata struct {
+	// RunID names the run. It is required, and can be any text. A reader refuses a shard that has another one.
 	RunID rollout.RunID
 	// Config is the configuration of the job as JSON.
 	Config json.RawMessage

@@ -15,9 +15,9 @@ import (
 
 // Config says where and how a run is written.
 type Config struct {
-	// Dir is the directory of the run. It is created if it does not exist.
+	// Dir is the directory of the run. It is required, and is created if it does not exist.
 	Dir string
-	// Metadata is written to every file.
+	// Metadata is written to every file. Its RunID is required.
 	Metadata Metadata
 	// BatchBytes and BatchRows limit a record batch. Default 4 MiB and 1,024. A
 	// larger row is a batch of its own. Smaller batches suit readers with little
