@@ -1,13 +1,20 @@
 package cli
 
 import (
+	"encoding/hex"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
+	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
+	"focus/rollout"
 )
 
 func verifyCommand() *cobra.Command {
@@ -27,7 +34,7 @@ the same digest, at any concurrency.`,
 			if err != nil {
 				return refused(err)
 			}
-			if err := rundir.CheckRunFile(args[0], report.RunID); err != nil {
+			if err := checkRunFile(args[0], report.RunID); err != nil {
 				report.Problems = append(report.Problems, dataset.Problem{File: "run.json", Row: -1, Check: "run file", Detail: err.Error()})
 			}
 			if asJSON {
@@ -46,6 +53,31 @@ the same digest, at any concurrency.`,
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print the report as JSON")
 	return c
+}
+
+// checkRunFile checks run.json. A run that a program has written with package dataset has none, and needs none.
+func checkRunFile(dir string, id rollout.RunID) error {
+	err := rundir.CheckRunFile(dir, id)
+	if errors.Is(err, fs.ErrNotExist) && !isOfJob(dir) {
+		return nil
+	}
+	return err
+}
+
+// isOfJob reports whether a job has written the run. It then has a log of replies, or else its id is a hash and its
+// shards store a job file. The log alone would not do, because users delete it to save room.
+func isOfJob(dir string) bool {
+	if _, err := os.Stat(filepath.Join(dir, rundir.RepliesName)); err == nil {
+		return true
+	}
+	run, err := dataset.Read(dir)
+	if err != nil {
+		return true
+	}
+	md, _ := run.Metadata() // the report names a damaged shard
+	_, notHex := hex.DecodeString(string(md.RunID))
+	isHash := notHex == nil && len(md.RunID) == len(rollout.DeriveID())
+	return isHash && gjson.GetBytes(md.Config, "policy").Exists()
 }
 
 // versionText is what `focus version` and `focus --version` print after the name.
