@@ -1,9 +1,18 @@
-// Package cmd is the focus command line; docs/reference/commands.md lists its commands.
-// It has the names that a Go program uses. The commands are in internal/cli, the built-in kinds in
-// internal/kinds, and what runs a job in internal/run.
+// Package cmd runs focus from a Go program. A [Job] writes a whole run from Go values:
 //
-// [Job] writes a whole run from Go values: an agent, a strategy and an estimator.
+//	report, err := cmd.Job{
+//		Agent:   agent.Config{Policy: model, Env: sums},
+//		Search:  search.DefaultTreeGRPO(),
+//		Rewards: []reward.Reward{reward.Func("mine", score)},
+//		Keys:    "tasks: {count: 100}",
+//	}.Run(ctx, "runs/first")
 //
+// It plays many tasks at once, tries again after failures, logs the replies, and verifies its files.
+// [focus/dataset.Read] reads them. For a loop of your own without all that, see [focus/agent/group].
+//
+// # A command line with your own kinds
+//
+// [Main] is the command `focus`; docs/reference/commands.md lists its commands.
 // You can build a focus with your own environments, models or strategies: register them
 // and call Main. examples/module shows it in a separate module:
 //
@@ -17,7 +26,7 @@
 //		cmd.Main(r)
 //	}
 //
-// Exit codes:
+// # Exit codes
 //
 //	0    done: every group is written and the files are valid
 //	1    the run broke, for example because the disk is full; the manifest lists the files

@@ -18,7 +18,7 @@ import (
 	"focus/rollout"
 )
 
-// sumsJob has a model that replies by the seed of each request. Its numbers are so small that a guess is often right.
+// sumsJob has a model that replies by the seed of each request. It guesses among the answers of the four tasks.
 func sumsJob(t *testing.T) cmd.Job {
 	t.Helper()
 	sums, err := calculator.New(calculator.Config{MaxOps: 2, MaxNumber: 2})
@@ -27,7 +27,11 @@ func sumsJob(t *testing.T) cmd.Job {
 		return `<tool_call>{"name": "` + name + `", "arguments": {` + arguments + `}}</tool_call>`
 	}
 	step := call("calculator", `"expression": "1+1"`)
-	texts := []string{step, step, "Läuft. " + step, call("nothing", ""), call("submit", `"answer": 2`), call("submit", `"answer": 1`), strings.Repeat("hm ", 40)}
+	texts := []string{step, step, "Läuft. " + step, call("nothing", ""), strings.Repeat("hm ", 40)}
+	for task := range 4 {
+		truth := sums.Abilities().Task(3, task).Truth
+		texts = append(texts, call("submit", strings.Trim(string(truth), "{}")))
+	}
 	model := scripted.New(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 		return append(scripted.Encode(texts[uint64(c.Sampling.Seed)%uint64(len(texts))]), scripted.IMEnd), ctx.Err()
 	})

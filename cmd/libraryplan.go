@@ -190,7 +190,7 @@ func (j Job) estimator() (Estimator, error) {
 	}
 	// Without rules no turn has a penalty, and FoldGRPO would be plain GRPO.
 	var rules *shaping.FoldRules
-	if shapesFolds(e.Method) {
+	if credit.Has[credit.FoldShape](e.Method) {
 		rules = new(shaping.DefaultFoldRules())
 	}
 	return job.EstimatorOf(e, rules), e.Validate()
@@ -210,16 +210,6 @@ func methodByValue(m credit.Method) credit.Method {
 		sum.Terms[i].Method = methodByValue(term.Method)
 	}
 	return sum
-}
-
-func shapesFolds(m credit.Method) bool {
-	switch m := m.(type) {
-	case credit.FoldShape:
-		return true
-	case credit.Combine:
-		return slices.ContainsFunc(m.Terms, func(t credit.Term) bool { return shapesFolds(t.Method) })
-	}
-	return false
 }
 
 // overrides returns the keys in the form of --set. It refuses those that the JSON written has too.

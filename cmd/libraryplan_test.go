@@ -60,6 +60,6 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 func TestAPointerToAMethodIsTheMethod(t *testing.T) {
 	fold := credit.DefaultFoldShape()
 	given := &credit.Combine{Terms: []credit.Term{{Weight: 1, Method: &fold}}}
-	require.True(t, shapesFolds(methodByValue(given)))
+	require.IsType(t, credit.FoldShape{}, methodByValue(given).(credit.Combine).Terms[0].Method)
 	require.Same(t, &fold, given.Terms[0].Method, "the caller's terms stay")
 }

@@ -49,6 +49,7 @@ func New(t *Tree, s Strategy, cfg Config) (*Search, error) {
 	if cfg.Bound == nil {
 		cfg.Bound = func(*Node, Pick) Cost { return Cost{Leaves: 1} }
 	}
+	t.isOutcomeAdaptive = s.OutcomeAdaptive()
 	out := &Search{tree: t, strategy: s, cfg: cfg, budget: budget{limit: s.Budget}, waiting: map[int]Result{}}
 	out.open()
 	out.fill()
@@ -256,5 +257,9 @@ func (s *Search) issue(p Pass, pick Pick, cost Cost) {
 func (s *Search) finish() {
 	s.done = true
 	s.Close()
+	// A function may have been allowed to read outcomes, and have read none.
+	if run, isFunc := s.selector.(*FuncRun); isFunc {
+		s.tree.isOutcomeAdaptive = run.ReadOutcomes()
+	}
 	s.prune()
 }

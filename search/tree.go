@@ -135,12 +135,17 @@ type Tree struct {
 	ID    rollout.TreeID
 	Task  rollout.Task
 	nodes []*Node
+
+	isOutcomeAdaptive bool
 }
 
 // NewTree returns a tree with only a root.
 func NewTree(id rollout.TreeID, task rollout.Task) *Tree {
 	return &Tree{ID: id, Task: task, nodes: []*Node{{ID: Root, Parent: NoParent, Branchable: true}}}
 }
+
+// OutcomeAdaptive reports whether the search of the tree has used rewards or values to choose.
+func (t *Tree) OutcomeAdaptive() bool { return t.isOutcomeAdaptive }
 
 // Len returns the number of nodes.
 func (t *Tree) Len() int { return len(t.nodes) }

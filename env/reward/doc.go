@@ -1,9 +1,19 @@
-// Package reward scores rollouts after they have ended. It has the rewards that need no
-// Python: those that compare the reply with the task's truth (exact, number, choice, regex),
-// and those of a service (http) or a program (command) of the user. Package python has those
-// of Python files.
+// Package reward scores rollouts after they have ended. [Func] makes a reward of a function, for the field Rewards of
+// [focus/cmd.Job]:
 //
-// Invariants:
+//	short := reward.Func("short", func(_ context.Context, s reward.Sample) (float64, error) {
+//		if s.Answer() != s.Truth() {
+//			return 0, nil
+//		}
+//		return 1 / float64(len(s.Episode().Replies)), nil
+//	})
+//	job.Rewards = []reward.Reward{short}
+//
+// [Exact], [Number], [Choice] and [Regex] compare the reply with the truth of the task. [Judge] asks a model, [HTTP] a
+// service and [Command] a program. [Env] is the environment's own reward. A reward that compares the rollouts of a
+// task is a [Reward] with its own Score. Package python has the rewards of Python files.
+//
+// # Invariants
 //
 //  1. Score returns one Score for each sample, in their order.
 //  2. What broke is never a score: the Score then has a Failure, and its Value means nothing.
@@ -16,10 +26,7 @@
 //     if that request breaks and the reward does not compare the samples.
 //  7. No program outlives the reward. An answer is never taken for that of another request.
 //
-// Example:
-//
-//	r, err := reward.Number(reward.NumberConfig{})
-//	scores := r.Score(ctx, []reward.Sample{{Task: task, Completion: messages}})
+// # Services and programs
 //
 // A service gets this object in a POST request, and a program gets it as one line. The text is
 // everything after the prompt; the answer is the last reply without its reasoning:

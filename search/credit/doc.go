@@ -1,6 +1,24 @@
-// Package credit computes advantages for a tree of rollouts. Estimators are
-// pure functions: the same numbers give the same result, bit for bit, in any
-// order of siblings.
+// Package credit computes the advantages of the rollouts of one task, which form a group or a tree.
+//
+// An [Estimator] is what [focus/cmd.Job] and [focus/agent/group.Player.Rows] take:
+//
+//	e := credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}
+//
+// A method of your own is a [Func], or a [TurnFunc] with a number for each turn. An estimator also works on bare
+// numbers. Here the root has two children, and the first of them was branched:
+//
+//	c, err := e.Estimate(credit.Tree{Planned: 3, Nodes: []credit.Node{
+//		{Parent: credit.NoParent},
+//		{Parent: 0, Turns: 1},
+//		{Parent: 1, Turns: 2, Reward: new(1.0)},
+//		{Parent: 1, Turns: 1, Reward: new(0.0)},
+//		{Parent: 0, Turns: 3, Reward: new(0.0)},
+//	}})
+//	advantages, weight := c.Turns(2) // one advantage for each turn of the edge to node 2
+//
+// # Methods
+//
+// Estimators are pure functions: the same numbers give the same result, bit for bit, in any order of siblings.
 //
 // A [Tree] is the search tree of one task with numbers in place of checkpoints.
 // An [Estimator] is a [Method] with its [Options]. It removes masked leaves,
@@ -24,7 +42,7 @@
 //	Func          your own method
 //	TurnFunc      your own method, with a number or a mask for each turn
 //
-// Invariants:
+// # Invariants
 //
 //  1. A rollout without a reward gets no advantage and changes no baseline, as
 //     if it were not in the tree.
@@ -47,19 +65,6 @@
 //     Only the filter for groups without spread looks at the whole tree.
 //  9. With a [Tree.Planned] other than 0, no fork below an edge changes its weight by child-mean.
 //     Rollouts that begin with [Node.Apart] are then weighed by the rule of [FirstRollouts].
-//
-// Example: the root has two children, and the first of them was branched:
-//
-//	one, zero := 1.0, 0.0
-//	e := credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}
-//	c, err := e.Estimate(credit.Tree{Planned: 3, Nodes: []credit.Node{
-//		{Parent: credit.NoParent},
-//		{Parent: 0, Turns: 1},
-//		{Parent: 1, Turns: 2, Reward: &one},
-//		{Parent: 1, Turns: 1, Reward: &zero},
-//		{Parent: 0, Turns: 3, Reward: &zero},
-//	}})
-//	advantages, weight := c.Turns(2) // one advantage per turn of the edge to node 2
 //
 // Package dataset writes the advantage of a turn to each of its tokens.
 //

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"focus/rollout"
 )
 
 // Leaf is a scored rollout, as a [Func] gets it.
@@ -17,6 +19,9 @@ type Leaf struct {
 	// so its advantages are not used.
 	Subtree int
 	Probe   bool
+	// End is the rollout. End.Episode() has its replies, and End.Turns() the turns that a [TurnFunc] gives numbers to.
+	// Do not change it. It is nil only in a [Tree] that you have filled without [Node].End.
+	End *rollout.State `json:"-"`
 }
 
 // Same returns the same advantage for every node of the rollout.
@@ -52,7 +57,7 @@ func (t *compressed) ownLeaves() []Leaf {
 	outcomes, leaves := t.outcomes(), make([]Leaf, len(t.leaves))
 	for i, l := range t.leaves {
 		end := t.nodes[t.origin(l)]
-		leaves[i] = Leaf{Outcome: outcomes[i], Subtree: end.Subtree, Probe: end.Probe}
+		leaves[i] = Leaf{Outcome: outcomes[i], Subtree: end.Subtree, Probe: end.Probe, End: end.End}
 		for _, k := range t.path(l) {
 			leaves[i].Branch = append(leaves[i].Branch, t.edges[k].run...)
 		}

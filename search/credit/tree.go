@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"focus/rollout"
 )
 
 // NoParent is the parent of the root.
@@ -45,6 +47,8 @@ type Node struct {
 	Mistake *int
 	// MistakeTurns is the number of turns from there on that are the segments of that reply. 0 means 1.
 	MistakeTurns int
+	// End is the rollout that has ended at a leaf, for [Leaf].End. It can be nil, and no built-in method reads it.
+	End *rollout.State `json:"-"`
 }
 
 // Tree is the search tree of one task. Nodes may be in any order.

@@ -7,6 +7,7 @@ import (
 
 	"focus/cmd/internal/run/shaping"
 	"focus/dataset"
+	"focus/internal/returns"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -101,6 +102,6 @@ func TestStepsBeforeAnErrorAreNoReward(t *testing.T) {
 		s := logOf(sent(3, step), sent(3, func(t *rollout.Turn) {
 			t.Transition = &rollout.Transition{Done: true, Stop: c.stop, Outcome: c.outcome, Failure: &rollout.Failure{Class: rollout.FailureTask}}
 		}))
-		require.Equal(t, c.want, shaping.Shares{}.Outcome(s), c.stop)
+		require.Equal(t, c.want, returns.Shares{}.Outcome(s), c.stop)
 	}
 }

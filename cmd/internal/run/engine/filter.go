@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -37,9 +38,12 @@ func newFilter(name string, sources map[string]*Source) *filter {
 	return f
 }
 
-// fill sets [credit.Node.Filter] of the leaves that have a reward. A rollout without the named value
+// fill sets [credit.Node.Filter] of the leaves that have the named value. A rollout without it
 // counts with its reward. It returns an error if the name is ambiguous, or if no source has it.
 func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
+	if f.name == "" {
+		return nil
+	}
 	others := map[string]*float64{}
 	found := false
 	lacksValue := false
@@ -48,10 +52,6 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 			continue
 		}
 		reward, _ := n.State.Reward()
-		numbers.Nodes[n.ID].Filter = &reward
-		if f.name == "" {
-			continue
-		}
 		values := valuesOf(n.State.Parts, reward)
 		switch v, has := values[f.name]; {
 		case has && v == nil:
@@ -77,6 +77,18 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 	}
 	names := append(slices.Sorted(maps.Keys(others)), credit.DropByReturn)
 	return blame.Mark(blame.Job, fmt.Errorf("credit.drop_by: no reward has the name %q or returns a number under this key: use one of %s", f.name, strings.Join(names, ", ")))
+}
+
+// fillAgent is fill for the numbers of one agent.
+func (f *filter) fillAgent(t *search.Tree, numbers credit.Tree, agent string) {
+	for n := range t.Nodes() {
+		leaf := &numbers.Nodes[n.ID]
+		if f.name == "" || leaf.Reward == nil {
+			continue
+		}
+		named := valuesOf(n.State.ScoredAs(agent).Parts, *leaf.Filter)[f.name]
+		leaf.Filter = cmp.Or(named, leaf.Filter)
+	}
 }
 
 // valuesOf returns the values of a rollout by the names that credit.drop_by may have. The value of a key

@@ -6,8 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/shaping"
+	"focus/agent/group"
 	"focus/rollout"
+	"focus/search/credit"
 )
 
 // filtered returns the value that the filter compares for a rollout with these rewards and a fold penalty.
@@ -17,7 +18,12 @@ func filtered(t *testing.T, f *filter, source string, parts ...rollout.Part) (fl
 	s.Parts = parts
 	tree := chainsOf(t, s)
 	tree.Task.Source = source
-	numbers, err := numbersOf(tree, nil, shaping.Shares{Judged: parts != nil})
+	var numbers credit.Tree
+	keep := func(_ string, given credit.Tree) (*credit.Credit, error) {
+		numbers = given
+		return credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: credit.DefaultOptions()}.Estimate(given)
+	}
+	_, err := group.Converter{Estimate: keep, Judged: parts != nil}.Convert(tree)
 	require.NoError(t, err)
 	if err := f.fill(tree, numbers); err != nil {
 		return 0, err

@@ -7,7 +7,6 @@ import (
 	"focus/internal/hint"
 	"focus/rollout"
 	"focus/search"
-	"focus/search/credit"
 )
 
 // hintAt names a hint, and the node at which it was given.
@@ -33,19 +32,6 @@ func statesByHint(t *search.Tree) (plain []*rollout.State, hinted map[hintAt][]*
 		hinted[at] = append(hinted[at], &n.State)
 	}
 	return plain, hinted
-}
-
-// separateHints lets the estimator compare only branches that were given the same.
-func (e *engine) separateHints(t *search.Tree, numbers credit.Tree) {
-	if e.ComparesHints {
-		return
-	}
-	for n := range t.Nodes() {
-		if h := n.Hint(); h != nil {
-			numbers.Nodes[n.ID].Apart = true
-			numbers.Nodes[n.ID].Hint = hint.Key(h)
-		}
-	}
 }
 
 // checkHint returns an error if a player has played an expansion without its hint.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"focus/agent/group"
 	"focus/cmd/internal/run/rewind"
 	"focus/internal/account"
 	"focus/internal/blame"
@@ -81,7 +82,7 @@ func (e *engine) recordJudge(ctx context.Context, a *active, found []rewind.Find
 // mended its mistake by itself is not punished for it.
 func (e *engine) failed(n *search.Node) bool {
 	reward, scored := n.State.Reward()
-	return compared(n) && scored && reward <= e.Strategy.SolvedAbove()
+	return group.Compared(n) && scored && reward <= e.Strategy.SolvedAbove()
 }
 
 // findForCredit finds the mistakes of all failed rollouts of a finished tree, if the credit needs them. It

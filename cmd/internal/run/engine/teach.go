@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/agent/group"
 	"focus/cmd/internal/run/teacher"
 	"focus/dataset"
 	"focus/internal/account"
@@ -67,7 +68,7 @@ func (e *engine) needsNoReward(s *source, t *search.Tree, numbers credit.Tree) (
 	}
 	for n := range t.Nodes() {
 		c := &numbers.Nodes[n.ID]
-		if !compared(n) || c.Reward != nil {
+		if !group.Compared(n) || c.Reward != nil {
 			continue
 		}
 		// An episode that broke after a step reward of 4 has no reward either, so it must not beat the others.

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"focus/cmd/internal/run/engine"
@@ -20,6 +19,7 @@ import (
 	"focus/internal/config"
 	"focus/internal/legacy"
 	"focus/internal/notice"
+	"focus/internal/runseed"
 	"focus/internal/secret"
 	"focus/policy"
 	"focus/rollout"
@@ -231,7 +231,7 @@ func (p *Plan) Hiding(ctx context.Context) context.Context {
 // RunID returns the id of the run. The same job always has the same id.
 func (p *Plan) RunID() rollout.RunID { return p.Mode.runID(p) }
 
-func (p *Plan) seed() engine.Seed { return engine.Seed(strconv.FormatInt(p.Config.Seed, 10)) }
+func (p *Plan) seed() engine.Seed { return runseed.Of(p.Config.Seed) }
 
 // Out returns the folder of the run: that of the flag, or that of the job file.
 func (p *Plan) Out(flag string) string {

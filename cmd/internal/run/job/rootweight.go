@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"focus/agent/group"
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rundir"
@@ -35,16 +36,10 @@ func (l *Live) knownSize(from *Source) int {
 	switch s := l.Strategy; {
 	case method.OwnSearchOf(s) != nil && s.PlannedRollouts > 0:
 		return s.PlannedRollouts
-	case l.forksOnlyAtRoot(from), trainsOnlyRoots(s):
+	case l.forksOnlyAtRoot(from):
 		return credit.FirstRollouts
-	case s.PlannedRollouts > 0 && s.Budget.Leaves > 0:
-		return min(s.PlannedRollouts, s.Budget.Leaves)
-	case s.PlannedRollouts > 0:
-		return s.PlannedRollouts
-	case s.Rollouts > 0 && s.Prune == nil:
-		return s.Rollouts
 	}
-	return 0
+	return group.RootWeight(l.Strategy)
 }
 
 // forksOnlyAtRoot reports whether the rollouts of a source that are compared with each other never share a turn.
@@ -81,9 +76,7 @@ func (s *Source) hasOneReply() bool {
 
 // trainsOnlyRoots reports whether all that a strategy plays from other nodes than the root are probes.
 func trainsOnlyRoots(s search.Strategy) bool {
-	return !slices.ContainsFunc(s.Passes, func(p search.Pass) bool {
-		return p.Allocator.Traits().Inner && p.Allocator.Name() != search.Probes{}.Name()
-	})
+	return group.RootWeight(s) == credit.FirstRollouts && !s.Rewinds()
 }
 
 // rootWeights returns the weights that are fixed so far. A source that gets its rows from a trainer has none before them.

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"focus/cmd/internal/run/engine"
-	"focus/cmd/internal/run/shaping"
 	"focus/internal/opening"
+	"focus/internal/returns"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -21,7 +21,7 @@ type Group struct {
 	// Agent is empty unless the numbers are the scores of one agent.
 	Agent string
 	// Shares gives each turn its reward.
-	Shares shaping.Shares
+	Shares returns.Shares
 }
 
 // estimator is a credit in Python. It only works within [Estimate].

@@ -1,12 +1,11 @@
-// Package shaping computes the rewards of single turns of a search tree.
+// Package shaping has the keys of a job for the rewards of single turns. Package group computes them.
 package shaping
 
 import (
 	"fmt"
 	"math"
 
-	"focus/rollout"
-	"focus/search"
+	"focus/agent/group"
 )
 
 // FoldRules are the process rewards of FoldGRPO (arXiv 2510.11967) that need no second model to
@@ -34,7 +33,7 @@ type FoldRules struct {
 }
 
 // DefaultFoldRules returns the defaults of the fields.
-func DefaultFoldRules() FoldRules { return FoldRules{FailedCall: -1, RejectedFold: -1, Unfolded: -1} }
+func DefaultFoldRules() FoldRules { return FoldRules(group.DefaultFoldRules()) }
 
 // Validate reports every field that is not a finite number.
 func (r FoldRules) Validate() error {
@@ -50,65 +49,4 @@ func (r FoldRules) Validate() error {
 		return fmt.Errorf("unfolded_tokens: %d, must be at least 0", r.UnfoldedTokens)
 	}
 	return nil
-}
-
-// Shape returns Q for each turn of the edge that ends at n. folded says whether the context was
-// ever folded in a rollout through n.
-func (r FoldRules) Shape(n *search.Node, turns []*rollout.Turn, folded bool) []float64 {
-	out := make([]float64, len(turns))
-	for i, turn := range turns {
-		if failedCall(turn) {
-			out[i] += r.FailedCall
-		}
-		if turn.Tag == rollout.TagFold {
-			if turn.Issue != "" {
-				out[i] += r.RejectedFold
-			}
-			continue
-		}
-		if r.UnfoldedTokens > 0 && turn.Unbroken().PrefixLen-turn.Begun > r.UnfoldedTokens && lives(turn) && !rewritten(n, turns, i) {
-			out[i] += r.Unfolded
-		}
-		if !folded {
-			out[i] += r.NeverFolded
-		}
-	}
-	return out
-}
-
-func failedCall(t *rollout.Turn) bool {
-	if t.Status == rollout.ParseMalformed || t.Status == rollout.ParseTruncated {
-		return true
-	}
-	return t.Transition != nil && t.Transition.Failure != nil && t.Transition.Failure.Class != rollout.FailureInfrastructure
-}
-
-func lives(t *rollout.Turn) bool { return t.Transition == nil || !t.Transition.Done }
-
-// rewritten reports whether the context was folded between turn i of an edge and the next task
-// turn.
-func rewritten(n *search.Node, turns []*rollout.Turn, i int) bool {
-	for _, next := range turns[i+1:] {
-		if next.Tag == rollout.TagTask {
-			return next.ContextVersion > turns[i].ContextVersion
-		}
-	}
-	return n.State.ContextVersion > turns[i].ContextVersion
-}
-
-// Folding reports for each node whether the context was ever folded in a rollout through it.
-func Folding(t *search.Tree) []bool {
-	out := make([]bool, t.Len())
-	for n := range t.Nodes() {
-		if n.State.ContextVersion == 0 {
-			continue
-		}
-		for at := range t.Path(n.ID) {
-			if out[at.ID] {
-				break
-			}
-			out[at.ID] = true
-		}
-	}
-	return out
 }

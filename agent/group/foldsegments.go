@@ -1,4 +1,4 @@
-package shaping
+package group
 
 import (
 	"slices"
@@ -7,12 +7,12 @@ import (
 	"focus/search"
 )
 
-// ShapeTree returns Q for each turn of each edge, by the node at which the edge ends.
+// shapeTree returns Q for each turn of each edge, by the node at which the edge ends.
 //
 // The rules judge whole replies, so each segment gets the Q of its reply. If branches finish a reply in
 // several ways, the segments that they share get the mean.
-func (r FoldRules) ShapeTree(t *search.Tree) ([][]float64, error) {
-	folded := Folding(t)
+func (r FoldRules) shapeTree(t *search.Tree) ([][]float64, error) {
+	folded := folding(t)
 	all := make([][]float64, t.Len())
 	// first has the Q of the first task turn in or below an edge.
 	first := map[search.NodeID]float64{}
@@ -23,7 +23,7 @@ func (r FoldRules) ShapeTree(t *search.Tree) ([][]float64, error) {
 		if err != nil {
 			return nil, err
 		}
-		all[id] = r.Shape(n, turns, folded[id])
+		all[id] = r.shape(n, turns, folded[id])
 		next, known := meanOf(first, n.Children())
 		for i, turn := range slices.Backward(turns) {
 			if turn.Tag == rollout.TagFold {

@@ -1,4 +1,5 @@
-package shaping
+// Package returns divides the return of a rollout between its turns and its end.
+package returns
 
 import "focus/rollout"
 

@@ -1,0 +1,147 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+
+	"focus/agent"
+	contexts "focus/context"
+	"focus/dataset"
+	"focus/env"
+	"focus/internal/runseed"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+	"focus/search/value"
+)
+
+// Config has the parts of a [Player]. They mean the same as in [focus/cmd.Job].
+type Config struct {
+	// Agent has the policy, the environment, the context manager, the limits and the seed. The environment must give
+	// rewards. Tool calls always get unique ids, as in a job.
+	Agent agent.Config
+	// Search decides where rollouts branch. It is a configuration such as [search.TreeGRPO], or a [search.Strategy].
+	// A [search.Func] or a strategy of your own must set PlannedRollouts. Only a job lets a Func ask and score.
+	// Default: groups of 8.
+	Search interface {
+		Validate() error
+		Strategy() search.Strategy
+	}
+	// Value estimates the expected reward at each node, for a search that ranks nodes by it. Default: none.
+	Value value.Func
+}
+
+// Player plays the groups of tasks. [New] makes one. It is safe for concurrent use.
+type Player struct {
+	agent    *agent.Agent
+	strategy search.Strategy
+	value    value.Func
+	seed     runseed.Seed
+}
+
+var errNotMade = errors.New("group: make the Player with group.New")
+
+// New checks that the parts fit together. The caller closes the policy and the environment.
+func New(c Config) (*Player, error) {
+	if c.Search == nil {
+		c.Search = search.Group{Size: 8}
+	}
+	if err := c.Search.Validate(); err != nil {
+		return nil, fmt.Errorf("group: search: %w", err)
+	}
+	p := &Player{strategy: c.Search.Strategy(), value: c.Value, seed: runseed.Of(c.Agent.Seed)}
+	c.Agent.UniqueCallIDs = true
+	c.Agent.BranchPoints = branchPoints(p.strategy, c.Agent)
+	var err error
+	p.agent, err = agent.New(c.Agent)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.check(); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// branchPoints returns those that the caller names, or else those that its own manager has chosen, or else every
+// decision if the strategy branches. Nil leaves them to the agent.
+func branchPoints(s search.Strategy, a agent.Config) rollout.BranchPoints {
+	if s.BranchPoints != nil {
+		return s.BranchPoints
+	}
+	if a.BranchPoints != nil {
+		return a.BranchPoints
+	}
+	if _, chosen := contexts.BranchPointsOf(a.Context); !chosen && s.Inner() {
+		return rollout.EveryDecision{}
+	}
+	return nil
+}
+
+// check reports every part that a job would refuse, or that only a job can play.
+func (p *Player) check() error {
+	var errs []error
+	refuse := func(wrong bool, text string) {
+		if wrong {
+			errs = append(errs, fmt.Errorf("group: search %s: %s", p.strategy.Name, text))
+		}
+	}
+	s := p.strategy
+	can := p.agent.Env().Abilities()
+	if can.Unscored {
+		errs = append(errs, errors.New("group: the environment gives no rewards; let it score, or use cmd.Job with Rewards"))
+	}
+	refuse(s.Rewinds(), "it needs the turns of mistakes, so use cmd.Job")
+	refuse(s.Values() && p.value == nil, "it needs Config.Value")
+	refuse(s.Inner() && can.Branching() == env.RootOnly, "it branches within a rollout, but the environment can only start at the beginning")
+	refuse(s.Segments() && !cutsReplies(p.agent.Context()), "it branches within a reply, so it needs contexts.Segments")
+	refuse(s.OffAnchor() && p.agent.Abilities().Score == nil, "it changes the sampling parameters, so it needs a policy that can score tokens")
+	refuse(s.Logprobs() && p.agent.Abilities().Description.Capabilities["logprobs"] == false, "it needs logprobs, and the policy gives none")
+	refuse(p.rootWeight() == 0, "set PlannedRollouts to the number of rollouts of a tree in which none ends early")
+	return errors.Join(errs...)
+}
+
+func cutsReplies(m contexts.Manager) bool {
+	_, cuts := contexts.SegmentationOf(m)
+	own, hasDefaults := m.(contexts.Defaulter)
+	return cuts || hasDefaults && own.Defaults().Action == rollout.ActionTokenChunk
+}
+
+// Rows gives a tree from [Player.Play] its advantages, and returns what [dataset.Writer.Write] takes. Options that are
+// all zero mean [credit.DefaultOptions], and [credit.FoldShape] gets [DefaultFoldRules]. The tree does not change, so
+// another estimator can have it next.
+func (p *Player) Rows(t *search.Tree, e credit.Estimator) (dataset.Rows, error) {
+	if p.agent == nil {
+		return dataset.Rows{}, errNotMade
+	}
+	if e.Options == (credit.Options{}) {
+		e.Options = credit.DefaultOptions()
+	}
+	if err := checkEstimator(e); err != nil {
+		return dataset.Rows{}, fmt.Errorf("group: credit: %w", err)
+	}
+	c := Converter{
+		Estimate: func(_ string, numbers credit.Tree) (*credit.Credit, error) { return e.Estimate(numbers) },
+		Seed:     string(p.seed), Planned: p.rootWeight(),
+	}
+	if credit.Has[credit.FoldShape](e.Method) {
+		c.FoldRules = DefaultFoldRules()
+	}
+	tree, err := c.Convert(t)
+	if err != nil {
+		return dataset.Rows{}, err
+	}
+	tree.Tools = p.agent.ToolsOf(t.Task)
+	tree.Text = p.agent.Abilities().Text
+	return dataset.Build(tree)
+}
+
+func checkEstimator(e credit.Estimator) error {
+	switch {
+	case credit.Has[credit.Mistake](e.Method):
+		return errors.New("credit.Mistake needs the turns of mistakes, so use cmd.Job")
+	case e.Options.DropBy != "" && e.Options.DropBy != credit.DropByReturn:
+		return errors.New("DropBy names a reward of a job, so use cmd.Job")
+	}
+	return e.Validate()
+}

@@ -1,0 +1,101 @@
+package group_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/agent"
+	"focus/agent/group"
+	"focus/env"
+	"focus/env/calculator"
+	"focus/policy/scripted"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// cmd/library_test.go compares the rows of a Player with those of a job.
+
+func sums() group.Config {
+	step := `<tool_call>{"name": "calculator", "arguments": {"expression": "1+1"}}</tool_call>`
+	model := scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+		return append(scripted.Encode(step), scripted.IMEnd), nil
+	})
+	return group.Config{Agent: agent.Config{Policy: model, Env: must(calculator.New(calculator.Config{})), MaxSteps: 3}}
+}
+
+type changedEnv struct {
+	env.Env
+	change func(*env.Abilities)
+}
+
+func (e changedEnv) Abilities() env.Abilities {
+	can := e.Env.Abilities()
+	e.change(&can)
+	return can
+}
+
+func TestWhatOnlyAJobCanPlayIsRefused(t *testing.T) {
+	run := func(context.Context, *search.FuncTree) error { return nil }
+	beam := search.DefaultBeam()
+	beam.Rank = search.ByEstimate
+	for says, change := range map[string]func(*group.Config){
+		"size is 0":           func(c *group.Config) { c.Search = search.Group{} },
+		"turns of mistakes":   func(c *group.Config) { c.Search = search.DefaultRewind() },
+		"needs Config.Value":  func(c *group.Config) { c.Search = beam },
+		"set PlannedRollouts": func(c *group.Config) { c.Search = search.Func{Run: run} },
+		"contexts.Segments":   func(c *group.Config) { c.Search = search.DefaultTreePO() },
+		"gives no rewards": func(c *group.Config) {
+			c.Agent.Env = changedEnv{c.Agent.Env, func(can *env.Abilities) { can.Unscored = true }}
+		},
+	} {
+		c := sums()
+		change(&c)
+		_, err := group.New(c)
+		require.ErrorContains(t, err, says)
+	}
+
+	c := sums()
+	p := must(group.New(c))
+	tree := must(p.Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0)))
+	named := credit.DefaultOptions()
+	named.DropZeroSpread = true
+	named.DropBy = "acc"
+	mistake := credit.Term{Weight: 1, Method: &credit.Mistake{Base: credit.BaseGRPO}}
+	for says, e := range map[string]credit.Estimator{
+		"turns of mistakes": {Method: &credit.Combine{Terms: []credit.Term{mistake}}},
+		"DropBy":            {Method: credit.Pairs{}, Options: named},
+		"Method is missing": {},
+	} {
+		_, err := p.Rows(tree, e)
+		require.ErrorContains(t, err, says)
+	}
+	_, err := new(group.Player).Play(t.Context(), rollout.Task{})
+	require.ErrorContains(t, err, "group.New")
+}
+
+// The other rollouts would be the short ones, and a biased sample.
+func TestABrokenRolloutLeavesNoTree(t *testing.T) {
+	broken := errors.New("the server is gone")
+	var calls atomic.Int64
+	c := sums()
+	c.Agent.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+		if calls.Add(1) == 5 {
+			return nil, broken
+		}
+		return append(scripted.Encode("Two."), scripted.IMEnd), nil
+	})
+	task := c.Agent.Env.Abilities().Task(1, 0)
+	tree, err := must(group.New(c)).Play(t.Context(), task)
+	require.ErrorIs(t, err, broken)
+	require.Nil(t, tree)
+
+	c = sums()
+	c.Value = func(context.Context, rollout.State) (float64, error) { return 0, broken }
+	_, err = must(group.New(c)).Play(t.Context(), task)
+	require.ErrorIs(t, err, broken)
+}

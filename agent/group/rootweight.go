@@ -1,0 +1,58 @@
+package group
+
+import (
+	"slices"
+
+	contexts "focus/context"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// RootWeight returns the [credit.Tree].Planned that follows from a strategy, or 0 if the strategy does not tell its size.
+// Any constant gives an unbiased gradient. With the planned size, the mean weight of a rollout is 1, as in a group.
+func RootWeight(s search.Strategy) int {
+	switch {
+	case !s.Inner(), s.Rewinds(), trainsOnlyRoots(s):
+		return credit.FirstRollouts
+	case s.PlannedRollouts > 0 && s.Budget.Leaves > 0:
+		return min(s.PlannedRollouts, s.Budget.Leaves)
+	case s.PlannedRollouts > 0:
+		return s.PlannedRollouts
+	case s.Rollouts > 0 && s.Prune == nil:
+		return s.Rollouts
+	}
+	return 0
+}
+
+// trainsOnlyRoots reports whether all that a strategy plays from other nodes than the root are probes.
+func trainsOnlyRoots(s search.Strategy) bool {
+	return !slices.ContainsFunc(s.Passes, func(p search.Pass) bool {
+		return p.Allocator.Traits().Inner && p.Allocator.Name() != search.Probes{}.Name()
+	})
+}
+
+// rootWeight adds to [RootWeight] what a job knows of its agent.
+func (p *Player) rootWeight() int {
+	switch {
+	case isFunc(p.strategy) && p.strategy.PlannedRollouts > 0:
+		return p.strategy.PlannedRollouts
+	case p.hasOneTurn():
+		return credit.FirstRollouts
+	}
+	return RootWeight(p.strategy)
+}
+
+func isFunc(s search.Strategy) bool {
+	return s.Passes[0].Allocator.Name() == search.Func{}.Name()
+}
+
+// hasOneTurn reports whether each rollout is known to end with its first turn, so that none can share one.
+func (p *Player) hasOneTurn() bool {
+	// Segments and folds give even a single reply places to branch.
+	if _, isWhole := p.agent.Context().(contexts.AppendOnly); !isWhole {
+		return false
+	}
+	turns, _ := p.agent.Bounds(rollout.State{}, 0)
+	return turns == 1 || p.agent.Env().Abilities().OneMove
+}
