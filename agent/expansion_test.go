@@ -179,3 +179,42 @@ func TestAFoldAmongGivenTurnsMakesNoLaterBranchPoint(t *testing.T) {
 	s := rollout.State{Compactions: 1, CompactedAt: 1}.WithTurn(turn)
 	assert.False(t, rollout.SparseCheckpoints{}.Branchable(asStart(s).WithTurn(turn)))
 }
+
+func TestAProvenConversationHasNoEnd(t *testing.T) {
+	a := notes(t, &envtest.Replayed{})
+	task := solvedBy(startAndAdvance(t, a, 2), 1)
+	task.Solved.Proven = true
+	_, end, err := a.Follow(t.Context(), task, "given")
+	require.NoError(t, err)
+	assert.Zero(t, end.Len())
+}
+
+func TestAStartSharesNoWorkspaceWithTheTurnsAfterIt(t *testing.T) {
+	f := &follower{current: rollout.State{Workspace: anyStore{}}}
+	require.NoError(t, f.moveStart(t.Context(), true))
+	assert.Nil(t, f.start.Workspace)
+}
+
+func TestAGivenTurnWithoutObservationsAsksForNoAnswer(t *testing.T) {
+	assert.False(t, (&follower{}).asksForAnswer(nil))
+}
+
+func TestAForkedSessionIsKeptOnlyIfAForkWouldReplay(t *testing.T) {
+	for _, replays := range []bool{true, false} {
+		a := notes(t, &envtest.Forked{}).withHandover(quietHandover())
+		a.envCan.ForkReplays = func() bool { return replays }
+		end := a.leave(t.Context(), new(startAndAdvance(t, a, 1)))
+		assert.Equal(t, replays, a.handover.End.Load() != nil)
+		assert.Equal(t, "n0 n1", observation(advance(t, a, end, 1)), "the checkpoint has a session")
+	}
+}
+
+func TestAGivenReplyHasNoReasoningIfThePromptSwitchesItOff(t *testing.T) {
+	const reasoning = "{% if m.reasoning_content %}<think>{{ m.reasoning_content }}</think>{% endif %}{{ m.content }}"
+	template := strings.Replace(chatml("<think>\n\n</think>\n\n"), "{{ m.content }}", reasoning, 1)
+	reply := rollout.Message{Role: rollout.RoleAssistant, Reasoning: "hm", Content: "4"}
+	a := newAgent(t, Config{Policy: withTemplate(t, template, "x"), Env: counting{}})
+	_, end, err := a.Follow(t.Context(), rollout.Task{Solved: &rollout.Solved{Messages: []rollout.Message{reply}}}, "given")
+	require.NoError(t, err)
+	assert.Equal(t, "4$", drawIDs(end.Last().Sampled()))
+}

@@ -296,3 +296,25 @@ func TestOnlyTheFoldBeforeTheLastStepIsFree(t *testing.T) {
 		assert.Equal(t, c.costs, at.costsStep(oneStep, 1), name)
 	}
 }
+
+func TestAFoldReadsWholeRepliesInAJobOfChunks(t *testing.T) {
+	c := Config{Policy: scripted.New(scripted.Say("notes")), Env: counting{}, Parser: parser.TokenChunk()}
+	turn := playDerived(t, c, contexts.Derivation{Tag: "own"})
+	assert.Equal(t, rollout.Text{Content: "notes"}, turn.Transition.Action)
+	assert.Equal(t, rollout.Tag("own"), turn.Tag)
+}
+
+func TestCompactLeavesAnOpenReplyAlone(t *testing.T) {
+	list, err := contexts.Combine(segmentsOf(4), keepLast{})
+	require.NoError(t, err)
+	a := newAgent(t, Config{Policy: scripted.New(continuing("abcdef")), Context: list})
+	s, err := a.Compact(t.Context(), startAndAdvance(t, a, 1))
+	require.NoError(t, err)
+	assert.Zero(t, s.Compactions)
+}
+
+func TestAForcedFoldComesOnceAndAsAManualOne(t *testing.T) {
+	var reasons []contexts.Reason
+	playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1), add(1), "two")), Context: asking{asked: &reasons}, ForceFolds: true}))
+	assert.Equal(t, []contexts.Reason{contexts.ReasonManual}, reasons)
+}

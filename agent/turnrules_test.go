@@ -224,3 +224,55 @@ func TestOnlyTheTimeoutOfARequestIsAnOutage(t *testing.T) {
 	cancel()
 	assert.Equal(t, context.DeadlineExceeded, a.asTimeout(stopped, context.DeadlineExceeded))
 }
+
+// fixedReply answers each request alike.
+type fixedReply rollout.Completion
+
+func (c fixedReply) Generate(context.Context, policy.Prompt, rollout.SamplingParams) (rollout.Completion, error) {
+	return rollout.Completion(c), nil
+}
+
+func TestAReplyWithStopStringsCanBeEmptyOrEndWithTheIDZero(t *testing.T) {
+	a := newAgent(t, Config{Policy: scripted.New(nil)})
+	for _, c := range []fixedReply{{Finish: rollout.FinishLength, Matched: -1}, {Tokens: []rollout.TokenID{'a', 0}, Finish: rollout.FinishStop}} {
+		taken, err := a.Take(t.Context(), &Expansion{Replies: c}, &Request{Prompt: policy.Prompt{Tokens: rollout.NewTokens(1)}, Stop: []string{";"}})
+		require.NoError(t, err)
+		assert.Equal(t, drawIDs(c.Tokens), drawIDs(taken.Turn.Sampled()))
+		assert.Equal(t, c.Finish, taken.Turn.Finish)
+	}
+}
+
+func TestTheDefaultLimitOfAReplyInSegments(t *testing.T) {
+	for name, c := range map[string]struct {
+		env     env.Env
+		manager contexts.Manager
+		want    int
+	}{
+		"continued": {counting{tools: true}, contexts.AppendOnly{Continuation: true}, DefaultMaxSteps * DefaultMaxTokens},
+		"in a game": {game{}, segmentsOf(100), DefaultMaxSteps * 100},
+	} {
+		assert.Equal(t, c.want, newAgent(t, Config{Policy: scripted.New(nil), Env: c.env, Context: c.manager}).MaxReplyTokens(), name)
+	}
+}
+
+func TestTheLastChunkChangesNoMessageOfAManager(t *testing.T) {
+	final := rollout.TokenChunk{Reply: "parsed", Final: true}
+	own, sampled := rollout.State{}.WithMessages(rollout.Assistant("own")), rollout.State{}.WithMessages(rollout.Message{Sampled: []rollout.TokenID{1}})
+	parseLastMessage(&own, final)
+	parseLastMessage(&sampled, final)
+	assert.Equal(t, "own", own.Messages.At(0).Content)
+	assert.Equal(t, "parsed", sampled.Messages.At(0).Content)
+}
+
+func TestAManagerMayKeepOnlyTheResultsOfItsTools(t *testing.T) {
+	results := []rollout.Message{rollout.ToolResult(rollout.ToolCall{}, "done")}
+	assert.Equal(t, results, answerOfManager(new(rollout.State{}.Rewritten(results)), &rollout.Turn{}))
+}
+
+func TestAPolicyThatSendsPicturesItselfIsNotRefused(t *testing.T) {
+	a := newAgent(t, Config{Policy: lacking{textPolicy{scripted.New(scripted.Say("x"))}, func(can *policy.Abilities) {
+		can.CheckPictures = func(context.Context) error { return nil }
+	}}})
+	_, err := a.Run(t.Context(), rollout.NewState(rollout.Task{}, shows("a"), 0, nil))
+	assert.NoError(t, err)
+}

@@ -129,6 +129,12 @@ func TestWrittenTextIsReadOnceAndNotTrained(t *testing.T) {
 	}
 }
 
+func TestWrittenTextStaysInAReplyOfThreeSegments(t *testing.T) {
+	s := playTask(t, writesAfter{1: {{Text: "W"}}}.agent(t, scripted.New(undistracted("abcdefghij", "xy", "z"))))
+	assert.Equal(t, []string{"[abcd]W[efgh][ij$]/[xy$]/[z$]"}, drawRows(s))
+	assert.Equal(t, "abcdWefghij xy z", repliesRead(s))
+}
+
 func causeOf(err error) string {
 	var caused interface{ Cause() string }
 	if errors.As(err, &caused) {
@@ -166,7 +172,10 @@ func TestNothingIsWrittenIntoGivenTurns(t *testing.T) {
 	solved := &rollout.Solved{Turns: 2, Messages: []rollout.Message{
 		rollout.Assistant("a"), rollout.User("ok"), rollout.Assistant("b"), rollout.User("ok"), rollout.Assistant("c"),
 	}}
-	start, _, err := writesAfter{1: {{Text: "W"}}}.agent(t, nil).Follow(t.Context(), rollout.Task{Solved: solved}, "given")
+	m := once{contexts.Base{Trigger: eachTurn{}}, func(_ context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		return contexts.Result{Messages: c.Seed, Writes: []contexts.Write{{Text: "W"}}}, nil
+	}}
+	start, _, err := newAgent(t, Config{Policy: scripted.New(nil), Env: threeReplies{}, Context: m}).Follow(t.Context(), rollout.Task{Solved: solved}, "given")
 	require.NoError(t, err)
 	assert.Equal(t, "a b", repliesRead(start))
 	assert.True(t, start.Given[1].Exact)

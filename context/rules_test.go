@@ -282,3 +282,28 @@ func TestTheModelIsToldWhereTheCallOfAResultStands(t *testing.T) {
 		assert.ErrorContains(t, err, want)
 	}
 }
+
+func TestAGuidedFoldThatTheServerRefusesIsRetoldInARowOfItsOwn(t *testing.T) {
+	w := evenWalk(2, 1000).withAbilities(func(can *policy.Abilities) { can.Window = 0 })
+	w.window = 2200
+	assert.False(t, foldTurns(w.play(t, agent.Config{}, guided(t, 2)))[0].InPlace)
+}
+
+func TestOnlyGuidedNotesMustAddToTheFirstWords(t *testing.T) {
+	w := evenWalk(2, 10)
+	w.notes = []string{firstWords}
+	assert.Equal(t, []string{"summarised"}, effects(w.play(t, agent.Config{}, inPlace(t, 2))))
+}
+
+func TestAPrefixSummaryKeepsLessThanItMayIfAReplyNeedsTheRoom(t *testing.T) {
+	a := (&walk{}).agent(t, agent.Config{}, contexts.AppendOnly{})
+	c := compactionOf(a, contexts.ReasonThreshold, slices.Repeat(turnWithResult(strings.Repeat("x", 1000)), 5)...)
+	c.MaxPrompt = 1500
+	got, err := prefix(t, contexts.PrefixSummaryConfig{KeepRecentTokens: 3000, MaxReplyTokens: 100}).Compact(t.Context(), c)
+	require.NoError(t, err)
+	assert.Len(t, got.Messages, 4, "the task, the summary and one turn")
+}
+
+func TestAListOfManagersThatChangeNothingManagesNothing(t *testing.T) {
+	assert.False(t, contexts.Manages(contexts.WithoutStep(contexts.AppendOnly{})))
+}

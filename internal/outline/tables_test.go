@@ -242,6 +242,12 @@ func TestSegmentsThatDoNotAddUpKeepTheirTexts(t *testing.T) {
 	assert.Equal(t, []Segment{{Text: new("a")}, {Text: new("b")}}, got)
 }
 
+func TestASplitCharacterIsKnownBeforeAWholeSegment(t *testing.T) {
+	got := make([]Segment, 3)
+	(&Writer{Text: decode}).divide([]*rollout.Turn{reply("\xc3"), reply("\xa9"), reply("a")}, got)
+	assert.Equal(t, []Segment{{Text: new("\xc3")}, {Text: new("\xa9")}, {Text: new("a")}}, got)
+}
+
 func TestATextThatLacksItsReasoningStaysWhole(t *testing.T) {
 	for _, reasoning := range []string{"other", "\xa9"} {
 		assert.Equal(t, []string{"éa"}, around("éa", &rollout.Message{Reasoning: reasoning}), "%q", reasoning)
