@@ -18,7 +18,7 @@ import (
 // Search one task, and write its rows as a run.
 func Example() {
 	dir := must(os.MkdirTemp("", "run"))
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	sums := must(calculator.New(calculator.Config{}))
 	model := scripted.New(scripted.Say("I do not know."))
 

@@ -20,8 +20,9 @@ import (
 
 // cmd/library_test.go compares the rows of a Player with those of a job.
 
+const step = `<tool_call>{"name": "calculator", "arguments": {"expression": "1+1"}}</tool_call>`
+
 func sums() group.Config {
-	step := `<tool_call>{"name": "calculator", "arguments": {"expression": "1+1"}}</tool_call>`
 	model := scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 		return append(scripted.Encode(step), scripted.IMEnd), nil
 	})
@@ -98,4 +99,50 @@ func TestABrokenRolloutLeavesNoTree(t *testing.T) {
 	c.Value = func(context.Context, rollout.State) (float64, error) { return 0, broken }
 	_, err = must(group.New(c)).Play(t.Context(), task)
 	require.ErrorIs(t, err, broken)
+}
+
+// countedEnv gives each rollout a workspace, and counts those that are open.
+type countedEnv struct {
+	env.Env
+	open *atomic.Int64
+}
+
+type countedSpace struct{ open *atomic.Int64 }
+
+func (w countedSpace) Fork() (rollout.Workspace, error) {
+	w.open.Add(1)
+	return w, nil
+}
+
+func (w countedSpace) Close() error {
+	w.open.Add(-1)
+	return nil
+}
+
+func (e countedEnv) Reset(ctx context.Context, task rollout.Task) (env.Start, error) {
+	start, err := e.Env.Reset(ctx, task)
+	if err == nil {
+		start.Session.Workspace, err = countedSpace{e.open}.Fork()
+	}
+	return start, err
+}
+
+func TestPlayClosesEveryWorkspace(t *testing.T) {
+	// The first expansions make 12 requests, so the later failures come while the tree holds checkpoints.
+	for _, failsAt := range []int64{0, 2, 11, 14} {
+		var open, calls atomic.Int64
+		c := sums()
+		task := c.Agent.Env.Abilities().Task(1, 0)
+		c.Agent.Env = countedEnv{c.Agent.Env, &open}
+		c.Agent.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+			if calls.Add(1) == failsAt {
+				return nil, errors.New("the server is gone")
+			}
+			return append(scripted.Encode(step), scripted.IMEnd), nil
+		})
+		c.Search = search.TreeGRPO{Trees: 3, Nodes: 2, Rounds: 1}
+		_, err := must(group.New(c)).Play(t.Context(), task)
+		require.Equal(t, failsAt > 0, err != nil, "request %d: %v", failsAt, err)
+		require.Zero(t, open.Load(), "after a failure at request %d", failsAt)
+	}
 }
