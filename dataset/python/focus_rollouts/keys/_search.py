@@ -57,7 +57,7 @@ class SearchKeys(TypedDict, total=False):
     branch_points: _forms.Text
     """Says from which nodes a search may continue. manager: those that the context manager offers. every_decision:
     after every reply. sparse: the root, and right after the context was compacted. Default: every_decision if
-    the strategy branches, otherwise manager."""
+    the strategy branches and your own manager has chosen none, otherwise manager."""
     budget: SearchKeysBudget
     """Limits what one tree may cost. A number that is absent or 0 is no limit."""
     gate: SearchKeysGate
