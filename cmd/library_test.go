@@ -3,6 +3,7 @@ package cmd_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"focus/cmd"
 	contexts "focus/context"
 	"focus/dataset"
+	"focus/env"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -50,6 +52,17 @@ func forkOnce(_ context.Context, t *search.FuncTree) error {
 	from := []*search.FuncNode{first[0].End(), first[1].End(), first[0].End(), first[1].End()}
 	_, err = t.Expand(search.Fork{From: from}, search.Fork{From: from, Begin: "So "})
 	return err
+}
+
+// replayedEnv can branch only by playing its calls again.
+type replayedEnv struct{ env.Env }
+
+func (e replayedEnv) Abilities() env.Abilities {
+	can := e.Env.Abilities()
+	can.Immutable = false
+	can.Fork = nil
+	can.ObservationHash = func(t *rollout.Transition) string { return fmt.Sprint(len(t.Observations)) }
+	return can
 }
 
 func TestTheLibraryGivesTheRowsOfAJob(t *testing.T) {
@@ -95,9 +108,10 @@ func TestTheLibraryGivesTheRowsOfAJob(t *testing.T) {
 			j.Search = beamJob(t).Search
 			j.Value = valueInGo
 		}, func(s *dataset.Sample) bool { return s.OutcomeAdaptive && s.Info.Estimate != nil }},
-		{"a budget", func(j *cmd.Job) {
-			limited := pruning.Strategy()
-			limited.Budget = search.Cost{Turns: 24, ToolCalls: 14}
+		{"a budget of tool calls, which replays use too", func(j *cmd.Job) {
+			j.Agent.Env = replayedEnv{j.Agent.Env}
+			limited := search.TreeGRPO{Trees: 4, Nodes: 2, Rounds: 6}.Strategy()
+			limited.Budget = search.Cost{ToolCalls: 30}
 			j.Search = limited
 		}, learns},
 		{"a function that gives a hint, and reads no reward", func(j *cmd.Job) {
