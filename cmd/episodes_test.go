@@ -27,7 +27,7 @@ func pythonWithArrow(t *testing.T) string {
 	cache, _ := os.UserCacheDir()
 	python := filepath.Join(cmp.Or(os.Getenv("FOCUS_CACHE"), filepath.Join(cache, "focus")), "readers/bin/python")
 	if _, err := os.Stat(python); err != nil {
-		t.Skip("needs the venv readers, which the CI stage `types` makes")
+		t.Skip("needs the venv readers, which the CI stage `tests` makes")
 	}
 	return python
 }
