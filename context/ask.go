@@ -38,7 +38,8 @@ type Question struct {
 	Acts bool
 	// Number counts the requests of one compaction from 1, and decides the seed. By default it follows from the
 	// earlier turns. Give each of several equal questions its own number if goroutines ask them: each goroutine
-	// then gets the same reply in every run.
+	// then gets the same reply in every run. If two goroutines use one number at the same time, timing decides their
+	// seeds. That also holds for the goroutine of Compact, so wait for the others before it asks.
 	Number int
 }
 
@@ -72,6 +73,11 @@ func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, err
 // Each call has its own seed. Other goroutines than that of Compact may ask too. Their calls have no order, so their
 // seeds come from what they ask, or from [Question].Number. Compact must wait for them.
 func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Question) ([]*rollout.Turn, error) {
+	r := &request{isOrdered: c.Asked != nil && isAgentsGoroutine()}
+	// If another goroutine were refused, timing would decide whether the rollout has its turn.
+	if r.isOrdered && c.Asked.HasEnded {
+		return earlier, ErrEnded
+	}
 	if err := c.complete(&q); err != nil {
 		return earlier, err
 	}
@@ -83,7 +89,7 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	if err != nil {
 		return earlier, err
 	}
-	r := c.Asked.begin(earlier, &q, prompt.Tokens)
+	c.Asked.begin(r, earlier, &q, prompt.Tokens)
 	longest := prompt.Tokens.Len() + len(q.Begin) + q.MaxTokens // an id has at least one byte
 	inPlace := from != nil && (from.InPlace || from.Tag == rollout.TagTask && c.sequenceHolds(longest))
 	own := inquiry{
@@ -115,7 +121,7 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	}
 	turns := append(slices.Clip(earlier), t)
 	if end.Reason() == rollout.StopPictureToken {
-		if c.ofOperation && c.Asked != nil && r.rank == "" {
+		if c.ofOperation && r.isOrdered {
 			c.Asked.HasEnded = true // an operation has no result by which it could end the rollout
 		}
 		return turns, &IncompleteError{Turns: turns, Reasons: []string{rollout.StopPictureToken.Sentence()}}
@@ -131,8 +137,6 @@ func (c *Compaction) isSeparate(q *Question) bool {
 func (c *Compaction) complete(q *Question) error {
 	can := c.Agent.Abilities()
 	switch {
-	case c.Asked != nil && c.Asked.HasEnded:
-		return ErrEnded
 	case q.Number < 0:
 		return fmt.Errorf("ask: Number is %d, must be at least 0", q.Number)
 	case q.Begin != "" && (!can.ExactTokens || can.Encode == nil):
@@ -205,7 +209,7 @@ func (c *Compaction) startOf(earlier []*rollout.Turn, asked []rollout.Message) (
 
 // startSeparate is startOf for a question with a conversation of its own.
 func (c *Compaction) startSeparate(earlier []*rollout.Turn, q *Question) (from *rollout.Turn, tools []rollout.ToolSchema) {
-	if n := len(earlier); n > 0 && goesOnFrom(q.Messages, earlier[n-1]) {
+	if n := len(earlier); n > 0 && goesOnFrom(withWholeReplies(q.Messages), earlier[n-1]) {
 		from = earlier[n-1]
 	}
 	tools = q.Tools
@@ -213,6 +217,15 @@ func (c *Compaction) startSeparate(earlier []*rollout.Turn, q *Question) (from *
 		tools = c.Tools
 	}
 	return from, tools
+}
+
+// withWholeReplies joins the segments of each reply, as the conversation of a fold turn has them.
+func withWholeReplies(messages []rollout.Message) []rollout.Message {
+	whole := make([]rollout.Message, len(messages))
+	for i, m := range messages {
+		whole[i] = m.Whole()
+	}
+	return whole
 }
 
 // beginsLive reports whether the first n messages are those of the rollout. The manager may have edited c.Messages.

@@ -55,9 +55,13 @@ func (a *Asked) Close() []*rollout.Turn {
 
 // request is one call of Ask.
 type request struct {
+	// isOrdered says that the call comes from the agent's goroutine.
+	isOrdered bool
 	// number and variant decide the seed, and seed is its name. Only one request with a number has no variant.
 	number        int
 	variant, seed string
+	// repeats counts the earlier requests that have asked for the same seed.
+	repeats int
 	// conversation tells a separate question from the others of the step.
 	conversation int
 	// spent counts the ids that the reply cannot use, besides those of the rollout and of its earlier turns.
@@ -71,20 +75,20 @@ const unorderedConversations = 1 << 29
 
 // begin gives a call its seed. Nothing in the result depends on how fast other goroutines are, except that equal calls
 // can swap their results. a may be nil.
-func (a *Asked) begin(earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) *request {
-	r := &request{number: cmp.Or(q.Number, len(earlier)+1)}
+func (a *Asked) begin(r *request, earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) {
+	r.number = cmp.Or(q.Number, len(earlier)+1)
 	r.conversation = r.number
 	if a == nil {
-		return r
+		return
 	}
 	r.spent = a.Spent
 	if a.Legacy {
-		return r
+		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case isAgentsGoroutine():
+	case r.isOrdered:
 		if q.Separate && q.Number == 0 {
 			r.number = len(a.Turns) - len(a.ranks) + 1
 			r.conversation = r.number
@@ -93,21 +97,25 @@ func (a *Asked) begin(earlier []*rollout.Turn, q *Question, prompt rollout.Token
 		r.spent += a.sampledBesides(earlier)
 	case q.Number > 0:
 		a.takeSeed(r, "")
-		r.rank = fmt.Sprintf("%09d%s", r.number, r.variant)
+		r.rank = fmt.Sprintf("%09d-%09d", r.number, r.repeats)
 	default:
 		// If the first of these calls kept the seed of its number, the scheduler would choose the rows.
-		a.takeSeed(r, fmt.Sprintf("-%x", digestOf(earlier, q, prompt)))
-		r.rank = a.rankOfLast(earlier) + "/" + r.variant // a follow-up comes right after its question
+		digest := digestOf(earlier, q, prompt)
+		a.takeSeed(r, fmt.Sprintf("-%x", digest))
+		// A rank begins with the rank of the turn before, so a follow-up comes right after its question.
+		r.rank = fmt.Sprintf("%s/%016x-%09d", a.rankOfLast(earlier), digest, r.repeats)
+	}
+	if r.variant != "" { // another request may have the same number
 		r.conversation = unorderedConversations + int(uint64(rollout.DeriveSeed(r.seed))%unorderedConversations)
 	}
-	return r
 }
 
 // takeSeed gives r the first variant that no request with its number has.
 func (a *Asked) takeSeed(r *request, variant string) {
 	r.variant = variant
-	for again := 1; a.seeds[fmt.Sprint(r.number, r.variant)]; again++ {
-		r.variant = fmt.Sprintf("%s-again-%d", variant, again)
+	for a.seeds[fmt.Sprint(r.number, r.variant)] {
+		r.repeats++
+		r.variant = fmt.Sprintf("%s-again-%d", variant, r.repeats)
 	}
 	r.seed = fmt.Sprint(r.number, r.variant)
 	if a.seeds == nil {
