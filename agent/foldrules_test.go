@@ -14,6 +14,7 @@ import (
 	"focus/env"
 	"focus/env/envtest"
 	"focus/parser"
+	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -317,4 +318,23 @@ func TestAForcedFoldComesOnceAndAsAManualOne(t *testing.T) {
 	var reasons []contexts.Reason
 	playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1), add(1), "two")), Context: asking{asked: &reasons}, ForceFolds: true}))
 	assert.Equal(t, []contexts.Reason{contexts.ReasonManual}, reasons)
+}
+
+// twiceAtFirst would ask twice before the second reply.
+type twiceAtFirst struct{ once }
+
+func (twiceAtFirst) ShouldCompact(s rollout.State, _ policy.Prompt, _ contexts.Agent) bool {
+	return s.TurnsTaken() == 1 && s.Compactions < 2
+}
+
+func TestOnlyInAnEarlierRunAManagerThatChangesNothingIsAskedAgain(t *testing.T) {
+	m := twiceAtFirst{once{compact: func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		turn, err := c.AskOne(ctx, say("a"))
+		return contexts.Result{Unchanged: true, Turns: []*rollout.Turn{turn}}, err
+	}}}
+	for isEarlier, want := range map[bool]int{false: 1, true: 2} {
+		c := Config{Policy: scripted.New(echoing), Context: m}
+		c.Legacy.QuestionsRepeat = isEarlier
+		assert.Equal(t, want, playTask(t, newAgent(t, c)).Tagged(rollout.TagFold))
+	}
 }

@@ -130,7 +130,10 @@ func TestWrittenTextIsReadOnceAndNotTrained(t *testing.T) {
 }
 
 func TestWrittenTextStaysInAReplyOfThreeSegments(t *testing.T) {
-	s := playTask(t, writesAfter{1: {{Text: "W"}}}.agent(t, scripted.New(undistracted("abcdefghij", "xy", "z"))))
+	a := writesAfter{1: {{Text: "W"}}}.agent(t, scripted.New(undistracted("abcdefghij", "xy", "z")))
+	s := startAndAdvance(t, a, 2)
+	assert.Equal(t, "abcdWefgh", repliesRead(s))
+	s = advance(t, a, s, 3)
 	assert.Equal(t, []string{"[abcd]W[efgh][ij$]/[xy$]/[z$]"}, drawRows(s))
 	assert.Equal(t, "abcdWefghij xy z", repliesRead(s))
 }

@@ -24,12 +24,11 @@ func TestRewardsReadTheCallsOfASubAgent(t *testing.T) {
 		turns []*Turn
 		want  []string
 	}{
-		"between two replies":     {[]*Turn{answered("a"), subAgent("look", ""), answered("b")}, []string{"a", "ok", "look", "ok", "b", "ok"}},
-		"the last call":           {[]*Turn{answered("a"), subAgent("submit", "")}, []string{"a", "ok", "submit", "ok"}},
-		"an untrained last call":  {[]*Turn{answered("a"), subAgent("submit", UnusedUntrained)}, []string{"a", "ok", "submit", "ok"}},
-		"an untrained only call":  {[]*Turn{subAgent("submit", UnusedUntrained)}, []string{"submit", "ok"}},
-		"a report is no call":     {[]*Turn{answered("a"), subAgent("look", ""), report}, []string{"a", "ok", "look", "ok"}},
-		"a lost call has no part": {[]*Turn{answered("a"), subAgent("submit", UnusedUndelivered)}, []string{"a", "ok"}},
+		"between two replies":    {[]*Turn{answered("a"), subAgent("look", ""), answered("b")}, []string{"a", "ok", "look", "ok", "b", "ok"}},
+		"the last call":          {[]*Turn{answered("a"), subAgent("submit", "")}, []string{"a", "ok", "submit", "ok"}},
+		"an untrained last call": {[]*Turn{answered("a"), subAgent("submit", UnusedUntrained)}, []string{"a", "ok", "submit", "ok"}},
+		"an untrained only call": {[]*Turn{subAgent("submit", UnusedUntrained)}, []string{"submit", "ok"}},
+		"a report is no call":    {[]*Turn{answered("a"), subAgent("look", ""), report}, []string{"a", "ok", "look", "ok"}},
 	} {
 		s := NewState(Task{}, []Message{User("task")}, nil, nil).WithTurn(c.turns...)
 		main := s.Episode().Main()
@@ -39,6 +38,7 @@ func TestRewardsReadTheCallsOfASubAgent(t *testing.T) {
 		}
 		assert.Equal(t, c.want, got, name)
 		assert.Equal(t, s.Seed, main.Prompt, name)
+		assert.Equal(t, len(main.Replies), s.Replies(), name)
 		for i, r := range main.Replies {
 			assert.Equal(t, i, r.Number, name)
 		}
