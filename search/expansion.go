@@ -26,7 +26,8 @@ type Pick struct {
 	Apart bool
 	// Note says for people why this is chosen. It is recorded with the node.
 	Note string
-	// Hint is given to the new branch. It can be nil.
+	// Hint is given to the new branch. It can be nil. [Search.Apply] refuses one with other messages than texts of the
+	// user or the system.
 	Hint *rollout.Hint `json:"-"`
 }
 

@@ -3,11 +3,9 @@ package search
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync/atomic"
 
-	"focus/internal/hint"
 	"focus/rollout"
 )
 
@@ -68,28 +66,14 @@ func checkedPick(how Pick) (Pick, error) {
 	}
 	// Nothing goes on from within a probe, so it needs no checkpoints.
 	pick := Pick{Decisions: how.Decisions, Keep: !how.Probe, Probe: how.Probe, Apart: how.Apart}
-	if how.Hint == nil || how.Hint.Begin == "" && len(how.Hint.Say) == 0 {
+	if isEmpty(how.Hint) {
 		return pick, nil
 	}
 	if err := checkSaid(how.Hint.Say); err != nil {
 		return Pick{}, err
 	}
 	pick.Hint = &rollout.Hint{Begin: how.Hint.Begin, Say: slices.Clone(how.Hint.Say)}
-	pick.Note = hint.Note(pick.Hint)
 	return pick, nil
-}
-
-func checkSaid(messages []rollout.Message) error {
-	for i, m := range messages {
-		// A reward would take a message of the assistant or of a tool for something that the model has done.
-		if m.Role != rollout.RoleUser && m.Role != rollout.RoleSystem {
-			return fmt.Errorf("say[%d] has the role '%s', and needs user or system. `begin` speaks for the model", i, m.Role)
-		}
-		if !reflect.DeepEqual(m, rollout.Message{Role: m.Role, Content: m.Content}) {
-			return fmt.Errorf("say[%d] must have only a role and a content", i)
-		}
-	}
-	return nil
 }
 
 func isInReply(s *rollout.State) bool {

@@ -102,6 +102,11 @@ func (s *Search) check(r Result) error {
 	if len(r.Path) == 0 {
 		return fmt.Errorf("tree %s: the result of ticket %d has no checkpoint", s.tree.ID, r.Ticket)
 	}
+	if h := s.asked[r.Ticket].Hint; h != nil {
+		if err := checkSaid(h.Say); err != nil {
+			return fmt.Errorf("tree %s: the hint of ticket %d: %w", s.tree.ID, r.Ticket, err)
+		}
+	}
 	from := s.tree.Node(s.asked[r.Ticket].From).State
 	for _, c := range r.Path {
 		if _, err := c.State.Edge(from); err != nil {
@@ -236,7 +241,8 @@ func (s *Search) pick() (Pick, bool) {
 		s.held = nil
 		return pick, true
 	}
-	return s.selector.Next()
+	pick, ok := s.selector.Next()
+	return withNotedHint(pick), ok
 }
 
 func (s *Search) issue(p Pass, pick Pick, cost Cost) {
