@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"focus/agent"
@@ -27,15 +28,16 @@ func (p *Player) Play(ctx context.Context, task rollout.Task) (*search.Tree, err
 		return nil, err
 	}
 	defer s.Close()
-	if axis, _ := s.Starved(); axis != "" {
-		return nil, fmt.Errorf("group: search %s: the budget of %s is too small for one expansion", p.strategy.Name, axis)
-	}
 	err = p.grow(ctx, s)
 	for n := range tree.Nodes() {
 		n.State = agent.Release(n.State)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("search task %s: %w", task.ID, err)
+	}
+	// A Func asks for its first expansion only while it runs.
+	if axis, _ := s.Starved(); axis != "" {
+		return nil, fmt.Errorf("group: search %s: the budget of %s is too small for one expansion", p.strategy.Name, axis)
 	}
 	return tree, nil
 }
@@ -109,6 +111,8 @@ func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Nod
 	if x.From != search.Root {
 		request.From = &from.State
 	}
+	var scored atomic.Int64 // a manager can score in several goroutines
+	request.Scored = func(tokens int) { scored.Add(int64(tokens)) }
 	path, err := p.agent.Play(ctx, request)
 	out := played{Result: search.Result{Ticket: x.Ticket, Attempt: 1}, err: err}
 	for _, c := range path {
@@ -118,13 +122,14 @@ func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Nod
 		return out
 	}
 	end := out.End().State
-	// The agent ends a rollout so if another try would end in the same way, as when its prompt is too long.
+	// The agent marks a rollout as failed if another try would end in the same way, as when its prompt is too long.
 	if end.Reason() == rollout.StopFailed {
 		out.Failure = end.Failure
 	}
 	turns, err := end.Edge(from.State)
 	out.err = cmp.Or(err, p.estimate(ctx, out.Path))
 	out.Cost = costOf(turns)
+	out.Cost.PromptTokens += int(scored.Load())
 	out.Cost.ToolCalls += from.Replay
 	out.Cost.WallTime = time.Since(began)
 	return out

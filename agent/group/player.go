@@ -95,8 +95,15 @@ func (p *Player) check() error {
 	refuse(s.Values() && p.value == nil, "it needs Config.Value")
 	refuse(s.Inner() && can.Branching() == env.RootOnly, "it branches within a rollout, but the environment can only start at the beginning")
 	refuse(s.Segments() && !cutsReplies(p.agent.Context()), "it branches within a reply, so it needs contexts.Segments")
-	refuse(s.OffAnchor() && p.agent.Abilities().Score == nil, "it changes the sampling parameters, so it needs a policy that can score tokens")
-	refuse(s.Logprobs() && p.agent.Abilities().Description.Capabilities["logprobs"] == false, "it needs logprobs, and the policy gives none")
+	model := p.agent.Abilities()
+	// A score is a logprob at temperature 1. With other parameters, the ratios of a trainer would be wrong.
+	if sp := p.agent.Sampling(); s.OffAnchor() {
+		const needs = "it changes the sampling parameters, so it needs "
+		refuse(model.Score == nil, needs+"a policy that can score tokens")
+		refuse(sp.Temperature != 1 || sp.Truncates(), needs+"temperature 1 without truncation in Agent.Sampling")
+		refuse(model.Description.LogprobMode == string(rollout.LogprobsRaw), needs+"processed logprobs, and the policy reports raw ones")
+	}
+	refuse(s.Logprobs() && model.Description.Capabilities["logprobs"] == false, "it needs logprobs, and the policy gives none")
 	refuse(p.rootWeight() == 0, "set PlannedRollouts to the number of rollouts of a tree in which none ends early")
 	return errors.Join(errs...)
 }

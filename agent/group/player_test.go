@@ -3,6 +3,7 @@ package group_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -10,8 +11,10 @@ import (
 
 	"focus/agent"
 	"focus/agent/group"
+	contexts "focus/context"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
 	"focus/search"
@@ -40,16 +43,38 @@ func (e changedEnv) Abilities() env.Abilities {
 	return can
 }
 
+// rawPolicy says that its logprobs are those before the temperature.
+type rawPolicy struct{ policy.Policy }
+
+func (p rawPolicy) Abilities() policy.Abilities {
+	can := p.Policy.Abilities()
+	can.Description.LogprobMode = string(rollout.LogprobsRaw)
+	return can
+}
+
 func TestWhatOnlyAJobCanPlayIsRefused(t *testing.T) {
 	run := func(context.Context, *search.FuncTree) error { return nil }
 	beam := search.DefaultBeam()
 	beam.Rank = search.ByEstimate
+	hot := search.Group{Size: 2}.Strategy()
+	hot.Passes[0].Proposal = search.Mixture{Parts: []search.Part{
+		{Weight: 1, Sampling: search.Sampling{Name: search.AnchorName}},
+		{Weight: 1, Sampling: search.Sampling{Name: "hot", Params: &rollout.SamplingParams{Temperature: 1.5, TopP: 1}}},
+	}}
 	for says, change := range map[string]func(*group.Config){
 		"size is 0":           func(c *group.Config) { c.Search = search.Group{} },
 		"turns of mistakes":   func(c *group.Config) { c.Search = search.DefaultRewind() },
 		"needs Config.Value":  func(c *group.Config) { c.Search = beam },
 		"set PlannedRollouts": func(c *group.Config) { c.Search = search.Func{Run: run} },
 		"contexts.Segments":   func(c *group.Config) { c.Search = search.DefaultTreePO() },
+		"temperature 1 without truncation": func(c *group.Config) {
+			c.Search = hot
+			c.Agent.Sampling = rollout.SamplingParams{Temperature: 0.7, TopP: 1}
+		},
+		"processed logprobs": func(c *group.Config) {
+			c.Search = hot
+			c.Agent.Policy = rawPolicy{c.Agent.Policy}
+		},
 		"gives no rewards": func(c *group.Config) {
 			c.Agent.Env = changedEnv{c.Agent.Env, func(can *env.Abilities) { can.Unscored = true }}
 		},
@@ -99,6 +124,47 @@ func TestABrokenRolloutLeavesNoTree(t *testing.T) {
 	c.Value = func(context.Context, rollout.State) (float64, error) { return 0, broken }
 	_, err = must(group.New(c)).Play(t.Context(), task)
 	require.ErrorIs(t, err, broken)
+}
+
+func TestABudgetWithoutRoomForOneExpansionIsRefused(t *testing.T) {
+	small := search.Cost{GeneratedTokens: 1}
+	builtIn := search.Group{Size: 2}.Strategy()
+	builtIn.Budget = small
+	run := func(_ context.Context, tree *search.FuncTree) error {
+		_, err := tree.Expand(search.Fork{From: tree.Root.Times(2)})
+		return err
+	}
+	for _, s := range []search.Strategy{builtIn, search.Func{Run: run, Budget: small, PlannedRollouts: 2}.Strategy()} {
+		c := sums()
+		c.Search = s
+		_, err := must(group.New(c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0))
+		require.ErrorContains(t, err, "too small for one expansion", s.Name)
+	}
+}
+
+// scoringManager scores a text of 10,000 tokens before each action.
+type scoringManager struct{ contexts.AppendOnly }
+
+func (m scoringManager) Apply(ctx context.Context, s rollout.State, action rollout.Action, a contexts.Agent, turn contexts.Ending) (contexts.Applied, error) {
+	request := rollout.ScoreRequest{Messages: []rollout.Message{rollout.User("Count.")}, Text: strings.Repeat("1", 10_000)}
+	c := contexts.Compaction{Agent: a, Rollout: s}
+	if _, err := c.Score(ctx, request); err != nil {
+		return contexts.Applied{}, err
+	}
+	return m.AppendOnly.Apply(ctx, s, action, a, turn)
+}
+
+func TestTheScoresOfAManagerCountInTheBudget(t *testing.T) {
+	one := search.Group{Size: 2}.Strategy()
+	one.Passes[0].Gate.InFlight = 1
+	one.Budget = search.Cost{PromptTokens: 9000}
+	for rollouts, manager := range map[int]contexts.Manager{2: contexts.AppendOnly{}, 1: scoringManager{}} {
+		c := sums()
+		c.Search = one
+		c.Agent.Context = manager
+		tree := must(must(group.New(c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0)))
+		require.Len(t, tree.Node(search.Root).Children(), rollouts)
+	}
 }
 
 // countedEnv gives each rollout a workspace, and counts those that are open.
