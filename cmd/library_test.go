@@ -179,3 +179,14 @@ func TestTheRunOfAJobNeedsItsRunFile(t *testing.T) {
 		require.Contains(t, printed, "run.json")
 	}
 }
+
+func TestAJobWithoutRowsNeedsItsRunFile(t *testing.T) {
+	for id, want := range map[rollout.RunID]int{rollout.RunID(rollout.DeriveID("run")): cmd.ExitProblems, "mine": cmd.ExitDone} {
+		dir := t.TempDir()
+		w, err := dataset.Create(dataset.Config{Dir: dir, Metadata: dataset.Metadata{RunID: id}})
+		require.NoError(t, err)
+		require.NoError(t, w.Close())
+		code, printed := focus(t, "verify", dir)
+		require.Equal(t, want, code, printed)
+	}
+}

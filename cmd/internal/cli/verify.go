@@ -65,7 +65,7 @@ func checkRunFile(dir string, id rollout.RunID) error {
 }
 
 // isOfJob reports whether a job has written the run. It then has a log of replies, or else its id is a hash and its
-// shards store a job file. The log alone would not do, because users delete it to save room.
+// shards, if it has any, store a job file. The log alone would not do, because users delete it to save room.
 func isOfJob(dir string) bool {
 	if _, err := os.Stat(filepath.Join(dir, rundir.RepliesName)); err == nil {
 		return true
@@ -77,7 +77,7 @@ func isOfJob(dir string) bool {
 	md, _ := run.Metadata() // the report names a damaged shard
 	_, notHex := hex.DecodeString(string(md.RunID))
 	isHash := notHex == nil && len(md.RunID) == len(rollout.DeriveID())
-	return isHash && gjson.GetBytes(md.Config, "policy").Exists()
+	return isHash && (len(run.Manifest.Shards) == 0 || gjson.GetBytes(md.Config, "policy").Exists())
 }
 
 // versionText is what `focus version` and `focus --version` print after the name.
