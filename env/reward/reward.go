@@ -114,7 +114,7 @@ type Sample struct {
 	AgentOutcomes rollout.AgentScores
 	// End is the ended rollout, whose Episode method gives the typed replies. It is nil unless a reward of the job
 	// sets [Reward].TakesEpisode.
-	End *rollout.State
+	End *rollout.State `json:"-"`
 }
 
 // Answer returns the text of the model's last message, without its reasoning, unless the job has chosen another text.

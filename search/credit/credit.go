@@ -48,7 +48,7 @@ type Credit struct {
 	Dropped bool
 	// Shares has, by the node at which a trained rollout ends, its share in the advantage of each of its last turns.
 	// It is set only for a method with a [TurnFunc].
-	Shares map[int][]float64
+	Shares map[int][]float64 `json:"-"`
 
 	tree Tree // the tree after cut: the nodes after Nodes are parts of edges
 	// parts has the credit of every node of tree.
