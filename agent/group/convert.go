@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"focus/dataset"
-	"focus/internal/hint"
 	"focus/internal/returns"
 	"focus/internal/runseed"
 	"focus/rollout"
@@ -149,7 +148,7 @@ func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 	// The estimator may compare only branches that were given the same.
 	if h := n.Hint(); h != nil && !c.ComparesHints {
 		out.Apart = true
-		out.Hint = hint.Key(h)
+		out.Hint = hintKey(h)
 	}
 	if Compared(n) {
 		out.End = &n.State
