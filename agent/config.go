@@ -44,7 +44,7 @@ type Config struct {
 	BranchPoints rollout.BranchPoints
 	// Sampling are the sampling parameters of all replies. MaxTokens, MaxRepeated, Seed, StopIDs and
 	// StopStrings are set for each request. The zero value means temperature 1
-	// without truncation.
+	// without truncation. If you set another field, set Temperature too, because 0 then means greedy sampling.
 	Sampling rollout.SamplingParams
 	// Arrays names the arrays that each reply must have; see [policy.Abilities].CheckArrays.
 	Arrays []string
@@ -220,6 +220,7 @@ func (a *Agent) fill() {
 	if c.Sampling.TopP == 0 && c.Sampling.Temperature == 0 && c.Sampling.TopK == 0 && c.Sampling.MinP == 0 {
 		c.Sampling = rollout.DefaultSampling()
 	}
+	c.Sampling.TopP = cmp.Or(c.Sampling.TopP, 1)
 }
 
 // chooseParser sets the parser if the configuration has none.

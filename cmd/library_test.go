@@ -25,7 +25,7 @@ import (
 func ranByLibrary(t *testing.T, j cmd.Job, md dataset.Metadata) (dir, digest string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "run")
-	player, err := group.New(group.Config{Agent: j.Agent, Search: j.Search, Value: j.Value})
+	player, err := group.New(t.Context(), group.Config{Agent: j.Agent, Search: j.Search, Value: j.Value})
 	require.NoError(t, err)
 	w, err := dataset.Create(dataset.Config{Dir: dir, Metadata: md})
 	require.NoError(t, err)

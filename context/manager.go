@@ -196,7 +196,8 @@ func Compacts(m Manager) bool {
 
 // Result is the compacted context.
 type Result struct {
-	// Messages is the new conversation. A reply whose text or calls were edited loses its sampled ids.
+	// Messages is the whole new conversation, so it usually begins with [Compaction].Seed. To change nothing, set
+	// Unchanged. A reply whose text or calls were edited loses its sampled ids.
 	Messages []rollout.Message
 	// OpenIDs take the place of [Compaction].OpenIDs in the prompt, unless they are nil. The environment and the
 	// rewards still get the whole reply, and with it what the manager has appended to its end.

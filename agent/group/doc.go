@@ -1,7 +1,7 @@
 // Package group plays the rollouts of one task, and turns them into the rows that a trainer gets. It connects the
 // packages agent, search, credit and dataset:
 //
-//	player, err := group.New(group.Config{
+//	player, err := group.New(ctx, group.Config{
 //		Agent:  agent.Config{Policy: model, Env: sums},
 //		Search: search.DefaultTreeGRPO(),
 //	})

@@ -22,7 +22,7 @@ func Example() {
 	sums := must(calculator.New(calculator.Config{}))
 	model := scripted.New(scripted.Say("I do not know."))
 
-	player := must(group.New(group.Config{Agent: agent.Config{Policy: model, Env: sums}, Search: search.Group{Size: 4}}))
+	player := must(group.New(context.Background(), group.Config{Agent: agent.Config{Policy: model, Env: sums}, Search: search.Group{Size: 4}}))
 	tree := must(player.Play(context.Background(), sums.Abilities().Task(1, 0)))
 	rows := must(player.Rows(tree, credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}}))
 

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -9,6 +10,7 @@ import (
 	"focus/dataset"
 	"focus/env"
 	"focus/internal/runseed"
+	"focus/internal/unmade"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -41,13 +43,16 @@ type Player struct {
 
 var errNotMade = errors.New("group: make the Player with group.New")
 
-// New checks that the parts fit together. The caller closes the policy and the environment.
-func New(c Config) (*Player, error) {
+// New probes the policy and the environment, and checks that the parts fit together. The caller closes both.
+func New(ctx context.Context, c Config) (*Player, error) {
 	if c.Search == nil {
 		c.Search = search.Group{Size: 8}
 	}
 	if err := c.Search.Validate(); err != nil {
 		return nil, fmt.Errorf("group: search: %w", err)
+	}
+	if err := probe(ctx, c.Agent); err != nil {
+		return nil, fmt.Errorf("group: %w", err)
 	}
 	p := &Player{strategy: c.Search.Strategy(), value: c.Value, seed: runseed.Of(c.Agent.Seed)}
 	c.Agent.UniqueCallIDs = true
@@ -61,6 +66,28 @@ func New(c Config) (*Player, error) {
 		return nil, err
 	}
 	return p, nil
+}
+
+// probe completes the abilities of the policy and of the environment. Without it, the rows of a server would lack the
+// version of their weights, and nothing would have checked its logprobs.
+func probe(ctx context.Context, a agent.Config) error {
+	if a.Policy == nil || a.Env == nil {
+		return nil // agent.New names what is missing
+	}
+	if err := errors.Join(unmade.Check(a.Policy), unmade.Check(a.Env)); err != nil {
+		return err
+	}
+	if probe := a.Policy.Abilities().Probe; probe != nil {
+		if err := probe(ctx); err != nil {
+			return fmt.Errorf("probe the policy: %w", err)
+		}
+	}
+	if probe := a.Env.Abilities().Probe; probe != nil {
+		if err := probe(ctx); err != nil {
+			return fmt.Errorf("probe the environment: %w", err)
+		}
+	}
+	return nil
 }
 
 // branchPoints returns those that the caller names, or else those that its own manager has chosen, or else every

@@ -81,12 +81,12 @@ func TestWhatOnlyAJobCanPlayIsRefused(t *testing.T) {
 	} {
 		c := sums()
 		change(&c)
-		_, err := group.New(c)
+		_, err := group.New(t.Context(), c)
 		require.ErrorContains(t, err, says)
 	}
 
 	c := sums()
-	p := must(group.New(c))
+	p := must(group.New(t.Context(), c))
 	tree := must(p.Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0)))
 	named := credit.DefaultOptions()
 	named.DropZeroSpread = true
@@ -116,13 +116,13 @@ func TestABrokenRolloutLeavesNoTree(t *testing.T) {
 		return append(scripted.Encode("Two."), scripted.IMEnd), nil
 	})
 	task := c.Agent.Env.Abilities().Task(1, 0)
-	tree, err := must(group.New(c)).Play(t.Context(), task)
+	tree, err := must(group.New(t.Context(), c)).Play(t.Context(), task)
 	require.ErrorIs(t, err, broken)
 	require.Nil(t, tree)
 
 	c = sums()
 	c.Value = func(context.Context, rollout.State) (float64, error) { return 0, broken }
-	_, err = must(group.New(c)).Play(t.Context(), task)
+	_, err = must(group.New(t.Context(), c)).Play(t.Context(), task)
 	require.ErrorIs(t, err, broken)
 }
 
@@ -137,7 +137,7 @@ func TestABudgetWithoutRoomForOneExpansionIsRefused(t *testing.T) {
 	for _, s := range []search.Strategy{builtIn, search.Func{Run: run, Budget: small, PlannedRollouts: 2}.Strategy()} {
 		c := sums()
 		c.Search = s
-		_, err := must(group.New(c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0))
+		_, err := must(group.New(t.Context(), c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0))
 		require.ErrorContains(t, err, "too small for one expansion", s.Name)
 	}
 }
@@ -162,7 +162,7 @@ func TestTheScoresOfAManagerCountInTheBudget(t *testing.T) {
 		c := sums()
 		c.Search = one
 		c.Agent.Context = manager
-		tree := must(must(group.New(c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0)))
+		tree := must(must(group.New(t.Context(), c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0)))
 		require.Len(t, tree.Node(search.Root).Children(), rollouts)
 	}
 }
@@ -207,8 +207,50 @@ func TestPlayClosesEveryWorkspace(t *testing.T) {
 			return append(scripted.Encode(step), scripted.IMEnd), nil
 		})
 		c.Search = search.TreeGRPO{Trees: 3, Nodes: 2, Rounds: 1}
-		_, err := must(group.New(c)).Play(t.Context(), task)
+		_, err := must(group.New(t.Context(), c)).Play(t.Context(), task)
 		require.Equal(t, failsAt > 0, err != nil, "request %d: %v", failsAt, err)
 		require.Zero(t, open.Load(), "after a failure at request %d", failsAt)
 	}
+}
+
+// unprobed has a version only after its probe, as the policy of a server does.
+type unprobed struct {
+	policy.Policy
+	fault   error
+	version rollout.PolicyVersion
+}
+
+func (p *unprobed) Abilities() policy.Abilities {
+	can := p.Policy.Abilities()
+	can.Probe = func(context.Context) error {
+		p.version = "probed"
+		return p.fault
+	}
+	return can
+}
+
+func TestNewProbesThePolicyAndTheEnvironment(t *testing.T) {
+	c := sums()
+	model := &unprobed{Policy: c.Agent.Policy}
+	c.Agent.Policy = model
+	must(group.New(t.Context(), c))
+	require.EqualValues(t, "probed", model.version)
+
+	model.fault = errors.New("no server")
+	_, err := group.New(t.Context(), c)
+	require.ErrorIs(t, err, model.fault)
+
+	c = sums()
+	down := errors.New("no service")
+	c.Agent.Env = changedEnv{c.Agent.Env, func(can *env.Abilities) { can.Probe = func(context.Context) error { return down } }}
+	_, err = group.New(t.Context(), c)
+	require.ErrorIs(t, err, down)
+}
+
+func TestATemperatureAloneTruncatesNothing(t *testing.T) {
+	c := sums()
+	c.Agent.Sampling = rollout.SamplingParams{Temperature: 1.5}
+	tree := must(must(group.New(t.Context(), c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0)))
+	got := tree.Node(1).State.Last().Sampling
+	require.Equal(t, []float64{1.5, 1}, []float64{got.Temperature, got.TopP})
 }
