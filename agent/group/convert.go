@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"focus/dataset"
+	"focus/internal/hint"
 	"focus/internal/returns"
 	"focus/internal/runseed"
 	"focus/rollout"
@@ -148,7 +149,7 @@ func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 	// The estimator may compare only branches that were given the same.
 	if h := n.Hint(); h != nil && !c.ComparesHints {
 		out.Apart = true
-		out.Hint = hintKey(h)
+		out.Hint = hint.Key(h)
 	}
 	if Compared(n) {
 		out.End = &n.State

@@ -2,6 +2,8 @@
 package hint
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -9,10 +11,16 @@ import (
 	"focus/rollout"
 )
 
-// Key returns a text that is the same for equal hints.
+// Key returns a text that is the same for equal hints. Its formula must not change: an estimator gets the
+// branches of a node in the order of these keys, and one with state would give other advantages in another order.
 func Key(h *rollout.Hint) string {
-	text, _ := json.Marshal(h) // a hint has only texts and messages
-	return rollout.DeriveID("hint", string(text))
+	type spelled struct {
+		Begin string            `json:"begin,omitempty"`
+		Say   []rollout.Message `json:"say,omitempty"`
+	}
+	text, _ := json.Marshal(spelled{h.Begin, h.Say}) // a hint has only texts and messages
+	sum := sha256.Sum256(append(text, 0))
+	return hex.EncodeToString(sum[:12])
 }
 
 const notePrefix = "hinted: "
