@@ -28,7 +28,7 @@ var countPrompt = []rollout.Message{rollout.User("count")}
 func TestAScoreHasTheLogprobsOfSampling(t *testing.T) {
 	model, err := tinylm.NewPolicy(tinylm.PolicyConfig{})
 	require.NoError(t, err)
-	defer model.Close()
+	defer func() { _ = model.Close() }()
 	for name, manager := range map[string]contexts.Manager{"whole": nil, "segments": built(contexts.NewSegments(2))} {
 		a := newAgent(t, Config{Policy: model, Env: counting{}, Context: manager, MaxTokens: 6, MaxSteps: 3})
 		s := playTask(t, a)
@@ -263,7 +263,7 @@ func (m scoringManager) Compact(ctx context.Context, c contexts.Compaction) (con
 func TestAManagerFindsItsScoresInTheLogOfItsWeights(t *testing.T) {
 	log, err := replies.Open(t.TempDir(), replies.Header{})
 	require.NoError(t, err)
-	defer log.Close()
+	defer func() { _ = log.Close() }()
 	task := rollout.Task{ID: "t"}
 	x := Expansion{Task: task, Branch: "0", Log: log.Answers(t.Context(), task.Key(), "0")}
 	key := x.Log.OtherModelKey("score", "0", fmt.Sprint(rollout.NewTokens(1, 2).Hash(), 2, 1, 0))

@@ -32,7 +32,7 @@ func newScoringBench(t testing.TB) *managerBench {
 func TestScoresOfAManagerEqualThoseOfGoAndOfSampling(t *testing.T) {
 	model, err := tinylm.NewPolicy(tinylm.PolicyConfig{})
 	require.NoError(t, err)
-	defer model.Close()
+	defer func() { _ = model.Close() }()
 	b := newScoringBench(t)
 	b.job.Policy = model
 	m := b.load(t, `

@@ -89,7 +89,7 @@ func (c counting) newAgent(t testing.TB, m contexts.Manager) *agent.Agent {
 	}
 	c.Policy = scripted.NewWindow(c.reply, 4096)
 	c.Context = m
-	c.Config.UniqueCallIDs = true
+	c.UniqueCallIDs = true
 	a, err := agent.New(c.Config)
 	require.NoError(t, err)
 	return a
