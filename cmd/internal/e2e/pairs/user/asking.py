@@ -39,7 +39,8 @@ async def gather_notes(c: Compaction, plan: plans.Plan, begin: str) -> str:
         c.ask([*before, user(request + plans.SHORT)], max_tokens=120, train=plan.train, begin=begin, stop=plans.STOP),
         score_last_reply(c),
     )
-    return replies[1]
+    notes: str = replies[1]
+    return notes
 
 
 async def delegate(c: Compaction, order: str, *, train: bool) -> str:
