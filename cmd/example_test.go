@@ -66,8 +66,8 @@ type Tail struct {
 
 // Compact is the only method that a manager without model calls needs.
 func (m Tail) Compact(_ context.Context, c contexts.Compaction) (contexts.Result, error) {
-	recent := contexts.OrderToolResults(c.Messages[max(c.SeedLen(), len(c.Messages)-m.Keep):])
-	return contexts.Result{Messages: slices.Concat(c.Seed, recent), State: c.State}, nil
+	from := max(c.SeedLen(), len(c.Messages)-m.Keep)
+	return contexts.Result{Messages: slices.Concat(c.Seed, c.Messages[from:])}, nil
 }
 
 // A job file can name your own context manager and trigger after you register them.
