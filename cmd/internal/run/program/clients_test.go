@@ -94,7 +94,9 @@ func TestEachErrorOfAClientHasOneVerdictOnAllPaths(t *testing.T) {
 	step := probed(host.Env(python.EnvConfig{Path: file, Name: "Step", Convention: "gymnasium"}, 0))
 	scorer, err := host.Reward(t.Context(), python.RewardConfig{Path: file, Name: "reward"})
 	require.NoError(t, err)
-	server, err := mcp.New(mcp.Config{Command: []string{interpreter, file, "serve"}})
+	served := mcp.Config{Command: []string{interpreter, file, "serve"}}
+	served.Limits.CallTime = time.Minute // the first call of each client imports it, which takes long on a busy machine
+	server, err := mcp.New(served)
 	require.NoError(t, err)
 	session, err := probed(server).Reset(t.Context(), rollout.Task{Messages: []rollout.Message{rollout.User("go")}})
 	require.NoError(t, err)
