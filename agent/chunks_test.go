@@ -108,3 +108,19 @@ func TestAChunkIsNotSettledAfterARewrite(t *testing.T) {
 	require.Equal(t, rollout.TokenChunk{Reply: "ab", Final: true}, settled(s))
 	require.Nil(t, settled(s.Rewritten(s.Seed)), "the conversation no longer has the reply")
 }
+
+// replying answers each action with a message, also a segment whose reply is not finished.
+type replying struct{ counting }
+
+func (replying) Step(_ context.Context, at env.Session, _ rollout.Action) (env.Session, *rollout.Transition, error) {
+	return at, &rollout.Transition{Observations: []rollout.Message{rollout.User("Go on.")}}, nil
+}
+
+func TestUnfinishedReasoningIsNoAnswerWhateverTheEnvironmentSays(t *testing.T) {
+	for name, e := range map[string]env.Env{"nothing": silent{}, "a message": replying{}} {
+		c := Config{Policy: scripted.New(continuing("<think>it is 3</think>4")), Env: e, Context: segmentsOf(14), MaxSteps: 1}
+		s := playTask(t, newAgent(t, c))
+		reply := s.Episode().Replies[0]
+		require.Equal(t, []string{"it is 3", ""}, []string{reply.Reasoning, reply.Content}, name)
+	}
+}

@@ -138,7 +138,7 @@ func (a *Agent) parseUnfinished(task *rollout.Task, last *rollout.Turn) rollout.
 // reasoning for an answer. The result goes to s.Settled, because other branches share the turn.
 func (a *Agent) settleOpenReply(s *rollout.State) {
 	delivered := s.Live()
-	if a.answers == nil || delivered == nil || delivered.Covers != s.Messages.Len() {
+	if a.answers == nil {
 		delivered = nil
 	}
 	last := cmp.Or(a.heldSegment(s), delivered)
@@ -148,7 +148,8 @@ func (a *Agent) settleOpenReply(s *rollout.State) {
 	final := a.parseUnfinished(&s.Task, last)
 	s.Settled = new(*s.Settled)
 	s.Settled.Action = final
-	if last == delivered {
+	// If the environment has answered the segment, its message is the last one, and stays as it is.
+	if last == delivered && last.Covers == s.Messages.Len() {
 		parseLastMessage(s, final)
 	}
 }
