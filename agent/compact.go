@@ -20,6 +20,12 @@ import (
 //
 // A rollout that has ended keeps its turns, its stop reason and its reward. Only its conversation changes.
 func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
+	return a.CompactWith(ctx, s, "")
+}
+
+// CompactWith is [Agent.Compact] with a text that says what the notes should pay attention to. A manager gets it as
+// [contexts.Compaction].Instructions.
+func (a *Agent) CompactWith(ctx context.Context, s rollout.State, instructions string) (rollout.State, error) {
 	a, err := a.ForTask(&s.Task)
 	if err != nil {
 		return s, err
@@ -28,7 +34,7 @@ func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, er
 		return s, fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
 	}
 	after := s
-	err = a.compactByHand(ctx, &after)
+	err = a.compactByHand(ctx, &after, instructions)
 	switch {
 	case !s.Done(), after.Len() == s.Len() && after.Stop == s.Stop && after.Settled == s.Settled:
 		return after, err
@@ -40,12 +46,13 @@ func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, er
 }
 
 // compactByHand offers s to each manager, until one does not decline.
-func (a *Agent) compactByHand(ctx context.Context, s *rollout.State) error {
+func (a *Agent) compactByHand(ctx context.Context, s *rollout.State, instructions string) error {
 	for i := range a.manager.compactors {
 		st := a.newStep(s, ordinaryReply)
 		if st.open {
 			return nil
 		}
+		st.instructions = instructions
 		_ = st.prepare() // a compaction may remove what the template refuses
 		err := st.fold(ctx, &a.manager.compactors[i], contexts.ReasonManual)
 		if !errors.Is(err, contexts.ErrDeclined) && !errors.Is(err, errOnlyAsked) {
@@ -173,7 +180,7 @@ func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compacti
 	c := &contexts.Compaction{
 		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: branchdata.AtPosition(s, m.position), Reason: why,
 		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.needOf(st.window), MaxSequence: st.window.limit,
-		Asked: st.newAsked(),
+		Asked: st.newAsked(), Instructions: st.instructions,
 	}
 	if last := lastInRow(s); last != nil && st.response.limit > 0 {
 		limit := sequencePrompt(last.Context, s.Backward(), a.cfg.tag).Len() + st.response.limit

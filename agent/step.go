@@ -23,6 +23,8 @@ type step struct {
 	reply  openReply
 	// compactors has the manager of each candidate.
 	compactors []compactor
+	// instructions are those of a manual compaction.
+	instructions string
 }
 
 // newStep returns the step after s, still without its prompt.

@@ -57,6 +57,7 @@ func (f *fold) instruction(template string) string {
 	}
 	limit += fmt.Sprintf(" A reply is cut off at %d tokens.", f.maxTokens)
 	text := strings.NewReplacer("{workspace}", workspace, "{budget}", budget, "{limit}", limit).Replace(template)
+	text = paragraphs(text, f.c.Instructions)
 	if cfg.StructuredSummary {
 		text += structureRule
 	}

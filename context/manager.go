@@ -123,6 +123,8 @@ type Compaction struct {
 	Rollout rollout.State
 	// Reason says why the compaction was started.
 	Reason Reason
+	// Instructions say what the notes of a manual compaction should pay attention to. They may be empty.
+	Instructions string
 	// Prompt has the ids that would be sent without the compaction, and Tools are those that it shows.
 	Prompt rollout.Tokens
 	Tools  []rollout.ToolSchema

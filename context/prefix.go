@@ -35,6 +35,17 @@ type PrefixSummaryConfig struct {
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
 	// Instructions is a text that tells the model what the summary should pay attention to. Default: none.
 	Instructions string `yaml:"instructions"`
+	// Instruction is the system message of the request for a summary. It needs `transcript_template`. Default: the built-in text.
+	Instruction string `yaml:"instruction"`
+	// TranscriptTemplate is the user message of that request. It must contain {transcript}, which focus replaces by the
+	// task or the earlier summary, and the older messages. `instructions` follow after an empty line. Default: the built-in form.
+	TranscriptTemplate string `yaml:"transcript_template"`
+	// CutTemplate stands in the transcript for the missing part of a long tool result. focus replaces {characters} by
+	// their number. Default: the built-in text.
+	CutTemplate string `yaml:"cut_template"`
+	// SummaryTemplate is the message that shows the summary in the new conversation. It must contain {summary}.
+	// Default: the built-in text.
+	SummaryTemplate string `yaml:"summary_template"`
 	// Sampling sets how the summary is sampled. Default: as all other replies.
 	Sampling *rollout.SamplingParams `yaml:"sampling"`
 	// Retry sends a request for a summary again after a temporary failure, on top of the retries
@@ -74,7 +85,7 @@ func (c PrefixSummaryConfig) Validate() error {
 		notNegative("reserve_tokens", c.ReserveTokens), notNegative("keep_recent_tokens", c.KeepRecentTokens),
 		notNegative("window", c.Window), notNegative("max_reply_tokens", c.MaxReplyTokens),
 		notNegative("retry.base_delay", c.Retry.BaseDelay), notNegative("retry.max_delay", c.Retry.MaxDelay),
-		checkSampling(c.Sampling),
+		checkSampling(c.Sampling), c.checkTexts(),
 	}
 	if reserve := c.ReserveTokens; c.Window > 0 && reserve >= c.Window {
 		errs = append(errs, fmt.Errorf("reserve_tokens: %d, must be less than the window of %d tokens", reserve, c.Window))
@@ -156,7 +167,7 @@ func (m *PrefixSummary) Compact(ctx context.Context, c Compaction) (Result, erro
 
 // withSummary returns the conversation with a summary in place of its older part.
 func (m *PrefixSummary) withSummary(c Compaction, firstKept int, text string, turns []*rollout.Turn) Result {
-	marker := rollout.User(summary.Prefix + text + summary.Suffix)
+	marker := rollout.User(m.wrapped(text))
 	marker.Summary = true
 	return Result{
 		Messages: slices.Concat(c.Seed, []rollout.Message{marker}, c.Messages[firstKept:]),

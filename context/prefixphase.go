@@ -97,7 +97,7 @@ func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixC
 	at.FirstKept, at.Tail = c.SeedLen()+cut, len(c.Messages)
 	asked := PrefixCompaction{
 		Reason: at.Reason, Messages: summary.Summarized(view, cut), Kept: slices.Clone(c.Messages[at.FirstKept:]),
-		FirstKept: at.FirstKept, Instructions: m.cfg.Instructions,
+		FirstKept: at.FirstKept, Instructions: m.instructionsFor(&c),
 	}
 	var decision PrefixDecision
 	for _, hook := range m.cfg.BeforeCompact {
@@ -150,23 +150,13 @@ func (m *PrefixSummary) askForSummary(ctx context.Context, c *Compaction, at Pre
 		// The prompt still offers the tools of the task. So a model that calls one is asked once more.
 		twice := q
 		twice.steps = 1
-		end, err := twice.askInPlace(ctx, summary.InPlacePrompt(m.cfg.Instructions), at.MaxTokens)
+		end, err := twice.askInPlace(ctx, summary.InPlacePrompt(m.instructionsFor(c)), at.MaxTokens)
 		if !errors.Is(err, errNotInPlace) {
 			return end, err
 		}
 	}
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
-	// The record includes the seed, although the seed also stays in the conversation. The
-	// model needs to know the task to decide what matters.
-	record, pictures := labelPictures(slices.Concat(c.Seed, summary.Summarized(view, at.FirstKept-c.SeedLen())))
-	write := summary.Record
-	if m.cfg.KeepResultEnd {
-		write = summary.RecordWithEnds
-	}
-	return q.retell(ctx, &foldRequest{
-		agent: c.Agent, record: write(record), pictures: pictures, replies: at.MaxTokens,
-		system: summary.System, user: func(record string) string { return summary.Prompt(record, m.cfg.Instructions) },
-	})
+	return q.retell(ctx, m.request(c, summary.Summarized(view, at.FirstKept-c.SeedLen()), at.MaxTokens))
 }
 
 // summarize asks the model for the summary.

@@ -2,9 +2,12 @@ package summary
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"focus/internal/pyjson"
 	"focus/rollout"
@@ -37,12 +40,18 @@ func Transcript(messages []rollout.Message) []string {
 
 // Record writes a conversation as parts of a text, for the summary of its older part. It leaves out
 // system messages and reasoning, and cuts long tool results.
-func Record(messages []rollout.Message) []string { return recordWith(messages, cutChars) }
+func Record(messages []rollout.Message) []string { return LongResults{}.Record(messages) }
 
-// RecordWithEnds is [Record] with both ends of a long tool result. An error often stands in its last line.
-func RecordWithEnds(messages []rollout.Message) []string { return recordWith(messages, cutMiddleChars) }
+// LongResults says how a record cuts a tool result of more than [ToolResultMaxChars].
+type LongResults struct {
+	// KeepEnd keeps both ends, and not only the beginning. An error often stands in the last line.
+	KeepEnd bool
+	// Mark stands for the missing part, with its size in place of {characters}. Empty means the built-in text.
+	Mark string
+}
 
-func recordWith(messages []rollout.Message, cut func(text string, limit int) string) []string {
+// Record is like the function [Record].
+func (l LongResults) Record(messages []rollout.Message) []string {
 	var parts []string
 	add := func(label, text string) {
 		if text != "" {
@@ -63,7 +72,7 @@ func recordWith(messages []rollout.Message, cut func(text string, limit int) str
 		case rollout.RoleTool:
 			text := m.Content
 			if !m.Summary { // the notes of a guided fold are all that is left of the earlier turns
-				text = cut(text, ToolResultMaxChars)
+				text = l.cut(text)
 			}
 			add("[Tool result]", text)
 		}
@@ -91,22 +100,23 @@ func callText(c rollout.ToolCall) string {
 	return c.Name + "(" + strings.Join(fields, ", ") + ")"
 }
 
-func cutMiddleChars(text string, limit int) string {
-	chars := []rune(text)
-	if len(chars) <= limit {
+func (l LongResults) cut(text string) string {
+	missing := utf8.RuneCountInString(text) - ToolResultMaxChars
+	if missing <= 0 {
 		return text
 	}
-	return fmt.Sprintf("%s\n\n[... %d characters more ...]\n\n%s", string(chars[:limit/2]), len(chars)-limit, string(chars[len(chars)-limit/2:]))
-}
-
-func cutChars(text string, limit int) string {
-	n := 0
-	for at := range text {
-		if n == limit {
-			rest := len([]rune(text[at:]))
-			return fmt.Sprintf("%s\n\n[... and %d characters more]", text[:at], rest)
-		}
-		n++
+	mark := func(builtIn string) string {
+		return strings.ReplaceAll(cmp.Or(l.Mark, builtIn), "{characters}", strconv.Itoa(missing))
 	}
-	return text
+	if l.KeepEnd {
+		chars := []rune(text)
+		const half = ToolResultMaxChars / 2
+		return Join([]string{string(chars[:half]), mark("[... {characters} characters more ...]"), string(chars[len(chars)-half:])})
+	}
+	end := 0
+	for range ToolResultMaxChars {
+		_, size := utf8.DecodeRuneInString(text[end:])
+		end += size
+	}
+	return Join([]string{text[:end], mark("[... and {characters} characters more]")})
 }
