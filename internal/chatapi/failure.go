@@ -31,10 +31,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-var (
-	windowFull = lazyregexp.New(`(?i)context[ _](length|size|window|limit)|maximum (allowed|model|prompt) length|(prompt|input) is too long|input token count|inputs. (tokens \+|must have less than)`)
-	tooLarge   = lazyregexp.New(`(?i)request[ _]too[ _]large`)
-)
+var tooLarge = lazyregexp.New(`(?i)request[ _]too[ _]large`)
 
 const (
 	keyRejected   = "key rejected (api_key_env names the variable that has it): "
@@ -102,7 +99,7 @@ func (x *exchange) failure() error {
 	case status == http.StatusNotFound:
 		meaning = "no such model or route (see model and url): "
 	case verdict == blame.Refused:
-		e.Full = windowFull.Match(x.Text)
+		e.Full = saysFull(x.Text, words)
 	}
 	e.Message = fmt.Sprintf("%sstatus %d: %s", meaning, status, service.Excerpt(hide([]byte(words))))
 	return blame.Mark(verdict, e)

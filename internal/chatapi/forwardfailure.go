@@ -100,7 +100,7 @@ func (x *exchange) failedValue(value []byte) *exchange {
 var (
 	// unknownModel matches what routers and some APIs say with status 400.
 	unknownModel = lazyregexp.New(`(?i)model[ _]not[ _](found|exist)|(invalid|unknown|not a valid|no such) model|model \S+ (does not exist|not found)`)
-	tooLong      = lazyregexp.New(windowFull.String() + `|maximum input length`)
+	tooLong      = lazyregexp.New(windowFull.String() + `|` + promptTooLong.String() + `|maximum input length`)
 	statedWindow = lazyregexp.New(`(?i)maximum context length is (\d+)`)
 )
 
@@ -123,7 +123,7 @@ func (x *exchange) blameRaw(request []byte) error {
 	case x.says(unknownModel, request):
 		e.Message = "no such model (see model): " + e.Message
 		return blame.Mark(blame.Job, e)
-	case x.Status == http.StatusRequestEntityTooLarge, x.says(tooLong, request) && !x.limitFillsWindow(request):
+	case x.Status == http.StatusRequestEntityTooLarge, x.says(tooLong, request) && !x.says(overQuota, request) && !x.limitFillsWindow(request):
 		// The policy may have written too much, for example an answer that does not fit the window of its judge.
 		return nil
 	}
