@@ -1,10 +1,12 @@
 package contexts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"focus/internal/defaults"
 	"focus/rollout"
@@ -23,6 +25,8 @@ type MaskConfig struct {
 	// Batch clears old observations only in batches of this size, as `polling` does in SWE-agent. Default (0) 1: the
 	// trigger clears all but the last `keep`.
 	Batch int `yaml:"batch" default:"1"`
+	// KeepTools names the tools whose results always stay. They do not count for `keep` and `batch`. Default: none.
+	KeepTools *[]string `yaml:"keep_tools"` // a pointer keeps the struct comparable
 }
 
 // Validate returns an error that names every invalid option.
@@ -35,6 +39,13 @@ func (c MaskConfig) keep() int {
 		return defaultKeptObservations
 	}
 	return *c.Keep
+}
+
+func (c MaskConfig) keepTools() []string {
+	if c.KeepTools == nil {
+		return nil
+	}
+	return *c.KeepTools
 }
 
 // MaskObservations puts a placeholder in the place of old observations, and keeps all replies. It costs no step.
@@ -60,6 +71,23 @@ func (*MaskObservations) costsNoStep() {}
 
 // CompactsOnOverflow implements [OverflowCompactor].
 func (m *MaskObservations) CompactsOnOverflow() bool { return m.HasTrigger() }
+
+// Rehearse refuses a name in KeepTools that no tool has. If rows bring their own tools, any name can be right.
+func (m *MaskObservations) Rehearse(_ context.Context, _ rollout.State, a Agent) error {
+	if a.Env().Abilities().RowTools {
+		return nil
+	}
+	var names []string
+	for _, tool := range a.Tools() {
+		names = append(names, tool.Name)
+	}
+	for _, name := range m.cfg.keepTools() {
+		if !slices.Contains(names, name) {
+			return fmt.Errorf("keep_tools: the model has no tool %q. Its tools are: %s", name, cmp.Or(strings.Join(names, ", "), "none"))
+		}
+	}
+	return nil
+}
 
 // Compact clears the old observations.
 func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, error) {
@@ -97,7 +125,8 @@ func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	hasTools := c.hasTaskTools()
 	var observations []int
 	for i := c.SeedLen(); i < len(c.Messages); i++ {
-		if each := &c.Messages[i]; each.Role == rollout.RoleTool || !hasTools && each.Role == rollout.RoleUser && !each.Summary {
+		each := &c.Messages[i]
+		if each.Role == rollout.RoleTool && !m.spares(c.Messages[:i+1]) || !hasTools && each.Role == rollout.RoleUser && !each.Summary {
 			observations = append(observations, i)
 		}
 	}
@@ -108,6 +137,31 @@ func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	old := observations[:max(0, len(observations)-keep)]
 	// The notes of a guided fold have the role of a result, and must stay.
 	return slices.DeleteFunc(old, func(i int) bool { return i >= unread || c.Messages[i].Masked || c.Messages[i].Summary })
+}
+
+// spares reports whether the last of these messages is a result of a tool in KeepTools.
+func (m *MaskObservations) spares(messages []rollout.Message) bool {
+	tools := m.cfg.keepTools()
+	return len(tools) > 0 && slices.Contains(tools, toolOfLast(messages))
+}
+
+// toolOfLast returns the tool whose result is the last message. The result of an environment need not name it.
+func toolOfLast(messages []rollout.Message) string {
+	result := messages[len(messages)-1]
+	if result.Name != "" {
+		return result.Name
+	}
+	for _, m := range slices.Backward(messages) {
+		for _, call := range m.ToolCalls {
+			if call.ID == result.ToolCallID {
+				return call.Name
+			}
+		}
+		if m.Role == rollout.RoleAssistant {
+			break
+		}
+	}
+	return ""
 }
 
 // isWorthClearing reports whether these observations justify a rewrite, which begins a new training sequence.

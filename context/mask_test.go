@@ -97,3 +97,37 @@ func TestMaskingKeepsRequestsBesideTheToolsOfARow(t *testing.T) {
 	s.Task.Tools = environment(t, envConfig{}).Abilities().Tools
 	require.Zero(t, steps(t, a, s, 4).Compactions)
 }
+
+func TestMaskingSparesTheResultsOfNamedTools(t *testing.T) {
+	m := mask(t, contexts.MaskConfig{Trigger: contexts.Turns{}, Keep: new(1), KeepTools: &[]string{"plan"}})
+	a := playing(t, envConfig{}, m, 5)
+	s := start(t, a)
+	for i, tool := range []string{"plan", "look", "plan", "look", "plan"} {
+		call := rollout.ToolCall{ID: "call_0", Name: tool, Arguments: []byte("{}")}
+		result := rollout.ToolResult(call, tool)
+		if i > 0 {
+			result.Name = "" // only the call tells the tool
+		}
+		s = s.WithMessages(rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}}, result)
+	}
+	s, err := a.Compact(t.Context(), s)
+	require.NoError(t, err)
+	var results []string
+	for _, m := range s.Messages.All() {
+		if m.Role == rollout.RoleTool {
+			results = append(results, m.Content)
+		}
+	}
+	require.Equal(t, []string{"plan", "[old output removed]", "plan", "look", "plan"}, results)
+}
+
+func TestASparedToolMustExist(t *testing.T) {
+	rehearse := func(c envConfig, tool string) error {
+		m := mask(t, contexts.MaskConfig{KeepTools: &[]string{tool}})
+		a := playing(t, c, m, 5)
+		return m.(contexts.Rehearser).Rehearse(t.Context(), start(t, a), a)
+	}
+	require.NoError(t, rehearse(envConfig{}, "look"))
+	require.EqualError(t, rehearse(envConfig{}, "lok"), `keep_tools: the model has no tool "lok". Its tools are: look`)
+	require.ErrorContains(t, rehearse(envConfig{Words: true}, "look"), "Its tools are: none")
+}
