@@ -75,6 +75,7 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	if why == contexts.ReasonThreshold && !st.fires(m) {
 		return contexts.ErrDeclined
 	}
+	st.reason = why
 	c := st.compaction(m, why)
 	c.Forced = forced
 	res, err := m.Compact(ctx, *c)

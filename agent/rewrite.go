@@ -118,9 +118,11 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 		st.keepAppended(res.OpenIDs)
 		messages = append(messages, st.agent.unparsed(res.OpenIDs))
 	}
+	old := s.Messages
 	*s = s.Rewritten(messages)
 	st.markNotes(turns, res.Writes)
 	prompt := st.recordRewrite(rewrite)
+	st.noteKept(old)
 	st.setAside(turns, prompt)
 	return nil
 }
@@ -140,7 +142,7 @@ func (st *step) markNotes(turns []*rollout.Turn, writes []contexts.Write) {
 // rewriteOf describes the result of a compaction, as far as that is known before it is applied.
 func (st *step) rewriteOf(m *compactor, res *contexts.Result) rollout.Rewrite {
 	a, s := st.agent, st.state
-	r := rollout.Rewrite{Effect: res.Effect, Manager: m.position, Before: st.prompt.Tokens.Len()}
+	r := rollout.Rewrite{Effect: res.Effect, Reason: string(st.reason), Manager: m.position, Before: st.prompt.Tokens.Len()}
 	if m.tokenLimit != nil {
 		r.TokenLimit = m.tokenLimit(a)
 	}

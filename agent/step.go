@@ -25,6 +25,8 @@ type step struct {
 	compactors []compactor
 	// instructions are those of a manual compaction.
 	instructions string
+	// reason is that of the compaction under way.
+	reason contexts.Reason
 }
 
 // newStep returns the step after s, still without its prompt.

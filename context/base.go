@@ -92,7 +92,7 @@ func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, 
 
 // ShouldCompact reports whether the trigger fires.
 func (b Base) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
-	return firesOnTokens(&rs, p.Tokens.Len(), b.tokenLimits(a).trigger) || firesOtherwise(b.Trigger, &rs, p.Tokens)
+	return firesOnTokens(&rs, p.Tokens.Len(), b.tokenLimits(a).trigger, a) || firesOtherwise(b.Trigger, &rs, p.Tokens)
 }
 
 // Initialize lets the trigger check that the environment's state has what it reads.

@@ -3,8 +3,10 @@ package contexts
 import (
 	"fmt"
 	"iter"
+	"slices"
 
 	"focus/internal/branchdata"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -46,7 +48,7 @@ func yieldLeaves(t Trigger, yield func(Trigger) bool) bool {
 }
 
 // firesOnTokens reports whether a prompt is above a limit, and a compaction can be expected to free room.
-func firesOnTokens(rs *rollout.State, tokens, limit int) bool {
+func firesOnTokens(rs *rollout.State, tokens, limit int, a Agent) bool {
 	if limit == 0 || tokens <= limit {
 		return false
 	}
@@ -56,7 +58,48 @@ func firesOnTokens(rs *rollout.State, tokens, limit int) bool {
 	}
 	// For example, the task alone is above the limit. A fold before each turn would use half of the steps. What the
 	// last fold has left will stay again, so the next one waits until it can free as much.
-	return tokens >= 2*last.After
+	if tokens >= 2*last.After {
+		return true
+	}
+	// But a kept turn does not stay for ever. If one long result was the cause, a fold has room again once that is old.
+	stays, known := wouldStay(rs, last, a)
+	return known && (stays <= last.TokenLimit || tokens >= 2*stays)
+}
+
+// wouldStay returns the tokens that a compaction would leave now, if it keeps as many messages as the last one has.
+func wouldStay(rs *rollout.State, last rollout.Rewrite, a Agent) (tokens int, known bool) {
+	if last.Lasting == 0 || a == nil {
+		return 0, false
+	}
+	if last.Kept == 0 {
+		return last.Lasting, true
+	}
+	from := rs.Messages.Len()
+	for left := last.Kept; left > 0 && from > len(rs.Seed); {
+		from--
+		if rs.Messages.At(from).Role != rollout.RoleTool {
+			left--
+		}
+	}
+	kept, err := renderedTokens(a.Policy(), rs.Messages.From(from))
+	return last.Lasting + kept, err == nil
+}
+
+// renderedTokens returns what the last messages of a conversation add to its prompt. A short opening stands for
+// the others, so that a long task is not tokenized in each turn.
+func renderedTokens(p policy.Policy, messages []rollout.Message) (int, error) {
+	opening := []rollout.Message{rollout.User("Go on.")}
+	without, err := p.Prepare(opening, nil)
+	if err != nil {
+		return 0, err
+	}
+	if len(messages) > 0 && messages[0].Role == rollout.RoleUser {
+		// Some templates refuse two messages of the user in a row. The reply adds a few tokens, so the trigger
+		// rather waits than folds in vain.
+		opening = append(opening, rollout.Assistant("Yes."))
+	}
+	with, err := p.Prepare(slices.Concat(opening, messages), nil)
+	return with.Tokens.Len() - without.Tokens.Len(), err
 }
 
 // firesOtherwise reports whether a trigger fires for another reason than a [PromptTokens].

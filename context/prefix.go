@@ -152,7 +152,7 @@ func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent
 	if tokens == 0 {
 		tokens = summary.EstimateContext(rs)
 	}
-	if !firesOnTokens(&rs, tokens, m.tokenLimits(a).trigger) {
+	if !firesOnTokens(&rs, tokens, m.tokenLimits(a).trigger, a) {
 		return false
 	}
 	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))

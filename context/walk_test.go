@@ -70,7 +70,7 @@ func (w *walk) play(t *testing.T, c agent.Config, managers ...contexts.Manager) 
 	return play(t, w.agent(t, c, managers...))
 }
 
-func (w *walk) agent(t *testing.T, c agent.Config, managers ...contexts.Manager) *agent.Agent {
+func (w *walk) agent(t testing.TB, c agent.Config, managers ...contexts.Manager) *agent.Agent {
 	t.Helper()
 	w.pages = map[string]string{}
 	for turn, sizes := range w.turns {
@@ -92,7 +92,7 @@ func (w *walk) agent(t *testing.T, c agent.Config, managers ...contexts.Manager)
 	return a
 }
 
-func combine(t *testing.T, managers ...contexts.Manager) contexts.Manager {
+func combine(t testing.TB, managers ...contexts.Manager) contexts.Manager {
 	t.Helper()
 	if len(managers) == 1 {
 		return managers[0]

@@ -13,6 +13,8 @@ type RewriteInfo struct {
 	// not sampled a turn yet.
 	Turn   int    `json:"turn"`
 	Effect string `json:"effect"`
+	// Reason says why the manager was called. It is empty if the model has made the rewrite, or an earlier release.
+	Reason string `json:"reason,omitempty"`
 	// Before and After are the tokens of the context, or 0 if they are not known.
 	Before int `json:"before"`
 	After  int `json:"after"`
@@ -42,7 +44,7 @@ func noteRewrites(rows []builtRow, end *rollout.State) {
 		}
 		v := rows[at.row].volatile()
 		v.Rewrites = append(v.Rewrites, RewriteInfo{
-			Turn: at.turn, Effect: strings.ToValidUTF8(r.Effect, "\uFFFD"), Before: r.Before, After: r.After,
+			Turn: at.turn, Effect: strings.ToValidUTF8(r.Effect, "\uFFFD"), Reason: r.Reason, Before: r.Before, After: r.After,
 			Notes: r.Notes, Cut: r.Cut, FreedNothing: r.Before > 0 && r.FreedNothing(),
 		})
 	}

@@ -6,6 +6,8 @@ import "maps"
 type Rewrite struct {
 	// Effect is a short name for the change, such as "summarised", "masked" or "dropped".
 	Effect string
+	// Reason says why the manager was called: "threshold", "overflow" or "manual". It is empty for [ByModel].
+	Reason string
 	// Manager is the position of the context manager in its list, or [ByModel].
 	Manager int
 	// At counts the turns before the new context: the given ones, and those of the log with the fold's own.
@@ -14,6 +16,10 @@ type Rewrite struct {
 	Before, After int
 	// TokenLimit is the longest new context with which the manager's trigger on tokens has room again, or 0.
 	TokenLimit int
+	// Kept counts the last old messages that stay word for word, without tool results. Lasting is the tokens of the
+	// new context without them, such as the task and the notes. They are measured only for a trigger on tokens, if
+	// [Rewrite.FreedNothing] is true.
+	Kept, Lasting int
 	// Notes says that the policy has written notes, and Cut that a limit has ended them.
 	Notes, Cut bool
 	// ChangedSession says that the manager has changed the environment's state or workspace in a way that a replay

@@ -131,6 +131,8 @@ type Behaviors struct {
 	StrayResultsStay bool `json:"stray_results_stay,omitempty"`
 	// GoBranchPointsIgnored lets a search branch after every decision, whatever a manager or a strategy in Go has chosen.
 	GoBranchPointsIgnored bool `json:"go_branch_points_ignored,omitempty"`
+	// KeptTurnsDelayTrigger lets a trigger on tokens wait until the prompt has doubled, also if only a kept turn was long.
+	KeptTurnsDelayTrigger bool `json:"kept_turns_delay_trigger,omitempty"`
 
 	// Such runs, but not those that only reuse their replies.
 

@@ -62,7 +62,11 @@ func foldsText(f tally.Folds) string {
 		text += fmt.Sprintf("; %d with truncated notes: raise max_reply_tokens in context, or max_tokens of c.ask. agent.max_rollout_tokens also cuts them", f.Cut)
 	}
 	if f.FreedNothing > 0 {
-		text += fmt.Sprintf("; %d freed nothing or stayed above a trigger: if the manager has one, raise it", f.FreedNothing)
+		text += fmt.Sprintf("; %d freed nothing or stayed above a trigger", f.FreedNothing)
+	}
+	// A few such folds have only kept a long turn, and the trigger has fired again after it.
+	if f.FreedNothing*2 > f.Count {
+		text += ": if the manager has one, raise it or keep fewer turns"
 	}
 	return text
 }

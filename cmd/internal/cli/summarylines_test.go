@@ -21,7 +21,8 @@ func TestTheLineOfDownloads(t *testing.T) {
 
 // MEM1 rewrites each prompt, and context tools act when the model calls them. Neither can fold later.
 func TestTheAdviceOnFoldsHoldsWithoutATrigger(t *testing.T) {
-	require.Equal(t, "3; 2 freed nothing or stayed above a trigger: if the manager has one, raise it", foldsText(tally.Folds{Count: 3, FreedNothing: 2}))
+	require.Equal(t, "3; 2 freed nothing or stayed above a trigger: if the manager has one, raise it or keep fewer turns", foldsText(tally.Folds{Count: 3, FreedNothing: 2}))
+	require.Equal(t, "4; 2 freed nothing or stayed above a trigger", foldsText(tally.Folds{Count: 4, FreedNothing: 2}))
 }
 
 func TestOnlyCutNotesGetTheAdviceToAllowLongerOnes(t *testing.T) {

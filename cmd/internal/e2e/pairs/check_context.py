@@ -86,6 +86,8 @@ def check_fold(found: Findings, job: Job, rollout: Rollout, before: Reply, after
     found.need("notes in the prompt", tokens.answer(after.fold[-1].text) in prompt)
     if before.turns:
         check_place(found, job, rollout, before.turns[-1], after.fold)
+    if "summary_template" in keys:
+        found.need("own wrapper of the summary", f"{tokens.START}user\nSo far: " in prompt)
     if keys.get("guided"):
         check_guided(found, after)
     if "summarize" not in rollout.managers or job.limits_context:
@@ -156,7 +158,11 @@ def check_masks(found: Findings, job: Job, rollout: Rollout) -> None:
         all_old = list(shown)[: -keys["keep"]]
         masked = [i for i, content in shown.items() if content == PLACEHOLDER]
         allowed = [as_before, all_old]
-        if keys["trigger"]["kind"] == "turns":
+        if "keep_tools" in keys:
+            spared = [i for i in shown if rollout.replies[i].observation]
+            found.need("spared results", not set(masked) & set(spared), f"before reply {number}, {masked} are masked")
+            allowed = [masked]  # only the errors of other calls can go
+        elif keys["trigger"]["kind"] == "turns":
             # This is LastNObservations of SWE-agent, whose first observation is the task.
             end = (len(shown) + 1) // keys["batch"] * keys["batch"] - keys["keep"]
             polled = list(shown)[: max(0, end - 1)]

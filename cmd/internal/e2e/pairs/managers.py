@@ -45,15 +45,20 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
         "delegates": f["start"] == "no" or f["env"] != "tools",
         "begin": "Z" if f["think"] == "none" else "<think>\nZ",
     }
+    # The model of the mock server knows a request for notes by its words.
+    own_texts = {"summary_template": "So far: {summary}"} if seed % 2 else {}
+    if own_texts and f["in_place"] != "yes":
+        own_texts |= {"instruction": "You write summaries.", "transcript_template": "{transcript}\n\nWrite the notes."}
+    spared = {"keep_tools": ["move"]} if f["env"] == "tools" and f["limit"] == "none" and seed % 3 == 0 else {}
     choices: dict[str, Managers] = {
         "append_only": {},
         "summarize": {"summarize": {"trigger": trigger, **notes}},
         "prefix_summary": {
-            "prefix_summary": {"reserve_tokens": window - most - 150, "keep_recent_tokens": 40, **notes}
+            "prefix_summary": {"reserve_tokens": window - most - 150, "keep_recent_tokens": 40, **notes, **own_texts}
         },
         "keep_recent": {"keep_recent": {"trigger": trigger, "keep": 2, **step}},
         "context_tools": {"context_tools": {}},
-        "mask_observations": {"mask_observations": {"trigger": {"kind": "turns"}, "keep": 1, "batch": 2}},
+        "mask_observations": {"mask_observations": {"trigger": {"kind": "turns"}, "keep": 1, "batch": 2, **spared}},
         "list": {
             "mask_observations": {"trigger": early, "keep": 1},
             "summarize": {"trigger": early, "keep_turns": 1, "max_folds": 1, **notes},

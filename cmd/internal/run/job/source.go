@@ -287,6 +287,7 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 		if err := m.Rehearse(ctx, s, own); err != nil {
 			return c.underContext(err)
 		}
+		from.Plan.warnOfLostTexts(from.agent.Context, s.Workspace, own.Tools())
 	}
 	if l.Values.Try != nil {
 		return c.Value.Under(l.Values.Try(ctx, s))

@@ -72,6 +72,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.UnrecordedQuestions = true
 		b.StrayResultsStay = true
 		b.GoBranchPointsIgnored = true
+		b.KeptTurnsDelayTrigger = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true
