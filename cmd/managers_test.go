@@ -178,3 +178,28 @@ func TestAJobWarnsOfAManagerThatNeverCompacts(t *testing.T) {
 		assert.Equal(t, c.want != "", strings.Contains(said, "never compacts"), "%T: %s", c.manager, said)
 	}
 }
+
+func TestAJobWarnsIfTheTaskCannotRecallWhatAFoldStores(t *testing.T) {
+	notes := func(c contexts.SummarizeConfig) contexts.Manager { return checked(contexts.NewSummarize(c)) }
+	stores := checked(env.MemoryWorkspaces(env.MemoryConfig{}))
+	for name, c := range map[string]struct {
+		manager contexts.Manager
+		spaces  env.Workspaces
+		warns   bool
+	}{
+		"a store alone":      {notes(contexts.SummarizeConfig{}), stores, true},
+		"no store":           {notes(contexts.SummarizeConfig{}), nil, false},
+		"guided":             {notes(contexts.SummarizeConfig{Guided: true}), stores, false},
+		"a scratch store":    {notes(contexts.SummarizeConfig{FoldWorkspace: stores}), stores, false},
+		"with the workspace": {checked(contexts.Combine(&contexts.Workspace{}, notes(contexts.SummarizeConfig{}))), stores, false},
+	} {
+		j := talkJob(t)
+		j.Agent.Env = checked(env.NewToolEnv(env.ToolConfig[struct{}]{Workspaces: c.spaces, Answer: func(struct{}, string) float64 { return 1 }}))
+		j.Agent.Context = c.manager
+		var log strings.Builder
+		j.Log = &log
+		_, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
+		require.NoError(t, err, name)
+		assert.Equal(t, c.warns, strings.Contains(log.String(), "`recall`"), "%s: %s", name, &log)
+	}
+}

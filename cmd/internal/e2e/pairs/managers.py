@@ -49,7 +49,8 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
     own_texts = {"summary_template": "So far: {summary}"} if seed % 2 else {}
     if own_texts and f["in_place"] != "yes":
         own_texts |= {"instruction": "You write summaries.", "transcript_template": "{transcript}\n\nWrite the notes."}
-    spared = {"keep_tools": ["move"]} if f["env"] == "tools" and f["limit"] == "none" and seed % 3 == 0 else {}
+    can_spare = f["env"] == "tools" and f["limit"] == "none" and f["mix"] != "yes"
+    spared = {"keep_tools": ["move"]} if can_spare and seed % 3 == 0 else {}
     choices: dict[str, Managers] = {
         "append_only": {},
         "summarize": {"summarize": {"trigger": trigger, **notes}},
