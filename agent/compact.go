@@ -47,6 +47,9 @@ func (a *Agent) CompactWith(ctx context.Context, s rollout.State, instructions s
 
 // compactByHand offers s to each manager, until one does not decline.
 func (a *Agent) compactByHand(ctx context.Context, s *rollout.State, instructions string) error {
+	if chainOf(s).isOpen() {
+		return a.finishChain(ctx, s, instructions)
+	}
 	for i := range a.manager.compactors {
 		st := a.newStep(s, ordinaryReply)
 		if st.open {
@@ -55,6 +58,9 @@ func (a *Agent) compactByHand(ctx context.Context, s *rollout.State, instruction
 		st.instructions = instructions
 		_ = st.prepare() // a compaction may remove what the template refuses
 		err := st.fold(ctx, &a.manager.compactors[i], contexts.ReasonManual)
+		if err == nil {
+			return a.finishChain(ctx, s, instructions)
+		}
 		if !errors.Is(err, contexts.ErrDeclined) && !errors.Is(err, errOnlyAsked) {
 			return err
 		}
@@ -95,7 +101,16 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	if err != nil {
 		return st.takeFailure(ctx, m, c.Asked, err)
 	}
-	return st.takeResult(m, c.Asked, &res)
+	stepsBefore := foldSteps(st.state)
+	err = st.takeResult(m, c.Asked, &res)
+	switch {
+	case err != nil && !errors.Is(err, contexts.ErrDeclined):
+		return err
+	case res.Again:
+		return st.extendChain(m, stepsBefore)
+	}
+	st.endChain()
+	return err
 }
 
 // takeFailure goes on after the compaction of m has returned an error.
@@ -105,7 +120,11 @@ func (st *step) takeFailure(ctx context.Context, m *compactor, asked *contexts.A
 		bad = new(*bad) // the manager may share its error between rollouts
 		bad.Turns = st.turnsOfFold(asked, bad.Turns)
 		st.appendFold(m, folds(s, bad.Turns, rollout.Span{End: s.Messages.Len()}, false))
+		st.endChain()
 		return st.endFoldFailed(ctx, bad)
+	}
+	if errors.Is(err, contexts.ErrDeclined) {
+		st.endChain()
 	}
 	if turns := st.turnsOfFold(asked, nil); len(turns) > 0 && errors.Is(err, contexts.ErrDeclined) {
 		free := *m
@@ -201,7 +220,7 @@ func (st *step) appendFold(m *compactor, turns []*rollout.Turn) {
 	s := st.state
 	*s = s.WithTurn(turns...)
 	s.Compactions++
-	if !st.costsStep(m.price, len(turns)) {
+	if chainOf(s).paid || !st.costsStep(m.price, len(turns)) {
 		s.FreeSteps++
 	}
 }

@@ -28,6 +28,8 @@ type situation struct {
 	open, exact bool
 	// folded says that a manager has rewritten the context since the last turn of the task.
 	folded bool
+	// again says that the first candidate has asked for another call.
+	again bool
 	// refused says that the policy has found the prompt too long.
 	refused bool
 	// answerIgnored says that the environment does not score the final answer.
@@ -96,6 +98,10 @@ func next(at *situation) decision {
 	if why := at.exhausted(); why != "" {
 		return decision{action: end, stop: why}
 	}
+	if at.again {
+		// No rule of a single fold applies, because a reply now would see only a part of what the manager reads.
+		return decision{action: fold, reason: contexts.ReasonAgain}
+	}
 	for i := range at.candidates {
 		if why := at.dueReason(&at.candidates[i]); why != "" {
 			return decision{action: fold, candidate: i, reason: why}
@@ -115,7 +121,7 @@ func next(at *situation) decision {
 // pass notes that the fold which next has offered has not taken place.
 func (at *situation) pass(d decision) {
 	c := &at.candidates[d.candidate]
-	c.passedFull = d.full
+	c.passedFull = c.passedFull || d.full
 	c.passed = true
 }
 

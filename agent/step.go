@@ -91,14 +91,20 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 	}
 }
 
-// findCandidates adds the managers to the situation. Between two requests each acts at most once, and in order.
+// findCandidates adds the managers to the situation. Between two requests they act in order, and each only once
+// unless it asks for more.
 func (st *step) findCandidates() {
 	first := nextPosition(st.state)
 	st.folded = first > 0 && st.state.Len() > 0
+	calls := chainOf(st.state)
+	if calls.isOpen() {
+		first = calls.position
+	}
 	st.compactors = st.agent.manager.compactors
 	for len(st.compactors) > 0 && st.compactors[0].position < first {
 		st.compactors = st.compactors[1:]
 	}
+	st.again = calls.isOpen() && len(st.compactors) > 0 && st.compactors[0].position == calls.position
 	for _, m := range st.compactors {
 		c := candidate{foldRules: m.foldRules}
 		if m.maxNotes != nil && st.tokens.limit > 0 {
@@ -133,7 +139,9 @@ func (st *step) noteQuestion(m *compactor, d decision) {
 	}
 	all := lastQuestions{}
 	maps.Copy(all, branchdata.Get[lastQuestions](st.state))
-	all[m.position] = lastQuestion{taskTurns(st.state), d.full}
+	// The first call of a chain can have had the offer for a full context.
+	full := d.full || st.candidates[d.candidate].passedFull
+	all[m.position] = lastQuestion{taskTurns(st.state), full}
 	*st.state = branchdata.With(st.state, all)
 }
 

@@ -166,6 +166,8 @@ const (
 	ReasonOverflow Reason = "overflow"
 	// ReasonManual means that a caller of the agent asked for it.
 	ReasonManual Reason = "manual"
+	// ReasonAgain means that the manager's last result has set [Result].Again.
+	ReasonAgain Reason = "again"
 )
 
 // ErrDeclined is returned by Compact to leave the conversation as it is, because there
@@ -204,7 +206,7 @@ type Result struct {
 	// OpenIDs take the place of [Compaction].OpenIDs in the prompt, unless they are nil. The environment and the
 	// rewards still get the whole reply, and with it what the manager has appended to its end.
 	OpenIDs []rollout.TokenID
-	// Unchanged says that the context stays as it is. Only Turns, Data and Writes count then.
+	// Unchanged says that the context stays as it is. Only Turns, Data, Writes and Again count then.
 	Unchanged bool
 	// State is the new state of the environment. Nil keeps it.
 	State any
@@ -219,6 +221,10 @@ type Result struct {
 	Data map[string]any
 	// Writes are added to the open reply in order, or begin the next one. They need a policy with token ids.
 	Writes []Write
+	// Again asks for another call before the next reply, whatever the trigger says. Each call is a fold of its own, and
+	// a search can fork after it, so keep the progress in Data. Together the calls cost at most one step. More than
+	// 10,000 calls before one reply are an error.
+	Again bool
 }
 
 // Write is a text that a manager gives to a reply. The parser and the rewards read it as a part of the reply. It is

@@ -21,8 +21,10 @@ async def compact(
 ) -> list[Message] | None:
     if c.turn > 0:
         return None
-    document, memory = c.row[column], ""
-    for start in range(0, len(document), chunk_chars):
-        request = READ.format(memory=memory or "(empty)", chunk=document[start : start + chunk_chars])
-        memory = await c.ask([*c.seed, {"role": "user", "content": request}], max_tokens=memory_tokens)
-    return [*c.seed, {"role": "user", "content": ANSWER.format(memory=memory or "(empty)")}]
+    document, start = c.row[column], c.folds * chunk_chars  # each chunk is a fold
+    request = READ.format(memory=c.state.get("memory", "(empty)"), chunk=document[start : start + chunk_chars])
+    memory = await c.ask([*c.seed, {"role": "user", "content": request}], max_tokens=memory_tokens)
+    c.state["memory"] = str(memory) or "(empty)"
+    if start + chunk_chars < len(document):
+        c.again()
+    return [*c.seed, {"role": "user", "content": ANSWER.format(memory=c.state["memory"])}]

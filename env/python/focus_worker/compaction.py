@@ -32,7 +32,7 @@ class Given(Compaction):
     def __getattr__(self, name: str) -> Any:
         if name not in Compaction.__annotations__:
             raise NoAttribute(
-                f"`c` has no `{name}`. It has {', '.join(Compaction.__annotations__)}, write, last_turns, ask and score"
+                f"`c` has no `{name}`. It has {', '.join(Compaction.__annotations__)}, write, again, last_turns, ask and score"
             )
         value = vars(self)[name] = self._visit.read(name)
         return value
@@ -48,6 +48,12 @@ class Given(Compaction):
 
     def write(self, text: str, *, instead_of: str = "") -> None:
         self._visit.writes.add(text, instead_of)
+
+    def again(self) -> None:
+        visit: Visit = self._visit
+        if not visit.writes.in_compact:
+            raise BadValue("c.again works only in `compact`: call it there", line_of(user_frame()))
+        visit.again = True
 
     def last_turns(self, count: int) -> list[Message]:
         visit: Visit = self._visit
@@ -97,6 +103,7 @@ class Visit:
         self.messages: list[Message] | None = None
         self.seed: list[Message] = []
         self.writes = Writes(given)
+        self.again = False
         self.ask_trigger: Callable[[Sequence[int]], bool] | None = None  # is set for `should_compact`
         self.c = Given(self)
 

@@ -117,6 +117,8 @@ class Adapter:
         def answer(result: Frame) -> Frame:
             self.unshared.check(visit.function, "Keep the data of a rollout in c.state")
             result.update(visit.writes.result())
+            if visit.again:
+                result["again"] = True
             return {"result": result, "line": visit.line() if "messages" in result else ""}
 
         async def later(result: Awaitable[Frame]) -> Frame:

@@ -170,7 +170,7 @@ func (m *manager) hasFired(c *contexts.Compaction) bool {
 	return m.Base.ShouldCompact(c.Rollout, policy.Prompt{Tokens: c.Prompt}, c.Agent)
 }
 
-// Compact calls `compact`, at most once before each turn.
+// Compact calls `compact`, at most once before each turn unless it asks for more.
 func (m *manager) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
 	if m.mustInitialize(&c.Rollout) {
 		return m.initializeAndCompact(ctx, &c)
@@ -182,7 +182,8 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	c := v.c
 	next := len(c.Rollout.Given) + c.Rollout.TurnsTaken() + 1
 	// The agent asks again after notes that have changed nothing, and when the prompt turns out to be too long.
-	if !v.defined.Compacts || v.memory.compactedBefore == next || v.memory.askedBefore == next && c.Reason == contexts.ReasonThreshold {
+	hasHadItsCall := v.memory.compactedBefore == next || v.memory.askedBefore == next && c.Reason == contexts.ReasonThreshold
+	if !v.defined.Compacts || hasHadItsCall && c.Reason != contexts.ReasonAgain {
 		return contexts.Result{}, contexts.ErrDeclined
 	}
 	v.input.First = v.memory.askedBefore == 0
@@ -205,7 +206,7 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	if !out.Idle {
 		v.memory.compactedBefore = next
 	}
-	res := contexts.Result{Turns: v.asked.Turns, Data: v.branchData(), Writes: out.Writes}
+	res := contexts.Result{Turns: v.asked.Turns, Data: v.branchData(), Writes: out.Writes, Again: out.Again}
 	if v.rewritten == nil {
 		// Only a rewrite fills a spent counter, and without that the environment would refuse all further calls.
 		res.Unchanged = c.OpenIDs != nil || !v.MustRelieve(c)

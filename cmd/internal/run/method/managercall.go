@@ -63,6 +63,8 @@ type managerResult struct {
 	Messages []item
 	State    stateChange
 	Writes   []contexts.Write
+	// Again says that `compact` has called c.again.
+	Again bool
 	// Changes has a warning for each type that the state does not keep.
 	Changes []string
 	// Unreturned says that `compact` has edited c.messages, and returned None.
@@ -97,6 +99,8 @@ type visit struct {
 	workspaceUses int
 	// scoreRounds counts the steps in which the code has waited for scores.
 	scoreRounds int
+	// inChain says that this call has asked for another one, or was asked for.
+	inChain bool
 	// rewritten is nil unless the conversation has changed.
 	rewritten *conversation
 }
@@ -166,6 +170,7 @@ func (v *visit) call(ctx context.Context) (out managerResult, err error) {
 	if out.Writes != nil && !v.c.Agent.Abilities().ExactTokens {
 		return out, v.badValueAt(v.path, fmt.Errorf("c.write: %w", giventext.ErrNoTokenIDs))
 	}
+	v.inChain = out.Again || v.c.Reason == contexts.ReasonAgain
 	if out.Messages != nil {
 		if err := v.rewrite(out.Messages, s.Line); err != nil {
 			return out, err

@@ -19,11 +19,13 @@ const (
 	// rehearsedTurns are made up, and rehearsedQuestions are answered in one call.
 	rehearsedTurns     = 4
 	rehearsedQuestions = 16
-	madeUp             = "This text is made up for a rehearsal."
+	// rehearsedCalls follow each other before one turn, if the manager asks for them.
+	rehearsedCalls = 16
+	madeUp         = "This text is made up for a rehearsal."
 )
 
-// errRehearsed ends a rehearsal whose code may be asking until the notes have some form.
-var errRehearsed = errors.New("the rehearsal has answered enough questions")
+// errRehearsed ends a rehearsal early and without a fault. For example, the code may ask until the notes have some form.
+var errRehearsed = errors.New("the rehearsal has gone far enough")
 
 // doubt is an error of the user's code that may come only from what a rehearsal has made up.
 type doubt string
@@ -63,30 +65,45 @@ func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 		if turn > 0 {
 			rs = withMadeUpTurn(rs, a)
 		}
-		c := contexts.Compaction{Seed: rs.Seed, State: rs.Env, Rollout: rs, Agent: a, Tools: a.Tools()}
-		p, err := a.Policy().Prepare(rs.Messages.From(0), c.Tools)
-		if err != nil {
-			return nil // the manager has passed each conversation of its own, so the task or the made-up turn is the cause
-		}
-		c.Prompt = p.Tokens
-		c.Reason = contexts.ReasonThreshold
+		why := contexts.ReasonThreshold
 		if turn == rehearsedTurns {
-			c.Reason = contexts.ReasonManual // whatever the trigger says
+			why = contexts.ReasonManual // whatever the trigger says
 		} else if m.Trigger != nil && !m.defined.OwnTrigger {
 			continue
 		}
+		rs, err = m.rehearseCalls(ctx, rs, a, why)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rehearseCalls returns rs after the calls before one turn.
+func (m *manager) rehearseCalls(ctx context.Context, rs rollout.State, a contexts.Agent, why contexts.Reason) (rollout.State, error) {
+	for range rehearsedCalls {
+		c := contexts.Compaction{Seed: rs.Seed, State: rs.Env, Rollout: rs, Agent: a, Tools: a.Tools(), Reason: why}
+		p, err := a.Policy().Prepare(rs.Messages.From(0), c.Tools)
+		if err != nil {
+			return rs, errRehearsed // the manager has passed each conversation of its own, so the task or the made-up turn is the cause
+		}
+		c.Prompt = p.Tokens
 		v := m.newVisit(&c)
 		v.input.Rehearsal = true
 		res, err := v.compact(ctx)
 		if err != nil {
-			return err
+			return rs, err
 		}
 		rs = withData(rs, res.Data)
 		if !res.Unchanged {
 			rs = rs.Rewritten(res.Messages)
 		}
+		if !res.Again {
+			return rs, nil
+		}
+		why = contexts.ReasonAgain
 	}
-	return nil
+	return rs, errRehearsed // no real turn would come in the middle of these calls
 }
 
 // withMadeUpTurn appends a call of the environment's first tool and its result, or two texts if it has none.

@@ -74,7 +74,10 @@ func (v *visit) rewrite(items []item, line string) error {
 	next.messages = checked.Messages
 	// A rewrite begins a new training sequence, which an equal conversation does not need.
 	if slices.EqualFunc(next.messages, v.live(), content.Same) && (next.openIDs == nil || slices.Equal(next.openIDs, c.OpenIDs)) {
-		return nil
+		if !v.inChain || v.questions == 0 {
+			return nil
+		}
+		next.added = true // a reader has written the same notes as for the chunk before, and they count as those did
 	}
 	v.rewritten = next
 	v.memory.folds++

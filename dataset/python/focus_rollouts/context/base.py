@@ -128,6 +128,14 @@ class Compaction(_Subscriptable, ABC):
         """
         raise NotImplementedError  # not abstract, so that a user's stand-in for tests needs none
 
+    def again(self) -> None:
+        """Asks for another call of `compact` before the next reply, whatever the trigger says.
+
+        Each call is a fold of its own, and a search can fork after it. Together they cost at most one step. More than
+        10,000 calls before one reply are an error.
+        """
+        raise NotImplementedError  # not abstract, so that a user's stand-in for tests needs none
+
     @abstractmethod
     def last_turns(self, count: int) -> list[Message]:
         """Returns the last `count` replies that the conversation still has, each with the messages after it."""
