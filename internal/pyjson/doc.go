@@ -14,6 +14,8 @@
 //	dec := json.NewDecoder(strings.NewReader(`{"b":1e3,"a":"é"}`))
 //	out, err := pyjson.Format{}.Append(nil, dec) // {"b": 1000.0, "a": "é"}
 //
+// [ReadFile] is for the other direction: it reads a file in which Python has written NaN or Infinity.
+//
 // The package has no values of its own. A caller that has some, such as the template engine, walks them
 // itself and takes the pieces from here.
 package pyjson

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+
+	"focus/internal/pyjson"
 )
 
 // A checkpoint has either a single file, or an index of several.
@@ -35,7 +37,7 @@ func IsAmbiguous(dir fs.FS) bool {
 
 // Indexed returns the files that a server would load: those of the index in sorted order, or else the single file.
 func Indexed(dir fs.FS) ([]string, error) {
-	raw, err := fs.ReadFile(dir, Index)
+	raw, err := pyjson.ReadFile(dir, Index)
 	if errors.Is(err, fs.ErrNotExist) {
 		return []string{Single}, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"focus/internal/defaults"
+	"focus/internal/pyjson"
 	"focus/policy/tokenizer"
 	"focus/rollout"
 )
@@ -122,7 +123,7 @@ func (o Options) now() (time.Time, error) {
 // list of ids.
 func generationStops(fsys fs.FS) ([]rollout.TokenID, error) {
 	const name = "generation_config.json"
-	data, err := fs.ReadFile(fsys, name)
+	data, err := pyjson.ReadFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+
+	"focus/internal/pyjson"
 )
 
 // The files of a model's folder that may have chat templates.
@@ -123,7 +125,7 @@ func readKey(config map[string]json.RawMessage, file string) (named, error) {
 
 // readJSON reads a file into v. Without the file, v does not change.
 func readJSON(fsys fs.FS, name string, v any) error {
-	data, err := fs.ReadFile(fsys, name)
+	data, err := pyjson.ReadFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net/http"
 
+	"focus/internal/pyjson"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -24,7 +25,7 @@ func expertShape(dir fs.FS) []int {
 		shape
 		Text shape `json:"text_config"`
 	}
-	if data, err := fs.ReadFile(dir, "config.json"); err == nil {
+	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
 		_ = json.Unmarshal(data, &config) // only a job that asks for experts needs it
 	}
 	for _, s := range []shape{config.shape, config.Text} {

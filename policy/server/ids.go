@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"focus/internal/pyjson"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )
@@ -19,7 +20,7 @@ func vocabulary(dir fs.FS) rollout.TokenID {
 			Size rollout.TokenID `json:"vocab_size"`
 		} `json:"text_config"`
 	}
-	if data, err := fs.ReadFile(dir, "config.json"); err == nil {
+	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
 		_ = json.Unmarshal(data, &config)
 	}
 	return cmp.Or(config.Text.Size, config.Size) // old Llava models have a smaller, unused size outside

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"focus/internal/hostlimit"
+	"focus/internal/pyjson"
 )
 
 // Check says why the engine cannot run a checkpoint on this machine: it does not support the model, or the weights do
@@ -34,7 +35,7 @@ func check(dir fs.FS, memory int64) error {
 
 // declaredForm returns how the weights will be stored if config.json is right about their type.
 func declaredForm(dir fs.FS) (form, error) {
-	raw, err := fs.ReadFile(dir, "config.json")
+	raw, err := pyjson.ReadFile(dir, "config.json")
 	if err != nil {
 		return 0, err
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+
+	"focus/internal/pyjson"
 )
 
 // Config is the shape of a checkpoint, read from its config.json and generation_config.json.
@@ -85,7 +87,7 @@ func (l *idList) UnmarshalJSON(b []byte) error {
 
 // readConfig reads config.json, and generation_config.json if there is one.
 func readConfig(dir fs.FS) (Config, error) {
-	raw, err := fs.ReadFile(dir, "config.json")
+	raw, err := pyjson.ReadFile(dir, "config.json")
 	if err != nil {
 		return Config{}, fmt.Errorf("read config.json: %w", err)
 	}
@@ -93,7 +95,7 @@ func readConfig(dir fs.FS) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("config.json: %w", err)
 	}
-	raw, err = fs.ReadFile(dir, "generation_config.json")
+	raw, err = pyjson.ReadFile(dir, "generation_config.json")
 	if errors.Is(err, fs.ErrNotExist) {
 		return cfg, nil
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"focus/internal/pyjson"
 )
 
 const (
@@ -60,7 +62,7 @@ func hashOf(data []byte) string {
 
 // withConfig returns t with the tokens of tokenizer_config.json, if there is one.
 func (t *Tokenizer) withConfig(fsys fs.FS) (*Tokenizer, error) {
-	data, err := fs.ReadFile(fsys, configFile)
+	data, err := pyjson.ReadFile(fsys, configFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return t, nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/pyjson"
 	"focus/internal/weightfiles"
 )
 
@@ -73,7 +74,7 @@ func (c *Checkpoint) shards() ([]string, error) {
 }
 
 func readJSON(folder, name string) (gjson.Result, error) {
-	text, err := fs.ReadFile(os.DirFS(folder), name)
+	text, err := pyjson.ReadFile(os.DirFS(folder), name)
 	if err == nil && !gjson.ValidBytes(text) {
 		err = fmt.Errorf("%s is not valid JSON", name)
 	}

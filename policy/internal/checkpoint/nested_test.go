@@ -163,3 +163,8 @@ func TestSGLangGetsTheNamesThatItKnows(t *testing.T) {
 		}
 	}
 }
+
+func TestAConfigWithInfinityIsRead(t *testing.T) {
+	c := saved(t, []byte(`{"time_step_limit": [0.0, Infinity], "model_type": "mamba2"}`), []string{"lm_head.weight"})
+	require.Equal(t, "mamba2", c.config.Get("model_type").Str)
+}

@@ -3,11 +3,11 @@ package teacher
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/pyjson"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -84,7 +84,7 @@ func (m Model) declaredEnds() (ids []rollout.TokenID) {
 		return nil
 	}
 	field := func(file, name string) gjson.Result {
-		text, _ := os.ReadFile(filepath.Join(m.Folder, file)) // a model need not have it
+		text, _ := pyjson.ReadFile(os.DirFS(m.Folder), file) // a model need not have it
 		return gjson.GetBytes(text, name)
 	}
 	token := field("tokenizer_config.json", "eos_token")
