@@ -3,15 +3,19 @@ package parser
 import "strings"
 
 // deepSeekV32 parses the DSML tags of DeepSeek V3.2.
-func deepSeekV32() Parser { return dsml("function_calls") }
+func deepSeekV32() Parser { return dsml("", "function_calls") }
 
 // deepSeekV4 parses the DSML tags of DeepSeek V4.
-func deepSeekV4() Parser { return dsml("tool_calls") }
+func deepSeekV4() Parser { return dsml("", "tool_calls") }
+
+// deepSeekV41 parses the DSML tags of DeepSeek V4.1, whose names begin with a space.
+func deepSeekV41() Parser { return dsml(" ", "calls") }
 
 // dsml returns a dialect with invoke tags that contain the DSML marker. An attribute of
-// each parameter says whether it is a string.
-func dsml(block string) Parser {
-	const in, out = "<｜DSML｜", "</｜DSML｜"
+// each parameter says whether it is a string. gap stands between the marker and the name of a tag.
+func dsml(gap, block string) Parser {
+	const anyClosing = "</｜DSML｜"
+	in, out := "<｜DSML｜"+gap, anyClosing+gap
 	open, closing := in+block+">", out+block+">"
 	args := tagged{
 		keyOpen: in + `parameter name="`, keyClose: `"`, valueClose: out + "parameter>",
@@ -22,7 +26,7 @@ func dsml(block string) Parser {
 		closing: closing,
 		inside:  []string{in + `invoke name="`},
 		ending:  []string{args.valueClose, args.callClose},
-		stray:   []string{in + "invoke", in + "parameter", out},
+		stray:   []string{in + "invoke", in + "parameter", anyClosing},
 		block: func(t *turn, _ string) *fault {
 			return t.section(closing, func(a *attempt) *fault {
 				if f := t.expect(in+`invoke name="`, "the invoke tag"); f != nil {

@@ -39,6 +39,7 @@ func Dialects() []Dialect {
 		{Name: "deepseek_v31", New: deepSeekV31},
 		{Name: "deepseek_v32", New: deepSeekV32},
 		{Name: "deepseek_v4", New: deepSeekV4},
+		{Name: "deepseek_v41", New: deepSeekV41},
 		{Name: "kimi_k2", New: kimiK2},
 		{Name: "kimi_k3", New: kimiK3},
 		{Name: "harmony", New: harmony},

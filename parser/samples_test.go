@@ -101,6 +101,13 @@ var dialectSamples = map[string][]parsertest.Sample{
 		sample("broken 0", malformed, `<｜DSML｜tool_calls><｜DSML｜invoke name="f"><｜DSML｜parameter name="a" string="false">x</｜DSML｜parameter></｜DSML｜invoke></｜DSML｜tool_calls>`),
 		sample("cut 0", truncated, `<｜DSML｜tool_calls><｜DSML｜invoke name="f"><｜DSML｜parameter name="a" stri`),
 	},
+	"deepseek_v41": {
+		sample("prose", none, `It will rain.`),
+		sample("call 0", ok, "A\n\n<｜DSML｜ calls>\n<｜DSML｜ invoke name=\"get_weather\">\n<｜DSML｜ parameter name=\"city\" string=\"true\">a </｜DSML｜ parameter> b</｜DSML｜ parameter>\n<｜DSML｜ parameter name=\"days\" string=\"false\">2</｜DSML｜ parameter>\n<｜DSML｜ parameter name=\"metric\">TRUE</｜DSML｜ parameter>\n</｜DSML｜ invoke>\n</｜DSML｜ calls>"),
+		sample("broken 0", malformed, `<｜DSML｜ calls><｜DSML｜ invoke name="f"><｜DSML｜ parameter name="a" string="false">x</｜DSML｜ parameter></｜DSML｜ invoke></｜DSML｜ calls>`),
+		sample("tags of V4", malformed, `<｜DSML｜tool_calls><｜DSML｜invoke name="f"></｜DSML｜invoke></｜DSML｜tool_calls>`),
+		sample("cut 0", truncated, `<｜DSML｜ calls><｜DSML｜ invoke name="f"><｜DSML｜ parameter name="a" stri`),
+	},
 	"kimi_k2": {
 		sample("prose", none, `It will rain.`),
 		sample("call 0", ok, `A<|tool_calls_section_begin|><|tool_call_begin|>functions.get_weather:3<|tool_call_argument_begin|>{"city": "<|tool_call_end|>"}<|tool_call_end|><|tool_call_begin|>functions.f:4<|tool_call_argument_begin|>{}<|tool_call_end|><|tool_calls_section_end|>`),

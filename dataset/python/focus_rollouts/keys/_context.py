@@ -138,9 +138,14 @@ class ContextPrefixSummarySampling(TypedDict, total=False):
 class ContextPrefixSummary(TypedDict, total=False):
     """replaces the older part of the conversation by a summary and keeps the recent part word for word"""
 
+    cut_template: _forms.Text
+    """Stands in the transcript for the missing part of a long tool result. focus replaces {characters} by their
+    number. Default: the built-in text."""
     in_place: bool
     """Asks for the summary at the end of the conversation itself, if there is room. Without `max_reply_tokens`, it
     may use half of `reserve_tokens`. Default false: a new prompt quotes the older messages."""
+    instruction: _forms.Text
+    """The system message of the request for a summary. It needs `transcript_template`. Default: the built-in text."""
     instructions: _forms.Text
     """A text that tells the model what the summary should pay attention to. Default: none."""
     keep_recent_tokens: int
@@ -163,6 +168,13 @@ class ContextPrefixSummary(TypedDict, total=False):
     off. Any of its keys turns it on."""
     sampling: ContextPrefixSummarySampling | None
     """Sets how the summary is sampled. Default: as all other replies."""
+    summary_template: _forms.Text
+    """The message that shows the summary in the new conversation. It must contain {summary}. Default: the built-in
+    text."""
+    transcript_template: _forms.Text
+    """The user message of that request. It must contain {transcript}, which focus replaces by the task or the
+    earlier summary, and the older messages. `instructions` follow after an empty line. Default: the built-in
+    form."""
     window: int
     """The maximum number of tokens of prompt and reply together. Default 0: the model's context length."""
 

@@ -73,6 +73,13 @@ class ParserDeepseekV4(ParserKeys, total=False):
     """replies of the dialect deepseek_v4"""
 
 
+class ParserDeepseekV41(ParserKeys, total=False):
+    """replies of the dialect deepseek_v41"""
+
+    kind: Literal["deepseek_v41"]
+    """replies of the dialect deepseek_v41"""
+
+
 class ParserErnie45(ParserKeys, total=False):
     """replies of the dialect ernie45"""
 
@@ -320,6 +327,7 @@ Parser: TypeAlias = (
     | ParserDeepseekV31
     | ParserDeepseekV32
     | ParserDeepseekV4
+    | ParserDeepseekV41
     | ParserErnie45
     | ParserFunctionaryV31
     | ParserFunctiongemma
@@ -363,6 +371,7 @@ Parser: TypeAlias = (
         "deepseek_v31",
         "deepseek_v32",
         "deepseek_v4",
+        "deepseek_v41",
         "ernie45",
         "functionary_v31",
         "functiongemma",
