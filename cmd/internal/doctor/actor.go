@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
+	"focus/cmd/internal/run/readback"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/render"
@@ -71,16 +71,11 @@ func (a *actor) write(m rollout.Message, p policy.Prompt) ([]rollout.TokenID, er
 		return nil, err
 	}
 	a.said = append(a.said, truth(m, text))
-	ids := a.Encode(text)
-	stops := a.StopIDs()
-	if i := slices.IndexFunc(ids, func(id rollout.TokenID) bool { return slices.Contains(stops, id) }); i >= 0 {
-		return ids[:i+1], nil // a server ends the reply there
-	}
-	last := stops[0]
-	if e := a.Encode(end); len(e) == 1 && slices.Contains(stops, e[0]) {
-		last = e[0]
-	}
-	return append(ids, last), nil
+	return a.model().IDs(text, end), nil
+}
+
+func (a *actor) model() readback.Model {
+	return readback.Model{Can: a.Chat.Abilities(), Parser: a.dialect, Tools: a.tools}
 }
 
 // truth returns the part of a message that is in its text. Some chat templates leave out text
@@ -110,7 +105,7 @@ func (a *actor) text(m rollout.Message, prompt string) (text, end string, err er
 		return "", "", errors.New("the chat template does not show how the model writes a tool call, so it cannot be tested with tools")
 	}
 	if m.Reasoning != "" {
-		text = a.answering(prompt, m.Reasoning, w.Text)
+		text = a.model().After(prompt, m.Reasoning, w.Text)
 		if a.read(text, w.End, prompt).Message.Reasoning == m.Reasoning {
 			return text, w.End, nil
 		}
@@ -121,22 +116,7 @@ func (a *actor) text(m rollout.Message, prompt string) (text, end string, err er
 		}
 		m.Reasoning = thought
 	}
-	return a.answering(prompt, m.Reasoning, w.Text), w.End, nil
-}
-
-// answering returns the text of a reply to a prompt. If the prompt has opened the reasoning, the
-// reply begins with reasoning and the marker that closes it.
-func (a *actor) answering(prompt, reasoning, text string) string {
-	end := a.dialect.Abilities().Reasoning.Close
-	switch {
-	case end == "" || !parser.Thinks(a.dialect, prompt):
-		return text
-	case strings.HasPrefix(strings.TrimSpace(text), end):
-		return reasoning + text
-	case strings.Contains(text, end):
-		return text
-	}
-	return reasoning + end + text
+	return a.model().After(prompt, m.Reasoning, w.Text), w.End, nil
 }
 
 // read parses a complete reply with the dialect.

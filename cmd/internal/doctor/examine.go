@@ -11,6 +11,7 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
+	"focus/internal/pyjson"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/render"
@@ -92,6 +93,9 @@ func examine(ctx context.Context, dir fs.FS, o *Options) (Report, error) {
 		r.Settings = append(r.Settings, Setting{"parser", "{kind: " + o.Parser.Name + "}", "Without this setting, another parser or none is chosen."})
 	}
 	g.tokens(tok, r.Stops)
+	for _, token := range g.dropRefusedTokens() {
+		r.Notes = append(r.Notes, "The chat template refuses a message that contains "+token+", so such a rollout ends with `template_refused`.")
+	}
 	r.Games = g.play(ctx)
 	if r.Plays() {
 		r.Rewrites = g.rewrites
@@ -170,7 +174,7 @@ func modelType(dir fs.FS) string {
 	var config struct {
 		Type string `json:"model_type"`
 	}
-	if data, err := fs.ReadFile(dir, "config.json"); err == nil {
+	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
 		_ = json.Unmarshal(data, &config)
 	}
 	return config.Type
@@ -228,11 +232,34 @@ func (g *game) tokens(tok *tokenizer.Tokenizer, stops []string) {
 	g.stops, g.markers = strings.NewReplacer(ends...), strings.NewReplacer(all...)
 }
 
+// dropRefusedTokens removes the tokens from the tool result of the scripts that the chat template refuses in any
+// message, and returns them. DeepSeek-V4.1 does that with its token for pictures.
+func (g *game) dropRefusedTokens() (refused []string) {
+	refuses := func(text string) bool {
+		_, err := g.chat.Prepare([]rollout.Message{rollout.User(text)}, []rollout.ToolSchema{policy.LookUp})
+		return err != nil
+	}
+	if !refuses(g.evil) {
+		return nil
+	}
+	for _, token := range g.added {
+		if strings.Contains(g.evil, token) && refuses("word "+token) {
+			g.evil = strings.ReplaceAll(g.evil, token, "")
+			refused = append(refused, token)
+		}
+	}
+	return refused
+}
+
 func (g *game) play(ctx context.Context) []Game {
 	parallel := g.parallel()
 	var out []Game
 	for _, s := range scripts(parallel) {
 		out = append(out, g.one(ctx, s))
+	}
+	// The first script has one answer with reasoning. A job also reads one without it before it starts.
+	if bad := g.actor(nil).model().Check(); bad != nil && len(out[0].Problems) == 0 {
+		out[0].Problems = []string{bad.String()}
 	}
 	out = append(out, g.controlTokens(), g.cuts(ctx, parallel))
 	out = append(out, g.considered(ctx)...)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"focus/cmd/internal/run/readback"
 	contexts "focus/context"
 	"focus/env"
 	"focus/policy"
@@ -11,7 +12,7 @@ import (
 )
 
 // thought is the reasoning in the replies of the scripts. It contains no marker.
-const thought = "I need to look a word up."
+const thought = readback.Thought
 
 func call(word string) rollout.ToolCall {
 	return rollout.ToolCall{Name: policy.LookUp.Name, Arguments: json.RawMessage(`{"word": "` + word + `", "count": 2}`)}
@@ -39,7 +40,7 @@ func scripts(parallel bool) []script {
 	if !parallel {
 		two = two[1:]
 	}
-	answer := says(thought, "An owl is a bird.")
+	answer := says(thought, readback.Answer)
 	return []script{
 		{name: "an answer without a tool call", lines: []line{answer}, steps: 2},
 		{name: "calls, and a call that fails", steps: 5, lines: []line{

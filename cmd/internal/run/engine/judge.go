@@ -32,6 +32,8 @@ type Reward struct {
 	Text string
 	// FindsAnswer says that only a right answer gets a value above 0.
 	FindsAnswer bool
+	// ComparesWhole says that any other text in the answer makes it wrong.
+	ComparesWhole bool
 	// NeedsSingle says that the reward would take an observation in its text for the answer.
 	NeedsSingle bool
 }

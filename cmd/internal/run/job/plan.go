@@ -85,6 +85,8 @@ type Plan struct {
 	rootWeights map[string]rundir.RootWeight
 	// resumed is the folder of the run that is continued, or empty.
 	resumed string
+	// startsRun says that the plan begins a new run. That of a worker or a replay does not.
+	startsRun bool
 	// written is JSON as the user has it now, also if a resumed run began with other free keys.
 	written []byte
 }

@@ -97,6 +97,8 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if complete != nil && !o.Evaluates {
 		return *complete, nil
 	}
+	// An evaluation with a given policy belongs to a training, which may be resumed.
+	p.startsRun = p.resumed == "" && p.Policy == nil
 	l, err := p.openUnless(ctx, o.Stop)
 	if err != nil {
 		return sum, err

@@ -230,6 +230,9 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	l.Parser = cmp.Or(l.Parser, s.Player.Abilities().Parser)
+	if err := l.readBack(s); err != nil {
+		return err
+	}
 	if err := l.checkGivenTurns(s); err != nil {
 		return err
 	}

@@ -1,0 +1,70 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/agent"
+	"focus/cmd/internal/run/readback"
+	"focus/internal/notice"
+	"focus/parser"
+	"focus/rollout"
+)
+
+// readBack warns if the parser of a source misreads a plain answer of the model. It refuses a new run in which every
+// such answer would get 0.
+func (l *Live) readBack(s *Source) error {
+	m, ok := s.replyReader()
+	if !ok {
+		return nil
+	}
+	bad := m.Check()
+	if bad == nil {
+		return nil
+	}
+	builtIn := s.Plan.Config.hasBuiltInParser()
+	// A user's parser may take only a part of a reply on purpose, such as what stands between <answer> tags.
+	if !builtIn && !strings.Contains(bad.Got, readback.Answer) {
+		return nil
+	}
+	whole := slices.IndexFunc(s.Rewards, func(r Reward) bool { return r.ComparesWhole && r.Weight != 0 })
+	// Another player may read the replies in its own way.
+	isCertain := builtIn && whole >= 0 && (s.Plan.Config.usesLoop() || s.Plan.hasProgram())
+	if isCertain && l.Plan.startsRun && !l.Plan.Config.Warnings.Ignores(notice.AnswerMisread) {
+		return fmt.Errorf("parser: %s, so the reward %s would give a right answer 0. %s. If your model does not write these markers, set warnings.%s to ignore",
+			bad, s.Rewards[whole].Name, m.Advice(bad), notice.AnswerMisread)
+	}
+	text := fmt.Sprintf("the parser does not fit the chat template: %s, so a right answer may get 0. %s", bad, m.Advice(bad))
+	l.Plan.Warnings.WarnAbout(notice.AnswerMisread, bad.Got, text)
+	return nil
+}
+
+// replyReader returns the model of the first task with the parser of its answers. ok is false if there is nothing to
+// check. The player reports the errors of choosing a parser.
+func (s *Source) replyReader() (m readback.Model, ok bool) {
+	given := s.agent.Parser
+	if given != nil && slices.Contains(given.Abilities().Kinds, rollout.ActionTokenChunk) {
+		if !agent.SegmentsAreSteps(s.agent.Context, given) {
+			return m, false // this parser is meant to keep the raw text
+		}
+		given = nil // the loop joins the segments, and reads them with the parser that fits
+	}
+	p, err := s.model.of(s.first)
+	if err != nil {
+		return m, false
+	}
+	m = readback.Model{Can: p.Abilities(), Stop: s.agent.Stop}
+	if tools := s.Player.Abilities().Tools; tools != nil {
+		m.Tools = tools(s.first)
+	}
+	m, err = m.With(given)
+	return m, err == nil
+}
+
+// hasBuiltInParser reports whether the job's parser comes with focus, and is meant to return only the answer.
+func (c Config) hasBuiltInParser() bool {
+	kind := c.Parser.Or("parser", autoParser).Kind
+	_, isDialect := parser.Named(kind)
+	return kind == autoParser || isDialect && kind != "token_chunk"
+}
