@@ -12,7 +12,7 @@ import (
 )
 
 func inspectCommand() *cobra.Command {
-	var asJSON, all bool
+	var asJSON, all, notes bool
 	var model, tree string
 	var list listing
 	var cut int
@@ -22,6 +22,8 @@ func inspectCommand() *cobra.Command {
 		Long: `Inspect prints the results of a run. With a rollout id, or its first characters, it prints
 that rollout: its turns, tool calls, rewards and tokens. It looks for the run's tokenizer in the
 folder that the run names, and in the Hugging Face cache. If it is elsewhere, name it with --tokenizer.
+With --notes it prints only the notes of the rollout's folds, each with the words that were dropped (-)
+and added (+) since the last kept notes.
 
 Without an id it lists the first 10 rollouts. --reward, --task, --source, --stop, --truncated and
 --failed select rollouts; they can be used together. --tasks prints a table of the tasks instead, with
@@ -46,6 +48,9 @@ characters of a tree_id. Each line is an edge:
 			if len(args) == 2 && tree != "" {
 				return refused(errors.New("name a rollout or use --tree, not both"))
 			}
+			if notes && len(args) < 2 {
+				return refused(errors.New("--notes prints the notes of one rollout: name its id after the folder of the run"))
+			}
 			if list.used() && (len(args) == 2 || tree != "") {
 				return refused(errors.New("--reward, --task, --source, --stop, --truncated, --failed and --tasks list rollouts: use them without a rollout id and without --tree"))
 			}
@@ -62,11 +67,15 @@ characters of a tree_id. Each line is an edge:
 			if len(args) == 1 {
 				return inspectRun(c, run, list, asJSON)
 			}
+			if notes {
+				return inspectNotes(c, run, args[1], model, asJSON)
+			}
 			return inspectRollout(c, run, args[1], model, cut, asJSON)
 		},
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
 	c.Flags().StringVar(&tree, "tree", "", "draw the search tree of a `task`: its id, or the first characters of a tree_id")
+	c.Flags().BoolVar(&notes, "notes", false, "print only the notes of the rollout, each with what has changed since the last")
 	list.flags(c)
 	c.Flags().BoolVar(&all, "all", false, "draw every checkpoint of the tree on its own line")
 	c.Flags().StringVar(&model, "tokenizer", "", "the `model` of the run: its folder with tokenizer.json, or its name, such as Qwen/Qwen3-0.6B")

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"html/template"
 	"slices"
 
 	"focus/dataset"
@@ -9,9 +10,10 @@ import (
 // lane has the turns of one agent of a rollout.
 type lane struct {
 	// Agent is empty for the main agent.
-	Agent  string
-	Steps  []*step
-	Tokens int
+	Agent         string
+	Turns, Tokens int
+	// Shown has those of the turns that the page shows.
+	Shown []template.HTML
 }
 
 // hasAgents reports whether the rows of a rollout come from more than one agent.
@@ -33,11 +35,14 @@ func (p rolloutPage) Lanes() []lane {
 			}
 			lanes = slices.Insert(lanes, at, lane{Agent: st.Agent})
 		}
-		lanes[at].Steps = append(lanes[at].Steps, st)
+		if p.Part.Has(st.Number) {
+			lanes[at].Shown = append(lanes[at].Shown, p.Part.Items[st.Number-p.Part.From])
+		}
+		lanes[at].Turns++
 		lanes[at].Tokens += st.Info.N
 	}
 	if len(lanes) < 2 || p.Beside != nil {
 		return nil
 	}
-	return lanes
+	return slices.DeleteFunc(lanes, func(l lane) bool { return l.Shown == nil })
 }

@@ -10,12 +10,16 @@ import (
 // minPlotted is the fewest points of a rollout without folds that are worth a plot.
 const minPlotted = 3
 
+// maxPlotMarks is the most turns, and the most folds, that a plot marks.
+const maxPlotMarks = 60
+
 // contextPlot is the length of the context over the turns of a rollout.
 type contextPlot struct {
 	curve
 	Longest int
-	// Turns has a mark for each turn of the task, and Folds one for each fold.
+	// Turns has marks for the turns of the task, and Folds for the folds. FoldCount also counts those without a mark.
 	Turns, Folds []plotMark
+	FoldCount    int
 }
 
 // plotMark is a place in a plot that leads to a step.
@@ -23,16 +27,17 @@ type plotMark struct {
 	X     float64
 	Step  int
 	Title string
+	Link  string
 }
 
 // ContextPlot draws the context of the main agent. It returns nil for a short rollout.
-func (c column) ContextPlot() *contextPlot {
-	steps := mainSteps(c.Steps)
+func (p rolloutPage) ContextPlot() *contextPlot {
+	steps := mainSteps(p.This.Steps)
 	var plot contextPlot
 	var points []point
 	markFolds := func(x float64, step int, folds []dataset.RewriteInfo) {
 		for _, r := range folds {
-			plot.Folds = append(plot.Folds, plotMark{x, step, "fold: " + r.String()})
+			plot.Folds = append(plot.Folds, plotMark{X: x, Step: step, Title: "fold: " + r.String()})
 			if r.Before > 0 && r.After > 0 {
 				points = append(points, point{x, float64(r.Before)}, point{x, float64(r.After)})
 			}
@@ -45,7 +50,7 @@ func (c column) ContextPlot() *contextPlot {
 		if st.Info.Fold == nil {
 			tokens := st.Info.At + st.Info.N
 			points = append(points, point{x, float64(tokens)})
-			plot.Turns = append(plot.Turns, plotMark{x, st.Number, fmt.Sprintf("turn %d: %s", st.Number, plural(tokens, "token"))})
+			plot.Turns = append(plot.Turns, plotMark{X: x, Step: st.Number, Title: fmt.Sprintf("turn %d: %s", st.Number, plural(tokens, "token"))})
 			x += 0.5
 		}
 		markFolds(x, st.Number, st.Rewrites)
@@ -53,11 +58,24 @@ func (c column) ContextPlot() *contextPlot {
 	if len(points) < 2 || len(points) < minPlotted && plot.Folds == nil {
 		return nil
 	}
+	plot.FoldCount = len(plot.Folds)
+	plot.Turns = linkedMarks(plot.Turns, p.Part)
+	plot.Folds = linkedMarks(plot.Folds, p.Part)
 	plot.draw(points)
 	if agent := steps[0].Agent; agent != "" {
 		plot.Name += " of " + agent
 	}
 	return &plot
+}
+
+// linkedMarks returns up to maxPlotMarks of the marks, at equal distances, each with its link.
+func linkedMarks(all []plotMark, part pagePart) (marks []plotMark) {
+	every := (len(all) + maxPlotMarks - 1) / maxPlotMarks
+	for i := 0; i < len(all); i += every {
+		all[i].Link = part.Link(all[i].Step)
+		marks = append(marks, all[i])
+	}
+	return marks
 }
 
 // draw makes the curve, and turns the X of each mark from a turn into a place on it.

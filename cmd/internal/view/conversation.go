@@ -118,6 +118,8 @@ type step struct {
 	Untrained string
 	// Found says that the query of the page is about this turn. FoundFirst is set for the first one.
 	Found, FoundFirst bool
+	// complete adds the texts and the numbers of the tokens. They are costly, so only the steps of one part get them.
+	complete func(*step)
 }
 
 // talk builds the steps of a rollout.
@@ -160,54 +162,86 @@ func ownersOf(rows []*dataset.Sample) map[turnPlace]rollout.RolloutID {
 	return out
 }
 
-func (c *talk) steps(rows []*dataset.Sample) []step {
+// steps returns the steps of a rollout, which are not complete yet.
+func (c talk) steps(rows []*dataset.Sample) []step {
 	var out []step
-	var before []message
-	rows = inPageOrder(rows)
-	numbers := turnNumbers(rows)
-	rewrites := dataset.RewritesOf(rows)
-	for i, stored := range rows {
-		if i > 0 && stored.Agent != rows[i-1].Agent {
-			before = nil
-		}
-		s := withFoldMessages(stored, rows)
-		msgs := messagesOf(s, c.source)
-		asked := replyPositions(s, msgs)
-		if len(asked) == 0 {
+	all := c.foldedRowsOf(inPageOrder(rows))
+	numbers := turnNumbers(all.rows)
+	for i, s := range all.rows {
+		if len(s.Info.Turns) == 0 {
 			continue
 		}
-		if i == 0 && asked[0] >= 0 {
-			markGiven(msgs[:asked[0]], int(s.GivenTurns))
+		own := make([]step, len(s.Info.Turns))
+		for k, t := range s.Info.Turns {
+			own[k] = step{Number: numbers[turnPlace{t.Node, t.Turn}], Row: s.Row, Agent: s.Agent, Info: t, unused: s.Unused() && t.Fold == nil}
+			own[k].complete = func(st *step) { c.complete(st, all, i, k) }
 		}
-		mark := -1
-		if c.differs.row == int(s.Row) {
-			mark = c.differs.at
-		}
-		own := make([]step, len(asked))
-		for k := range own {
-			own[k] = c.step(s, k, mark)
-			own[k].Number = numbers[turnPlace{own[k].Info.Node, own[k].Info.Turn}]
-			c.addReply(&own[k], s, k, msgs, asked)
-		}
-		first := &own[0]
-		first.SentTokens = first.Info.At
-		switch {
-		case asked[0] < 0:
-			first.Sent = c.decoded(s, 0, first.Info.At)
-		case i > 0 && s.Kind != dataset.KindFold && onlyMasked(rewrites[i-1]):
-			first.Told = changed(before, msgs[:asked[0]])
-		default:
-			first.Known, first.Told = unknown(before, msgs[:asked[0]])
-		}
-		own[len(own)-1].AnswerBelow = s.Kind == dataset.KindTask && !own[len(own)-1].GoesOn && recordFollows(rows[i:])
-		addRewrites(own, rewrites[i])
+		addRewrites(own, all.rewrites[i])
 		out = append(out, own...)
-		if stored.Messages != nil && !isUntrainedFold(s) {
-			before = msgs
-		}
 	}
 	slices.SortFunc(out, func(a, b step) int { return a.Number - b.Number })
 	return out
+}
+
+// readRow is a row with its messages. asked has the position of each turn's reply, or -1.
+type readRow struct {
+	*dataset.Sample
+	msgs  []message
+	asked []int
+}
+
+// read returns row i with its messages.
+func (c *talk) read(all foldedRows, i int) readRow {
+	if r, known := all.read[i]; known {
+		return r
+	}
+	r := readRow{Sample: withFoldMessages(all.rows[i], all.rows)}
+	r.msgs = messagesOf(r.Sample, c.source)
+	r.asked = replyPositions(r.Sample, r.msgs)
+	if i == 0 && r.asked[0] >= 0 {
+		markGiven(r.msgs[:r.asked[0]], int(r.GivenTurns))
+	}
+	all.read[i] = r
+	return r
+}
+
+// messagesBefore returns the last messages that the agent of row i had in an earlier row.
+func (c *talk) messagesBefore(all foldedRows, i int) []message {
+	for j, s := range slices.Backward(all.rows[:i]) {
+		if s.Agent != all.rows[i].Agent {
+			break
+		}
+		if s.Messages != nil && len(s.Info.Turns) > 0 && !isUntrainedFold(s) {
+			return c.read(all, j).msgs
+		}
+	}
+	return nil
+}
+
+// complete adds all that is shown of turn k of row i.
+func (c *talk) complete(st *step, all foldedRows, i, k int) {
+	r := c.read(all, i)
+	mark := -1
+	if c.differs.row == int(r.Row) {
+		mark = c.differs.at
+	}
+	c.describe(st, r.Sample, k, mark)
+	c.addReply(st, r.Sample, k, r.msgs, r.asked)
+	if k == 0 {
+		st.SentTokens = st.Info.At
+		switch {
+		case r.asked[0] < 0:
+			st.Sent = c.decoded(r.Sample, 0, st.Info.At)
+		case i > 0 && r.Kind != dataset.KindFold && onlyMasked(all.rewrites[i-1]):
+			st.Told = changed(c.messagesBefore(all, i), r.msgs[:r.asked[0]])
+		default:
+			st.Known, st.Told = unknown(c.messagesBefore(all, i), r.msgs[:r.asked[0]])
+		}
+	}
+	if k == len(r.asked)-1 {
+		st.AnswerBelow = r.Kind == dataset.KindTask && !st.GoesOn && recordFollows(all.rows[i:])
+		c.addFold(st, all, i)
+	}
 }
 
 // recordFollows reports whether a fold replaces messages right after the first row.
@@ -318,10 +352,13 @@ func (m message) looksLike(other message) bool {
 	return m.Role == other.Role && m.Text.Head == other.Text.Head && m.Text.Tail == other.Text.Tail && slices.EqualFunc(m.Parts, other.Parts, samePicture)
 }
 
-// step describes turn k of a row, without what was said around it.
-func (c *talk) step(s *dataset.Sample, k, mark int) step {
+// describe adds turn k of a row, without what was said around it.
+func (c *talk) describe(st *step, s *dataset.Sample, k, mark int) {
 	t := s.Info.Turns[k]
-	st := step{Row: s.Row, Agent: s.Agent, Label: labelOf(s, k), Info: t, Verdicts: verdicts(t), Class: (steps - 1) / 2, GoesOn: s.ReplyGoesOn(k), unused: s.Unused() && t.Fold == nil}
+	st.Label = labelOf(s, k)
+	st.Verdicts = verdicts(t)
+	st.Class = (steps - 1) / 2
+	st.GoesOn = s.ReplyGoesOn(k)
 	if k == 0 && replyBegun(s, k) {
 		st.Resumes, st.ResumesFrom = true, c.decoded(s, 0, t.At)
 	}
@@ -329,7 +366,7 @@ func (c *talk) step(s *dataset.Sample, k, mark int) step {
 	// The message lacks a call that the parser could not read, so only the tokens show that mistake.
 	st.ShowTokens = c.colour != colourNone && c.colour != colourValue || slices.ContainsFunc(t.Attempts, func(a dataset.AttemptInfo) bool { return a.Status != rollout.ParseOK })
 	if t.N == 0 {
-		return st
+		return
 	}
 	class := paint(c.colour, s, c.most)
 	st.Class = class(t.At)
@@ -356,7 +393,6 @@ func (c *talk) step(s *dataset.Sample, k, mark int) step {
 			st.Untrained = whyUntrained(dataset.InvalidMasked)
 		}
 	}
-	return st
 }
 
 // verdicts says what became of each call of a turn, and of the turn. If the turn has a failure, one verdict has

@@ -7,6 +7,7 @@
 //  2. The index of each shard (see [dataset.Run.Index]) is read in the background. Pages work on what
 //     is indexed and say how much that is.
 //  3. A page about one rollout or one tree reads only its record batches.
+//     Turns and notes are written in parts (parts.go), and only those of one part are decoded.
 //  4. The address has the whole state of a page. All links are relative, so any proxy prefix works.
 //  5. Text of models, tools and tasks is hostile. It is escaped, control characters are made visible, and
 //     no link or picture is made from it. The only markup that is written without a template is that of
@@ -18,6 +19,7 @@
 //
 //	runpage.go      /R/               numbers, warnings, curves, and a table of tasks, rollouts or mistakes
 //	rolloutpage.go  /R/rollout/ID     the conversation beside that of the nearest success
+//	notespage.go    …?show=notes      only its notes, from notes.go, which focus inspect uses too
 //	treepage.go     /R/tree/ID        the search tree, drawn from edges.go by treelayout.go
 //	pictures.go     /R/picture/HASH   a picture that the model saw, from the folder of the run
 //	comparepage.go  /compare/R1/R2    two runs, paired by task

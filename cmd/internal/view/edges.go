@@ -28,6 +28,8 @@ type edge struct {
 	Untrained string
 	// Current marks the edge whose text is open, and OnPath also those that lead to it.
 	Current, OnPath bool
+	// Below counts the levels below the edge that the page leaves out.
+	Below int
 
 	nodes    []int32
 	parent   *edge

@@ -3,7 +3,6 @@ package view
 import (
 	"slices"
 	"strings"
-	"sync"
 
 	"focus/dataset"
 	"focus/internal/lazyregexp"
@@ -94,46 +93,54 @@ func onlyMasked(rewrites []dataset.RewriteInfo) bool {
 	return len(rewrites) > 0 && !slices.ContainsFunc(rewrites, func(r dataset.RewriteInfo) bool { return r.Effect != "masked" })
 }
 
-// folds adds to each fold of a rollout what it replaced, and which facts its notes do not have.
-func (c *talk) folds(steps []step, rows []*dataset.Sample) {
-	rows = inPageOrder(rows)
-	all := foldedRows{rows, dataset.RewritesOf(rows), sync.OnceValue(func() []rollout.Message { return episodeOf(rows) })}
-	lastOf := map[int32]*step{}
-	for i := range steps {
-		lastOf[steps[i].Row] = &steps[i]
+// addFold adds to the last step of row i what its fold replaced, and which facts its notes do not have.
+func (c *talk) addFold(last *step, all foldedRows, i int) {
+	rows, s := all.rows, all.rows[i]
+	f := last.Info.Fold
+	if f == nil {
+		return
 	}
+	last.Fold = &foldStep{Accepted: f.Accepted, Issue: f.Issue, InPlace: s.Info.Turns[0].Fold == nil}
+	last.Fold.SubAgent = s.Info.Volatile != nil && s.Info.Volatile.SubAgent
+	last.Fold.Failed = i == len(rows)-1 && s.StopReason == rollout.StopFoldFailed
+	task := slices.DeleteFunc(slices.Clone(rows[i+1:]), isFold)
+	last.Fold.Unchanged = !f.Accepted && (len(task) > 0 || s.StopReason != rollout.StopFoldFailed)
+	if f.Replaced == nil || f.Replaced[0] == f.Replaced[1] && len(task) > 0 && replyBegun(task[0], 0) {
+		return
+	}
+	last.Fold.From, last.Fold.To = f.Replaced[0], f.Replaced[1]
+	record, retold := c.record(all, i, last.Fold)
+	if record.Content == "" && len(record.Pictures) == 0 {
+		return
+	}
+	last.Fold.Retold = retold
+	var after string
+	if len(task) > 0 {
+		after = c.prompt(task[0])
+	}
+	last.Fold.show(record, words(after), func(fact string) bool { return all.lastUse()[fact] > i })
+}
+
+// lastUses returns the last row of the task whose replies have each fact. The ground truth counts as a row after all.
+func (c *talk) lastUses(rows []*dataset.Sample) map[string]int {
+	last := map[string]int{}
 	for i, s := range rows {
-		last := lastOf[s.Row]
-		f := last.Info.Fold
-		if f == nil {
+		if isFold(s) {
 			continue
 		}
-		last.Fold = &foldStep{Accepted: f.Accepted, Issue: f.Issue, InPlace: s.Info.Turns[0].Fold == nil}
-		last.Fold.SubAgent = s.Info.Volatile != nil && s.Info.Volatile.SubAgent
-		last.Fold.Failed = i == len(rows)-1 && s.StopReason == rollout.StopFoldFailed
-		task := slices.DeleteFunc(slices.Clone(rows[i+1:]), isFold)
-		last.Fold.Unchanged = !f.Accepted && (len(task) > 0 || s.StopReason != rollout.StopFoldFailed)
-		if f.Replaced == nil || f.Replaced[0] == f.Replaced[1] && len(task) > 0 && replyBegun(task[0], 0) {
-			continue
+		for fact := range words(c.replies(rows[i : i+1])) {
+			last[fact] = i
 		}
-		last.Fold.From, last.Fold.To = f.Replaced[0], f.Replaced[1]
-		record, retold := c.record(all, i, last.Fold)
-		if record.Content == "" && len(record.Pictures) == 0 {
-			continue
-		}
-		last.Fold.Retold = retold
-		var after, later string
-		if len(task) > 0 {
-			after = c.prompt(task[0])
-			later = c.replies(task)
-		}
-		last.Fold.show(record, words(after), words(later+" "+string(s.Info.Task.Truth)))
 	}
+	for fact := range words(string(rows[0].Info.Task.Truth)) {
+		last[fact] = len(rows)
+	}
+	return last
 }
 
 // show adds the end of a record. known has the facts of the prompt that follows the fold, and again those that
 // come up later.
-func (f *foldStep) show(record rollout.Message, known, again map[string]bool) {
+func (f *foldStep) show(record rollout.Message, known map[string]bool, again func(fact string) bool) {
 	skip := runeStart(record.Content, max(0, len(record.Content)-maxRecord))
 	f.Left = skip / 1024
 	for text, p := range record.Parts() {
@@ -150,7 +157,7 @@ func (f *foldStep) show(record rollout.Message, known, again map[string]bool) {
 }
 
 // mark adds a text of the record, split at the facts that are not known.
-func (f *foldStep) mark(record string, known, again map[string]bool) {
+func (f *foldStep) mark(record string, known map[string]bool, again func(fact string) bool) {
 	plain := 0
 	for _, at := range factPattern.FindAllStringIndex(record, -1) {
 		fact := strings.Trim(record[at[0]:at[1]], "\"`")
@@ -159,7 +166,7 @@ func (f *foldStep) mark(record string, known, again map[string]bool) {
 		}
 		class := "gone"
 		f.Gone++
-		if again[fact] {
+		if again(fact) {
 			class = "lost"
 			f.Lost++
 		}

@@ -3,6 +3,7 @@ package view
 import (
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"focus/dataset"
@@ -14,6 +15,18 @@ type foldedRows struct {
 	rows     []*dataset.Sample
 	rewrites [][]dataset.RewriteInfo
 	episode  func() []rollout.Message
+	// lastUse is the result of [talk.lastUses].
+	lastUse func() map[string]int
+	// read has the rows whose messages were read.
+	read map[int]readRow
+}
+
+func (c *talk) foldedRowsOf(rows []*dataset.Sample) foldedRows {
+	return foldedRows{
+		rows: rows, rewrites: dataset.RewritesOf(rows), read: map[int]readRow{},
+		episode: sync.OnceValue(func() []rollout.Message { return episodeOf(rows) }),
+		lastUse: sync.OnceValue(func() map[string]int { return c.lastUses(rows) }),
+	}
 }
 
 // episodeOf returns nil if the rows have no episode that can be read.
@@ -33,7 +46,7 @@ func episodeOf(rows []*dataset.Sample) []rollout.Message {
 // them. A manager can ask anything, so the replaced messages are never taken from its question.
 func (c *talk) record(all foldedRows, i int, f *foldStep) (record rollout.Message, retold bool) {
 	s := all.rows[i]
-	asked, _ := withFoldMessages(s, all.rows).Conversation() // if it cannot be read, there is no request
+	asked, _ := c.read(all, i).Conversation() // if it cannot be read, there is no request
 	// Agent programs and releases before 0.5.0 store neither.
 	hasQuestion := isUntrainedFold(s) || s.Info.Volatile != nil && s.Info.Volatile.Fold != nil
 	switch {

@@ -19,8 +19,12 @@ type rolloutPage struct {
 	page
 	This column
 	// Beside is another rollout of the task, by default the nearest success.
-	Beside   *column
-	Pairs    []stepPair
+	Beside *column
+	// Part has the turns that the page shows, or with OnlyNotes the notes.
+	Part      pagePart
+	OnlyNotes bool
+	// HasFolds says that the model has written in a fold.
+	HasFolds bool
 	Siblings []sibling
 	Tree     rollout.TreeID
 	Colour   string
@@ -36,7 +40,6 @@ type rolloutPage struct {
 	Decoded bool
 	Label   taskLabel
 	Truth   string
-	Meta    string
 	// DiffTurn and DiffToken say where the two rollouts differ first.
 	DiffTurn, DiffToken int
 	// DiffID is the id of that place on the page.
@@ -69,9 +72,6 @@ func (c column) FailedTests() bool {
 		return gjson.GetBytes(r.Extra, "failed").Type == gjson.String || r.Name == "env" && r.Value != nil && *r.Value < 1
 	})
 }
-
-// stepPair has the steps with the same number.
-type stepPair struct{ This, Beside *step }
 
 type sibling struct {
 	outcome
@@ -117,21 +117,22 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusNotFound, err)
 		return
 	}
+	form := a.URL.Query()
+	if form.Get("show") == showNotes {
+		s.notesPage(w, a, at)
+		return
+	}
 	tree, rows, err := a.TreeAt(at.part, int(at.entry().Tree))
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
-	}
-	form := a.URL.Query()
-	p := rolloutPage{
-		page: s.page(a, "rollout "+string(at.entry().ID)), Tree: at.tree().ID, Decoded: a.tok != nil,
-		Find: form.Get("q"), Order: form.Get("sort"),
 	}
 	byID := map[rollout.RolloutID][]*dataset.Sample{}
 	for _, r := range rows {
 		byID[r.RolloutID] = append(byID[r.RolloutID], r)
 	}
 	mine := byID[at.entry().ID]
+	p := s.headOf(a, at, mine)
 	values := valuesOf(tree.Nodes)
 	p.Colours = coloursOf(rows)
 	if values.measuresSteps(mine[0].Branch) {
@@ -147,15 +148,6 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		c.differs, _ = firstDifference(mine, byID[beside.entry().ID])
 		p.DiffTurn, p.DiffToken = where(mine, c.differs)
 	}
-	p.This = column{Entry: *at.entry(), Row: mine[0], Name: "this rollout", Changes: changesOfProgram(mine[len(mine)-1])}
-	if v := mine[len(mine)-1].Info.Volatile; v != nil {
-		p.This.Report = v.Report
-		p.This.Output = v.Output
-		p.This.Metrics = v.Metrics
-		if p.This.Stop == rollout.StopProgramFailed {
-			p.This.Crash = v.FailureDetail
-		}
-	}
 	// The links of the tables lead to diffAnchor. Without that id, the page opens at its top, with the test output
 	// or the values.
 	p.DiffID = strings.TrimPrefix(diffAnchor, "#")
@@ -164,14 +156,10 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	}
 	c.markID = p.DiffID
 	p.This.Steps = c.steps(mine)
-	c.folds(p.This.Steps, mine)
-	p.Label = a.Label(at.tree())
-	p.Truth, p.Meta = plainJSON(mine[0].Info.Task.Truth), plainJSON(mine[0].Info.Task.Meta)
 	if beside.part != nil {
 		c.source, c.markID = "../text/"+string(beside.entry().ID)+"?of=", ""
 		other := byID[beside.entry().ID]
 		p.Beside = &column{Entry: *beside.entry(), Row: other[0], Steps: c.steps(other), Name: "beside it"}
-		c.folds(p.Beside.Steps, other)
 		if form.Get("with") == "" {
 			p.Beside.Name = "nearest success"
 		}
@@ -183,15 +171,57 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 			p.Beside.colourByValue(values, texts)
 		}
 	}
-	p.pair()
 	p.family(at, beside)
+	p.search(a, at)
+	p.Part, err = p.pairing().items().part(form, p.room())
+	s.renderPart(w, a, "rollout", p, err)
+}
+
+// headOf returns what stands above the turns or the notes of a rollout.
+func (s *Server) headOf(a *asked, at place, mine []*dataset.Sample) rolloutPage {
+	form := a.URL.Query()
+	p := rolloutPage{
+		page: s.page(a, "rollout "+string(at.entry().ID)), Tree: at.tree().ID, Decoded: a.tok != nil,
+		Find: form.Get("q"), Order: form.Get("sort"), HasFolds: slices.ContainsFunc(mine, hasFoldTurns),
+		Label: a.Label(at.tree()), Truth: beginningOf(plainJSON(mine[0].Info.Task.Truth)),
+	}
+	p.This = column{Entry: *at.entry(), Row: mine[0], Name: "this rollout", Changes: changesOfProgram(mine[len(mine)-1])}
+	if v := mine[len(mine)-1].Info.Volatile; v != nil {
+		p.This.Report = v.Report
+		p.This.Output = v.Output
+		p.This.Metrics = v.Metrics
+		if p.This.Stop == rollout.StopProgramFailed {
+			p.This.Crash = v.FailureDetail
+		}
+	}
+	return p
+}
+
+// beginningOf shortens a ground truth, which can have megabytes of tests.
+func beginningOf(text string) string {
+	if len(text) <= headBytes {
+		return text
+	}
+	end := runeStart(text, headBytes)
+	return fmt.Sprintf("%s … %s KB more are in the raw rows", text[:end], count((len(text)-end+1023)/1024))
+}
+
+// search applies the query of the list that the reader came from.
+func (p *rolloutPage) search(a *asked, at place) {
 	// A wrong query selects nothing, and the page of its list says why.
 	if q, err := dataset.ParseTrainingQuery(p.Find, a.Training.Uses); err == nil {
 		p.Anchor = anchorOf(q)
 		p.This.find(q)
 		p.neighbours(a.selected(q, p.Order), at)
 	}
-	s.render(w, "rollout", p)
+}
+
+// room returns the bytes for the turns of one part. A table of values repeats some text of each.
+func (p *rolloutPage) room() int {
+	if p.Values != nil {
+		return partBytes * 2 / 3
+	}
+	return partBytes
 }
 
 // besideOf returns the rollout that is shown beside this one: the one that the address names, or for a
@@ -258,21 +288,23 @@ func (c *column) find(q dataset.Query) {
 	}
 }
 
-func (p *rolloutPage) pair() {
-	n := len(p.This.Steps)
+// FoundTurn returns the number of the first turn that the query is about, or 0.
+func (c column) FoundTurn() int {
+	if at := slices.IndexFunc(c.Steps, func(st step) bool { return st.FoundFirst }); at >= 0 {
+		return c.Steps[at].Number
+	}
+	return 0
+}
+
+func (p *rolloutPage) pairing() pairing {
+	pairs := pairing{this: p.This.Steps, ended: "ended before"}
 	if p.Beside != nil {
-		n = max(n, len(p.Beside.Steps))
+		pairs.beside, pairs.two = p.Beside.Steps, true
 	}
-	for i := range n {
-		var two stepPair
-		if i < len(p.This.Steps) {
-			two.This = &p.This.Steps[i]
-		}
-		if p.Beside != nil && i < len(p.Beside.Steps) {
-			two.Beside = &p.Beside.Steps[i]
-		}
-		p.Pairs = append(p.Pairs, two)
+	if !p.Decoded {
+		pairs.diffID, pairs.diffTurn = p.DiffID, p.DiffTurn
 	}
+	return pairs
 }
 
 // family lists the rollouts of the task.
@@ -302,6 +334,9 @@ func (p rolloutPage) To(id any, pairs ...string) string {
 	if p.Colour != p.Colours[0] {
 		v.Set("colour", p.Colour)
 	}
+	if p.OnlyNotes {
+		v.Set("show", showNotes)
+	}
 	if p.Find != "" {
 		v.Set("q", p.Find)
 	}
@@ -318,6 +353,20 @@ func (p rolloutPage) To(id any, pairs ...string) string {
 		return fmt.Sprint(id) + p.Anchor
 	}
 	return fmt.Sprint(id) + "?" + v.Encode() + p.Anchor
+}
+
+// InColour returns the address of the same turns in another colour.
+func (p rolloutPage) InColour(colour string) string {
+	if p.Part.From > p.Part.First {
+		p.Anchor = "" // it could lead to another part
+	}
+	return p.To(p.This.ID, "colour", colour, "from", p.Part.Start())
+}
+
+// Showing returns the address of the rollout with a value of `show`.
+func (p rolloutPage) Showing(what string) string {
+	p.Anchor = ""
+	return p.To(p.This.ID, "show", what)
 }
 
 // plainJSON writes JSON, and a string without its quotes and escapes.

@@ -11,6 +11,8 @@ const (
 	treeLines = 64
 	// fewLeaves is the most leaves that are shown beside a sibling that forks again.
 	fewLeaves = 8
+	// treeDepth is the most boxes that one page draws below its first one.
+	treeDepth = 50
 )
 
 // trunk has boxes that are drawn below each other. Each is a child of the one above it.
@@ -43,6 +45,29 @@ func (b bundle) Name() string {
 		return plural(b.All, "edge")
 	}
 	return plural(len(b.Trunks), "edge") + " to " + count(b.All) + " leaves"
+}
+
+// top returns the edge with which the page of e begins. The last box of one page is the first of the next.
+func (e *edge) top() *edge {
+	var path []*edge
+	for at := e; at != nil; at = at.parent {
+		path = append(path, at)
+	}
+	depth := len(path) - 1
+	if e.children == nil {
+		depth = max(0, depth-1) // a leaf begins no page
+	}
+	return path[len(path)-1-depth/treeDepth*treeDepth]
+}
+
+// cutBelow removes the edges that are more than some levels below e.
+func (e *edge) cutBelow(levels int) {
+	if levels == 0 {
+		e.Below, e.children = e.height, nil
+	}
+	for _, child := range e.children {
+		child.cutBelow(levels - 1)
+	}
 }
 
 // layOut places an edge and all below it. lines is the room that each of its leaves has.

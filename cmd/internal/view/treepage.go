@@ -1,6 +1,7 @@
 package view
 
 import (
+	"html/template"
 	"net/http"
 	"slices"
 	"strconv"
@@ -15,13 +16,14 @@ type treePage struct {
 	page
 	*dataset.TreeView
 	Label taskLabel
-	// Drawing begins with the root.
-	Drawing trunk
+	// Drawing begins with the root, or in a deep tree with a child of Above.
+	Drawing template.HTML
+	Above   *edge
 	Leaves  leafCounts
 	Legend  legend
 	// Open is the edge whose text is shown, and Beside one of its siblings.
 	Open, Beside *edgeText
-	Pairs        []stepPair
+	Part         pagePart
 }
 
 // legend says which terms the drawing has. The page explains only these.
@@ -71,12 +73,6 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 	}
 	p.Open, p.Beside = textOf("at"), textOf("x")
 	if p.Open != nil {
-		r := rolloutPage{This: column{Steps: p.Open.Steps}}
-		if p.Beside != nil {
-			r.Beside = &column{Steps: p.Beside.Steps}
-		}
-		r.pair()
-		p.Pairs = r.Pairs
 		p.Open.Current = true
 		for e := p.Open.edge; e != nil; e = e.parent {
 			e.OnPath = true
@@ -84,9 +80,22 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 	}
 	if root := edges[0]; root != nil {
 		p.Leaves, p.Legend = root.ends, legendOf(edges)
-		p.Drawing = layOut(root, 0, treeLines/float64(root.ends.All))
+		top := root
+		if p.Open != nil {
+			top = p.Open.top()
+		}
+		p.Above = top.parent
+		top.cutBelow(treeDepth)
+		p.Drawing, err = fragment("trunk", layOut(top, 0, treeLines/float64(top.ends.All)))
 	}
-	s.render(w, "tree", p)
+	if p.Open != nil && err == nil {
+		pairs := pairing{this: p.Open.Steps, ended: "the edge ends here"}
+		if p.Beside != nil {
+			pairs.beside, pairs.two = p.Beside.Steps, true
+		}
+		p.Part, err = pairs.items().part(a.URL.Query(), max(partBytes/4, partBytes-len(p.Drawing)))
+	}
+	s.renderPart(w, a, "tree", p, err)
 }
 
 // successesOf says of the last node of each rollout of a tree whether it is a success.
@@ -127,8 +136,6 @@ func (e *edge) wholeText(a *asked, rows []*dataset.Sample, texts edgeTexts) *edg
 	mine := slices.DeleteFunc(slices.Clone(rows), func(s *dataset.Sample) bool { return s.RolloutID != out.Through })
 	c := &talk{why: a.WhyUntrained, tok: a.tok, colour: colourAdvantage, most: largest(rows), owners: ownersOf(rows), differs: tokenPlace{-1, -1}}
 	c.source = "../text/" + string(out.Through) + "?of="
-	all := c.steps(mine)
-	c.folds(all, mine)
-	out.Steps = slices.DeleteFunc(all, func(st step) bool { return !slices.Contains(e.nodes, st.Info.Node) })
+	out.Steps = slices.DeleteFunc(c.steps(mine), func(st step) bool { return !slices.Contains(e.nodes, st.Info.Node) })
 	return out
 }

@@ -17,6 +17,11 @@ type valueTable struct {
 	Largest *stretch
 }
 
+// Within returns the stretches that have a turn of a part.
+func (t valueTable) Within(part pagePart) []*stretch {
+	return slices.DeleteFunc(slices.Clone(t.Stretches), func(s *stretch) bool { return s.Last < part.From || s.First > part.To })
+}
+
 // stretch has the turns from one measured value to the next.
 type stretch struct {
 	// First and Last are numbers of steps.

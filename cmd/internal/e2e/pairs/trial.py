@@ -196,6 +196,7 @@ class Trial(ExitStack):
             run = self.checked_run()
             check_readers.check_summary(self.found, run, summary, self.policy.record)
         check_readers.check_inspect(self.found, run, self.report("inspect", "run"))
+        self.inspect_notes(run)
         check_figures.check(self.found, run, focus_rollouts.Run("run"))
         check_readers.check_description(self.found, run, json.loads(self.focus("job", "job.yaml", "--describe")))
         check_typed.check(self.found, run, Path("run"))
@@ -205,6 +206,15 @@ class Trial(ExitStack):
         if mode == "run":
             self.evaluate()
         self.found.met["outages"] += len(list(Path(jobs.OUTAGES).glob("*")))
+
+    def inspect_notes(self, run: Run) -> None:
+        """Checks the rollout with the most notes. `check_typed` compares its episode with the oracle's."""
+        if not any(turn.fold for turn in run.turns):
+            return
+        episodes = list(focus_rollouts.Run("run").episodes())
+        episode = max(episodes, key=lambda e: len(e.notes))
+        listed = json.loads(self.focus("inspect", "run", str(episode.rollout_id), "--notes", "--json"))
+        self.found.equal("notes of inspect", [n["text"] for n in listed if not n["rejected"]], episode.notes)
 
     def export(self, run: Run) -> None:
         command = ["export", "run", "--reward", f">{SOLVED_ABOVE}"]

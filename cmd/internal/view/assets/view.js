@@ -4,13 +4,16 @@ const root = document.body.dataset.root, run = document.body.dataset.run;
 const $ = (selector, from = document) => from.querySelector(selector);
 
 // Rows of a table, boxes of a tree, or turns of a conversation: j and k move through them.
-let at = $(".edge[aria-current]");
+const target = () => document.getElementById(location.hash.slice(1));
+let at = target()?.closest(".step") ?? $(".edge[aria-current]");
 const isShown = (e) => !e.closest("details:not([open])");
 const stops = () => [...document.querySelectorAll(".talk .pair > .step:first-child, .rows tbody tr, .edge, .tree summary")]
 	.filter((e) => e.matches("summary") ? isShown(e.parentNode.parentNode) : $("a", e) && isShown(e));
 const move = (by) => {
 	const all = stops();
 	if (!all.length) return;
+	const beyond = by > 0 ? at === all.at(-1) && $(".pager .later") : at === all[0] && $(".pager .earlier");
+	if (beyond) return follow(beyond);
 	at?.classList.remove("at");
 	at = all[Math.max(0, Math.min(all.length - 1, all.indexOf(at) + by))];
 	at.classList.add("at");
@@ -29,7 +32,7 @@ const nextColour = () => {
 const help = () => $("#keys").showModal();
 const keys = {
 	j: () => move(1), k: () => move(-1), "[": () => sibling(-1), "]": () => sibling(1), n: () => follow($("#next")), p: () => follow($("#prev")),
-	t: () => follow($("#tree") ?? $("tr.at a[href^='tree/']")), c: nextColour, x: () => follow($(".sib")), u: () => follow($(".top nav a:nth-of-type(2)")),
+	t: () => follow($("#tree") ?? $("tr.at a[href^='tree/']")), c: nextColour, o: () => follow($(".show:not([aria-current])")), x: () => follow($(".sib")), u: () => follow($(".top nav a:nth-of-type(2)")),
 	"/": () => $("#q") ? $("#q").focus() : follow($(".top nav a:nth-of-type(2)")), "?": help,
 };
 addEventListener("keydown", (e) => {
@@ -67,6 +70,20 @@ if (box) {
 		if (next) show(next);
 	});
 }
+
+// The server does not see the fragment. If that names a place in another part of the page, this opens that part.
+const openPart = () => {
+	if (target()?.matches("a.elsewhere")) return location.replace(target().href);
+	const pager = $(".pager")?.dataset, [, id, number] = /^#([a-z]+)(\d+)(\.\d+)?$/.exec(location.hash) ?? [];
+	if (!pager || id !== pager.id || document.getElementById(id + number)) return;
+	const address = new URL(location.href);
+	if (+number < +pager.first || +number > +pager.last || address.searchParams.get("from") === number) return;
+	address.searchParams.delete("to");
+	address.searchParams.set("from", number);
+	location.replace(address);
+};
+openPart();
+addEventListener("hashchange", openPart);
 
 // #t4.17 is token 17 of turn 4. A click on a token puts its place into the address.
 const place = /^#t(\d+)\.(\d+)$/.exec(location.hash);
