@@ -15,8 +15,20 @@ import (
 // Detect finds the dialect in which a model writes its tool calls. It renders a few
 // replies with the chat template and returns the dialect that reads them correctly. If
 // the template cannot write calls, the added tokens decide. If no dialect or more than
-// one fits, the error says so.
+// one fits, the model's response template is used. Without one, the error says so. A response
+// template that the job has supplied is always used.
 func Detect(w template.Template) (Dialect, error) {
+	spec, supplied := responseTemplate(w)
+	if !supplied {
+		if d, err := detectBuiltIn(w); err == nil || spec == "" {
+			return d, err
+		}
+	}
+	return detectDeclaredCalls(w)
+}
+
+// detectBuiltIn is [Detect] among the [Dialects].
+func detectBuiltIn(w template.Template) (Dialect, error) {
 	if w.DescribesCalls() {
 		return Dialect{Name: "hermes", New: Hermes}, nil
 	}
@@ -50,7 +62,7 @@ func noneFits(written []sample) error {
 		return errors.New("no parser reads the tool calls of this chat template, because it writes none: " + advice +
 			". If your prompts describe the tools, set `tools: prompt` and the parser of their form; `focus help reference/keys` lists the parsers")
 	}
-	return fmt.Errorf("no parser reads the tool calls of this chat template, such as %q: %s", written[0].text, advice)
+	return fmt.Errorf("no parser reads the tool calls of this chat template, such as %q: %s. Or describe the model's own form with `response_template` in `policy`", written[0].text, advice)
 }
 
 // choose removes dialects that another one covers ([Dialect.Within]), and those with

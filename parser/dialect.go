@@ -17,12 +17,15 @@ type dialect struct {
 	read func(*turn) *fault
 	// helps are the leniencies that can have an effect, except [DuplicateKeys].
 	helps []Leniency
+	// declared is true for a response template. Its read also finds the reasoning, and think only tells others the markers.
+	declared bool
 }
 
 func (d *dialect) Abilities() Abilities {
 	return Abilities{
 		Kinds:     []rollout.ActionKind{rollout.ActionText, rollout.ActionToolCalls},
 		Reasoning: d.think,
+		marked:    d.declared,
 		dialect:   d,
 	}
 }
@@ -58,6 +61,9 @@ func (d *dialect) turn(r Reply) (*turn, *fault) {
 func (d *dialect) readWith(r Reply, accept []Leniency) (*turn, *fault) {
 	t := newTurn(r, d.marks)
 	t.accept = accept
+	if d.declared {
+		return t, d.read(t)
+	}
 	think, calls := d.think, d.open
 	if r.settings.open != "" {
 		think.Open, think.Close = r.settings.open, r.settings.closing

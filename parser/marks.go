@@ -18,6 +18,9 @@ func WithReasoning(p Parser, open, closing string) (Parser, error) {
 	if can.dialect == nil {
 		return nil, errors.New("this parser does not look for reasoning")
 	}
+	if can.dialect.declared {
+		return nil, errors.New("the response template says where the reasoning is: remove these markers")
+	}
 	can.Reasoning.Open, can.Reasoning.Close, can.marked = open, closing, true
 	return changed{p, can, func(s *settings) {
 		if s.open == "" {

@@ -55,7 +55,7 @@ type Abilities struct {
 	Kinds []rollout.ActionKind
 	// Reasoning has the markers around reasoning.
 	Reasoning Reasoning
-	// marked is true if [WithReasoning] set the markers.
+	// marked is true if [WithReasoning] or a response template set the markers.
 	marked bool
 	// dialect is the format of this package that the parser reads; nil if there is none.
 	dialect *dialect

@@ -18,6 +18,10 @@ func trim(s string) string { return strings.Trim(s, blanks) }
 type turn struct {
 	src string
 	pos int
+	// stop is the text of the stop token, if src lacks it.
+	stop string
+	// wasCut is true if the reply did not end by itself, and noCalls if it is read for a model without tools.
+	wasCut, noCalls bool
 	// body is where the text after the reasoning begins.
 	body  int
 	tools []rollout.ToolSchema
@@ -48,7 +52,10 @@ func newTurn(r Reply, marks []string) *turn {
 			text = text[:end]
 		}
 	}
-	return &turn{src: r.Before + text, tools: r.Tools, thinking: r.Thinking}
+	return &turn{
+		src: r.Before + text, stop: r.Text[len(text):], tools: r.Tools, thinking: r.Thinking,
+		wasCut: r.Finish != rollout.FinishStop, noCalls: r.settings.noCalls,
+	}
 }
 
 // rest returns the text after the cursor.

@@ -107,6 +107,8 @@ type Behaviors struct {
 	RawArenaGames bool `json:"raw_arena_games,omitempty"`
 	// ArenaRewardAsGiven takes a reward of TextArena as it is, also where the game has swapped it with its reason.
 	ArenaRewardAsGiven bool `json:"arena_reward_as_given,omitempty"`
+	// NoResponseTemplate does not read the response template of a tokenizer.
+	NoResponseTemplate bool `json:"no_response_template,omitempty"`
 	// UntaggedAnswerCounts gives reasoning-gym the whole reply if it has no answer tags.
 	UntaggedAnswerCounts bool `json:"untagged_answer_counts,omitempty"`
 	// ResetGetsAllColumns offers `reset` of a package's class either all columns or none.

@@ -26,6 +26,13 @@ type Template interface {
 	Reasoning() (open, closing string, err error)
 }
 
+// Declares is a [Template] of a model that can describe its replies.
+type Declares interface {
+	// ResponseTemplate returns the JSON of the response template; empty if there is none. supplied says that it comes
+	// from the job, and not from the tokenizer.
+	ResponseTemplate() (spec string, supplied bool)
+}
+
 // Written is a reply as a chat template writes it.
 type Written struct {
 	// Prompt is the text of the prompt that the reply answers.

@@ -22,6 +22,7 @@ type Chat struct {
 	rewrites  *atomic.Int64
 	// from is the file of the chat template. warning says that there is none.
 	from, warning string
+	response      responseTemplate
 	// postProcessor is nil if the tokenizer comes from no folder.
 	postProcessor *lazyPostProcessor
 	// expand is nil if the policy reads only text. It is a pointer, so that a Chat stays comparable.

@@ -41,6 +41,10 @@ type Options struct {
 	// reasoning. fork: follow the template and start a new training sequence. keep: send the ids as they were sampled.
 	// fail: end the rollout. Default fork.
 	History History `yaml:"history" default:"fork"`
+	// ResponseTemplate describes the model's replies, in the form of `response_template` in transformers. It takes the
+	// place of the parser that focus would choose. With {}, no response template is used. Default: that of the
+	// tokenizer, if no dialect fits.
+	ResponseTemplate map[string]any `yaml:"response_template"`
 }
 
 // Validate returns an error that names every invalid option.
@@ -69,6 +73,9 @@ func (o Options) Validate() error {
 	}
 	if o.History != "" && o.History != Keep && o.History != Fork && o.History != Fail {
 		bad("history", string(o.History), "keep, fork or fail")
+	}
+	if len(o.ResponseTemplate) > 0 && (o.Template == "chatml" || o.Tools == ToolsAsText) {
+		errs = append(errs, errors.New("response_template: cannot be used with template chatml or with tools text, which have their own form"))
 	}
 	return errors.Join(errs...)
 }
@@ -99,6 +106,10 @@ func LoadFS(fsys fs.FS, o Options) (*Chat, error) {
 		return nil, err
 	}
 	c, err := NewChat(r, tok, o.History)
+	if err != nil {
+		return nil, err
+	}
+	c.response, err = o.responseTemplate(fsys)
 	if err != nil {
 		return nil, err
 	}

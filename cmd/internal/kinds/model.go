@@ -14,6 +14,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/internal/hub"
 	"focus/policy"
+	"focus/policy/render"
 	"focus/policy/server"
 	"focus/policy/tinylm"
 	"focus/policy/vllm"
@@ -21,6 +22,7 @@ import (
 
 func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
 	c.Notice, c.Folder = d.Notice, d.Model.Known()
+	c.Render = renderOptions(d, c.Render)
 	p, err := server.Open(d.Context, c)
 	if err != nil {
 		c.Folder, err = job.ReusedTokenizer(d, err)
@@ -42,6 +44,7 @@ func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {
 		return nil, fmt.Errorf("tokenizer: %w", err)
 	}
 	d.Model.Found(job.Model{Folder: c.Folder})
+	c.Render = renderOptions(d, c.Render)
 	return vllm.Open(c)
 }
 
@@ -55,7 +58,16 @@ func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) 
 	}
 	d.Model.Found(job.Model{Folder: c.Folder, Weights: true})
 	c.FusedArithmetic = !job.LegacyOf(d).UnfusedArithmetic
+	c.Render = renderOptions(d, c.Render)
 	return tinylm.NewPolicy(c)
+}
+
+// renderOptions hides the tokenizer's response template from a run that began without it.
+func renderOptions(d job.Deps, o render.Options) render.Options {
+	if job.LegacyOf(d).NoResponseTemplate && o.ResponseTemplate == nil {
+		o.ResponseTemplate = map[string]any{}
+	}
+	return o
 }
 
 // RunsLocally refuses a model that the embedded engine cannot run here, and says how to serve it.

@@ -60,6 +60,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.EnvReadsAnswerOnly = true
 		b.RawArenaGames = true
 		b.ArenaRewardAsGiven = true
+		b.NoResponseTemplate = true
 		b.UntaggedAnswerCounts = true
 		b.ResetGetsAllColumns = true
 		b.TuplesAsLists = true

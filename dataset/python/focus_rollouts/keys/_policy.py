@@ -109,6 +109,10 @@ class PolicyServer(TypedDict, total=False):
     priority: int
     """Priority of the requests. A server with --scheduling-policy priority runs requests with a lower number
     first. Default 0, which is not sent."""
+    response_template: Mapping[Any, Any]
+    """Describes the model's replies, in the form of `response_template` in transformers. It takes the place of the
+    parser that focus would choose. With {}, no response template is used. Default: that of the tokenizer, if no
+    dialect fits."""
     retries: int
     """How often a failed request is sent again. Default 8; 0 means never. With several servers, each time includes
     a second attempt on another one."""
@@ -186,6 +190,10 @@ class PolicyTinylm(TypedDict, total=False):
     model: _forms.Text
     """A checkpoint of Llama, Qwen3 or dense Granite: its folder, or its name on Hugging Face, such as
     Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
+    response_template: Mapping[Any, Any]
+    """Describes the model's replies, in the form of `response_template` in transformers. It takes the place of the
+    parser that focus would choose. With {}, no response template is used. Default: that of the tokenizer, if no
+    dialect fits."""
     template: _forms.Text
     """Says which chat template is used. auto: the one in the model's folder, or the built-in ChatML if the folder
     has none. chatml: always the built-in ChatML, with tools as Hermes writes them. Default auto."""
@@ -246,6 +254,10 @@ class PolicyVllm(TypedDict, total=False):
     priority: int
     """Priority of the requests. A server with --scheduling-policy priority runs requests with a lower number
     first. Default 0, which is not sent."""
+    response_template: Mapping[Any, Any]
+    """Describes the model's replies, in the form of `response_template` in transformers. It takes the place of the
+    parser that focus would choose. With {}, no response template is used. Default: that of the tokenizer, if no
+    dialect fits."""
     retries: int
     """How often a failed request is sent again. Default 8; 0 means never."""
     template: _forms.Text

@@ -11,7 +11,7 @@ from .. import _program
 from .._keys import Keys
 from ..job import Path, Settings, _assignments
 
-_OF_ANY_KIND = ("chat_template_kwargs", "date", "history", "template", "tokens", "tools", "window")
+_OF_ANY_KIND = ("chat_template_kwargs", "date", "history", "response_template", "template", "tokens", "tools", "window")
 _OF_ONE_SERVER = ("url", "urls", "urls_file", "dialect", "model", "version", "logprob_mode")
 _WHOLE_WINDOW = 2**24  # the policy lowers the limit of a reply to the room in its window
 _WHOLE_BATCH = 100_000  # the trainer's batch limits the rollouts, and the pool holds back what the servers cannot take

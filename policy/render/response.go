@@ -1,0 +1,41 @@
+package render
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+)
+
+// responseTemplate is the JSON with which a model describes its replies. Only a parser that needs it checks it, so a
+// model that a dialect reads is never refused for it.
+type responseTemplate struct {
+	spec     string
+	supplied bool
+}
+
+// responseTemplate returns that of the options, or else that of the model's folder.
+func (o Options) responseTemplate(fsys fs.FS) (responseTemplate, error) {
+	if len(o.ResponseTemplate) > 0 {
+		spec, err := json.Marshal(o.ResponseTemplate)
+		if err != nil {
+			return responseTemplate{}, fmt.Errorf("response_template: %w", err)
+		}
+		return responseTemplate{spec: string(spec), supplied: true}, nil
+	}
+	if o.ResponseTemplate != nil || o.Template == "chatml" {
+		return responseTemplate{}, nil
+	}
+	var config struct {
+		Spec *json.RawMessage `json:"response_template"`
+	}
+	if err := readJSON(fsys, configFile, &config); err != nil || config.Spec == nil {
+		return responseTemplate{}, err
+	}
+	return responseTemplate{spec: string(*config.Spec)}, nil
+}
+
+// ResponseTemplate returns the JSON that describes the model's replies; empty if there is none. supplied says that it
+// is [Options.ResponseTemplate], and not that of the tokenizer.
+func (c *Chat) ResponseTemplate() (spec string, supplied bool) {
+	return c.response.spec, c.response.supplied
+}
