@@ -15,7 +15,7 @@ import (
 // maskedText takes the place of an observation.
 const maskedText = "[old output removed]"
 
-// MaskConfig configures a [MaskObservations]. The zero value works.
+// MaskConfig configures a [MaskObservations]. The zero value works. KeepTools is a pointer, so that == still compiles.
 type MaskConfig struct {
 	// Trigger decides when to clear. Default: [PromptTokens].
 	Trigger Trigger `yaml:"-"`
@@ -26,7 +26,7 @@ type MaskConfig struct {
 	// trigger clears all but the last `keep`.
 	Batch int `yaml:"batch" default:"1"`
 	// KeepTools names the tools whose results always stay. They do not count for `keep` and `batch`. Default: none.
-	KeepTools *[]string `yaml:"keep_tools"` // a pointer keeps the struct comparable
+	KeepTools *[]string `yaml:"keep_tools"`
 }
 
 // Validate returns an error that names every invalid option.

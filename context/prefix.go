@@ -37,7 +37,7 @@ type PrefixSummaryConfig struct {
 	Instructions string `yaml:"instructions"`
 	// Instruction is the system message of the request for a summary. It needs `transcript_template`. Default: the built-in text.
 	Instruction string `yaml:"instruction"`
-	// TranscriptTemplate is the user message of that request. It must contain {transcript}, which focus replaces by the
+	// TranscriptTemplate is the user message of the request for a summary. It must contain {transcript}, which focus replaces by the
 	// task or the earlier summary, and the older messages. `instructions` follow after an empty line. Default: the built-in form.
 	TranscriptTemplate string `yaml:"transcript_template"`
 	// CutTemplate stands in the transcript for the missing part of a long tool result. focus replaces {characters} by

@@ -172,9 +172,9 @@ class ContextPrefixSummary(TypedDict, total=False):
     """The message that shows the summary in the new conversation. It must contain {summary}. Default: the built-in
     text."""
     transcript_template: _forms.Text
-    """The user message of that request. It must contain {transcript}, which focus replaces by the task or the
-    earlier summary, and the older messages. `instructions` follow after an empty line. Default: the built-in
-    form."""
+    """The user message of the request for a summary. It must contain {transcript}, which focus replaces by the
+    task or the earlier summary, and the older messages. `instructions` follow after an empty line. Default: the
+    built-in form."""
     window: int
     """The maximum number of tokens of prompt and reply together. Default 0: the model's context length."""
 
