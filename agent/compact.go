@@ -84,6 +84,7 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	st.reason = why
 	c := st.compaction(m, why)
 	c.Forced = forced
+	st.offerPlan(m, c)
 	res, err := m.Compact(ctx, *c)
 	if turns := c.Asked.Close(); len(turns) > 0 {
 		last := turns[len(turns)-1]
@@ -179,7 +180,7 @@ func (st *step) mustForce(m *compactor) bool {
 
 // fires asks the trigger of m.
 func (st *step) fires(m *compactor) bool {
-	return m.ShouldCompact(branchdata.AtPosition(st.state, m.position), st.prompt, st.agent)
+	return st.planNeedsTokens(m) || m.ShouldCompact(branchdata.AtPosition(st.state, m.position), st.prompt, st.agent)
 }
 
 // foldingAgent returns the agent from which a manager derives that of its questions.

@@ -152,6 +152,8 @@ type Agent struct {
 	log *replies.Answers
 	// handover is nil unless the agent plays an expansion of a job.
 	handover *handover
+	// prefetch is nil unless the agent plays one rollout, and its manager makes plans.
+	prefetch *prefetcher
 }
 
 // New fills in the defaults and checks that the parts work together. The error

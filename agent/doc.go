@@ -55,13 +55,16 @@
 //   - In the second half of MaxRolloutTokens, a summary whose notes could be cut waits until the context is full.
 //   - A tight window is folded again only when half of the room that this manager left last time is used.
 //   - Inside a reply, only the trigger of a manager with [contexts.Schedule].InReply counts. The reply keeps its step.
+//   - A manager can choose a fold early, as a [contexts.Plan] (plan.go). Run and Play then send its request in the
+//     background (prefetch.go). The other methods send it when the fold is due, with the same result.
 //
 // testdata/next has examples. [contexts.Segments] names the one case in which segments cost steps.
 //
 // # Invariants
 //
 //  1. A step appends at most one task turn. The log has every sampled id, except those after the id
-//     that completes a stop string, and a token of pictures, at which the rollout ends.
+//     that completes a stop string, and a token of pictures, at which the rollout ends. It lacks the notes of a plan
+//     that was not used.
 //  2. A mistake of the model is an observation, is counted, and is never an
 //     error.
 //  3. An error of Step means that the infrastructure failed. The state that was

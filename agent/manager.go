@@ -17,6 +17,8 @@ type abilities struct {
 	checkPolicy func(policy.Policy) error
 	initialize  func(context.Context, rollout.State, contexts.Agent) (rollout.State, error)
 	compactors  []compactor
+	// plans says that one of the compactors is a planner.
+	plans bool
 	// faults are the reasons why no agent can use it.
 	faults []error
 }
@@ -29,6 +31,7 @@ type compactor struct {
 	noMessages           bool
 	relieve              func(state any) (any, error)
 	tokenLimit, maxNotes func(contexts.Agent) int
+	planner              planner
 }
 
 // abilitiesOf asks a manager for its optional interfaces, so that the loop need not.
@@ -59,6 +62,7 @@ func abilitiesOf(manager contexts.Manager) *abilities {
 			}
 		}
 	}
+	can.plans = slices.ContainsFunc(can.compactors, func(c compactor) bool { return c.planner != nil })
 	return can
 }
 
@@ -89,6 +93,7 @@ func newCompactor(manager contexts.Compactor, member contexts.Member, position i
 	}
 	if m, ok := manager.(interface{ MaxNotesTokens(contexts.Agent) int }); ok {
 		c.maxNotes = m.MaxNotesTokens
+		c.planner, _ = manager.(planner) // the tokens of a plan must be known, to reserve them
 	}
 	return c
 }

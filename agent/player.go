@@ -89,6 +89,10 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	if err != nil {
 		return path, err
 	}
+	if a.reachesFolds(&e) {
+		a = a.withPrefetch(ctx)
+		defer a.prefetch.cancel()
+	}
 	if err := a.giveHint(&s, e.Hint); err != nil {
 		return path, err
 	}

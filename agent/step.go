@@ -169,6 +169,9 @@ func nextPosition(s *rollout.State) int {
 
 // sample asks the policy for a reply or a segment of it, and appends the turn.
 func (st *step) sample(ctx context.Context) error {
+	if err := st.planAhead(ctx); err != nil {
+		return err
+	}
 	x := st.newExchange()
 	taken, err := x.take(ctx)
 	if errors.Is(err, policy.ErrContextFull) && st.open && st.reply.isUndisturbed(st.state) {

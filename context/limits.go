@@ -78,7 +78,7 @@ func (m *Summarize) MaxNotesTokens(a Agent) int {
 func (c PrefixSummaryConfig) fitted(window int) PrefixSummaryConfig {
 	c.Window = window
 	c.ReserveTokens = cmp.Or(c.ReserveTokens, atMost(defaultReserveTokens, window/4))
-	c.KeepRecentTokens = cmp.Or(c.KeepRecentTokens, atMost(defaultKeepRecentTokens, (window-c.ReserveTokens)*5/12))
+	c.KeepRecentTokens = cmp.Or(c.KeepRecentTokens, atMost(defaultKeepRecentTokens, (window-c.ReserveTokens-c.BackgroundTokens)*5/12))
 	return c
 }
 
@@ -88,7 +88,8 @@ func (m *PrefixSummary) configFor(a Agent) PrefixSummaryConfig {
 
 func (m *PrefixSummary) tokenLimits(a Agent) tokenLimits {
 	c := m.configFor(a)
-	return limitsOf(c.Window-c.ReserveTokens, m.cfg.ReserveTokens)
+	// Whoever writes background_tokens has asked for a longer context after each fold.
+	return limitsOf(c.Window-c.ReserveTokens, m.cfg.ReserveTokens+c.BackgroundTokens)
 }
 
 // TokenLimit is as [Base.TokenLimit].

@@ -135,6 +135,9 @@ type Compaction struct {
 	Forced bool
 	// Asked records the turns of [Compaction.Ask]. The agent sets it. If it is nil, only [Result].Turns count.
 	Asked *Asked
+	// Planned is nil unless the manager has made a [Plan] that still fits. It waits for the result of that plan, and
+	// adds the messages that have come since.
+	Planned func(context.Context) (Result, error)
 
 	// ofOperation says that a context tool asks, while its own call is open.
 	ofOperation bool

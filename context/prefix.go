@@ -19,8 +19,11 @@ type PrefixSummaryConfig struct {
 	// quarter of the context length.
 	ReserveTokens int `yaml:"reserve_tokens"`
 	// KeepRecentTokens is how much of the end of the conversation stays word for word,
-	// in tokens. Default: the lesser of 20,000 and 5/12 of what `reserve_tokens` leaves.
+	// in tokens. Default: the lesser of 20,000 and 5/12 of what `reserve_tokens` and `background_tokens` leave.
 	KeepRecentTokens int `yaml:"keep_recent_tokens"`
+	// BackgroundTokens asks for the summary this many tokens before the conversation is compacted, so that the rollout
+	// goes on meanwhile. The messages that come in between also stay. Default 0: the rollout waits for the whole summary.
+	BackgroundTokens int `yaml:"background_tokens"`
 	// InPlace asks for the summary at the end of the conversation itself, if there is room. Without `max_reply_tokens`,
 	// it may use half of `reserve_tokens`. Default false: a new prompt quotes the older messages.
 	InPlace bool `yaml:"in_place"`
@@ -87,6 +90,7 @@ func (c PrefixSummaryConfig) Validate() error {
 		notNegative("retry.base_delay", c.Retry.BaseDelay), notNegative("retry.max_delay", c.Retry.MaxDelay),
 		checkSampling(c.Sampling), c.checkTexts(),
 	}
+	errs = append(errs, c.checkBackground(c.Window))
 	if reserve := c.ReserveTokens; c.Window > 0 && reserve >= c.Window {
 		errs = append(errs, fmt.Errorf("reserve_tokens: %d, must be less than the window of %d tokens", reserve, c.Window))
 	}
@@ -127,6 +131,9 @@ func (m *PrefixSummary) CheckPolicy(p policy.Policy) error {
 	case window <= m.cfg.ReserveTokens:
 		return fmt.Errorf("context prefix_summary: reserve_tokens: %d, must be less than the policy's window of %d tokens", m.cfg.ReserveTokens, window)
 	}
+	if err := m.cfg.checkBackground(m.window(p)); err != nil {
+		return fmt.Errorf("context prefix_summary: %w", err)
+	}
 	return nil
 }
 
@@ -148,20 +155,27 @@ func (m *PrefixSummary) Initialize(ctx context.Context, rs rollout.State, a Agen
 // ShouldCompact reports whether the prompt leaves fewer than ReserveTokens free and there
 // is something to summarise. The length of a prompt without ids is estimated.
 func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
-	tokens := p.Tokens.Len()
-	if tokens == 0 {
-		tokens = summary.EstimateContext(rs)
-	}
-	if !firesOnTokens(&rs, tokens, m.tokenLimits(a).trigger, a) {
+	if !firesOnTokens(&rs, promptLength(&rs, p), m.tokenLimits(a).trigger, a) {
 		return false
 	}
 	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))
 	return ok
 }
 
+// promptLength returns the tokens of the next prompt of rs.
+func promptLength(rs *rollout.State, p policy.Prompt) int {
+	if tokens := p.Tokens.Len(); tokens > 0 {
+		return tokens
+	}
+	return summary.EstimateContext(*rs)
+}
+
 // Compact replaces the older part of the conversation by a summary. It returns
 // [ErrDeclined] when there is nothing to summarise or a hook declines.
 func (m *PrefixSummary) Compact(ctx context.Context, c Compaction) (Result, error) {
+	if c.Planned != nil {
+		return c.Planned(ctx)
+	}
 	return m.Resume(ctx, c, PrefixCheckpoint{Phase: PhaseSelect, Reason: c.Reason})
 }
 

@@ -51,28 +51,42 @@ var summaryFailures = map[summary.Reason]string{
 // request for the summary fails, the compaction ends with its error, after the retries of
 // [PrefixSummaryConfig.Retry].
 func (m *PrefixSummary) Resume(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
+	at, ofHook, err := m.prepare(ctx, c, at)
+	if err != nil {
+		return Result{}, err
+	}
+	return m.complete(ctx, c, at, ofHook)
+}
+
+// prepare does all that comes before the request for the summary. The result is nil unless a hook has given the summary.
+func (m *PrefixSummary) prepare(ctx context.Context, c Compaction, at PrefixCheckpoint) (PrefixCheckpoint, *Result, error) {
 	switch at.Phase {
 	case PhaseSelect:
 		if err := m.callOnPhase(ctx, c, at); err != nil {
-			return Result{}, err
+			return at, nil, err
 		}
-		next, done, err := m.selectKept(ctx, c, at)
-		if err != nil {
-			return Result{}, err
-		}
-		if done != nil {
-			return *done, nil
+		next, ofHook, err := m.selectKept(ctx, c, at)
+		if err != nil || ofHook != nil {
+			return next, ofHook, err
 		}
 		at = next
 	case PhaseSummarize:
 		if at.Tail != len(c.Messages) || at.FirstKept < c.SeedLen() || at.FirstKept > at.Tail {
-			return Result{}, fmt.Errorf("resume the compaction of task %s: the checkpoint has %d messages and keeps those from %d on, but the conversation has %d messages", c.Rollout.Task.ID, at.Tail, at.FirstKept, len(c.Messages))
+			return at, nil, fmt.Errorf("resume the compaction of task %s: the checkpoint has %d messages and keeps those from %d on, but the conversation has %d messages", c.Rollout.Task.ID, at.Tail, at.FirstKept, len(c.Messages))
 		}
 	default:
-		return Result{}, fmt.Errorf("compaction of task %s: unknown phase %q", c.Rollout.Task.ID, at.Phase)
+		return at, nil, fmt.Errorf("compaction of task %s: unknown phase %q", c.Rollout.Task.ID, at.Phase)
 	}
-	if err := m.callOnPhase(ctx, c, at); err != nil {
-		return Result{}, err
+	return at, nil, m.callOnPhase(ctx, c, at)
+}
+
+// complete ends the compaction that prepare has begun.
+func (m *PrefixSummary) complete(ctx context.Context, c Compaction, at PrefixCheckpoint, ofHook *Result) (Result, error) {
+	if ofHook != nil {
+		// The state of a hook's result is that from which a plan was made, and the environment has moved on since.
+		res := *ofHook
+		res.State = c.State
+		return res, nil
 	}
 	return m.cfg.Retry.do(ctx, func() (Result, error) { return m.summarize(ctx, c, at) })
 }

@@ -24,6 +24,12 @@ managers() {
 		"$python" cmd/internal/e2e/engines/managers.py "$model" "$work/$1" && note "$work/$1" "$model"
 }
 
+# background NAME KEYS plays a tree with summaries in the background.
+background() {
+	play cmd/internal/e2e/engines/background.yaml "$work/$1" --set "policy={kind: server, $2}" &&
+		"$python" cmd/internal/e2e/engines/background.py "$model" "$work/$1" && note "$work/$1" "$model"
+}
+
 # methods NAME KEYS plays Delethink and Context-Folding of the gallery.
 methods() {
 	play examples/methods/delethink.yaml "$work/$1-delethink" --set python.workers=1 --set "policy={kind: server, $2}" &&

@@ -90,6 +90,8 @@ def check_fold(found: Findings, job: Job, rollout: Rollout, before: Reply, after
         found.need("own wrapper of the summary", f"{tokens.START}user\nSo far: " in prompt)
     if keys.get("guided"):
         check_guided(found, after)
+    if "background_tokens" in keys:
+        check_background(found, rollout, after)
     if "summarize" not in rollout.managers or job.limits_context:
         return
     kept = prompt.rpartition(model.FIRST_WORDS)[2]  # guided notes can follow a call
@@ -97,6 +99,19 @@ def check_fold(found: Findings, job: Job, rollout: Rollout, before: Reply, after
     if "mask_observations" in rollout.managers and before.turns and before.observation:
         found.need("fold although masking made room", masked_length(job, before) > keys["trigger"]["max"])
         found.met["folds after masking"] += 1
+
+
+def check_background(found: Findings, rollout: Rollout, after: Reply) -> None:
+    """The cut can be some replies old. The request for the summary has each result before it, and all others stay."""
+    earlier = rollout.replies[: next(i for i, reply in enumerate(rollout.replies) if reply is after)]
+    since = max((i for i, reply in enumerate(earlier) if reply.fold), default=0)
+    results = [reply.observation for reply in earlier[since:] if reply.turns and reply.observation]
+    request, prompt = (tokens.without_special(turn.prompt) for turn in (after.fold[0], after.turns[0]))
+    # A record that does not fit is shortened.
+    if "characters are left out" not in request:
+        found.equal("neither summarised nor kept", [r for r in results if r not in request + prompt], [])
+    # Without the key, keep_recent_tokens leaves only the last result.
+    found.met["replies beside a summary"] += len(results) > 1 and results[-2] in prompt
 
 
 def check_guided(found: Findings, after: Reply) -> None:

@@ -21,6 +21,8 @@ VALUES = {
     ],
     "segments": ["no", "steps", "tokens", "stop"],
     "in_place": ["no", "yes", "guided"],
+    # The key background_tokens of prefix_summary.
+    "background": ["no", "yes"],
     "no_step": ["no", "yes"],
     "workspace": ["no", "yes"],
     "search": [
@@ -100,6 +102,7 @@ IDLE = {
     *between("segments=steps", "env=tools"),
     *between("in_place=yes,guided", "context=append_only,keep_recent,context_tools,mask_observations,python"),
     *between("in_place=guided", "context=prefix_summary"),
+    *between("background=yes", "context=append_only,summarize,keep_recent,context_tools,mask_observations,list,python"),
     *between("no_step=yes", "context=append_only,context_tools,mask_observations"),
     *between("workspace=yes", "context=append_only,prefix_summary,keep_recent,context_tools,mask_observations,python"),
     # Without segments it never acts inside a reply. A job that the stage repeats has this pair.
@@ -116,6 +119,12 @@ IDLE = {
     # These follow from the pairs above.
     *between("in_place=yes,guided", "env=program,agents"),
     *between("no_step=yes", "env=program,agents"),
+    *between("background=yes", "env=program,agents"),
+    *between("background=yes", "segments=steps"),
+    *between("background=yes", "workspace=yes"),
+    *between("background=yes", "in_place=guided"),
+    # focus refuses this pair only beside prefix_summary, and each pair of REFUSED is played with no manager.
+    *between("background=yes", "in_place=yes"),
     *between("in_place=yes,guided", "segments=steps"),
     *between("no_step=yes", "segments=steps"),
     *between("workspace=yes", "segments=steps"),

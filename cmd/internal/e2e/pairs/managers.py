@@ -10,6 +10,7 @@ SEGMENT_TOKENS = 13
 # The first text has two tokens, the second lies within one, and the third ends with the job's stop string.
 SEGMENT_STOPS = ["\n\n", "l_ca", "/m>"]
 NOTES_TOKENS = 120
+BACKGROUND_TOKENS = 200
 
 
 def tool_tokens(f: Features) -> int:
@@ -36,6 +37,8 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
     notes = {"max_reply_tokens": NOTES_TOKENS, "in_place": f["in_place"] == "yes", **step}
     if f["in_place"] == "guided":
         notes["guided"] = True
+    if f["background"] == "yes":
+        notes["background_tokens"] = BACKGROUND_TOKENS
     # Masking makes room at first, and later it does not.
     early = {"kind": "prompt_tokens", "max": most - (50 if f["env"] == "tools" else 100)}
     # Notes before the first reply could reach these limits, and the oracle needs a reply.

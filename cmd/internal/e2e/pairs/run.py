@@ -152,7 +152,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument(
         "--repeat",
         action="store_true",
-        help="compare digests: after --resume or --reuse, at another concurrency, and with two workers",
+        help="compare digests: after --resume or --reuse, with random delays, at another concurrency, and with two workers",
     )
     parser.add_argument("--meets", nargs="+", default=[], metavar="EVENT", help="fail unless the job has these events")
     parser.add_argument("--keep", type=lambda path: Path(path).resolve(), help="a folder for the files of wrong jobs")

@@ -198,6 +198,7 @@ LIST_DAMAGES = [
     ("unread result is lost", shown("RIGHT")),
     ("recalled text", shown('(?<="text": ")[a-z]+')),
 ]
+BACKGROUND_DAMAGES = [("neither summarised nor kept", shown(r"(?<=</summary><\|im_end\|>\n<\|im_start\|>user\n)seen"))]
 GUIDED_DAMAGES = [("first words", shown("so far"))]
 STEP_DAMAGES = [
     ("seeds", lambda rows, job: job.features.update(seeds="no")),
@@ -362,6 +363,11 @@ class ListTest(PlayedJob):
 class GuidedTest(ListTest):
     job_features = features.PLAIN | {"env": "tools", "context": "summarize", "in_place": "guided", "think": "open"}
     damages = GUIDED_DAMAGES
+
+
+class BackgroundTest(ListTest):
+    job_features = features.PLAIN | {"context": "prefix_summary", "background": "yes"}
+    damages = BACKGROUND_DAMAGES
 
 
 class StepsTest(ListTest):

@@ -6,6 +6,7 @@ No verdict depends on time. The waits only make it likely that a kill or an upda
 import itertools
 import json
 import os
+import random
 import socket
 import subprocess
 import tempfile
@@ -30,6 +31,7 @@ from server import TEACHER_WEIGHTS, Json, Server
 
 FOCUS = os.path.abspath(os.environ["FOCUS"])
 HUNG_AFTER = 600  # seconds
+LONGEST_DELAY = 0.02  # seconds
 ONE_AT_A_TIME = "--set=run.concurrency=1"
 
 
@@ -149,9 +151,13 @@ class Trial(ExitStack):
             return self.report("run", "job.yaml", "--out", "two", "--listen", address)
 
     def repeat(self) -> None:
-        """Plays the job in its mode, then one rollout at a time, and then on two workers. All must have one digest."""
+        """Plays the job in its mode, with delays, one rollout at a time, and on two workers. All must have one digest."""
         want = self.run_again()["verified"]["digest"]
         self.checked_run()
+        self.policy.during_reply = lambda: time.sleep(random.uniform(0, LONGEST_DELAY))
+        delayed = self.report("run", "job.yaml", "--out", "delayed")
+        self.found.equal("digest with random delays", delayed["verified"]["digest"], want)
+        self.policy.during_reply = lambda: None
         alone = self.report("run", "job.yaml", "--out", "alone", ONE_AT_A_TIME, "--set=python.workers=2")
         self.found.equal("digest at another concurrency", alone["verified"]["digest"], want)
         self.found.equal("digest with two workers", self.run_on_two_workers()["verified"]["digest"], want)

@@ -138,6 +138,9 @@ class ContextPrefixSummarySampling(TypedDict, total=False):
 class ContextPrefixSummary(TypedDict, total=False):
     """replaces the older part of the conversation by a summary and keeps the recent part word for word"""
 
+    background_tokens: int
+    """Asks for the summary this many tokens before the conversation is compacted, so that the rollout goes on
+    meanwhile. The messages that come in between also stay. Default 0: the rollout waits for the whole summary."""
     cut_template: _forms.Text
     """Stands in the transcript for the missing part of a long tool result. focus replaces {characters} by their
     number. Default: the built-in text."""
@@ -150,7 +153,7 @@ class ContextPrefixSummary(TypedDict, total=False):
     """A text that tells the model what the summary should pay attention to. Default: none."""
     keep_recent_tokens: int
     """How much of the end of the conversation stays word for word, in tokens. Default: the lesser of 20,000 and
-    5/12 of what `reserve_tokens` leaves."""
+    5/12 of what `reserve_tokens` and `background_tokens` leave."""
     keep_result_end: bool
     """Quotes the first and the last 1,000 characters of a long tool result, in the prompt for the summary. Default
     false: its first 2,000 are quoted."""

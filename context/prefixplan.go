@@ -1,0 +1,62 @@
+package contexts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Plan is a compaction that is chosen before it is due, so that the agent can send its request in the background.
+// Branches share the plan of their checkpoint. The agent gets it from [PrefixSummary.Plan], so a manager that embeds
+// PrefixSummary and edits the argument of Compact must do the same in Plan.
+type Plan struct {
+	// Ask returns the result for the compaction from which the plan was made. It can run in another goroutine, more than
+	// once, or never. Its argument has the agent and the seeds of the branch that asks, and no session.
+	Ask func(context.Context, Compaction) (Result, error)
+	// Fits reports whether the plan still serves the compaction that has become due.
+	Fits func(Compaction) bool
+}
+
+// checkBackground returns an error if BackgroundTokens cannot work with a window, which is 0 if it is unknown.
+func (c PrefixSummaryConfig) checkBackground(window int) error {
+	if c.BackgroundTokens <= 0 {
+		return notNegative("background_tokens", c.BackgroundTokens)
+	}
+	if c.InPlace {
+		return errors.New("background_tokens: a summary in place needs the whole conversation, so it cannot be asked for early: remove in_place or background_tokens")
+	}
+	c = c.fitted(window)
+	if room := window - c.ReserveTokens; room > 0 && c.BackgroundTokens+c.KeepRecentTokens >= room {
+		return fmt.Errorf("background_tokens: %d and keep_recent_tokens: %d, must together be less than the %d tokens that reserve_tokens leaves of the window", c.BackgroundTokens, c.KeepRecentTokens, room)
+	}
+	return nil
+}
+
+// ShouldPlan reports whether the prompt is within BackgroundTokens of the length above which it is compacted.
+func (m *PrefixSummary) ShouldPlan(rs rollout.State, p policy.Prompt, a Agent) bool {
+	if m.cfg.BackgroundTokens == 0 {
+		return false
+	}
+	tokens := promptLength(&rs, p)
+	due := m.tokenLimits(a).trigger
+	return tokens <= due && firesOnTokens(&rs, tokens, due-m.cfg.BackgroundTokens, a)
+}
+
+// Plan chooses the messages that stay and calls the hooks. It samples nothing. It returns [ErrDeclined] as Compact does.
+func (m *PrefixSummary) Plan(ctx context.Context, c Compaction) (Plan, error) {
+	at, ofHook, err := m.prepare(ctx, c, PrefixCheckpoint{Phase: PhaseSelect, Reason: c.Reason})
+	if err != nil {
+		return Plan{}, err
+	}
+	ask := func(ctx context.Context, c Compaction) (Result, error) { return m.complete(ctx, c, at, ofHook) }
+	fits := func(now Compaction) bool {
+		// A long result can have come since. The summary is not read here: if its text decided whether it is used, the
+		// trained summaries would be a biased sample.
+		kept := now.promptTokens(nil, at.FirstKept)
+		return kept <= m.tokenLimits(now.Agent).trigger && now.leavesRoom(nil, at.FirstKept, m.MaxNotesTokens(now.Agent))
+	}
+	return Plan{Ask: ask, Fits: fits}, nil
+}
