@@ -7,6 +7,8 @@ const (
 	k3Open  = "<|open|>"
 	k3Close = "<|close|>"
 	k3Sep   = "<|sep|>"
+
+	k3ResponseEnd = k3Close + "response" + k3Sep
 )
 
 // kimiK3 parses messages with channels for reasoning, the response and tools. Each
@@ -27,7 +29,14 @@ func (t *turn) k3Channels() *fault {
 		tools    = k3Open + "tools" + k3Sep
 		end      = k3Close + "message" + k3Sep
 	)
-	for _, channel := range []string{response, tools} {
+	channels := []string{response, tools}
+	if t.k3BeginsInResponse() {
+		if f := t.k3Response(); f != nil {
+			return f
+		}
+		channels = []string{tools}
+	}
+	for _, channel := range channels {
 		t.skipBlanks()
 		from := t.pos
 		if !t.take(channel) {
@@ -59,18 +68,29 @@ func (t *turn) k3Channels() *fault {
 	return t.malformed("there is text between the channels of the message").since(from)
 }
 
+// k3BeginsInResponse reports whether the prompt has opened the response, as it does if thinking is off.
+func (t *turn) k3BeginsInResponse() bool {
+	if t.thinking || t.pos > 0 {
+		return false
+	}
+	text := strings.TrimLeft(t.src, blanks)
+	if strings.HasPrefix(text, k3Open) || strings.HasPrefix(k3Open, text) {
+		return false
+	}
+	return t.wasCut || strings.Contains(text, k3ResponseEnd)
+}
+
 // k3Response reads the text for the user.
 func (t *turn) k3Response() *fault {
-	const closing = k3Close + "response" + k3Sep
-	i := strings.Index(t.rest(), closing)
+	i := strings.Index(t.rest(), k3ResponseEnd)
 	if i < 0 {
-		n := cutMarker(t.rest(), []string{closing})
+		n := cutMarker(t.rest(), []string{k3ResponseEnd})
 		t.text(t.pos, len(t.src)-n)
 		t.pos = len(t.src)
 		return t.cut()
 	}
 	t.text(t.pos, t.pos+i)
-	t.pos += i + len(closing)
+	t.pos += i + len(k3ResponseEnd)
 	return nil
 }
 

@@ -51,7 +51,6 @@ func TestOnlyTheseStoredTemplatesAreMisread(t *testing.T) {
 		"hfjs__meetkai_functionary-medium-v2.2.jinja":     "all\n<|content|>An owl is a bird.",
 		"llamacpp__meetkai-functionary-medium-v3.2.jinja": "all\nAn owl is a bird.",
 		"trl__cohere2.jinja":                              "An owl is a bird.<|END_RESPONSE|>",
-		"ardan180__Kimi-K3.jinja without thinking":        "An owl is a bird.<|close|>response<|sep|><|close|>message<|sep|>",
 	}
 	files, err := filepath.Glob(filepath.Join(goldens.Path(t, "chat", "templates"), "*.jinja"))
 	require.NoError(t, err)
