@@ -16,7 +16,7 @@ const maxRowBytes = 1 << 30
 const maxRefusals = 8
 
 // admit runs all checks on a group with these pictures, and returns the info column of its rows.
-func (w *Writer) admit(r Rows, pictures []rollout.Picture) ([][]byte, error) {
+func (w *Writer) admit(r Rows, pictures []rollout.Picture, encoder *infoEncoder) ([]infoJSON, error) {
 	var found []*RefusedError
 	trees := splitTrees(r, &found)
 	for _, t := range trees {
@@ -31,11 +31,14 @@ func (w *Writer) admit(r Rows, pictures []rollout.Picture) ([][]byte, error) {
 	if w.cfg.format < since[picturesColumn] && len(pictures) > 0 && len(trees) > 0 {
 		ofTree(trees[0].id, &found)(ErrPicture, NoTurn, "the run has format %d, which cannot hold images: start a new run", w.cfg.format)
 	}
-	infos := make([][]byte, 0, len(r.Samples))
+	infos := make([]infoJSON, 0, len(r.Samples))
 	for _, s := range r.Samples {
-		info, err := marshal(s.Info)
+		info, err := encoder.encode(s.Info)
 		if err != nil {
 			refusals(s, &found)(ErrText, NoTurn, "info: %v", err)
+		}
+		if s.Info.Task.Large != nil {
+			refusals(s, &found)(ErrText, NoTurn, "info: the task has references, but the writer needs its values")
 		}
 		if n := s.bytes(info); n > maxRowBytes {
 			refusals(s, &found)(ErrLength, NoTurn, "the row takes %d bytes, more than %d", n, maxRowBytes)

@@ -133,15 +133,33 @@ func (s *scan) float32s(a arrow.Array) []float32 {
 }
 
 func (r *Run) readSample(rec arrow.Record, row int) (*Sample, error) {
-	s, err := sampleOf(&scan{rec: rec, row: row})
+	s, err := r.sampleOf(&scan{rec: rec, row: row})
 	if err != nil {
 		return nil, err
+	}
+	if s.task != nil {
+		if s.Info.Task, err = s.task.whole(); err != nil {
+			return nil, err
+		}
+	}
+	if s.Info.Task.Large != nil {
+		return nil, fmt.Errorf("info: task.large is not in the form that focus writes: %w", ErrText)
 	}
 	return r.withPictures(s), nil
 }
 
-func sampleOf(c *scan) (*Sample, error) {
+// sampleOf reads a row whose task still has its references.
+func (r *Run) sampleOf(c *scan) (*Sample, error) {
+	info := c.rec.Column(c.rec.Schema().FieldIndices(infoColumn)[0]).(*array.String).Value(c.row)
+	task, err := r.tasks.read(info)
+	if err != nil {
+		return nil, err
+	}
+	// A borrowed row keeps its batch, and the rows of a tree would keep every copy of a large task.
+	c.borrows = c.borrows && task == nil
 	s := &Sample{
+		task: task,
+
 		SampleID: rollout.SampleID(c.text()), RolloutID: rollout.RolloutID(c.text()), GroupID: rollout.GroupID(c.text()),
 		TaskID: rollout.TaskID(c.text()), TreeID: rollout.TreeID(c.text()),
 		Attempt: c.int32(), Row: c.int32(), IsLastRow: c.flag(), Kind: Kind(c.text()), Branch: c.int32s(),
@@ -157,7 +175,7 @@ func sampleOf(c *scan) (*Sample, error) {
 	} else {
 		s.Messages = rewritten(s.Messages, encodeMessages)
 	}
-	s.infoText = c.text()
+	c.must() // info
 	if c.has(agentColumn) {
 		s.Agent, s.GivenTurns, s.Arrays = c.text(), c.int32(), c.arrays(s.Len())
 	}
@@ -165,7 +183,7 @@ func sampleOf(c *scan) (*Sample, error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	if err := json.Unmarshal([]byte(s.infoText), &s.Info); err != nil {
+	if err := s.decodeInfo(info); err != nil {
 		return nil, fmt.Errorf("info: %w: %w", err, ErrText)
 	}
 	return s, nil

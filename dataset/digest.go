@@ -118,11 +118,13 @@ func (d *digest) addSample(s *Sample) error {
 	} else {
 		h.sinceFormat4(s)
 	}
-	info, err := marshal(s.Info.steady())
+	info, err := s.steadyInfo()
 	if err != nil {
 		return err
 	}
-	h.bytes(info)
+	h.int(int64(info.len()))
+	h.h.Write(info.head)
+	h.h.Write(info.rest)
 	// Without this column, a row keeps the hash that it has in format 1.
 	if s.AnchorLogprobs != nil {
 		h.text(anchorColumn)

@@ -57,7 +57,8 @@
 //     for server and times in nodes depend on the clock or the host.
 //
 // The ids of a picture are whole, and none is sampled. "The same tokens" above means the same pictures too.
-// The folder pictures/ has the file of a picture before a row names it.
+// The folder pictures/ has the file of a picture before a row names it. So has columns/ for a large value
+// that is stored once; see [LargeColumns].
 //
 // A named array has one row for each token, about the token at that position. It has zeros or an
 // empty set where nothing was sampled. An array of the prompt, such as the routed experts, has a

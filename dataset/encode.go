@@ -49,6 +49,17 @@ func (c *cursor) textOrNull(v []byte) {
 	c.next().(*array.StringBuilder).BinaryBuilder.Append(v)
 }
 
+func (c *cursor) info(j infoJSON) {
+	text := j.rest
+	if len(j.head) > 0 {
+		// A new buffer for each row would keep the garbage collector busy.
+		text = recycled.take(sizeClass(j.len()))
+		defer recycled.Free(text)
+		text = append(append(text, j.head...), j.rest...)
+	}
+	c.next().(*array.StringBuilder).BinaryBuilder.Append(text)
+}
+
 func (c *cursor) list() array.Builder {
 	l := c.next().(*array.ListBuilder)
 	l.Append(true)
@@ -67,7 +78,7 @@ func (c *cursor) floats(v []float32) {
 }
 
 // appendSample writes a row. info is s.Info as JSON.
-func appendSample(b *array.RecordBuilder, s *Sample, info []byte) {
+func appendSample(b *array.RecordBuilder, s *Sample, info infoJSON) {
 	c := &cursor{b: b.Field}
 	c.text(string(s.SampleID))
 	c.text(string(s.RolloutID))
@@ -101,7 +112,7 @@ func appendSample(b *array.RecordBuilder, s *Sample, info []byte) {
 	c.int64(s.Seed)
 	c.textOrNull(s.Messages)
 	c.textOrNull(s.Tools)
-	c.text(string(info))
+	c.info(info)
 	if c.at < len(b.Fields()) { // not in format 3
 		c.text(s.Agent)
 		c.int32(s.GivenTurns)

@@ -105,6 +105,9 @@ type TaskInfo struct {
 	Draw   int    `json:"draw,omitempty"`
 	// TemplateKwargs has the variables that the row and its source have given the chat template.
 	TemplateKwargs json.RawMessage `json:"chat_template_kwargs,omitempty"`
+	// Large has the path of each value that is stored once, and has a reference in its place: ["truth"], or
+	// ["meta", COLUMN]. It is nil in the rows that a [Run] returns, and must be nil in those for a [Writer].
+	Large [][]string `json:"large,omitempty"`
 }
 
 // FailureInfo is a failure without the server's message.

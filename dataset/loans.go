@@ -9,20 +9,28 @@ import (
 // loans reads rows without copying their long columns. A row is valid until it is given back.
 type loans[R any] struct {
 	decode func(*scan) (*R, error)
-	// batches has the batch of each row that is not given back, oldest first.
+	// batches has the batch of each row that is not given back, oldest first. It is nil for a row that is a copy.
 	batches []arrow.Record
 }
 
 func (l *loans[R]) read(rec arrow.Record, row int) (*R, error) {
-	rec.Retain()
-	l.batches = append(l.batches, rec)
-	return l.decode(&scan{rec: rec, row: row, borrows: true})
+	c := &scan{rec: rec, row: row, borrows: true}
+	decoded, err := l.decode(c)
+	var lender arrow.Record
+	if c.borrows {
+		rec.Retain()
+		lender = rec
+	}
+	l.batches = append(l.batches, lender)
+	return decoded, err
 }
 
 // giveBack ends the oldest n rows.
 func (l *loans[R]) giveBack(n int) {
 	for _, rec := range l.batches[:n] {
-		rec.Release()
+		if rec != nil {
+			rec.Release()
+		}
 	}
 	l.batches = slices.Delete(l.batches, 0, n)
 }

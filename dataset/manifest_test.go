@@ -36,8 +36,8 @@ func TestParseManifest(t *testing.T) {
 }
 
 func TestManifestOfAnotherFormat(t *testing.T) {
-	_, err := parseManifest([]byte(`{"format": 6, "run_id": "r", "shards": []}`))
-	require.ErrorContains(t, err, "it has format 6, and this focus reads 1 to 5: use the focus that wrote it")
+	_, err := parseManifest([]byte(`{"format": 7, "run_id": "r", "shards": []}`))
+	require.ErrorContains(t, err, "it has format 7, and this focus reads 1 to 6: use the focus that wrote it")
 	require.NotErrorIs(t, err, ErrDamaged, "the file is whole")
 }
 

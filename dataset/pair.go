@@ -28,7 +28,7 @@ type pair struct {
 func (p *pair) walk() error {
 	p.lentNodes.decode = nodeOf
 	defer p.lentNodes.close()
-	p.lentSamples.decode = sampleOf
+	p.lentSamples.decode = p.v.run.sampleOf
 	defer p.lentSamples.close()
 	nextNode, stopNodes := iter.Pull2(p.nodes())
 	defer stopNodes()
@@ -145,7 +145,7 @@ func (p *pair) tree(t treeRows) {
 	for _, s := range t.samples {
 		say := refusals(s, &found)
 		checkSample(s, p.v.run.receipts[p.samplesShard.Name].prefixesOf(p.rowOf[s]), say)
-		if text, err := marshal(s.Info); err != nil || string(text) != s.infoText {
+		if !s.hasCanonicalInfo() {
 			say(ErrText, NoTurn, "info is not in the form that focus writes")
 		}
 	}
@@ -155,6 +155,7 @@ func (p *pair) tree(t treeRows) {
 	}
 	p.rollouts(t, &found)
 	p.v.notePictures(t)
+	p.checkLargeValues(t)
 	for _, e := range found {
 		p.report(t, e)
 	}

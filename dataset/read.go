@@ -26,6 +26,8 @@ type Run struct {
 	seen func(s Shard, md Metadata, format int)
 	// receipts is nil unless the writer reads its own run.
 	receipts map[string]receipt
+	// tasks lets the rows of a large task share it.
+	tasks *taskReader
 }
 
 // Read opens the run in dir. It reads only the manifest.
@@ -34,7 +36,7 @@ func Read(dir string) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Run{Dir: dir, Manifest: m, mem: memory.DefaultAllocator}, nil
+	return &Run{Dir: dir, Manifest: m, mem: memory.DefaultAllocator, tasks: &taskReader{dir: dir}}, nil
 }
 
 // Samples iterates over the rows of all samples shards, in the order of the

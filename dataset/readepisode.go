@@ -21,6 +21,10 @@ type episodeReader struct {
 	// columns is the row of the task, which only the first rollout of the group stores.
 	columns json.RawMessage
 	group   rollout.GroupID
+	// row and truth are decoded from columns and task. Episodes share their texts.
+	task  TaskInfo
+	row   map[string]any
+	truth any
 }
 
 func (r *episodeReader) read(rows []*Sample) (*Episode, error) {
@@ -35,10 +39,16 @@ func (r *episodeReader) read(rows []*Sample) (*Episode, error) {
 	if o.Row != nil || last.GroupID != r.group {
 		r.columns = o.Row
 		r.group = last.GroupID
+		r.row = nil
+	}
+	if task := last.Info.Task; r.row == nil || !r.task.equal(task) {
+		r.task = task
+		r.row = rowOfTask(r.columns, task.Meta)
+		r.truth = decoded(task.Truth)
 	}
 	e := &Episode{
 		RolloutID: last.RolloutID, GroupID: last.GroupID, TaskID: last.TaskID, Branch: last.Branch,
-		Row: rowOfTask(r.columns, last.Info.Task.Meta), Truth: decoded(last.Info.Task.Truth),
+		Row: cloned(r.row).(map[string]any), Truth: cloned(r.truth),
 		Output: last.Info.Volatile.Output, Notes: o.Notes, Folds: o.Folds, Tokens: o.Tokens, QuestionTokens: o.QuestionTokens,
 		Value: last.Info.Estimate, StopReason: last.StopReason, Truncated: last.Truncated, Hinted: last.Info.Hinted,
 	}
@@ -210,6 +220,25 @@ func decoded(text json.RawMessage) (value any) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	_ = d.Decode(&value) // it is valid
+	return value
+}
+
+// cloned returns decoded JSON with new lists and objects, so that the caller may change it.
+func cloned(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		object := make(map[string]any, len(v))
+		for name, member := range v {
+			object[name] = cloned(member)
+		}
+		return object
+	case []any:
+		list := make([]any, len(v))
+		for i, item := range v {
+			list[i] = cloned(item)
+		}
+		return list
+	}
 	return value
 }
 

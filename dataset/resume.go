@@ -59,7 +59,11 @@ func Resume(cfg Config) (*Writer, error) {
 	if m.RunID != cfg.Metadata.RunID {
 		return nil, fmt.Errorf("resume run in %s: it is run %s, not %s", cfg.Dir, m.RunID, cfg.Metadata.RunID)
 	}
-	if m.Format >= oldestResumed {
+	changed := cfg.LargeColumns.checkResumed(m)
+	if changed != nil && len(m.Shards) > 0 {
+		return nil, fmt.Errorf("resume run in %s: %w", cfg.Dir, changed)
+	}
+	if changed == nil && m.Format >= oldestResumed {
 		cfg.format = m.Format
 	}
 	trees, err := committedTrees(cfg, m.Shards)
@@ -74,10 +78,13 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 	if err := sweep(cfg, old.Shards); err != nil {
 		return nil, err
 	}
-	if err := sweepPictures(cfg); err != nil {
-		return nil, err
+	for _, folder := range []string{picture.Folder, picture.ColumnFolder} {
+		if err := sweepPictures(cfg, folder); err != nil {
+			return nil, err
+		}
 	}
 	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, pictures: picture.NewStore(cfg.Dir), receipts: map[string]receipt{}}
+	w.columns = picture.NewColumnStore(cfg.Dir)
 	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.commit(); err != nil {
 		return nil, err
@@ -145,9 +152,9 @@ func sweep(cfg Config, committed []Shard) error {
 // tempPicture matches the name of a picture that a killed process has not finished.
 var tempPicture = regexp.MustCompile(`^` + picture.TempPrefix + `[0-9]+$`)
 
-// sweepPictures deletes unfinished pictures. Whole ones stay also without a row, because the log of replies can name them.
-func sweepPictures(cfg Config) error {
-	dir := filepath.Join(cfg.Dir, picture.Folder)
+// sweepPictures deletes unfinished pictures or large values. Whole ones stay also without a row, because the log of replies can name them.
+func sweepPictures(cfg Config, folder string) error {
+	dir := filepath.Join(cfg.Dir, folder)
 	names, err := list(dir)
 	if err != nil {
 		return err

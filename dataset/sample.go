@@ -128,8 +128,9 @@ type Sample struct {
 	// rows with [Sample.Tokens].
 	Pictures []PictureSpan `json:"pictures,omitempty"`
 
-	// infoText is the info column of a row that was read.
+	// infoText is the info column of a row that was read. If task is set, it is only the part after the task.
 	infoText string
+	task     *storedTask
 	// source has the bytes of the pictures; nil if there are none, or if the row was sent by another process.
 	source pictureSource
 	// marks has the mark of each picture of a row that was built.
@@ -173,7 +174,7 @@ func (s *Sample) SpanEnd(i int) int32 {
 }
 
 // bytes estimates the size of the row in a batch.
-func (s *Sample) bytes(info []byte) int {
+func (s *Sample) bytes(info infoJSON) int {
 	perToken := 4 + 1 + 1 + 4
 	if s.AnchorLogprobs != nil {
 		perToken += 4
@@ -185,7 +186,7 @@ func (s *Sample) bytes(info []byte) int {
 		perToken += 4
 	}
 	fixed := 256 + len(s.SampleID) + len(s.RolloutID) + len(s.GroupID) + len(s.TaskID) + len(s.TreeID)
-	return fixed + perToken*len(s.TokenIDs) + 48*len(s.Spans) + 4*len(s.Branch) + len(s.Messages) + len(s.Tools) + len(info) + len(s.Agent) + s.arrayBytes() +
+	return fixed + perToken*len(s.TokenIDs) + 48*len(s.Spans) + 4*len(s.Branch) + len(s.Messages) + len(s.Tools) + info.len() + len(s.Agent) + s.arrayBytes() +
 		pictureBytes*len(s.Pictures)
 }
 

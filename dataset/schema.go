@@ -8,8 +8,8 @@ import (
 	"focus/rollout"
 )
 
-// FormatVersion is written to every file. Readers accept the formats from
-// oldestFormat on:
+// FormatVersion is written to every file, unless [LargeColumns] needs format 6.
+// Readers accept these formats:
 //
 //	1  the first
 //	2  samples have anchor_logprobs; it is null in files without the column
@@ -18,10 +18,13 @@ import (
 //	4  samples have agent, given_turns, teacher_logprobs and arrays, and nodes have note. The
 //	   digest covers every byte of a list
 //	5  samples, nodes and messages have pictures
+//	6  the task in info can have references to large values
 const FormatVersion = 5
 
 const (
 	oldestFormat = 1
+	// formatOnce is the newest format. Only runs that store large values once have it, so older readers still read the others.
+	formatOnce = 6
 	// oldestResumed is the oldest format in which a run goes on. It keeps that format, and so gets
 	// the digest that it would have got without the interruption.
 	oldestResumed = 3
@@ -40,6 +43,7 @@ const (
 	trainedColumn  = "trained_rollouts"
 	toolsColumn    = "tools"
 	agentColumn    = "agent"
+	infoColumn     = "info"
 	noteColumn     = "note"
 	picturesColumn = "pictures"
 )

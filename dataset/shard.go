@@ -85,7 +85,7 @@ func (s *shardFile) room(size int) error {
 	return nil
 }
 
-func (s *shardFile) addSample(row *Sample, info []byte) error {
+func (s *shardFile) addSample(row *Sample, info infoJSON) error {
 	if err := s.room(row.bytes(info)); err != nil {
 		return err
 	}

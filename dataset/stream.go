@@ -25,9 +25,10 @@ func Encode(rows []*Sample) (Encoded, error) {
 	batch := array.NewRecordBuilder(recycled, schema)
 	defer batch.Release()
 	size := 0
+	var encoder infoEncoder
 	reserveArrays(batch, rows)
 	for _, s := range rows {
-		info, err := marshal(s.Info)
+		info, err := encoder.encode(s.Info)
 		if err != nil {
 			return nil, fmt.Errorf("encode the info of row %s: %w", s.SampleID, err)
 		}

@@ -43,7 +43,7 @@ func verify(dir string, mem memory.Allocator, maxIDs int, receipts map[string]re
 		return Report{}, fmt.Errorf("verify: %w", err)
 	}
 	v := &verifier{
-		run: &Run{Dir: dir, Manifest: m, mem: mem, receipts: receipts}, ids: sha256.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
+		run: &Run{Dir: dir, Manifest: m, mem: mem, receipts: receipts, tasks: &taskReader{dir: dir}}, ids: sha256.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
 		report: Report{
 			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards), Deleted: m.Deleted,
 			Kinds: map[Kind]int{}, Problems: []Problem{},

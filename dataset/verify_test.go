@@ -22,11 +22,11 @@ func unchecked(t *testing.T, dir string, groups ...Rows) *Writer {
 	w, err := Create(cfg)
 	require.NoError(t, err)
 	for _, r := range groups {
-		var infos [][]byte
+		var infos []infoJSON
 		for _, s := range r.Samples {
 			info, err := marshal(s.Info)
 			require.NoError(t, err)
-			infos = append(infos, info)
+			infos = append(infos, infoJSON{rest: info})
 		}
 		require.NoError(t, w.append(r, infos))
 	}

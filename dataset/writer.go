@@ -29,6 +29,9 @@ type Config struct {
 	ShardBytes int
 	// Compression of new shards. It may change when a run is resumed. Default: none.
 	Compression Compression
+	// LargeColumns says whether each row repeats the large values of its task. It cannot change once the run has a
+	// shard. Default: it does.
+	LargeColumns LargeColumns
 	// MaxBytes limits the closed shards together: the oldest are deleted, but never the
 	// newest. Default 0, no limit.
 	MaxBytes int64
@@ -61,7 +64,7 @@ func (c Config) withDefaults() Config {
 		c.FS = osFS{}
 	}
 	if c.format == 0 {
-		c.format = FormatVersion
+		c.format = c.LargeColumns.Format()
 	}
 	if c.mem == nil {
 		c.mem = recycled
@@ -71,7 +74,7 @@ func (c Config) withDefaults() Config {
 
 // Validate reports all invalid fields.
 func (c Config) Validate() error {
-	errs := []error{c.Metadata.validate(), c.Compression.Validate()}
+	errs := []error{c.Metadata.validate(), c.Compression.Validate(), c.LargeColumns.Validate()}
 	if c.Dir == "" {
 		errs = append(errs, errors.New("dir is empty"))
 	}
@@ -95,6 +98,7 @@ type Writer struct {
 	unplayed unplayedTrees
 	seconds  secondsOfTrees
 	pictures *picture.Store
+	columns  *picture.Store
 	err      error
 	// receipts has those of the shards that this writer has closed, by name.
 	receipts map[string]receipt
@@ -104,15 +108,20 @@ type Writer struct {
 var errClosed = errors.New("the dataset writer is closed")
 
 // Write checks the rows of one group and then writes them all, or none. It
-// stores their pictures first, and closes full shards. After a [RefusedError], the writer can write other
+// stores their pictures and large values first, and closes full shards. After a [RefusedError], the writer can write other
 // groups.
 func (w *Writer) Write(r Rows) error {
 	if err := w.usable(); err != nil {
 		return err
 	}
 	pictures := r.Pictures()
-	infos, err := w.admit(r, pictures)
+	encoder := infoEncoder{cuts: w.cfg.format == formatOnce}
+	infos, err := w.admit(r, pictures, &encoder)
 	if err != nil {
+		return err
+	}
+	if err := w.storeValues(encoder.values); err != nil {
+		w.err = err
 		return err
 	}
 	for _, p := range pictures {
@@ -141,7 +150,7 @@ func (w *Writer) Write(r Rows) error {
 // Trees returns the trees that were written, also before [Resume].
 func (w *Writer) Trees() map[rollout.TreeID]bool { return maps.Clone(w.trees) }
 
-func (w *Writer) append(r Rows, infos [][]byte) error {
+func (w *Writer) append(r Rows, infos []infoJSON) error {
 	if err := w.open(&w.samples, tableSamples, len(r.Samples)); err != nil {
 		return err
 	}

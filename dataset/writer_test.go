@@ -84,7 +84,7 @@ func TestSameRowsMakeTheSameBytes(t *testing.T) {
 }
 
 func TestBatchesAndShardsClose(t *testing.T) {
-	size := build(t, simple("a")).Samples[0].bytes(nil)
+	size := build(t, simple("a")).Samples[0].bytes(infoJSON{})
 	for name, c := range map[string]struct {
 		change  func(*Config)
 		shards  int

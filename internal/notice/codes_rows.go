@@ -59,6 +59,9 @@ var (
 	AnswerMisread = define("answer-misread",
 		"The parser does not return the plain answer from a reply that the model's chat template has written, so a right answer may get 0. A new run with the reward `exact` does not start.",
 		"Set `parser` or `policy.response_template` as the warning says. If your model does not write these markers, ignore this warning, and the run starts.")
+	ColumnsRepeat = define("columns-repeat",
+		"Each training sequence repeats the large columns of its task, such as a document. In one group, these copies exceed 1 MiB and are most of the bytes.",
+		"Set `output.large_columns: once` in a new run. `--reuse` keeps the replies of this one.")
 	CallsUnread = define("calls-unread",
 		"The parser cannot read many of the model's tool calls.",
 		"If the calls are malformed, show one in the prompt, or use `parser.accept`. If another parser reads them, remove `parser` from the job, or set the one that `focus doctor MODEL` names.")

@@ -16,6 +16,9 @@ import (
 // Folder is the name of the folder of a run that has its pictures. Each file is named by its hash.
 const Folder = "pictures"
 
+// ColumnFolder is the folder of a run that has the large values of its tasks, in the same way.
+const ColumnFolder = "columns"
+
 // TempPrefix begins the name of a file that is being written. A killed process can leave one.
 const TempPrefix = "tmp-"
 
@@ -27,12 +30,21 @@ const Remedy = "copy the run again with its folder " + Folder + "/, or build a n
 
 // Store is the pictures of one run. It is safe for concurrent use. It makes its folder for the first picture.
 type Store struct {
-	dir     string
-	writing singleflight.Group
+	dir string
+	// noun and remedy are for errors.
+	noun, remedy string
+	writing      singleflight.Group
 }
 
 // NewStore returns the store of the run in a folder.
-func NewStore(run string) *Store { return &Store{dir: filepath.Join(run, Folder)} }
+func NewStore(run string) *Store {
+	return &Store{dir: filepath.Join(run, Folder), noun: "picture", remedy: Remedy}
+}
+
+// NewColumnStore returns a store that has the large values of a run's tasks instead of pictures.
+func NewColumnStore(run string) *Store {
+	return &Store{dir: filepath.Join(run, ColumnFolder), noun: "large column", remedy: "copy the run again with its folder " + ColumnFolder + "/"}
+}
 
 // ValidHash reports whether a text can name a picture. Such a text is safe in a path.
 func ValidHash(text string) bool {
@@ -42,18 +54,18 @@ func ValidHash(text string) bool {
 // Read returns the bytes of the picture with a hash. The error for a missing one is [os.ErrNotExist].
 func (s *Store) Read(sha256 string) ([]byte, error) {
 	if !ValidHash(sha256) {
-		return nil, fmt.Errorf("%.80q is not the SHA-256 of a picture: %w", sha256, os.ErrNotExist)
+		return nil, fmt.Errorf("%.80q is not the SHA-256 of a %s: %w", sha256, s.noun, os.ErrNotExist)
 	}
 	path := filepath.Join(s.dir, sha256)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("picture %s: %w: %s", path, os.ErrNotExist, Remedy)
+		return nil, fmt.Errorf("%s %s: %w: %s", s.noun, path, os.ErrNotExist, s.remedy)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read a picture: %w", err)
+		return nil, fmt.Errorf("read a %s: %w", s.noun, err)
 	}
 	if hash(data) != sha256 {
-		return nil, fmt.Errorf("picture %s: %w: %s", path, ErrDamaged, Remedy)
+		return nil, fmt.Errorf("%s %s: %w: %s", s.noun, path, ErrDamaged, s.remedy)
 	}
 	return data, nil
 }
@@ -84,7 +96,7 @@ func (s *Store) Put(p rollout.Picture) error {
 		return nil, s.write(p)
 	})
 	if err != nil {
-		return fmt.Errorf("store picture %s: %w", p.SHA256, err)
+		return fmt.Errorf("store %s %s: %w", s.noun, p.SHA256, err)
 	}
 	return nil
 }

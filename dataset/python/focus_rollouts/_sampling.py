@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from .row import Row, info
+from ._large import stored_info
+from .row import Row
 
 Parameters = NDArray[np.void]
 """For each token: `temperature`, `top_p`, and `cutoff`, the highest probability that top-k or min-p can drop."""
@@ -47,7 +48,7 @@ def spans(row: Row) -> list[Span]:
     """A sampling mask counts as no truncation, because the trainer applies it too."""
     if row.get("anchor_logprobs"):  # a job has proposals only if its own parameters are the plain ones
         return []
-    details = info(row) if isinstance(row.get("info"), str) else {}  # a row that the user has made may lack it
+    details = stored_info(row) if isinstance(row.get("info"), str) else {}  # a row that the user has made may lack it
     has_masks = any(array["name"] == "sampling_mask" for array in row.get("arrays") or ())
     mode = "tempered" if has_masks else details.get("logprob_mode")
     if row.get("temperature") is not None and mode != "mixed":

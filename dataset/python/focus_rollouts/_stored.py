@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 import pyarrow as pa
 
 from ._episodes import Json, from_outline, messages_in
+from ._large import Resolver, Tasks, from_opened_run
 from ._stored_earlier import outline_of
 from .scoring import Episode, TreeNode
 
@@ -18,13 +19,13 @@ _IDS = ("rollout_id", "group_id", "task_id")
 _COLUMNS = (*_IDS, "branch", "kind", "reward", "stop_reason", "truncated", "messages", "info", "span_context_version")
 
 
-def episodes_of(batches: Iterable[pa.RecordBatch]) -> Iterator[Episode]:
+def episodes_of(batches: Iterable[pa.RecordBatch], resolve: Resolver = from_opened_run) -> Iterator[Episode]:
     """Yields the episodes of whole groups, without probes. It holds the rows of one rollout at a time."""
-    return (episode for episode, _ in episodes_with_rows(batches))
+    return (episode for episode, _ in episodes_with_rows(batches, resolve))
 
 
-def episodes_with_rows(batches: Iterable[pa.RecordBatch]) -> Iterator[tuple[Episode, list[Json]]]:
-    for _, rows in itertools.groupby(_rows(batches), lambda row: row["group_id"]):
+def episodes_with_rows(batches: Iterable[pa.RecordBatch], resolve: Resolver) -> Iterator[tuple[Episode, list[Json]]]:
+    for _, rows in itertools.groupby(_rows(batches, Tasks(resolve)), lambda row: row["group_id"]):
         group = _Group()
         for _, of_rollout in itertools.groupby(rows, lambda row: row["rollout_id"]):
             own = list(of_rollout)
@@ -33,12 +34,12 @@ def episodes_with_rows(batches: Iterable[pa.RecordBatch]) -> Iterator[tuple[Epis
                 yield episode, own
 
 
-def _rows(batches: Iterable[pa.RecordBatch]) -> Iterator[Json]:
+def _rows(batches: Iterable[pa.RecordBatch], tasks: Tasks) -> Iterator[Json]:
     for batch in batches:
         columns = {name: batch[name] for name in (*_COLUMNS, "agent") if name in batch.schema.names}
         for i, logprobs in enumerate(batch["logprobs"]):
             row = {name: column[i].as_py() for name, column in columns.items()}
-            yield row | {"info": json.loads(row["info"]), "logprobs": logprobs.values}
+            yield row | {"info": tasks.shared_info(row["info"]), "logprobs": logprobs.values}
 
 
 class _Group:
@@ -66,7 +67,7 @@ class _Group:
             messages_in(outline, messages_of),
             functools.partial(self._sampled, rows),
             row=self._row(info["task"].get("meta")),
-            truth=info["task"].get("truth"),
+            truth=copy.deepcopy(info["task"].get("truth")),
             reward=_as_float(reward),
             rewards={
                 part["name"]: _as_float(outline.get("rewards", {}).get(part["name"]) if has_agents else part["value"])
@@ -93,10 +94,10 @@ class _Group:
 
     def _row(self, meta: object) -> Json:
         """The task's meta has most of the columns that the outline leaves out."""
-        row = copy.deepcopy(self.columns)
+        row = dict(self.columns)
         for name, value in meta.items() if isinstance(meta, dict) else ():
             row.setdefault(name, value)
-        return row
+        return copy.deepcopy(row)  # it shares the texts, so a document is in memory once for its group
 
     def _sampled(self, rows: list[Json], segment: Json) -> tuple[int, list[float], TreeNode]:
         row = rows[segment.get("row", 0)]

@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
+from ._large import Tasks
 from .row import Row
 from .run import _with_added_keys
 
@@ -23,7 +24,7 @@ _OF_TOKENS = (
 )
 
 
-def viewed_rows(record: pa.RecordBatch) -> list[Row]:
+def viewed_rows(record: pa.RecordBatch, tasks: Tasks | None = None) -> list[Row]:
     """Returns the rows of a record batch of `samples`, without their `messages`.
 
     A read-only `memoryview` stands for each list of T entries. The functions of `row` read it as they read a list, and
@@ -36,7 +37,7 @@ def viewed_rows(record: pa.RecordBatch) -> list[Row]:
         columns["arrays"] = [array_entries(cell.values) for cell in record["arrays"]]
     columns |= {name: record[name].to_pylist() for name in names if name not in columns}
     rows = (dict(zip(columns, cells, strict=True)) for cells in zip(*columns.values(), strict=True))
-    return list(_with_added_keys(rows, record.schema))
+    return list(_with_added_keys(rows, record.schema, tasks or Tasks()))
 
 
 def array_entries(entries: pa.StructArray) -> list[dict[str, Any]]:

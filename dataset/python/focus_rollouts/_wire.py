@@ -122,7 +122,8 @@ def request(
             line.socket = connection.sock
             if line.wanted:
                 line()
-            connection.request(verb, path, None if body is None else text, {"Authorization": f"Bearer {key}"})
+            headers = {"Authorization": f"Bearer {key}", "Focus-Large-Columns": "once"}
+            connection.request(verb, path, None if body is None else text, headers)
             if wait and not wait(connection.sock, timeout):
                 raise TimeoutError
             return _read(connection.getresponse())

@@ -2,49 +2,81 @@
 
 from __future__ import annotations
 
+import functools
 import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, overload
 
 import pyarrow as pa
 
+from ._large import ONCE, Json, Resolver, Tasks
 from ._pictures import File, with_files
 from ._stored import episodes_of
 from ._views import array_entries, viewed_rows
 from .named import decoded
 from .row import Row
-from .run import rows_of
+from .run import _rows_of
 from .scoring import Episode
+
+_TASK = b"focus.task."
 
 
 class Batch(Sequence[list[Row]]):
     """A sequence of groups, as `Job.batch` and `Job.play` return it. Each group is a list of `Row`.
 
-    The training sequences of a group become Python objects when you first read that group. `table` and `arrays` copy nothing.
+    The training sequences of a group become Python objects when you first read that group. `table` and `arrays` copy nothing, except the large columns of tasks, which `output.large_columns: once` avoids.
 
     stream: The Arrow IPC stream that the job has sent.
     metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.
     bound: What kept the batch from coming sooner, as `by`, `reason`, `share`, `key` and `advice`. It is empty if nothing was measured.
     version: The name of the newest weights.
-    table: All training sequences as an Arrow table, with one chunk for each group.
     """
 
     def __init__(self, stream: pa.Buffer) -> None:
         reader = pa.ipc.open_stream(stream)
         step = json.loads(reader.schema.metadata[b"focus.step"])
-        self._records = list(reader)
+        keys = reader.schema.metadata
+        # The job sends a task with large values once, and its rows have references.
+        self._tasks = {int(key.removeprefix(_TASK)): keys.pop(key) for key in list(keys) if key.startswith(_TASK)}
+        self._keeps_references = keys.get(b"focus.format") == b"%d" % ONCE
+        self._records = [record.replace_schema_metadata(keys) for record in reader] if self._tasks else list(reader)
         self._groups: dict[int, list[Row]] = {}
         self._files: dict[str, File] = {}
-        self.table: pa.Table = pa.Table.from_batches(self._records, reader.schema)
+        self._table = pa.Table.from_batches(self._records, reader.schema.with_metadata(keys))
         self.metrics: dict[str, float] = step["metrics"]
         self.bound: dict[str, Any] = step.get("bound", {})
         self.version: str = step["version"]
 
+    @functools.cached_property
+    def table(self) -> pa.Table:
+        """All training sequences as an Arrow table, with one chunk for each group."""
+        if self._keeps_references or not self._tasks:
+            return self._table
+        return pa.Table.from_batches(map(self._record, range(len(self))), self._table.schema)
+
+    def _record(self, at: int) -> pa.RecordBatch:
+        """Returns a group in which each row has the whole task."""
+        record = self._records[at]
+        if at not in self._tasks:
+            return record
+        tasks = Tasks(self._resolver(at))
+        infos = pa.array(tasks.repeated(text, self._tasks[at]) for text in record["info"].to_pylist())
+        columns = [infos if name == "info" else record[name] for name in record.schema.names]
+        return pa.RecordBatch.from_arrays(columns, schema=record.schema)
+
+    def _resolver(self, at: int) -> Resolver:
+        text = self._tasks.get(at, b"")  # rows keep the function, so it must not keep the batch
+
+        def resolve(_: Json) -> Json:
+            return dict(json.loads(text))
+
+        return resolve
+
     def _find_pictures(self, file_of: Callable[[str], File]) -> None:
         """Gives each picture its file now, so that a pickle has also those of groups that nobody has read."""
-        if "pictures" in self.table.column_names:
+        if "pictures" in self._table.column_names:
             hashes = {
-                name for chunk in self.table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()
+                name for chunk in self._table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()
             }
             self._files = {name: file_of(name) for name in hashes}
 
@@ -60,13 +92,18 @@ class Batch(Sequence[list[Row]]):
         if isinstance(at, range):
             return [self[i] for i in at]
         if at not in self._groups:
-            rows = rows_of(self._records[at])
-            self._groups[at] = [with_files(row, self._files.__getitem__) for row in rows] if self._files else list(rows)
+            tasks = Tasks(self._resolver(at))
+            rows = list(_rows_of(self._records[at], tasks))
+            if at in self._tasks and not self._keeps_references:
+                for row in rows:
+                    row["info"] = tasks.repeated(row["info"], self._tasks[at])
+            self._groups[at] = [with_files(row, self._files.__getitem__) for row in rows] if self._files else rows
         return self._groups[at]
 
     def _viewed(self) -> list[list[Row]]:
         """Returns the groups as `viewed_rows` gives them."""
-        return [[with_files(row, self._files.__getitem__) for row in viewed_rows(record)] for record in self._records]
+        groups = (viewed_rows(record, Tasks(self._resolver(at))) for at, record in enumerate(self._records))
+        return [[with_files(row, self._files.__getitem__) for row in rows] for rows in groups]
 
     def rows(self) -> list[Row]:
         """Returns the training sequences of all groups."""
@@ -74,17 +111,17 @@ class Batch(Sequence[list[Row]]):
 
     def episodes(self) -> Iterator[Episode]:
         """Yields the `Episode` of each rollout, as `Run.episodes` does."""
-        return episodes_of(self._records)
+        return (one for at, record in enumerate(self._records) for one in episodes_of([record], self._resolver(at)))
 
     def arrays(self, column: str) -> list[Any]:
         """Returns one read-only NumPy array for each training sequence, or None where a sequence has no value.
 
         column: A column such as `token_ids`, or a named array such as `routed_experts`. For `sampling_mask`, each entry is a `Sets`.
         """
-        if column in self.table.column_names:
-            return [cell.values.to_numpy() if cell.is_valid else None for cell in self.table[column]]
-        found = [_array(cell.values, column) for cell in self.table["arrays"]]
-        if all(array is None for array in found) and any(len(cell) for cell in self.table["token_ids"]):
+        if column in self._table.column_names:
+            return [cell.values.to_numpy() if cell.is_valid else None for cell in self._table[column]]
+        found = [_array(cell.values, column) for cell in self._table["arrays"]]
+        if all(array is None for array in found) and any(len(cell) for cell in self._table["token_ids"]):
             raise KeyError(
                 f"{column} is no column, and no training sequence of the batch has such an array: see the keys arrays and teacher.top_k of the job"
             )

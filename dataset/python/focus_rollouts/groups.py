@@ -7,8 +7,9 @@ import statistics
 from collections.abc import Sequence
 
 from ._agents import refuse_agent_scores
+from ._large import stored_info
 from .credit import optimised_reward
-from .row import Row, info
+from .row import Row
 
 
 def rollouts(group: Sequence[Row]) -> list[list[Row]]:
@@ -22,7 +23,7 @@ def rollouts(group: Sequence[Row]) -> list[list[Row]]:
     found: dict[str, list[Row]] = {}
     shortened = set()
     for row in group:
-        if row["valid"] or info(row).get("invalid") not in ("superseded", "undelivered", "untrained"):
+        if row["valid"] or stored_info(row).get("invalid") not in ("superseded", "undelivered", "untrained"):
             found.setdefault(row["rollout_id"], []).append(row)
         else:
             shortened.add(row["rollout_id"])

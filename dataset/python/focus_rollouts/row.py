@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import json
 import math
 from collections.abc import Sequence
 from typing import Any, TypedDict
+
+from ._large import stored_info, whole_task
 
 _Return = TypedDict("_Return", {"return": float | None})
 """`return` is a word of Python, so a class cannot declare it."""
@@ -94,8 +95,14 @@ class Row(_Return, _Added, _SinceFormat4, _SinceFormat5):
 
 
 def info(row: Row) -> dict[str, Any]:
-    """Returns the column `info` as a dictionary: the task, each turn, and why a sequence is not valid."""
-    found: dict[str, Any] = json.loads(row["info"])
+    """Returns the column `info` as a dictionary: the task, each turn, and why a sequence is not valid.
+
+    The task has all its values, also with `output.large_columns: once`. For a sequence that comes from a table or from
+    your own reader, this process must then have opened the run with `Run(folder)`.
+    """
+    found = stored_info(row)
+    if "large" in found.get("task", ()):
+        found["task"] = whole_task(row["info"])
     return found
 
 
@@ -141,7 +148,7 @@ def whitened(rows: list[Row], eps: float = 1e-6) -> list[Row]:
 
     eps: Is added to the standard deviation, to avoid a division by 0.
     """
-    used = [trainable(r) and not info(r).get("zero_spread") for r in rows]
+    used = [trainable(r) and not stored_info(r).get("zero_spread") for r in rows]
     tokens = [
         (a, w)
         for r, use in zip(rows, used) if use

@@ -18,7 +18,7 @@ from typing import Any, Literal, cast, get_args
 
 import pyarrow as pa
 
-from . import _commands, _seconds, _summary
+from . import _commands, _large, _seconds, _summary
 from ._pictures import File, has_hash, is_hash, with_files
 from ._rollout_frame import frame_of
 from ._stored import episodes_of, episodes_with_rows
@@ -27,7 +27,7 @@ from .credit import method
 from .row import Row
 from .scoring import Episode
 
-FORMATS = (1, 2, 3, 4, 5)
+FORMATS = (1, 2, 3, 4, 5, 6)
 """The format versions that this package reads."""
 
 NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": (), "pictures": ()}
@@ -55,6 +55,9 @@ class Run:
     def __init__(self, path: str | os.PathLike[str], *, follow: bool = False, timeout: float | None = None, verify: bool = False) -> None:
         self.path = pathlib.Path(path)
         self.follow, self.timeout, self.verify = follow, timeout, verify
+        folder = self.path.absolute()
+        self._resolve = functools.partial(_large.resolved, read=functools.partial(_read_value, folder))
+        _large.OPENED[folder] = self._resolve
 
     def __repr__(self) -> str:
         try:
@@ -109,7 +112,7 @@ class Run:
     def episodes(self) -> Iterator[Episode]:
         """Yields the `Episode` of each rollout that has training sequences, one at a time. It leaves out those that only estimate a value."""
         for shard in self._shards("samples"):
-            yield from episodes_of(self._read(shard))
+            yield from episodes_of(self._read(shard), self._resolve)
 
     def to_pandas(self, table: Table = "samples", columns: list[str] | None = None, *, by: Literal["row", "rollout"] = "row") -> Any:
         """Returns all rows of a table as a `pandas.DataFrame`. In `samples`, each row is a training sequence. A rollout with folds has several, and `is_last_row` is 1 in the last of them.
@@ -123,7 +126,7 @@ class Run:
             return self._table(table, columns).to_pandas()
         if by != "rollout" or table != "samples":
             raise ValueError(f"by: {by!r} does not fit the table {table!r}: write by='row', or by='rollout' without a table")
-        rollouts = (one for shard in self._shards("samples") for one in episodes_with_rows(self._read(shard)))
+        rollouts = (one for shard in self._shards("samples") for one in episodes_with_rows(self._read(shard), self._resolve))
         frame = frame_of(pandas, rollouts)
         for name in columns or ():
             if name not in frame.columns:
@@ -232,8 +235,9 @@ class Run:
 
     def _rows(self, shard: dict[str, Any]) -> Iterator[Row]:
         file_of = functools.cache(self._picture)
+        tasks = _large.Tasks(self._resolve)
         for batch in self._read(shard):
-            for row in rows_of(batch):
+            for row in _rows_of(batch, tasks):
                 yield with_files(row, file_of)
 
     def _read(self, shard: dict[str, Any], columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
@@ -308,14 +312,19 @@ class Run:
 
 def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
     """Yields the rows of a record batch of `samples`."""
+    return _rows_of(batch, _large.Tasks())
+
+
+def _rows_of(batch: pa.RecordBatch, tasks: _large.Tasks) -> Iterator[Row]:
     # One by one, because Python objects are larger than the batch.
-    return _with_added_keys((batch.slice(i, 1).to_pylist()[0] for i in range(batch.num_rows)), batch.schema)
+    return _with_added_keys((batch.slice(i, 1).to_pylist()[0] for i in range(batch.num_rows)), batch.schema, tasks)
 
 
-def _with_added_keys(rows: Iterable[dict[str, Any]], schema: pa.Schema) -> Iterator[Row]:
+def _with_added_keys(rows: Iterable[dict[str, Any]], schema: pa.Schema, tasks: _large.Tasks) -> Iterator[Row]:
     added = {**NEW_COLUMNS, "method": method(schema.metadata or {})}
     for row in rows:
-        task = json.loads(row["info"]).get("task", {})
+        task = tasks.head(row["info"]).stored
+        row["info"] = tasks.attached(row["info"])
         yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
 
 
@@ -337,13 +346,21 @@ def _imported(package: str) -> Any:
 
 
 def _read_picture(run: pathlib.Path, sha256: str) -> bytes:
+    return _read_by_hash(run, "pictures", "image", sha256)
+
+
+def _read_value(run: pathlib.Path, sha256: str) -> bytes:
+    return _read_by_hash(run, "columns", "large column", sha256)
+
+
+def _read_by_hash(run: pathlib.Path, folder: str, noun: str, sha256: str) -> bytes:
     if not is_hash(sha256):
-        raise RunError(f"a training sequence of {run} names the image {sha256!r}, which is no SHA-256: look at the run with focus verify")
-    path = run / "pictures" / sha256
+        raise RunError(f"a training sequence of {run} names the {noun} {sha256!r}, which is no SHA-256: look at the run with focus verify")
+    path = run / folder / sha256
     try:
         content = path.read_bytes()
     except FileNotFoundError:
-        raise RunError(f"{path} is missing: copy the run again with its folder pictures/, or look at it with focus verify") from None
+        raise RunError(f"{path} is missing: copy the run again with its folder {folder}/, or look at it with focus verify") from None
     if not has_hash(content, sha256):
         raise RunError(f"{path} is damaged: its name is not its SHA-256")
     return content

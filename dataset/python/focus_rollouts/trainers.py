@@ -14,12 +14,13 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from . import _pictures, _pixels, _replay, _teacher
+from ._large import stored_info
 from ._pictures import refuse_pictures
 from ._warnings import warn
 from .credit import CreditWarning, checked_reward, lone_survivor
 from .groups import filled, rollouts, usable
 from .named import replayed
-from .row import Row, info, old_logprobs, weighted
+from .row import Row, old_logprobs, weighted
 
 if TYPE_CHECKING:
     import tinker as tinker_api
@@ -176,7 +177,7 @@ def _verl(row: Row, version: int) -> dict[str, Any]:
     teacher = _teacher.for_verl(row["token_ids"], named, _teacher.top_k(named)) if (named := _teacher.taught(row)) else {}
     return {
         "prompt_ids": prompt, "response_ids": response, "response_mask": mask, "response_logprobs": logprobs,
-        "reward_score": checked_reward(row), "num_turns": len(info(row)["turns"]), "metrics": {},
+        "reward_score": checked_reward(row), "num_turns": len(stored_info(row)["turns"]), "metrics": {},
         "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)} | teacher,
     } | ({} if experts is None else {"routed_experts": experts.copy()}) | _pictures.for_verl(row.get("pictures") or ())
 
@@ -247,7 +248,7 @@ def _cut(row: Row) -> bool:
 
     Only the last turn tells, because an earlier one can be a segment.
     """
-    return bool(row["truncated"]) or any(turn["finish"] == "length" and "fold" not in turn for turn in info(row)["turns"][-1:])
+    return bool(row["truncated"]) or any(turn["finish"] == "length" and "fold" not in turn for turn in stored_info(row)["turns"][-1:])
 
 
 def _advantage(row: Row) -> float | None:
@@ -262,7 +263,7 @@ def _temperature(row: Row) -> float:
         return 1.0  # a job with a proposal cannot have another one
     if row["temperature"] is None:
         raise ValueError(f"rollout {row['rollout_id']}: its turns have different temperatures, see info(row)['turns']")
-    if row["temperature"] != 1 and info(row)["logprob_mode"] == "raw":
+    if row["temperature"] != 1 and stored_info(row)["logprob_mode"] == "raw":
         warn(
             "logprobs-raw",
             f"the run sampled at temperature {row['temperature']:g} and has raw logprobs, so it is trained as if sampled at 1: record processed logprobs",

@@ -25,6 +25,9 @@ def check(found: Findings, run: Run, folder: Path) -> None:
     tasks = {task["id"]: task for task in map(json.loads, lines)}
     for episode, rollout in zip(episodes, run.rollouts):
         own = found.at(rollout.place)
+        if run.job.features["rows"] != "plain":
+            repeats = rollout.last["info"]["task"]["meta"]["document"] == jobs.DOCUMENT
+            own.equal("large column repeats", repeats, run.job.features["rows"] == "source")
         for name, value in tasks[episode.task_id].items():
             if name not in typed.WITH_PICTURES:
                 own.equal("typed row", episode.row.get(name), value)

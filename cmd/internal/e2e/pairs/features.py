@@ -56,6 +56,7 @@ VALUES = {
     "mode": ["run", "train", "resume", "reuse"],
     "value": ["no", "python"],
     # Who sets a variable of the chat template. Such rows also have a tag in their prompt, and their pictures in a folder.
+    # They have a large column too, which `column` stores once.
     "rows": ["plain", "column", "source"],
     "seeds": ["yes", "no"],
     # The model repeats itself in some replies, and the job has agent.max_repeated_tokens.

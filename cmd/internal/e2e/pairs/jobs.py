@@ -17,6 +17,7 @@ HINT = "Hint: always 1."
 SYSTEM = "WIN"
 PREFILL = "HM"
 TAG = "</tool_call>"
+DOCUMENT = "A large column. " * 300
 PICTURE_FOLDER = "shots"
 REPLY_TOKENS = 120
 TRAINING_STEPS = 3
@@ -145,6 +146,7 @@ def task(f: Features, source: str, env: str, luck: int, folder: Path) -> Json:
         row["prompt"].append({"role": "assistant", "content": prefill(f)})
     if f["rows"] != "plain":
         row["prompt"][0]["content"] = TAG + row["prompt"][0]["content"]
+        row["document"] = DOCUMENT
     if f["rows"] == "column":
         row["chat_template_kwargs"] = {"given": True}
     if row["shows"] and f["rows"] == "plain":
@@ -271,6 +273,8 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
         sources["a"]["context"] = managers.section(chosen)
     if f["search"] == "python":
         keys["search"] = {**keys["search"], "args": branch_hint(f)}
+    if f["rows"] == "column":
+        keys["output"] = {"large_columns": "once"}
     if f["credit"] != "default":
         keys["credit"] = CREDITS[f["credit"]]
     if f["value"] == "python":

@@ -105,7 +105,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 	}
 	p := l.Plan
 	f := rundir.File{
-		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
+		FormatVersion: p.Config.Output.LargeColumns.Format(), RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
 		Config: p.JSON, Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
 		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: l.firstWarnings(ctx), Version: Version(), Teachers: l.teachers,
 	}
@@ -156,7 +156,7 @@ func (l *Live) openFiles(dir string, md dataset.Metadata) (*rundir.Files, error)
 	o := l.Plan.Config.Output
 	return rundir.Open(dataset.Config{
 		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: l.disk,
-		Compression: o.Compression, ForgetTrees: l.Plan.Driven(),
+		Compression: o.Compression, LargeColumns: o.LargeColumns, ForgetTrees: l.Plan.Driven(),
 	}, o.SizeLimit())
 }
 

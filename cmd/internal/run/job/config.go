@@ -182,6 +182,9 @@ type Output struct {
 	// Compression of the shards: none, lz4 or zstd. pyarrow, polars and datasets read all three. zstd
 	// gives the smallest files, and lz4 needs less CPU time. Default none.
 	Compression dataset.Compression `yaml:"compression"`
+	// LargeColumns says how a task's ground truth and columns of 4 KiB or more are stored. With repeat, each training
+	// sequence has them. With once, each is one file in the folder columns/. A resumed run cannot change it. Default repeat.
+	LargeColumns dataset.LargeColumns `yaml:"large_columns"`
 	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest training sequences and lines of logs
 	// are deleted. focus run refuses it. Default 0: no limit.
 	MaxMiB int `yaml:"max_mib"`

@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/rollout"
 )
@@ -42,6 +43,10 @@ type running struct {
 }
 
 func (r *running) Write(g engine.Group) error {
+	// Writing the copies can take long, so the warning comes first.
+	if plan := r.live.Plan; plan.Config.Output.LargeColumns.Format() == dataset.FormatVersion {
+		plan.Warnings.Warn(notice.ColumnsRepeat, copiesWarning(g.Rows.Samples))
+	}
 	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
 	}

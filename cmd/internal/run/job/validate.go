@@ -28,6 +28,9 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("name: %s leads out of the folder runs: use a plain name, and choose the output folder with output.dir", c.Name))
 	}
 	errs = append(errs, c.checkNotNegative(), c.Sandbox.check(), c.Tasks.Start.Check(), c.Outages.Validate())
+	if err := c.Output.LargeColumns.Validate(); err != nil {
+		errs = append(errs, fmt.Errorf("output.%w", err))
+	}
 	if err := c.Output.Compression.Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("output.%v", err))
 	}

@@ -146,6 +146,9 @@ func handler[R any](serve func(context.Context, R) (any, error)) http.HandlerFun
 			return
 		}
 		answer, err := serve(r.Context(), request)
+		if batch, isBatch := answer.(*training.Batch); isBatch && err == nil {
+			batch.TasksOnce = r.Header.Get(training.LargeColumnsHeader) == "once"
+		}
 		if err == nil {
 			err = send(w, http.StatusOK, answer)
 		}
@@ -174,6 +177,9 @@ func send(w http.ResponseWriter, status int, answer any) (err error) {
 		parts, err = batch.Stream()
 	} else {
 		parts[0], err = json.Marshal(answer)
+	}
+	if err != nil && isBatch {
+		batch.Lost()
 	}
 	if err != nil {
 		return err

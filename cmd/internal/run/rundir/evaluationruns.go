@@ -96,7 +96,7 @@ func deleteEvaluation(folder string) error {
 		return err
 	}
 	ofSources, err := fs.Glob(os.DirFS(folder), SessionsName+"/[0-9]*")
-	for _, name := range slices.Concat(ofSources, []string{SessionsName, "shards", "unplayed", "seconds", RepliesName, picture.Folder, "."}) {
+	for _, name := range slices.Concat(ofSources, []string{SessionsName, "shards", "unplayed", "seconds", RepliesName, picture.Folder, picture.ColumnFolder, "."}) {
 		path := filepath.Join(folder, name)
 		if entries, unread := os.ReadDir(path); unread == nil && len(entries) == 0 {
 			err = errors.Join(err, os.Remove(path))

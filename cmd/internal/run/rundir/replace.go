@@ -18,7 +18,7 @@ import (
 var filesOfRun = []string{
 	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json", "seconds/??????.json",
 	RepliesName + "/??????.log", metricsName, printedName, warningsName, SkippedName, pictureSumsName, TrainingName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*",
-	picture.Folder + "/" + strings.Repeat("[0-9a-f]", 64), RunName,
+	picture.Folder + "/" + strings.Repeat("[0-9a-f]", 64), picture.ColumnFolder + "/" + strings.Repeat("[0-9a-f]", 64), RunName,
 }
 
 // CheckReplace refuses a folder whose run cannot be deleted for a new one. It writes nothing.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"focus/cmd/internal/run/rundir"
@@ -23,10 +24,17 @@ type Batch struct {
 	// Step has the version of the weights, and metrics for a logger.
 	rundir.Step
 	// Lost says that the batch did not reach the trainer. The job's own tasks in it come again, once.
-	Lost     func()
-	groups   []dataset.Encoded
-	metadata dataset.Metadata
+	Lost func()
+	// TasksOnce says that the client resolves references to large values. Otherwise each row repeats them.
+	TasksOnce bool
+	groups    []groupBatch
+	metadata  dataset.Metadata
+	// format is that of a new run of the job.
+	format int
 }
+
+// LargeColumnsHeader has the value "once" in a request that asks for [Batch].TasksOnce.
+const LargeColumnsHeader = "Focus-Large-Columns"
 
 // Stream returns the parts of an Arrow stream with one record batch for each group. Its metadata has
 // the step under the key focus.step.
@@ -40,7 +48,41 @@ func (b *Batch) Stream() ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dataset.Stream(b.metadata, map[string]string{"focus.step": string(step)}, b.groups)
+	keys := map[string]string{"focus.step": string(step)}
+	if !b.TasksOnce {
+		return b.withRepeatedTasks(keys)
+	}
+	keys["focus.format"] = strconv.Itoa(b.format)
+	var records []dataset.Encoded
+	for i, g := range b.groups {
+		records = append(records, g.rows)
+		if g.wholeTask != nil {
+			keys["focus.task."+strconv.Itoa(i)] = string(g.wholeTask)
+		}
+	}
+	return dataset.Stream(b.metadata, keys, records)
+}
+
+// withRepeatedTasks returns the stream in which each row has its whole task.
+func (b *Batch) withRepeatedTasks(keys map[string]string) ([][]byte, error) {
+	empty, err := dataset.Stream(b.metadata, keys, nil)
+	if err != nil {
+		return nil, err
+	}
+	schema, end := empty[0], empty[1]
+	info, err := infoBuffer(schema)
+	if err != nil {
+		return nil, err
+	}
+	parts := [][]byte{schema}
+	for _, g := range b.groups {
+		record, err := g.repeated(info)
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, record...)
+	}
+	return append(parts, end), nil
 }
 
 // Batch waits for n groups of the job's tasks. After an error no group is lost.
@@ -164,7 +206,7 @@ func (s *Session) tooFew(some, n, source int) error {
 
 // batchOf makes a batch of finished groups, and begins to count dropped groups anew. The caller holds the lock.
 func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
-	b := &Batch{metadata: s.run.Metadata}
+	b := &Batch{metadata: s.run.Metadata, format: s.run.Plan.Config.Output.LargeColumns.Format()}
 	from := s.schedule
 	// Lost is kept for longer than the rows, so it must not refer to the groups.
 	var pending []pendingTask

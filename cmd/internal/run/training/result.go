@@ -17,7 +17,7 @@ type result struct {
 	source string
 	// tree is empty if the group has no row.
 	tree  rollout.TreeID
-	rows  dataset.Encoded
+	rows  groupBatch
 	count tally.Tally
 	// scored is when the group was complete, or when it came from another machine.
 	scored time.Time
@@ -49,7 +49,7 @@ func resultOf(g engine.Group, outcome job.Outcome) (r *result, err error) {
 	if trainable {
 		r.dropReason = ""
 	}
-	r.rows, err = dataset.Encode(g.Rows.Samples)
+	r.rows, err = encodeGroup(g.Rows.Samples)
 	return r, err
 }
 

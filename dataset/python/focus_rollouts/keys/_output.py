@@ -17,6 +17,10 @@ class Output(TypedDict, total=False):
     smallest files, and lz4 needs less CPU time. Default none."""
     dir: _forms.Text
     """The folder of the run. It must not contain another run. Default runs/NAME. The flag --out takes precedence."""
+    large_columns: _forms.Text
+    """Says how a task's ground truth and columns of 4 KiB or more are stored. With repeat, each training sequence
+    has them. With once, each is one file in the folder columns/. A resumed run cannot change it. Default
+    repeat."""
     max_mib: int
     """Limits the folder of a job that serves a trainer, in MiB: the oldest training sequences and lines of logs
     are deleted. focus run refuses it. Default 0: no limit."""

@@ -12,12 +12,13 @@ from numpy.typing import NDArray
 
 from .. import _sampling
 from .._agents import agent_rewards, rollout_reward
+from .._large import stored_info
 from .._pictures import Entries, moved
 from .._pixels import Shown, span
 from .._teacher import taught
 from ..groups import rollouts
 from ..named import Sets, replayed
-from ..row import Row, info, old_logprobs, trainable
+from ..row import Row, old_logprobs, trainable
 
 _TYPES = {
     "prompt": np.int32,
@@ -189,14 +190,14 @@ def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
 
 def _ends_cut(row: Row) -> bool:
     """A row with a fold in place has two ends: its last reply to the task, and its notes."""
-    ends = {"fold" in turn: turn["finish"] for turn in info(row)["turns"]}
+    ends = {"fold" in turn: turn["finish"] for turn in stored_info(row)["turns"]}
     return "length" in ends.values()
 
 
 def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:
     """Returns the value of each reward, and the other numbers that it returned, such as `acc`."""
     found: dict[str, object] = {}
-    for part in info(row).get("rewards", ()):
+    for part in stored_info(row).get("rewards", ()):
         found.update(
             part["extra"] if isinstance(part.get("extra"), dict) else {},
             **({} if agents else {part["name"]: part["value"]}),

@@ -8,8 +8,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from .._agents import rollout_reward
+from .._large import stored_info
 from ..groups import rollouts
-from ..row import Row, info, trainable
+from ..row import Row, trainable
 from ._samples import sample_of
 from ._trl_advantages import deviation, mean
 from ._trl_generation import Record
@@ -21,7 +22,7 @@ class Completion:
 
     def __init__(self, rows: list[Row]) -> None:
         self.rows = rows
-        infos = [info(row) for row in rows]
+        infos = [stored_info(row) for row in rows]
         turns = [turn for one in infos for turn in one["turns"] or () if "fold" not in turn]
         self.length: int = sum(turn["n"] for turn in turns)
         self.clipped = bool(turns) and turns[-1]["finish"] == "length"

@@ -2,6 +2,7 @@
 //
 // A value arrives as it was: nil stays different from empty, a pointer to 0 from no pointer, and
 // texts keep bytes that are not UTF-8. JSON and gob each lose some of this, which would change a digest.
+// Large lists of bytes that share their memory travel once, and share it afterwards.
 // Unexported fields and the bytes of pictures are left out; other interfaces are an error.
 //
 // Rows could travel as Arrow. But a group is a small record batch with two schemas and a column of JSON, and
@@ -53,6 +54,42 @@ type walk struct {
 	from   Source
 	buffer [binary.MaxVarintLen64]byte
 	err    error
+	// large has the large lists of bytes so far.
+	large [][]byte
+}
+
+// largeBytes is the length from which a list of bytes may be a repetition, such as a task's document in each row.
+const largeBytes = 4 << 10
+
+// recent is how many large lists a repetition may lie back. A row has fewer than these.
+const recent = 16
+
+// byteList writes or reads a list of bytes that is not nil.
+func (w *walk) byteList(v reflect.Value) {
+	n := int64(v.Len())
+	// A negative length says how far back the same list was sent.
+	for back := 1; n >= largeBytes && back <= min(recent, len(w.large)); back++ {
+		if earlier := w.large[len(w.large)-back]; len(earlier) == v.Len() && &earlier[0] == &v.Bytes()[0] {
+			n = int64(-back)
+		}
+	}
+	w.number(n, func(read int64) {
+		n = read
+		switch {
+		case n > int64(w.from.Len()) || n < -int64(len(w.large)):
+			w.err = errLength
+		case n < 0:
+			v.SetBytes(w.large[len(w.large)+int(n)])
+		default:
+			v.SetBytes(make([]byte, n))
+		}
+	})
+	if n >= 0 {
+		w.bytes(v.Bytes())
+	}
+	if v.Len() >= largeBytes {
+		w.large = append(w.large, v.Bytes())
+	}
 }
 
 // bytes writes b, or fills it.
@@ -139,6 +176,8 @@ func (w *walk) value(v reflect.Value) {
 			v.Set(reflect.New(v.Type().Elem()))
 		}
 		w.value(v.Elem())
+	case k == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
+		w.byteList(v)
 	case k == reflect.Slice:
 		w.length(v.Len(), func(n int) { v.Set(reflect.MakeSlice(v.Type(), n, n)) })
 		w.items(v)
@@ -147,14 +186,12 @@ func (w *walk) value(v reflect.Value) {
 	}
 }
 
-// items takes a list of bytes, or of numbers with the same size on every machine, in one piece.
+// items takes a list of numbers with the same size on every machine, in one piece.
 func (w *walk) items(v reflect.Value) {
 	k := v.Type().Elem().Kind()
 	list := v.Kind() == reflect.Slice
 	switch plain := list && (k == reflect.Int8 || k == reflect.Int32 || k == reflect.Float32); {
 	case w.err != nil:
-	case list && k == reflect.Uint8:
-		w.bytes(v.Bytes())
 	case plain && w.from == nil:
 		w.err = binary.Write(w.to, binary.LittleEndian, v.Interface())
 	case plain:

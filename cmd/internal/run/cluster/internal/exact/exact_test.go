@@ -55,3 +55,18 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestSharedBytesTravelOnce(t *testing.T) {
+	a, b := bytes.Repeat([]byte("a"), largeBytes+1), bytes.Repeat([]byte("b"), largeBytes+1)
+	want := [][]byte{a, b, a[:largeBytes], nil, {}}
+	for range 2 * recent {
+		want = append(want, a, b)
+	}
+	var message bytes.Buffer
+	require.NoError(t, Write(&message, want))
+	require.Less(t, message.Len(), 4*largeBytes)
+	var got [][]byte
+	require.NoError(t, Read(&message, &got))
+	require.Equal(t, want, got)
+	require.Same(t, &got[1][0], &got[len(got)-1][0])
+}

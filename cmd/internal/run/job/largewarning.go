@@ -1,0 +1,48 @@
+package job
+
+import (
+	"fmt"
+
+	"focus/dataset"
+	"focus/internal/largevalue"
+)
+
+// costlyCopies is the size in bytes that the copies of large values in one group must exceed for a warning.
+const costlyCopies = 1 << 20
+
+// About this many bytes of a row belong to each token, to each turn, and to the row itself.
+const (
+	tokenBytes = 18
+	turnBytes  = 400
+	rowBytes   = 600
+)
+
+// copiesWarning is empty unless the copies of the task's large values are most of the bytes of a group.
+func copiesWarning(rows []*dataset.Sample) string {
+	if len(rows) == 0 {
+		return ""
+	}
+	task := rows[0].Info.Task
+	copies := len(rows) - 1
+	if copies*(len(task.Truth)+len(task.Meta)) <= costlyCopies {
+		return "" // so that an ordinary group costs no hash
+	}
+	_, values := largevalue.Task{Truth: task.Truth, Meta: task.Meta}.Cut()
+	large := 0
+	for _, v := range values {
+		large += len(v.JSON)
+	}
+	small := len(task.Truth) + len(task.Meta) - large
+	others := large
+	for _, s := range rows {
+		others += rowBytes + small + tokenBytes*s.Len() + turnBytes*len(s.Info.Turns) + len(s.Messages) + len(s.Tools)
+		for _, a := range s.Arrays {
+			others += len(a.Data)
+		}
+	}
+	if copies*large <= max(costlyCopies, others) {
+		return ""
+	}
+	return fmt.Sprintf("each of the %d training sequences of task %q repeats its large columns. The copies take %.1f MiB, which is most of the group. "+
+		"In a new run, set output.large_columns: once", len(rows), rows[0].TaskID, float64(copies*large)/(1<<20))
+}

@@ -1,0 +1,132 @@
+package dataset
+
+import (
+	"bytes"
+	"fmt"
+
+	"focus/internal/largevalue"
+	"focus/rollout"
+)
+
+// LargeColumns says how a run stores the large values of a task: its ground truth and each of its columns, from 4 KiB
+// of JSON. It is "repeat", which is also the meaning of "", or "once".
+//
+// With "repeat", each row has them in its info. With "once", each is a file in the folder columns/, named by its hash,
+// and the run has format 6. A [Run] gives whole tasks in both cases.
+type LargeColumns string
+
+const (
+	largeRepeated LargeColumns = "repeat"
+	largeOnce     LargeColumns = "once"
+)
+
+// Validate reports an unknown value.
+func (l LargeColumns) Validate() error {
+	if l != "" && l != largeRepeated && l != largeOnce {
+		return fmt.Errorf("large_columns: %q is neither %s nor %s", string(l), largeRepeated, largeOnce)
+	}
+	return nil
+}
+
+// Format returns the format of a new run.
+func (l LargeColumns) Format() int {
+	if l == largeOnce {
+		return formatOnce
+	}
+	return FormatVersion
+}
+
+// checkResumed refuses to go on in another way than a run has begun. The digest covers a value that is stored once by
+// its hash, so it would depend on the moment of the change.
+func (l LargeColumns) checkResumed(m Manifest) error {
+	began := largeRepeated
+	if m.Format == formatOnce {
+		began = largeOnce
+	}
+	if (began == largeOnce) == (l == largeOnce) {
+		return nil
+	}
+	return fmt.Errorf("the run has begun with output.large_columns: %s, which cannot change: set that, or start a new run with --reuse", began)
+}
+
+// infoStart begins the column info, and noTask is the zero [TaskInfo] after it.
+const (
+	infoStart = `{"task":`
+	noTask    = `{"index":0,"seed":0}`
+)
+
+// infoJSON is the column info of a row, in two parts. Rows with a large task share its text.
+type infoJSON struct {
+	// head reaches to the end of the task. It is empty if the task is small, and rest has all.
+	head, rest []byte
+}
+
+func (j infoJSON) len() int { return len(j.head) + len(j.rest) }
+
+// restOf returns the JSON of an info after its task.
+func restOf(i Info) ([]byte, error) {
+	i.Task = TaskInfo{}
+	text, err := marshal(i)
+	return bytes.TrimPrefix(text, []byte(infoStart+noTask)), err
+}
+
+// infoEncoder writes the infos of one group. It encodes a large task once.
+type infoEncoder struct {
+	// cuts says that references take the place of large values.
+	cuts bool
+	// values has the large values that the infos refer to.
+	values []largevalue.Value
+
+	task TaskInfo
+	head []byte
+}
+
+func (e *infoEncoder) encode(i Info) (infoJSON, error) {
+	if !i.Task.isLarge() {
+		text, err := marshal(i)
+		return infoJSON{rest: text}, err
+	}
+	if e.head == nil || !e.task.equal(i.Task) {
+		stored := i.Task
+		if e.cuts {
+			short, values := stored.parts().Cut()
+			stored = stored.withParts(short)
+			e.values = append(e.values, values...)
+		}
+		text, err := marshal(stored)
+		if err != nil {
+			return infoJSON{}, err
+		}
+		e.task = i.Task
+		e.head = append([]byte(infoStart), text...)
+	}
+	rest, err := restOf(i)
+	return infoJSON{e.head, rest}, err
+}
+
+func (t TaskInfo) isLarge() bool { return len(t.Truth)+len(t.Meta) >= largevalue.Bytes }
+
+// equal is quick for rows that share the memory of their task.
+func (t TaskInfo) equal(o TaskInfo) bool {
+	return t.Family == o.Family && t.Index == o.Index && t.Seed == o.Seed && t.Source == o.Source && t.Draw == o.Draw &&
+		bytes.Equal(t.Truth, o.Truth) && bytes.Equal(t.Meta, o.Meta) && bytes.Equal(t.TemplateKwargs, o.TemplateKwargs)
+}
+
+func (t TaskInfo) parts() largevalue.Task {
+	return largevalue.Task{Truth: t.Truth, Meta: t.Meta, Places: t.Large}
+}
+
+func (t TaskInfo) withParts(p largevalue.Task) TaskInfo {
+	t.Truth, t.Meta, t.Large = p.Truth, p.Meta, p.Places
+	return t
+}
+
+// storeValues makes large values durable. Only then may a row name them.
+func (w *Writer) storeValues(values []largevalue.Value) error {
+	for _, v := range values {
+		if err := w.columns.Put(rollout.Picture{SHA256: v.SHA256, File: v}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
