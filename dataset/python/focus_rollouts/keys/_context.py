@@ -102,6 +102,8 @@ class ContextMaskObservations(TypedDict, total=False):
     keep: int | None
     """How many of the last observations stay. Those that the model has not read always stay. Default: as many as
     fit the context, up to 3."""
+    keep_tools: Sequence[_forms.Text]
+    """Names the tools whose results always stay. They do not count for `keep` and `batch`. Default: none."""
     kind: Required[Literal["mask_observations"]]
     """puts a placeholder in the place of old observations"""
     trigger: Trigger
