@@ -198,7 +198,7 @@ LIST_DAMAGES = [
     ("unread result is lost", shown("RIGHT")),
     ("recalled text", shown('(?<="text": ")[a-z]+')),
 ]
-BACKGROUND_DAMAGES = [("neither summarised nor kept", shown(r"(?<=</summary><\|im_end\|>\n<\|im_start\|>user\n)seen"))]
+BACKGROUND_DAMAGES = [("neither summarised nor kept", shown(r"seen(?= \w{8} left 2)"))]
 GUIDED_DAMAGES = [("first words", shown("so far"))]
 STEP_DAMAGES = [
     ("seeds", lambda rows, job: job.features.update(seeds="no")),
