@@ -16,7 +16,7 @@ import (
 
 // Compact lets the context manager compact the conversation; of a list, the first one that does not
 // decline. If all decline, or a reply in segments is open, the conversation does not change. If a fold gives no usable
-// summary, the rollout ends as fold_failed and keeps the turns of the fold.
+// summary, the rollout ends as fold_failed and keeps the turns of the fold; but see [Config].MaxFoldFailures.
 //
 // A rollout that has ended keeps its turns, its stop reason and its reward. Only its conversation changes.
 func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
@@ -68,7 +68,8 @@ func (a *Agent) compactByHand(ctx context.Context, s *rollout.State, instruction
 	return nil
 }
 
-// errOnlyAsked says that a manager has asked the policy, and has then declined. The rollout has got those turns.
+// errOnlyAsked says that a manager has asked the policy, and has then declined or its notes were discarded. The
+// rollout has got those turns.
 var errOnlyAsked = errors.New("the context manager has asked, and then declined")
 
 // fold lets m compact the conversation. It returns contexts.ErrDeclined if m has neither changed it nor asked the policy.
@@ -100,7 +101,7 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 		return err
 	}
 	if err != nil {
-		return st.takeFailure(ctx, m, c.Asked, err)
+		return st.takeFailure(ctx, m, c, err)
 	}
 	stepsBefore := foldSteps(st.state)
 	err = st.takeResult(m, c.Asked, &res)
@@ -115,11 +116,15 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 }
 
 // takeFailure goes on after the compaction of m has returned an error.
-func (st *step) takeFailure(ctx context.Context, m *compactor, asked *contexts.Asked, err error) error {
-	s := st.state
+func (st *step) takeFailure(ctx context.Context, m *compactor, c *contexts.Compaction, err error) error {
+	s, asked := st.state, c.Asked
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
 		bad = new(*bad) // the manager may share its error between rollouts
 		bad.Turns = st.turnsOfFold(asked, bad.Turns)
+		if st.mayGoOnUnfolded(m, c, bad) {
+			st.discardNotes(m, bad)
+			return errOnlyAsked
+		}
 		st.appendFold(m, folds(s, bad.Turns, rollout.Span{End: s.Messages.Len()}, false))
 		st.endChain()
 		return st.endFoldFailed(ctx, bad)
@@ -153,6 +158,7 @@ func (st *step) takeResult(m *compactor, asked *contexts.Asked, res *contexts.Re
 		if err := st.rewrite(m, res); err != nil {
 			return err
 		}
+		st.setFoldFailures(m, 0)
 	}
 	return st.writeAll(res.Writes)
 }

@@ -75,6 +75,9 @@ type Config struct {
 	// MaxParseFailures is how many invalid replies in a row end the rollout. 0
 	// means 3; with a negative number they never do.
 	MaxParseFailures int
+	// MaxFoldFailures is how many folds in a row with unusable notes end the rollout. Default 1. After fewer, it goes
+	// on unfolded if its context has room. Such a fold costs no step, and its turns stay as rejected ones.
+	MaxFoldFailures int
 	// GenerateTimeout is the time limit of one generate request; 0 is no limit.
 	GenerateTimeout time.Duration
 	// Seed is the seed of the run. The seeds of all requests are derived from it.
@@ -272,6 +275,9 @@ func (a *Agent) check() error {
 		if v < 1 {
 			errs = append(errs, fmt.Errorf("%s is %d, must be at least 1", name, v))
 		}
+	}
+	if c.MaxFoldFailures < 0 {
+		errs = append(errs, fmt.Errorf("MaxFoldFailures is %d, must be at least 1", c.MaxFoldFailures))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("agent: %w", err)

@@ -109,6 +109,7 @@ func agentKeys(a agent.Config) map[string]any {
 		"agent.final_answer":        a.FinalAnswer,
 		"agent.final_instruction":   a.FinalInstruction,
 		"agent.max_parse_failures":  a.MaxParseFailures,
+		"agent.max_fold_failures":   a.MaxFoldFailures,
 		"sampling.top_p":            s.TopP,
 		"sampling.top_k":            s.TopK,
 		"sampling.min_p":            s.MinP,

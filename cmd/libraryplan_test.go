@@ -25,7 +25,7 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 	want := agent.Config{
 		Policy: scripted.New(nil), Env: sums, Parser: parser.Hermes(), Context: contexts.KeepRecent{Keep: 3},
 		Sampling: rollout.SamplingParams{Temperature: 0.7, TopP: 0.9, TopK: 5, MinP: 1e-7}, Arrays: []string{rollout.ArraySamplingMask},
-		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, Stop: []string{"</a>", "\n\n", "null"},
+		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, MaxFoldFailures: 8, Stop: []string{"</a>", "\n\n", "null"},
 		FinalAnswer: new(false), FinalInstruction: "a=b: # \u0085 😀", GenerateTimeout: 90 * time.Second, Seed: math.MaxInt64,
 		UniqueCallIDs: true, // as in each new run
 	}
@@ -41,7 +41,7 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 	plan, err := j.plan()
 	require.NoError(t, err)
 	require.Equal(t, job.Agent{
-		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, Stop: want.Stop,
+		MaxSteps: 2, MaxTokens: 3, MaxRolloutTokens: 4, MaxResponseTokens: 5, MaxReplyTokens: 6, MaxRepeatedTokens: 70, MaxParseFailures: -1, MaxFoldFailures: 8, Stop: want.Stop,
 		FinalAnswer: new(false), FinalInstruction: want.FinalInstruction, GenerateTimeout: 90 * time.Second,
 	}, plan.Config.Agent)
 	require.Equal(t, job.Sampling{Temperature: new(0.7), TopP: new(0.9), TopK: 5, MinP: 1e-7}, plan.Config.Sampling)

@@ -48,7 +48,7 @@ var (
 		"Limits ended more than half of the rollouts or of the sub-agents, or nested questions reached their limit. Truncated replies, folds and time limits have their own warnings. A limit of steps that you have set is no fault if it is 1, or if most rollouts that reach it get a reward above 0 and no fold has used a step.",
 		"Change what the warning names. If the rollouts are meant to end there, ignore this warning.")
 	FoldBad = define("fold-bad",
-		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts.",
+		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts. Or a rollout went on unfolded after them.",
 		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says.")
 	FoldCut = define("fold-cut",
 		"A limit ended a rollout while its context was compacted.",

@@ -62,6 +62,7 @@ class Adapter:
         self.has_trigger = bool(triggers)
         self.unshared = Unshared([owner, *self.trigger.triggers])
         self.conversations: dict[str, dict[str, Conversation]] = {}  # by task and branch, the oldest first
+        self.rows: dict[str, dict[str, Frame]] = {}  # by task and name; a fork shares that of its rollout
         self.waits = any(map(is_async, [self.compact, self.hooks.initialize, *(tool.method for tool in tools)]))
         settings = owner if isinstance(owner, ContextManager) else ContextManager
         names = frame["object"].reach.names() if frame["object"] else names_used(self.compact, owner)
@@ -86,12 +87,18 @@ class Adapter:
 
     def forget(self, task: str) -> None:
         self.conversations.pop(task, None)
+        self.rows.pop(task, None)
 
     def conversation_of(self, given: Frame) -> Conversation | None:
         branches, news = self.conversations.setdefault(given["task"], {}), given["news"]
         known = branches.pop(given["branch"], None)
         if "start" in news:
-            known = Conversation(news["start"])
+            rows, start = self.rows.setdefault(given["task"], {}), news["start"]
+            row = start.get("row", rows.get(start["row_name"]))
+            if row is None:
+                return None
+            rows[start["row_name"]] = row
+            known = Conversation({**start, "row": row})
         elif not known or known.digest != news["after"]:
             return None
         known.update(news)

@@ -123,6 +123,31 @@ func TestBadFoldsAreNamed(t *testing.T) {
 	}
 }
 
+func TestAJobGoesOnAfterUnusableNotes(t *testing.T) {
+	const raises = "await c.ask(request); from focus_rollouts.context import IncompleteCompactionError as E; raise E('no')"
+	for _, manager := range []string{foldsOnce + "}", foldsOnce + ", in_place: true}", "{path: notes.py, trigger: turns}"} {
+		file := buyerJob(t, manager, " ")
+		writeManager(t, file, raises)
+		sum := ran(t, file, "--out", newDir(t), "--set", "agent.max_fold_failures=2")
+		assert.Equal(t, 2, sum.Solved, manager)
+		assert.Equal(t, 2, sum.Notes.Discarded, manager)
+		assert.Zero(t, sum.Folds.Count, manager)
+		assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "(empty 2). After 2 of these folds the rollout went on unfolded")
+	}
+	sum := ran(t, buyerJob(t, foldsOnce+"}", " "), "--out", newDir(t))
+	assert.Zero(t, sum.Solved)
+	assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "raise agent.max_fold_failures")
+}
+
+func TestEachMemoryOfMemAgentIsAFold(t *testing.T) {
+	slowtest.Mark(t)
+	slowtest.NeedPython(t)
+	sum := ran(t, filepath.Join(methodGallery, "memagent.yaml"), "--out", newDir(t), "--set", "python.workers=1")
+	assert.Equal(t, 2*sum.Rollouts, sum.Folds.Count, "the document has two chunks")
+	assert.Equal(t, 2*sum.Rollouts, sum.Notes.Count)
+	assert.Zero(t, sum.Folds.FreedNothing)
+}
+
 // withReplies gives the model of a job these choices for each turn.
 func withReplies(t *testing.T, file string, turns ...[]string) string {
 	replies, err := json.Marshal([]map[string]any{{"turns": turns}})

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/tidwall/gjson"
-
 	"focus/internal/foldnotes"
 	"focus/rollout"
 )
@@ -25,7 +23,7 @@ const (
 	Echo Fault = "repeats_request"
 	// Refusal is an apology in the place of notes.
 	Refusal Fault = "refusal"
-	// Rejected notes have ended their rollout for another reason, such as malformed JSON.
+	// Rejected notes could not be used for another reason, such as malformed JSON.
 	Rejected Fault = "rejected"
 )
 
@@ -114,13 +112,13 @@ func (c *check) isEcho(text string, asked *rollout.FoldConversation) bool {
 	if countTrue(echoed) < needed {
 		return false
 	}
-	// Good notes often copy the last ones. To read the whole rollout at each such fold would take quadratic time.
-	if latest := c.noted[max(0, len(c.noted)-1):]; countTrue(copiedFrom(words, latest)) >= phraseWords {
+	// Good notes often copy the last ones, and then the whole rollout need not be read.
+	if countTrue(copiedFrom(words, []string{c.lastNoted})) >= phraseWords {
 		return false
 	}
-	material := slices.Concat(slices.Collect(maps.Keys(c.said)), c.noted, textsIn(gjson.ParseBytes(c.state.Task.Row)))
-	known := vocabulary(material)
-	quoted := copiedFrom(words, material)
+	c.material.read()
+	known := c.material.words
+	quoted := inPhrases(words, c.material.has)
 	for i := range words {
 		echoed[i] = echoed[i] && !quoted[i]
 		if !echoed[i] && known[words[i]] && hasDigit(words[i]) {
@@ -131,24 +129,39 @@ func (c *check) isEcho(text string, asked *rollout.FoldConversation) bool {
 	return countTrue(echoed) >= needed && countTrue(quoted) < phraseWords && len(own) <= instructionWords
 }
 
-// copiedFrom says for each word whether it belongs to a phrase of a source. A shorter source is one phrase.
+// copiedFrom says for each word whether it belongs to a phrase of a source.
 func copiedFrom(words, sources []string) []bool {
 	found := map[phrase]bool{}
 	for _, p := range phrasesOf(words) {
 		found[p] = false
 	}
 	for _, source := range sources {
-		rest := foldnotes.Words(source)
-		for n := max(1, min(phraseWords, len(rest))); len(rest) >= n; rest = rest[1:] {
-			p := newPhrase(rest[:n])
+		for p := range sourcePhrases(foldnotes.Words(source)) {
 			if _, wanted := found[p]; wanted {
 				found[p] = true
 			}
 		}
 	}
+	return inPhrases(words, func(p phrase) bool { return found[p] })
+}
+
+// sourcePhrases walks the phrases that can be copied from a text. A shorter text is one phrase.
+func sourcePhrases(words []string) iter.Seq[phrase] {
+	return func(yield func(phrase) bool) {
+		n := max(1, min(phraseWords, len(words)))
+		for rest := words; len(rest) >= n; rest = rest[1:] {
+			if !yield(newPhrase(rest[:n])) {
+				return
+			}
+		}
+	}
+}
+
+// inPhrases says for each word whether it belongs to a phrase that counts.
+func inPhrases(words []string, counts func(phrase) bool) []bool {
 	copied := make([]bool, len(words))
 	for span, p := range phrasesOf(words) {
-		if !found[p] {
+		if !counts(p) {
 			continue
 		}
 		for i := span.Start; i < span.End; i++ {
@@ -195,15 +208,4 @@ func vocabulary(texts []string) map[string]bool {
 		}
 	}
 	return all
-}
-
-// textsIn returns the strings of a JSON value, at any depth.
-func textsIn(value gjson.Result) (texts []string) {
-	if value.Type != gjson.JSON {
-		return []string{value.Str}
-	}
-	for _, inner := range value.ForEach {
-		texts = append(texts, textsIn(inner)...)
-	}
-	return texts
 }

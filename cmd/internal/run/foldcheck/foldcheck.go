@@ -1,6 +1,7 @@
 package foldcheck
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -17,6 +18,8 @@ type Notes struct {
 	Text string
 	// Fault is empty if the check has found none.
 	Fault Fault
+	// Discarded says that they could not be used, and that the rollout went on.
+	Discarded bool
 }
 
 // Result is what the folds of one rollout have done.
@@ -42,9 +45,10 @@ type check struct {
 	state  *rollout.State
 	decode Decode
 	tools  []rollout.ToolSchema
-	// said has the texts of the task, the replies and the observations so far. noted has the sound replies of folds.
-	said  map[string]bool
-	noted []string
+	// said has the texts of the task, the replies and the observations so far. lastNoted is the last sound reply of a fold.
+	said      map[string]bool
+	lastNoted string
+	material  material
 }
 
 // Of checks a rollout that has ended. tools are those in the prompts of its task.
@@ -52,7 +56,7 @@ func Of(s *rollout.State, decode Decode, tools []rollout.ToolSchema) Result {
 	if !mayHaveNotes(s) {
 		return Result{}
 	}
-	c := check{state: s, decode: decode, tools: tools, said: map[string]bool{}}
+	c := check{state: s, decode: decode, tools: tools, said: map[string]bool{}, material: material{row: s.Task.Row}}
 	c.remember(s.Seed...)
 	for _, t := range s.Given {
 		c.rememberTurn(t)
@@ -62,6 +66,10 @@ func Of(s *rollout.State, decode Decode, tools []rollout.ToolSchema) Result {
 		if r.Notes || r.Manager == rollout.ByModel {
 			rewritten[r.At-len(s.Given)] = true
 		}
+	}
+	discarded := map[*rollout.Turn]bool{}
+	for t := range foldnotes.Discarded(s).Backward() {
+		discarded[t] = true
 	}
 	log := slices.Collect(s.Turns())
 	from := 0
@@ -73,6 +81,8 @@ func Of(s *rollout.State, decode Decode, tools []rollout.ToolSchema) Result {
 			c.checkSummaryTool(t)
 		case t.Fold == nil:
 			c.checkProgram(t)
+		case discarded[t]:
+			c.checkDiscarded(t, c.repliesIn(log[from:i+1]))
 		case rewritten[i+1]:
 			c.checkUsed(c.repliesIn(log[from : i+1]))
 		case isLast && s.Reason() == rollout.StopFoldFailed:
@@ -109,12 +119,22 @@ func (c *check) rememberTurn(t *rollout.Turn) {
 
 func (c *check) remember(messages ...rollout.Message) {
 	for _, m := range messages {
-		c.said[m.Content] = true
-		c.said[m.Reasoning] = true
+		c.say(m.Content)
+		c.say(m.Reasoning)
 		for _, call := range m.ToolCalls {
-			c.said[callText(call)] = true
+			c.say(callText(call))
 		}
 	}
+}
+
+func (c *check) say(text string) {
+	c.said[text] = true
+	c.material.add(text)
+}
+
+func (c *check) note(text string) {
+	c.lastNoted = text
+	c.material.add(text)
 }
 
 // repliesIn judges the turns of one fold that could be its notes, and records the calls that it has refused.
@@ -123,13 +143,13 @@ func (c *check) repliesIn(fold []*rollout.Turn) (replies []Notes) {
 		switch {
 		case t.Reply == nil:
 		case c.isOfSubAgent(t, fold):
-			c.noted = append(c.noted, t.Reply.Content)
+			c.note(t.Reply.Content)
 		case i+1 < len(fold) && refuses(fold[i+1], t):
 			c.RefusedCalls = append(c.RefusedCalls, t)
 		default:
 			n := c.judge(t, t.Reply)
 			if n.Fault == "" {
-				c.noted = append(c.noted, t.Reply.Content)
+				c.note(t.Reply.Content)
 			}
 			replies = append(replies, n)
 		}
@@ -195,6 +215,18 @@ func (c *check) checkRejected(replies []Notes) {
 	case n.Fault == "":
 		n.Fault = Rejected
 	}
+	c.add(n)
+}
+
+// checkDiscarded takes the replies of a failed fold after which the rollout went on. It counts also if a limit is the
+// cause, because no stop reason tells of it.
+func (c *check) checkDiscarded(last *rollout.Turn, replies []Notes) {
+	n := Notes{Turn: last}
+	if len(replies) > 0 {
+		n = replies[len(replies)-1]
+	}
+	n.Fault = cmp.Or(n.Fault, Rejected)
+	n.Discarded = true
 	c.add(n)
 }
 

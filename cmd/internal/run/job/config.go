@@ -120,6 +120,9 @@ type Agent struct {
 	// MaxParseFailures ends a rollout after this many replies in a row that cannot be
 	// used. Default 3. A negative number means no limit.
 	MaxParseFailures int `yaml:"max_parse_failures"`
+	// MaxFoldFailures ends a rollout after this many folds in a row whose notes cannot be used. After fewer, it goes on
+	// unfolded while its context has room. Default 1.
+	MaxFoldFailures int `yaml:"max_fold_failures,omitempty"`
 	// GenerateTimeout is the time limit of one reply, with all retries of its request,
 	// such as 10m. A group that reaches it is left for --resume. Default: no limit.
 	GenerateTimeout time.Duration `yaml:"generate_timeout"`

@@ -12,17 +12,24 @@ import (
 // The run warns if more than one in badFoldShare of its folds has bad notes, or has ended as many of its rollouts.
 const badFoldShare = 10
 
-// badFoldWarning gives the share of bad notes and an example. It is empty if there are only a few.
+// badFoldWarning gives the share of bad notes and an example. It is empty if there are only a few, and none
+// of them was discarded.
 func (l *Live) badFoldWarning(p rundir.Progress) string {
 	bad, ended := p.Notes.Bad(), p.Stops[rollout.StopFoldFailed]
 	areMany := bad*badFoldShare > p.Notes.Count || min(bad, ended)*badFoldShare > p.Finished
 	tooEarly := p.Notes.Count < enoughEnds && p.InFlight > 0
-	if !areMany || tooEarly {
+	if !areMany && p.Notes.Discarded == 0 || tooEarly {
 		return ""
 	}
 	text := p.Notes.BadText()
 	if ended > 0 {
 		text += fmt.Sprintf(", and %d of %d rollouts ended as fold_failed", ended, p.Finished)
+	}
+	if p.Notes.Discarded > 0 {
+		text += fmt.Sprintf(". After %d of these folds the rollout went on unfolded", p.Notes.Discarded)
+	}
+	if ended > 0 {
+		text += ". To go on unfolded while the context has room, raise agent.max_fold_failures"
 	}
 	return text + ". " + l.FoldAdvice() + example("The first, ", p.First.Notes)
 }

@@ -114,6 +114,9 @@ func (p *Plan) checkProgram() error {
 	if c.Agent.MaxParseFailures != 0 {
 		errs = append(errs, errors.New("agent.max_parse_failures: cannot be used with a program, which gets every reply: remove it"))
 	}
+	if c.Agent.MaxFoldFailures != 0 {
+		errs = append(errs, errors.New("agent.max_fold_failures: cannot be used with a program, which folds for itself: remove it"))
+	}
 	if c.Value.Given() && !KindOf(&p.registry.Values, c.Value).ReadsEpisode {
 		errs = append(errs, errors.New("value: cannot be used with a program, whose next prompt is not known: remove it"))
 	}

@@ -149,6 +149,9 @@ func (p *Plan) meaning(sources []*Plan) ([]byte, error) {
 	for i, s := range sources {
 		limits, tasks := s.Config.Agent, s.Config.Tasks
 		limits.MaxParseFailures = cmp.Or(limits.MaxParseFailures, agent.DefaultMaxParseFailures)
+		if limits.MaxFoldFailures == 1 {
+			limits.MaxFoldFailures = 0 // the default, which runs of earlier releases have left out
+		}
 		tasks.Epochs = tasks.epochs()
 		if len(c.Mix) == 0 {
 			c.Agent = limits

@@ -78,7 +78,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		MaxReplyTokens: c.Agent.MaxReplyTokens, MaxRepeatedTokens: c.Agent.MaxRepeatedTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,
 		MaxResponseTokens: c.Agent.MaxResponseTokens, Stop: c.Agent.Stop,
 		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
-		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
+		MaxParseFailures: c.Agent.MaxParseFailures, MaxFoldFailures: c.Agent.MaxFoldFailures, GenerateTimeout: c.Agent.GenerateTimeout,
 		BranchPoints:  points,
 		UniqueCallIDs: !old.RepeatedCallIDs, ForceFolds: l.Plan.ForcesFolds, EnvIgnoresSegments: KindOf(&r.Envs, c.Env).Needs != nil,
 		Legacy: old,

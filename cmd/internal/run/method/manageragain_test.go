@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	contexts "focus/context"
 	"focus/env/python"
 	"focus/rollout"
 )
@@ -43,6 +44,26 @@ func TestEachCallThatAManagerAsksForIsAFold(t *testing.T) {
 	path, err := r.newAgent(t, m).Play(t.Context(), agent.Expansion{Task: pagesTask, Branch: "0", Keep: true})
 	require.NoError(t, err)
 	require.Len(t, path, 3+1)
+}
+
+func TestAForkDoesNotSendItsRowAgain(t *testing.T) {
+	b := newManagerBench(t, python.Config{})
+	m := b.load(t, "\ndef compact(c):\n    note(c.row['topic'])").(*manager)
+	a := reading{}.newAgent(t, m)
+	rs, err := a.Start(t.Context(), pagesTask, "0")
+	require.NoError(t, err)
+	call := func(branch string) rollout.State {
+		rs.Branch = branch
+		res, err := m.Compact(t.Context(), contexts.Compaction{Seed: rs.Seed, Rollout: rs, Agent: a, Reason: contexts.ReasonAgain})
+		require.NoError(t, err)
+		return withData(rs, res.Data)
+	}
+	rs = call("0")
+	rs.Task.Row = []byte(`{"topic": "sent again"}`)
+	call("0.1")
+	m.code.Post(python.MethodCall{Op: "forget", Session: string(pagesTask.Key()), Task: &pagesTask})
+	call("0.2")
+	assert.Equal(t, "owls; owls; sent again", b.noted(t), "only a worker that has lost the row gets it")
 }
 
 func TestARehearsalLeavesAnEndlessChain(t *testing.T) {

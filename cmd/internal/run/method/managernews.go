@@ -1,6 +1,7 @@
 package method
 
 import (
+	"cmp"
 	"encoding/json"
 
 	"focus/internal/content"
@@ -14,6 +15,8 @@ type sent struct {
 	prompt   rollout.Tokens
 	// digest names all that any call was given of the row, the messages and the prompts.
 	digest string
+	// first is the digest after the first call of the rollout. It covers the row, so it can stand for it.
+	first string
 }
 
 // news bring the worker's copy of a conversation from the digest After to Digest.
@@ -32,8 +35,10 @@ type news struct {
 }
 
 type start struct {
-	Row  json.RawMessage    `json:"row"`
-	Seed []chatMessage[any] `json:"seed"`
+	// Row is left out if the worker should have it under RowName.
+	Row     json.RawMessage    `json:"row,omitempty"`
+	RowName string             `json:"row_name,omitempty"`
+	Seed    []chatMessage[any] `json:"seed"`
 }
 
 // takeNews returns what the worker lacks, and notes it as sent.
@@ -49,8 +54,14 @@ func (v *visit) takeNews() (*news, error) {
 	text, err := json.Marshal(added)
 	now.digest = digestOf(text)
 	added.Digest = now.digest
+	now.first = cmp.Or(now.first, now.digest)
+	if before.digest == "" {
+		return v.allNews(), err
+	}
 	if before.branch != now.branch {
-		return v.allNews(), err // the parent's copy has gone on in the parent's own way
+		// The parent's copy has gone on in the parent's own way. Only its row, which can have megabytes, is still the same.
+		added = v.allNews()
+		added.Start.Row = nil
 	}
 	return added, err
 }
@@ -59,6 +70,7 @@ func (v *visit) takeNews() (*news, error) {
 func (v *visit) allNews() *news {
 	all := v.newsSince(sent{})
 	all.Digest = v.memory.sent.digest
+	all.Start.RowName = v.memory.sent.first
 	return all
 }
 
@@ -66,7 +78,7 @@ func (v *visit) newsSince(before sent) *news {
 	now, c := &v.memory.sent, v.c
 	n := &news{After: before.digest}
 	if before.digest == "" {
-		n.Start = &start{rowOf(&c.Rollout.Task), forPython(c.Seed)}
+		n.Start = &start{Row: rowOf(&c.Rollout.Task), Seed: forPython(c.Seed)}
 	}
 	if now.messages.Shares(before.messages, before.messages.Len()) {
 		n.From = before.messages.Len()

@@ -3,6 +3,7 @@ package tally
 import (
 	"slices"
 
+	contexts "focus/context"
 	"focus/rollout"
 )
 
@@ -55,8 +56,16 @@ func (c *Counters) countFolds(s *rollout.State) {
 		if sampled := min(r.At-len(s.Given), len(log)); sampled > 0 {
 			at.after = log[sampled-1]
 		}
+		if beginsChain(s, number) {
+			r.Reason = string(contexts.ReasonAgain)
+		}
 		c.countFold(at, r)
 	}
+}
+
+// beginsChain reports whether the manager of a rewrite has asked for the next one.
+func beginsChain(s *rollout.State, number int) bool {
+	return number+1 < s.Rewrites.Len() && s.Rewrites.At(number+1).Reason == string(contexts.ReasonAgain)
 }
 
 func (c *Counters) countFold(at foldPlace, r rollout.Rewrite) {
@@ -75,7 +84,8 @@ func (c *Counters) countFold(at foldPlace, r rollout.Rewrite) {
 	f.Measured++
 	f.Before += int64(r.Before)
 	f.After += int64(r.After)
-	if r.FreedNothing() {
+	// A reader takes its chunks from outside the context, so its folds are not meant to free any.
+	if r.FreedNothing() && r.Reason != string(contexts.ReasonAgain) {
 		f.FreedNothing++
 	}
 }

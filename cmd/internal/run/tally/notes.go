@@ -21,11 +21,14 @@ type Notes struct {
 	Faults map[foldcheck.Fault]int `json:"bad,omitempty"`
 	// Rollouts counts those with bad notes.
 	Rollouts int `json:"rollouts_with_bad,omitempty"`
+	// Discarded counts the bad notes that could not be used, and after which the rollout went on.
+	Discarded int `json:"discarded,omitempty"`
 }
 
 func (n *Notes) add(o Notes) {
 	n.Count += o.Count
 	n.Rollouts += o.Rollouts
+	n.Discarded += o.Discarded
 	sum(&n.Faults, o.Faults)
 }
 
@@ -75,6 +78,9 @@ func (c *Counters) countNotes(ctx context.Context, task *rollout.Task, n foldche
 		return
 	}
 	count(&c.t.Notes.Faults, n.Fault, 1)
+	if n.Discarded {
+		c.t.Notes.Discarded++
+	}
 	if c.t.First.Notes != "" {
 		return
 	}

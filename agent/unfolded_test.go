@@ -1,0 +1,105 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	contexts "focus/context"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// fallible folds before each reply but the first. Its verdicts say in order which notes are usable (+) and which are
+// not (-). With ! it fails without a question, and with > it asks for another call. After the last, it declines.
+type fallible struct {
+	everyTurn
+	counterIsSpent bool
+}
+
+func (m fallible) MustRelieve(*contexts.Compaction) bool { return m.counterIsSpent }
+
+func newFallible(verdicts string) fallible {
+	return fallible{everyTurn: everyTurn{compact: func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		if c.Rollout.Len() == 0 || c.Rollout.Compactions >= len(verdicts) {
+			return contexts.Result{}, contexts.ErrDeclined
+		}
+		verdict := string(verdicts[c.Rollout.Compactions])
+		if verdict == "!" {
+			return contexts.Result{}, &contexts.IncompleteError{}
+		}
+		_, err := c.AskOne(ctx, say(verdict))
+		if err == nil && verdict == "-" {
+			err = &contexts.IncompleteError{Reasons: []string{"bad"}}
+		}
+		return contexts.Result{Messages: c.Seed, Again: verdict == ">"}, err
+	}}}
+}
+
+// playAdding plays a model that never stops calling its tool.
+func playAdding(t *testing.T, c Config, m contexts.Manager, window int) rollout.State {
+	c.Policy = scripted.NewWindow(func(ctx context.Context, call scripted.Call) ([]rollout.TokenID, error) {
+		call.N = 0
+		return echoing(ctx, call)
+	}, window)
+	c.Env = counting{tools: true}
+	c.Context = m
+	c.FinalAnswer = new(false)
+	return playTask(t, newAgent(t, c))
+}
+
+func TestARolloutGoesOnAfterUnusableNotes(t *testing.T) {
+	for name, c := range map[string]struct {
+		most           int
+		verdicts, want string
+		spent, fails   bool
+	}{
+		"by default it ends":            {verdicts: "-", want: "task -", fails: true},
+		"failures cost no step":         {most: 3, verdicts: "--", want: "task - task - task task task task"},
+		"the limit counts in a row":     {most: 2, verdicts: "-+-", want: "task - task + task - task task"},
+		"the limit ends it":             {most: 2, verdicts: "--", want: "task - task -", fails: true},
+		"a chain repeats the call":      {most: 3, verdicts: ">--+", want: "task > - - + task task task task"},
+		"a chain cannot loop":           {most: 3, verdicts: ">----", want: "task > - - -", fails: true},
+		"the policy has not been asked": {most: 3, verdicts: "!", want: "task", fails: true},
+		"a counter is spent":            {most: 3, verdicts: "-", spent: true, want: "task -", fails: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newFallible(c.verdicts)
+			m.counterIsSpent = c.spent
+			s := playAdding(t, Config{MaxSteps: 6, MaxFoldFailures: c.most}, m, scripted.DefaultWindow)
+			require.Equal(t, c.want, strings.Join(story(s), " "))
+			require.Equal(t, c.fails, s.Reason() == rollout.StopFoldFailed)
+			for turn := range s.Turns() {
+				if turn.Reply.Content == "-" && turn != s.Last() {
+					require.False(t, turn.Accepted)
+					require.Contains(t, turn.Issue, "bad")
+				}
+			}
+			_, seeds := askedIn(s)
+			slices.Sort(seeds)
+			require.Len(t, slices.Compact(slices.Clone(seeds)), len(seeds))
+		})
+	}
+}
+
+func TestDiscardedNotesDoNotEndTheRowOfTheTask(t *testing.T) {
+	s := playAdding(t, Config{MaxSteps: 3, MaxFoldFailures: 2}, newFallible("-"), scripted.DefaultWindow)
+	require.Len(t, rollout.Regions(s.Turns()), 2, "one for the task, and one for the notes")
+}
+
+func TestUnusableNotesEndARolloutWithoutRoom(t *testing.T) {
+	roomy := playAdding(t, Config{MaxSteps: 2}, contexts.AppendOnly{}, scripted.DefaultWindow)
+	first := slices.Collect(roomy.Turns())[0]
+	secondPrompt := roomy.Last().PrefixLen
+	for name, c := range map[string]struct{ window, response int }{
+		"window":            {window: secondPrompt + 2},
+		"training sequence": {window: scripted.DefaultWindow, response: secondPrompt - first.PrefixLen + 2},
+	} {
+		s := playAdding(t, Config{MaxFoldFailures: 9, MaxResponseTokens: c.response}, newFallible("-"), c.window)
+		require.Equal(t, []string{"task", "-"}, story(s), name)
+		require.Equal(t, rollout.StopFoldFailed, s.Reason(), name)
+	}
+}
