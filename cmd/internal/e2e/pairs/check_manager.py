@@ -159,24 +159,42 @@ class Branch:
         )
 
     def compact(self, *, given: bool = False) -> None:
-        """Follows one call. The notes before a given reply are in no row."""
+        """Follows the calls before one request. The notes before a given reply are in no row."""
+        most_steps = self.paid_steps + 1
+        is_asked_for = False
+        while self.call(given=given, is_asked_for=is_asked_for):
+            self.paid_steps = min(self.paid_steps, most_steps)
+            self.found.met["calls that a manager has asked for"] += 1
+            is_asked_for = True
+        self.paid_steps = min(self.paid_steps, most_steps)
+
+    def call(self, *, given: bool, is_asked_for: bool) -> bool:
+        """Follows one call, and says whether another comes next."""
         if text := plans.appended(self.open):
             self.open += text
             self.change(self.messages)
             self.found.met["texts appended to a reply"] += 1
-            return
+            return False
         text, replaced = plans.written(self.open)
         if text:
             self.open = self.open.removesuffix(replaced) + text
             self.found.met["texts written into a reply"] += 1
-            return
+            return False
+        trail_before = self.trail
         plan = self.next_plan()
         asked, notes = ([], "") if given else self.take_notes(plan)
+        if asked:
+            asked[-1].ends_fold = True
+        if self.keys["args"].get("discards") and plan.form == "chain" and plans.are_unusable(notes) and "left" in notes:
+            self.trail = trail_before
+            self.found.need("discarded notes are rejected", asked[-1].info["fold"].get("issue"))
+            self.found.met["discarded notes"] += 1
+            return is_asked_for
         self.paid_steps += bool(plan.questions) and self.costs_step()
         self.found.met["calls between given turns"] += given
         if plan.change == "none":
             self.found.met["questions before None"] += plan.questions
-            return
+            return False
         at = self.last_turns(1)
         changed = None
         if plan.change == "cut":
@@ -192,11 +210,14 @@ class Branch:
             self.open = plans.LETTERS.sub(lambda letters: f"~{len(letters[0])}", self.open, 1)
             changed = changed or self.messages
             self.found.met["rewrites of an open reply"] += 1
+        if is_asked_for and plan.questions:
+            changed = changed or self.messages
         if not changed or (not given and len(asked) < plan.questions):
-            return
+            return False
         self.change(changed)
         for turn in asked:
             turn.accepted = True
+        return "chains" in self.keys["args"] and plan.change == "cut" and plans.calls_again(self.trail)
 
     def costs_step(self) -> bool:
         """Questions are free if no reply that can score would follow otherwise."""

@@ -190,6 +190,8 @@ def agent_keys(f: Features, env: str, context: Managers) -> Json:
         keys = {"max_steps": 24, "max_reply_tokens": usual_reply + spare}
     if f["stop"] == "yes" and env not in ("program", "agents"):
         keys["stop"] = ["</m>"]
+    if context.get("python", {}).get("args", {}).get("discards"):
+        keys["max_fold_failures"] = 99
     if f["loops"] == "yes":
         keys["max_repeated_tokens"] = model.LOOP_TOKENS
     match f["limit"]:

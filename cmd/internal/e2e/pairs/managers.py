@@ -54,6 +54,9 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
         own_texts |= {"instruction": "You write summaries.", "transcript_template": "{transcript}\n\nWrite the notes."}
     can_spare = f["env"] == "tools" and f["limit"] == "none" and f["mix"] != "yes"
     spared = {"keep_tools": ["move"]} if can_spare and seed % 3 == 0 else {}
+    if seed % 8 in (4, 5):
+        # The oracle does not know whether a limit leaves room to go on, nor the notes between given turns.
+        args |= {"chains": True, "discards": f["limit"] in ("none", "steps") and f["start"] == "no"}
     choices: dict[str, Managers] = {
         "append_only": {},
         "summarize": {"summarize": {"trigger": trigger, **notes}},

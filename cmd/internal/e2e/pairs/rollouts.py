@@ -5,7 +5,6 @@ from bisect import bisect
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from itertools import groupby
 from pathlib import Path
 from typing import TypeVar
 
@@ -46,6 +45,8 @@ class Turn:
     untrained: bool = False
     # It is False for notes after which a manager in Python has changed nothing.
     accepted: bool = True
+    # Another fold of a manager in Python can follow at once.
+    ends_fold: bool = False
     # A sub-agent has sampled it after the last step of the rollout, when no tool of the game runs.
     is_late: bool = False
 
@@ -190,7 +191,13 @@ class Rollout:
     def folds(self) -> list[list[Turn]]:
         """Returns the turns of each fold. The last of them has the notes."""
         others = (turn for turn in self.turns if not turn.acts)
-        return [list(turns) for fold, turns in groupby(others, lambda turn: turn.fold) if fold]
+        folds: list[list[Turn]] = [[]]
+        for turn in others:
+            if turn.fold:
+                folds[-1].append(turn)
+            if turn.ends_fold or not turn.fold:
+                folds.append([])
+        return [turns for turns in folds if turns]
 
     @property
     def task_replies(self) -> list[Reply]:

@@ -158,11 +158,21 @@ func TestALimitDoesNotMakeEarlierNotesBad(t *testing.T) {
 
 func TestACopyOfTheLastNotesDoesNotReadTheWholeRollout(t *testing.T) {
 	const notes, results = "The mill stands by the river.", 1000
-	c := check{state: &rollout.State{}, said: map[string]bool{}, noted: []string{notes}}
+	c := check{state: &rollout.State{}, said: map[string]bool{}, lastNoted: notes}
 	for i := range results {
 		c.remember(rollout.User(fmt.Sprint("result ", i)))
 	}
 	asked := &rollout.FoldConversation{Messages: []rollout.Message{{Role: rollout.RoleTool}}, Contents: [][]string{{notes}}}
+	assert.False(t, c.isEcho(notes, asked))
+	assert.Nil(t, c.material.words)
+}
+
+func TestCopiesFromTheRowReadItOnce(t *testing.T) {
+	const notes, pages = "The mill stands by the river.", 1000
+	row := `["` + strings.Repeat(`A page.", "`, pages) + notes + `"]`
+	c := check{state: &rollout.State{}, material: material{row: []byte(row)}}
+	asked := &rollout.FoldConversation{Messages: []rollout.Message{{Role: rollout.RoleUser}}, Contents: [][]string{{notes}}}
+	// AllocsPerRun does not count its first call.
 	allocations := testing.AllocsPerRun(1, func() { assert.False(t, c.isEcho(notes, asked)) })
-	assert.Less(t, int(allocations), results)
+	assert.Less(t, int(allocations), pages)
 }

@@ -67,6 +67,7 @@ func (c Config) checkNotNegative() error {
 		{"agent.max_reply_tokens", c.Agent.MaxReplyTokens},
 		{"agent.max_rollout_tokens", c.Agent.MaxRolloutTokens},
 		{"agent.max_response_tokens", c.Agent.MaxResponseTokens},
+		{"agent.max_fold_failures", c.Agent.MaxFoldFailures},
 		{"run.concurrency", c.Run.Concurrency},
 		{"output.batch_rows", c.Output.BatchRows},
 		{"output.batch_mib", c.Output.BatchMiB},

@@ -20,6 +20,9 @@ class Agent(TypedDict, total=False):
     generate_timeout: _forms.Text
     """The time limit of one reply, with all retries of its request, such as 10m. A group that reaches it is left
     for --resume. Default: no limit."""
+    max_fold_failures: int
+    """Ends a rollout after this many folds in a row whose notes cannot be used. After fewer, it goes on unfolded
+    while its context has room. Default 1."""
     max_parse_failures: int
     """Ends a rollout after this many replies in a row that cannot be used. Default 3. A negative number means no
     limit."""

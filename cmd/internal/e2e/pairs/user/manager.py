@@ -5,7 +5,7 @@ import random
 import plans
 import service
 from asking import delegate, gather_notes, score_last_reply, user
-from focus_rollouts.context import Compaction, ContextError, Message
+from focus_rollouts.context import Compaction, ContextError, IncompleteCompactionError, Message
 
 
 def edit(message: Message) -> None:
@@ -36,7 +36,11 @@ async def take_notes(c: Compaction, plan: plans.Plan, begin: str) -> str:
 class Manager:
     reads_open_reply = True
 
-    def __init__(self, seed: int, asks_at_start: bool, delegates: bool, begin: str) -> None:
+    def __init__(
+        self, seed: int, asks_at_start: bool, delegates: bool, begin: str, chains: bool = False, discards: bool = False
+    ) -> None:
+        self.chains = chains
+        self.discards = discards
         self.seed = seed
         self.asks_at_start = asks_at_start
         self.delegates = delegates
@@ -54,6 +58,10 @@ class Manager:
         trail = c.state["trail"]
         await score_last_reply(c)
         notes = await take_notes(c, plan, self.begin)
+        if self.discards and plan.form == "chain" and plans.are_unusable(notes) and "left" in notes:
+            raise IncompleteCompactionError(plans.REFUSAL)  # focus must forget the new trail
+        if self.chains and plan.change == "cut" and plans.calls_again(trail):
+            c.again()
         if plan.change in ("edit", "none"):  # with None, focus must forget the edits
             for message in last[:2]:
                 edit(message)

@@ -62,6 +62,16 @@ def plan(trail: int, *, inside: bool, may_ask: bool, may_delegate: bool) -> Plan
     return chain
 
 
+def calls_again(trail: int) -> bool:
+    """Says whether a cut asks for another call, in a job with chains."""
+    return trail % 3 > 0
+
+
+def are_unusable(notes: str) -> bool:
+    """The notes decide, because a call that is repeated has the same trail."""
+    return "" < first_letters(notes) < "i"
+
+
 def request(trail: int) -> str:
     return f"Write the notes {trail:08x}."
 
