@@ -186,6 +186,7 @@ func TestResponseTemplateNamesWhatFocusLacks(t *testing.T) {
 		"fuzzy matching":             {`\\w+`, `a{e<=1}`},
 		"a lookbehind of varying":    {`\\w+`, `(?<=a+)`},
 		"something that can be":      {`\\w+`, `(a*)*`},
+		"a group of the same name":   {`\\w+`, `(?P<name>a)`},
 		"a named group inside":       {`\\w+`, `(?=(?P<x>a))`},
 		"more than 20000 steps":      {`\\w+`, `(a{9999}){99999999999999999999}`},
 		"ends inside a group":        {`\\w+`, `(a`},
@@ -226,39 +227,4 @@ func FuzzResponseTemplate(f *testing.F) {
 		capped.Finish = rollout.FinishLength
 		require.NoError(t, errors.Join(parsertest.Check(p, r), parsertest.Check(p, capped)))
 	})
-}
-
-// BenchmarkResponseTemplate reports how many times as long ten times the reply takes.
-func BenchmarkResponseTemplate(b *testing.B) {
-	for _, c := range []struct{ name, spec, before, repeated, after string }{
-		{"prose", blocks, "[say]", "Rain is likely. ", ""},
-		{"calls", blocks, "", `[use a]{"b": 1}<eom>`, ""},
-		{"opening_marker", blocks, "", "[use a]", ""},
-		{"half_an_opening_marker", farLooks, "", "<do name ", ""},
-		{"opening_tag", farLooks, "<do name=a>", "<b=> ", "</do>"},
-		{"blanks", farLooks, "", "    ", "."},
-		{"far_lookahead", farLooks, "<do name=a>", "</do>", "</raw>"},
-	} {
-		b.Run(c.name, func(b *testing.B) {
-			p := declaredParser(b, c.spec, "")
-			reply := func(bytes int) parser.Reply {
-				return parser.Finished(c.before+strings.Repeat(c.repeated, bytes/len(c.repeated))+c.after, "<eot>")
-			}
-			short, long := reply(10_000), reply(100_000)
-			// The fastest round of each size is the one that other processes have disturbed least.
-			var shortTimes, longTimes []float64
-			for b.Loop() {
-				start := b.Elapsed()
-				for range 10 {
-					p.Parse(short)
-				}
-				middle := b.Elapsed()
-				p.Parse(long)
-				shortTimes = append(shortTimes, (middle-start).Seconds()/10)
-				longTimes = append(longTimes, (b.Elapsed() - middle).Seconds())
-			}
-			b.ReportMetric(slices.Min(longTimes)/slices.Min(shortTimes), "times")
-			b.ReportMetric(slices.Min(longTimes)*1000, "ms/100kB")
-		})
-	}
 }

@@ -83,11 +83,17 @@ func needsDeclared(p Parser, w template.Template, d Dialect, err error) bool {
 	if spec == "" || supplied {
 		return supplied
 	}
+	usual := Text()
 	if err == nil && d.Name != declaredName {
-		return false
+		// A dialect fits if it reads the calls of the chat template. Added tokens alone say nothing about answers.
+		written, _ := samples(w)
+		if _, err := detectDeclared(w); err != nil || len(written) > 0 {
+			return false
+		}
+		usual = inWords(d.New())
 	}
-	// A model keeps the text parser if that reads its answers, or if the job has set the markers of its reasoning.
-	text, err := Configured(p, Text())
+	// A model keeps its usual parser if that reads its answers, or if the job has set the markers of its reasoning.
+	text, err := Configured(p, usual)
 	if err != nil || text.Abilities().marked {
 		return false
 	}

@@ -13,6 +13,8 @@
 //	}
 //
 // [Named] returns one of the [Dialects], and [Detect] finds the one that a chat template writes.
+// If none fits, it reads the model's response template. That template, and not invariants 5, 7 and 9 to 12, then says
+// where reasoning, content and values are.
 // [Accept] tolerates certain mistakes, and [WithReasoning] sets the markers of reasoning.
 // Give the result to [focus/agent.Config].Parser.
 //

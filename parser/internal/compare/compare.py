@@ -144,7 +144,7 @@ def compare_patterns(program: str) -> bool:
     rng = random.Random(1)
     questions: list[Json] = [
         {"Pattern": pattern(rng, 2), "Texts": ["".join(rng.choices(CHARACTERS, k=n)) for n in (1, 3, 6, 12)]}
-        for _ in range(2000)
+        for _ in range(3000)
     ]
     counts: collections.Counter[str] = collections.Counter()
     for question, answers in zip(questions, ask(program, questions), strict=True):

@@ -47,7 +47,9 @@ type reader struct {
 	rest         string
 	names        []string
 	depth, looks int
-	err          error
+	// inside has the numbers of the named groups that are open.
+	inside []int
+	err    error
 }
 
 func (r *reader) fail(err error) {
@@ -187,13 +189,19 @@ func (r *reader) group() *node {
 	if r.depth > maxDepth {
 		r.lacks(fmt.Sprintf("groups that are nested more than %d deep", maxDepth))
 	}
-	outer := r.looks
+	outer, outerGroups := r.looks, r.inside
+	if n.kind == group {
+		if slices.Contains(r.inside, n.index) {
+			r.lacks("a group inside a group of the same name")
+		}
+		r.inside = append(r.inside, n.index)
+	}
 	if n.kind == look {
 		r.looks++
 	}
 	n.parts = []*node{r.choice()}
 	r.next() // the closing parenthesis
-	r.looks = outer
+	r.looks, r.inside = outer, outerGroups
 	r.depth--
 	if shortest, longest := n.parts[0].width(); n.behind && shortest != longest {
 		r.lacks("a lookbehind of varying length")

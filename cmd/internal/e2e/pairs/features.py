@@ -67,6 +67,8 @@ VALUES = {
     "step_text": ["answer", "reply"],
     # With reset, the rows have no prompt: the environment writes it, after tasks.system.
     "opening": ["row", "reset"],
+    # With template, the job describes the model's replies in policy.response_template.
+    "parser": ["dialect", "template"],
 }
 PLAIN = {name: values[0] for name, values in VALUES.items()}
 

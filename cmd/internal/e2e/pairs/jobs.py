@@ -250,6 +250,8 @@ def policy_keys(f: Features, url: str) -> Json:
         keys["omit_seeds"] = True
     if f["think"] == "keep":
         keys["history"] = "keep"
+    if f["parser"] == "template":
+        keys["response_template"] = tokens.response_template(f["think"])
     if f["rows"] != "plain":
         keys["chat_template_kwargs"] = {"given": False}
     if f["limit"] == "window":

@@ -131,6 +131,13 @@ def hashes(ids: Iterable[int], pictures: Iterable[str] = (), before: int = 1) ->
     return out
 
 
+def response_template(think: str) -> dict[str, object]:
+    thought = {} if think == "none" else {"reasoning_content": {"open": "<think>", "close": "</think>"}}
+    call = {"open": "<tool_call>", "close": "</tool_call>", "repeats": True, "content": "json"}
+    content = {"repeats": True, "join": "\n"}
+    return {"start_anchor": REPLY, "fields": {**thought, "content": content, "tool_calls": call}}
+
+
 def write_tokenizer(folder: Path, think: str, *, pictures: bool) -> None:
     template = TEMPLATE.replace("REASONING", "" if think == "none" else REASONING)
     template = template.replace("CONTENT", CONTENT_WITH_PICTURES if pictures else "{{ m.content or '' }}")
