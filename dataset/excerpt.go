@@ -18,6 +18,7 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 	messages := gjson.ParseBytes(s.Messages).Array()
 	if s.Row == 0 {
 		t.Truth = excerpt(gjson.ParseBytes(s.Info.Task.Truth).String())
+		b.excerptFolded = len(s.Info.Turns) > 0 && s.Info.Turns[0].Fold != nil
 	}
 	if s.isUntrainedFold() {
 		return // it stands first, but its question is not the task
@@ -25,7 +26,7 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 	// An agent program can ask a helper, such as one for a title, before its main agent begins.
 	replacesHelper := s.Agent == "" && b.excerptAgent != ""
 	if t.Prompt == "" && t.Picture == "" || replacesHelper {
-		prompt := promptOf(messages, int(s.GivenTurns)+s.countReplies())
+		prompt := promptOf(messages, int(s.GivenTurns)+s.countReplies(), b.excerptFolded)
 		if !prompt.Exists() && s.GivenTurns > 0 {
 			prompt = gjson.GetBytes(s.Messages, `#(role=="user")`) // a fold has removed given turns
 		}
@@ -47,12 +48,14 @@ func (s *Sample) countReplies() (n int) {
 }
 
 // promptOf returns the last message of the user before the last turns of a conversation. Earlier messages
-// of the user are few-shot examples.
-func promptOf(messages []gjson.Result, turns int) gjson.Result {
+// of the user are few-shot examples. If it is folded, a manager may have put its own messages right after the task.
+func promptOf(messages []gjson.Result, turns int, folded bool) gjson.Result {
 	for i := len(messages) - 1; i >= 0; i-- {
 		switch role := rollout.Role(messages[i].Get("role").Str); {
 		case role == rollout.RoleAssistant:
 			turns--
+		case folded && i > 0 && rollout.Role(messages[i-1].Get("role").Str) == rollout.RoleUser:
+			continue
 		case role == rollout.RoleUser && turns <= 0:
 			return messages[i]
 		}

@@ -14,6 +14,9 @@ func TestExcerptsOfARollout(t *testing.T) {
 	row := func(agent string, turns int, messages string) *Sample {
 		return &Sample{Agent: agent, Messages: []byte("[" + strings.TrimSuffix(messages, ",") + "]"), Info: Info{Turns: make([]TurnInfo, turns)}}
 	}
+	chunk := &Sample{Info: Info{Turns: []TurnInfo{{Fold: &FoldInfo{}}}}}
+	afterChunk := row("", 1, user("1+1")+reply("2")+user("2+2")+user("memory")+reply("4"))
+	afterChunk.Row = 1
 	const call = `{"role": "assistant", "tool_calls": [{"function": {"name": "submit", "arguments": {"answer": 4}}}]}`
 	for _, c := range []struct {
 		name           string
@@ -24,6 +27,8 @@ func TestExcerptsOfARollout(t *testing.T) {
 		{"later messages of the user", []*Sample{row("", 2, user("2+2")+reply("5")+user("No.")+reply("4"))}, "2+2", "4"},
 		{"a tool call as the answer", []*Sample{row("", 1, user("2+2")+call)}, "2+2", "submit 4"},
 		{"after a fold", []*Sample{row("", 1, user("2+2")+reply("5")), row("", 1, user("notes")+reply("4"))}, "2+2", "4"},
+		{"a fold before the first reply", []*Sample{chunk, afterChunk}, "2+2", "4"},
+		{"two messages of the user", []*Sample{row("", 1, user("Be brief.")+user("2+2")+reply("4"))}, "2+2", "4"},
 		{"helpers before and after", []*Sample{
 			row("title", 1, user("Name it.")+reply("Sum")), row("", 1, user("2+2")+reply("4")), row("judge", 1, user("Right?")+reply("Yes")),
 		}, "2+2", "4"},

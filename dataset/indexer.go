@@ -23,6 +23,8 @@ type indexer struct {
 	rows  []*Sample
 	// excerptAgent is the agent whose rows give the current tree its excerpts.
 	excerptAgent string
+	// excerptFolded says that the first row of that tree is a fold, so a manager may have acted before the first reply.
+	excerptFolded bool
 }
 
 // end is where a rollout ended.
