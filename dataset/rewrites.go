@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/foldnotes"
 	"focus/rollout"
 )
 
@@ -37,7 +38,7 @@ func noteRewrites(rows []builtRow, end *rollout.State) {
 		}
 	}
 	log := slices.Collect(end.Turns())
-	for _, r := range end.Rewrites.All() {
+	for number, r := range end.Rewrites.All() {
 		at := position{0, NoTurn}
 		if sampled := min(r.At-len(end.Given), len(log)); sampled > 0 {
 			at = positions[log[sampled-1]]
@@ -45,7 +46,7 @@ func noteRewrites(rows []builtRow, end *rollout.State) {
 		v := rows[at.row].volatile()
 		v.Rewrites = append(v.Rewrites, RewriteInfo{
 			Turn: at.turn, Effect: strings.ToValidUTF8(r.Effect, "\uFFFD"), Reason: r.Reason, Before: r.Before, After: r.After,
-			Notes: r.Notes, Cut: r.Cut, FreedNothing: r.Before > 0 && r.FreedNothing(),
+			Notes: r.Notes, Cut: r.Cut, FreedNothing: r.Before > 0 && r.FreedNothing() && !foldnotes.InChain(end, number),
 		})
 	}
 }

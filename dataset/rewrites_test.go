@@ -77,3 +77,18 @@ func TestRewritesAreStoredAfterGivenTurns(t *testing.T) {
 	got := RewritesOf(build(t, chains("t", s)).Samples)
 	require.Equal(t, [][]RewriteInfo{{{Turn: NoTurn, Effect: "first"}, {Turn: 0, Effect: "last"}}}, got)
 }
+
+func TestTheChunksOfAReaderAreNotSaidToFreeNothing(t *testing.T) {
+	turn := sampled(rollout.NewTokens(10), 100)
+	end := state(turn)
+	for _, reason := range []string{"threshold", "threshold", "again", "again", "overflow"} {
+		end = withRewrite(end, rollout.Rewrite{Reason: reason, Before: 4, After: 5})
+	}
+	rows := []builtRow{{Sample: &Sample{}}}
+	noteRewrites(rows, &end)
+	var marked []bool
+	for _, r := range rows[0].volatile().Rewrites {
+		marked = append(marked, r.FreedNothing)
+	}
+	require.Equal(t, []bool{true, false, false, false, true}, marked)
+}

@@ -6,7 +6,7 @@ import "maps"
 type Rewrite struct {
 	// Effect is a short name for the change, such as "summarised", "masked" or "dropped".
 	Effect string
-	// Reason says why the manager was called: "threshold", "overflow" or "manual". It is empty for [ByModel].
+	// Reason says why the manager was called: "threshold", "overflow", "manual" or "again". It is empty for [ByModel].
 	Reason string
 	// Manager is the position of the context manager in its list, or [ByModel].
 	Manager int

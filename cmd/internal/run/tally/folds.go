@@ -3,7 +3,7 @@ package tally
 import (
 	"slices"
 
-	contexts "focus/context"
+	"focus/internal/foldnotes"
 	"focus/rollout"
 )
 
@@ -42,7 +42,7 @@ func (c *Counters) countFolds(s *rollout.State) {
 		// An agent program rewrites its context itself, and each of its folds is one turn.
 		for t := range s.Backward() {
 			if t.Tag == rollout.TagFold && t.Accepted {
-				c.countFold(foldPlace{after: t}, rollout.Rewrite{})
+				c.countFold(foldPlace{after: t}, rollout.Rewrite{}, false)
 			}
 		}
 		return
@@ -56,19 +56,11 @@ func (c *Counters) countFolds(s *rollout.State) {
 		if sampled := min(r.At-len(s.Given), len(log)); sampled > 0 {
 			at.after = log[sampled-1]
 		}
-		if beginsChain(s, number) {
-			r.Reason = string(contexts.ReasonAgain)
-		}
-		c.countFold(at, r)
+		c.countFold(at, r, foldnotes.InChain(s, number))
 	}
 }
 
-// beginsChain reports whether the manager of a rewrite has asked for the next one.
-func beginsChain(s *rollout.State, number int) bool {
-	return number+1 < s.Rewrites.Len() && s.Rewrites.At(number+1).Reason == string(contexts.ReasonAgain)
-}
-
-func (c *Counters) countFold(at foldPlace, r rollout.Rewrite) {
+func (c *Counters) countFold(at foldPlace, r rollout.Rewrite, inChain bool) {
 	count(&c.folds, at, 1)
 	if c.folds[at] > 1 {
 		return
@@ -84,8 +76,7 @@ func (c *Counters) countFold(at foldPlace, r rollout.Rewrite) {
 	f.Measured++
 	f.Before += int64(r.Before)
 	f.After += int64(r.After)
-	// A reader takes its chunks from outside the context, so its folds are not meant to free any.
-	if r.FreedNothing() && r.Reason != string(contexts.ReasonAgain) {
+	if r.FreedNothing() && !inChain {
 		f.FreedNothing++
 	}
 }
