@@ -39,7 +39,8 @@ func Unnamed(p Parser) bool { return p == nil || p.Abilities().auto != nil }
 // Choose returns the parser for a model, and its name. That is p, or, if p is [Unnamed],
 // the dialect in which the model writes its calls. Without tools the replies are parsed
 // as text, and only the reasoning is read as in that dialect; if no dialect fits, [Text]
-// is used, or the model's response template if Text would misread an answer. w is nil for a policy without a chat template. A w that is a Parser itself reads
+// is used, or the model's response template if Text would misread an answer. w is nil
+// for a policy without a chat template. A w that is a Parser itself reads
 // the replies: its server has already parsed the calls.
 func Choose(p Parser, w template.Template, tools bool) (Parser, string, error) {
 	if !Unnamed(p) {

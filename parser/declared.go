@@ -24,6 +24,8 @@ type declaredTurn struct {
 	parts map[*response.Field][]string
 	// stray is where the first text begins that belongs to no field; -1 if there is none.
 	stray int
+	// answering is true once other text has come before a region of reasoning.
+	answering bool
 }
 
 // read parses the whole turn, with its reasoning.
@@ -86,7 +88,9 @@ func (r *declaredTurn) region(g response.Region) *fault {
 	if g.Field != r.template.Reasoning {
 		return nil
 	}
-	if len(r.attempts) == 0 && trim(r.src[min(r.body, from):from]) == "" || g.Unclosed {
+	// Without the flag, each later region would pass over the same blanks again.
+	r.answering = r.answering || len(r.attempts) > 0 || trim(r.src[min(r.body, from):from]) != ""
+	if !r.answering || g.Unclosed {
 		r.body = to
 	}
 	if !g.Unclosed {

@@ -26,6 +26,7 @@ func BenchmarkResponseTemplate(b *testing.B) {
 		{"prose", blocks, "[say]", "Rain is likely. ", ""},
 		{"calls", blocks, "", `[use a]{"b": 1}<eom>`, ""},
 		{"opening_marker", blocks, "", "[use a]", ""},
+		{"reasoning_after_blanks", blocks, "", "", ""},
 		{"half_an_opening_marker", farLooks, "", "<do name ", ""},
 		{"opening_tag", farLooks, "<do name=a>", "<b=> ", "</do>"},
 		{"blanks", farLooks, "", "    ", "."},
@@ -34,6 +35,10 @@ func BenchmarkResponseTemplate(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			p := declaredParser(b, c.spec, "")
 			reply := func(bytes int) parser.Reply {
+				// In this case two parts grow: the blanks, and the regions after them.
+				if c.repeated == "" {
+					return parser.Finished(strings.Repeat(" ", bytes/2)+"."+strings.Repeat("[mind]<eom>", bytes/22), "<eot>")
+				}
 				return parser.Finished(c.before+strings.Repeat(c.repeated, bytes/len(c.repeated))+c.after, "<eot>")
 			}
 			short, long := reply(10_000), reply(100_000)

@@ -74,7 +74,7 @@ func declaredError(w template.Template, err error) error {
 	if _, supplied := responseTemplate(w); supplied {
 		return fmt.Errorf("policy.response_template: %w", err)
 	}
-	return fmt.Errorf("response_template in tokenizer_config.json: %w; set `response_template` in `policy` to another one, or name a parser with `parser:`", err)
+	return fmt.Errorf("response_template in tokenizer_config.json: %w; set `response_template` in `policy` to another one or to {}, or name a parser with `parser:`", err)
 }
 
 // needsDeclared reports whether a model without tools is read by its response template. err is that of [Detect].

@@ -1,8 +1,8 @@
 // Package pyregex matches regular expressions as Python's module regex does with the flag DOTALL. Response
 // templates are written for that module.
 //
-// Go's regexp has no lookahead, and its \w, \s, \d, \b and $ mean something else. A plain backtracking matcher takes
-// quadratic time on a reply that repeats a marker.
+// Go's regexp has no lookahead, and its \w, \s, \d, \b and $ mean something else. A plain backtracking matcher, such
+// as the dependency regexp2, takes quadratic time on a reply that repeats a marker. This one takes linear time.
 //
 // # Invariants
 //
