@@ -16,7 +16,8 @@ import (
 func openDeclared(t *testing.T) *templateRig {
 	const template = toolsPart + `{% for m in messages %}<|im_start|>{{ m.role }}:{% if m.role != 'assistant' %}{{ m.content }}{% else %}` +
 		`{% if m.reasoning_content %}[mind]{{ m.reasoning_content }}[end]{% endif %}{% if m.content %}[say]{{ m.content }}[end]{% endif %}` +
-		`{% for c in m.tool_calls or [] %}[use {{ c.function.name }}]{{ c.function.arguments|tojson }}[end]{% endfor %}{% endif %}<|im_end|>{% endfor %}` + headerPart
+		`{% for c in m.tool_calls or [] %}[use {{ c.function.name }}]{{ c.function.arguments|tojson }}[end]{% endfor %}{% endif %}<|im_end|>{% endfor %}` + headerPart +
+		`{% if add_generation_prompt and opens_answer %}[say]{% elif add_generation_prompt and opens_reasoning %}[mind]{% endif %}`
 	dir := policytest.Folder()
 	dir["chat_template.jinja"] = &fstest.MapFile{Data: []byte(template)}
 	dir["tokenizer_config.json"] = &fstest.MapFile{Data: []byte(`{"response_template": {"start_anchor": "<|im_start|>assistant:", "fields": {
@@ -62,4 +63,17 @@ func TestAResponseTemplateServesOpeningsAndStops(t *testing.T) {
 
 	reply = r.reply("[mind]No; yes.[end][say]One; two[end]", with(bodyWithoutTools(user("stop")), "stop", ";"))
 	require.Equal(t, "One", reply["content"])
+}
+
+func TestARequestCannotMoveTheStartOfADeclaredReply(t *testing.T) {
+	r := openDeclared(t)
+	switched := func(name string) obj { return with(body(user("go")), "chat_template_kwargs", obj{name: true}) }
+
+	r.willWrite("7[end]")
+	status, answer := post(r.Context(), r.session, chatPath, switched("opens_answer"))
+	require.Equal(t, http.StatusBadRequest, status, answer)
+	require.Contains(t, answer, "policy.chat_template_kwargs")
+
+	reply := r.reply("Hm.[end][say]7[end]", switched("opens_reasoning"))
+	require.Equal(t, "7", reply["content"], "a variable that leaves the answer readable is followed")
 }

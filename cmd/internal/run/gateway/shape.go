@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/readback"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -41,10 +42,34 @@ func (m *Model) shape(req *wire.Request) (*shaping, error) {
 
 	var err error
 	r.variant, err = m.variant(values)
+	if err == nil && len(values) > 0 {
+		err = m.checkDeclared(r)
+	}
 	if len(values) > 0 || r.shown != nil {
 		r.style = fmt.Sprintf("%s %t %q", values, r.shown != nil, r.shown)
 	}
 	return r, err
+}
+
+// checkDeclared refuses variables with which a response template misreads an answer. Its parser knows only how the
+// job's own prompts end, and whether a prompt has opened the reasoning.
+func (m *Model) checkDeclared(r *shaping) error {
+	player, model := m.textAgent, readback.Model{Can: m.policy.Abilities(), Parser: m.reader}
+	if len(r.Tools) > 0 {
+		player, model.Tools = m.toolAgent, []rollout.ToolSchema{policy.LookUp}
+	}
+	if player == nil || player.Dialect() != "response_template" {
+		return nil
+	}
+	varied := model
+	varied.Can.Template = r.variant.Template
+	bad := varied.Check()
+	// If the job's own prompts are misread too, the request is not the cause.
+	if bad == nil || model.Check() != nil {
+		return nil
+	}
+	return wire.Refuse(wire.TemplateKwargs, "or another field of this request changes how a reply begins, so %s: "+
+		"set its variable for the whole job, in policy.chat_template_kwargs", bad)
 }
 
 // variables are values for the chat template, by name.
