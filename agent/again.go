@@ -39,6 +39,7 @@ func (st *step) extendChain(m *compactor, stepsBefore int) error {
 		return fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, endlessChainError{})
 	}
 	*s = branchdata.With(s, c)
+	st.setFoldFailures(m, 0) // a reader can keep its notes in its data, and rewrite only after the last chunk
 	return nil
 }
 

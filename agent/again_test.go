@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -178,6 +179,23 @@ func TestCompactByHandMakesAllCallsOfAChain(t *testing.T) {
 	s, err := readingAgent(t, Config{}, reader{chunks: 3}).Compact(t.Context(), ended)
 	require.NoError(t, err)
 	require.Equal(t, "n3", s.Messages.At(s.Messages.Len()-1).Content)
+}
+
+func TestCompactByHandLeavesAChainThatTheTemplateRefuses(t *testing.T) {
+	refusals := 0
+	a := readingAgent(t, Config{}, reader{chunks: 3, edit: func(chunk int, _ *contexts.Result) error {
+		if chunk < 2 {
+			return nil
+		}
+		refusals++
+		require.Equal(t, 1, refusals, "the rollout has ended")
+		return &policy.TemplateError{Err: errors.New("roles must alternate")}
+	}})
+	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
+	require.NoError(t, err)
+	s, err = a.Compact(t.Context(), s)
+	require.NoError(t, err)
+	require.Equal(t, rollout.StopRefused, s.Stop)
 }
 
 func TestAnEndlessChainIsAnErrorThatNamesTheLimit(t *testing.T) {

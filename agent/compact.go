@@ -138,7 +138,11 @@ func (st *step) takeFailure(ctx context.Context, m *compactor, c *contexts.Compa
 		st.appendQuestions(&free, turns)
 		return errOnlyAsked
 	}
-	return st.endIfRefused(ctx, fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, err))
+	if err := st.endIfRefused(ctx, fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, err)); err != nil {
+		return err // a chain stays open, so another try makes the same call
+	}
+	st.endChain()
+	return nil
 }
 
 // takeResult applies what the compaction of m has returned.

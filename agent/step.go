@@ -71,11 +71,12 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 			st.refused = true
 		case fold:
 			m, version := &st.compactors[d.candidate], st.state.ContextVersion
+			failures := st.foldFailuresOf(m)
 			err := st.fold(ctx, m, d.reason)
 			if errors.Is(err, errOnlyAsked) {
 				err = nil // the budget has changed, so a new step must decide
 			}
-			if err == nil && st.state.ContextVersion == version {
+			if err == nil && st.state.ContextVersion == version && !st.repeatsAtOnce(m, failures) {
 				st.noteQuestion(m, d)
 			}
 			if !errors.Is(err, contexts.ErrDeclined) {

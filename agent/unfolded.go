@@ -13,7 +13,7 @@ import (
 
 // This file lets a rollout go on unfolded after unusable notes; see [Config].MaxFoldFailures.
 
-// foldFailures counts the failed folds of each manager since its last rewrite, by its position.
+// foldFailures counts the failed folds of each manager in a row, by its position.
 type foldFailures map[int]int
 
 func (st *step) setFoldFailures(m *compactor, n int) {
@@ -51,6 +51,12 @@ func (st *step) mayGoOnUnfolded(m *compactor, c *contexts.Compaction, bad *conte
 		MustRelieve(*contexts.Compaction) bool
 	})
 	return !hasCounter || !counter.MustRelieve(c)
+}
+
+// repeatsAtOnce reports whether m has just failed before the first reply, and so gets the same offer again. Such a fold
+// prepares the task. If a reader lost its first chunk, the model would answer without any of the document.
+func (st *step) repeatsAtOnce(m *compactor, failuresBefore int) bool {
+	return st.foldFailuresOf(m) > failuresBefore && taskTurns(st.state) == 0
 }
 
 // discardNotes appends the turns of a failed fold as rejected ones. They cost no step. An open chain stays open, so its

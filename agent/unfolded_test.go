@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +15,8 @@ import (
 )
 
 // fallible folds before each reply but the first. Its verdicts say in order which notes are usable (+) and which are
-// not (-). With ! it fails without a question, and with > it asks for another call. After the last, it declines.
+// not (-). With ! it fails without a question. With > it asks for another call, and with = it does so without a
+// rewrite. After the last, it declines.
 type fallible struct {
 	everyTurn
 	counterIsSpent bool
@@ -35,7 +37,7 @@ func newFallible(verdicts string) fallible {
 		if err == nil && verdict == "-" {
 			err = &contexts.IncompleteError{Reasons: []string{"bad"}}
 		}
-		return contexts.Result{Messages: c.Seed, Again: verdict == ">"}, err
+		return contexts.Result{Messages: c.Seed, Unchanged: verdict == "=", Again: verdict == ">" || verdict == "="}, err
 	}}}
 }
 
@@ -63,6 +65,7 @@ func TestARolloutGoesOnAfterUnusableNotes(t *testing.T) {
 		"the limit ends it":             {most: 2, verdicts: "--", want: "task - task -", fails: true},
 		"a chain repeats the call":      {most: 3, verdicts: ">--+", want: "task > - - + task task task task"},
 		"a chain cannot loop":           {most: 3, verdicts: ">----", want: "task > - - -", fails: true},
+		"a chain counts in a row":       {most: 2, verdicts: "=-=-+", want: "task = - = - + task task task task"},
 		"the policy has not been asked": {most: 3, verdicts: "!", want: "task", fails: true},
 		"a counter is spent":            {most: 3, verdicts: "-", spent: true, want: "task -", fails: true},
 	} {
@@ -82,6 +85,27 @@ func TestARolloutGoesOnAfterUnusableNotes(t *testing.T) {
 			slices.Sort(seeds)
 			require.Len(t, slices.Compact(slices.Clone(seeds)), len(seeds))
 		})
+	}
+}
+
+func TestAReaderDoesNotLoseItsDocumentWithTheFirstChunk(t *testing.T) {
+	for failures, want := range map[int]string{2: "n0 n1 n2 n3 task task", 3: "n0 n1 n2"} {
+		m := everyTurn{compact: func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+			if c.Rollout.TurnsTaken() > 0 {
+				return contexts.Result{}, contexts.ErrDeclined
+			}
+			call := c.Rollout.Compactions
+			_, err := c.AskOne(ctx, say(fmt.Sprint("n", call)))
+			if err == nil && call < failures {
+				err = &contexts.IncompleteError{}
+			}
+			return contexts.Result{Messages: c.Seed, Again: call == failures}, err
+		}}
+		s := playAdding(t, Config{MaxSteps: 3, MaxFoldFailures: 3}, m, scripted.DefaultWindow)
+		require.Equal(t, want, strings.Join(story(s), " "))
+		_, seeds := askedIn(s)
+		slices.Sort(seeds)
+		require.Len(t, slices.Compact(slices.Clone(seeds)), len(seeds))
 	}
 }
 

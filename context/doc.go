@@ -78,7 +78,8 @@
 //     notes could not have their whole limit, the conversation is retold instead.
 //  12. [PromptTokens] does not repeat a fold that freed nothing until another one would make room, or would halve the prompt.
 //  13. The managers of a [List] know nothing of each other. Each acts at most once between two
-//     replies, and none of them sees a reply before its last segment, unless its [Schedule] asks for that.
+//     replies, unless it sets [Result].Again. None of them sees a reply before its last segment,
+//     unless its [Schedule] asks for that.
 //  14. A reply that a manager keeps as it is keeps its sampled ids. One that it edits is rendered anew.
 //
 // The package does not choose where search branches, and it does not play rollouts.

@@ -383,6 +383,21 @@ func TestUnusablePlannedNotesFailWhereTheyAreNeeded(t *testing.T) {
 	})
 }
 
+func TestDiscardedPlannedNotesJoinTheRolloutOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		keys := agent.Config{MaxFoldFailures: 3}
+		r := &pager{pages: 20, unusable: true}
+		s := play(t, r.agent(t, keys, prefix(t, early())))
+		late := playLate(t, (&pager{pages: 20, unusable: true}).agent(t, keys, prefix(t, early())))
+		require.Equal(t, turnsOf(late), turnsOf(s))
+		seeds := map[int64]bool{}
+		for _, turn := range foldTurns(s) {
+			seeds[turn.Sampling.Seed] = true
+		}
+		require.Equal(t, []int{3, 3, 3}, []int{r.summaries, len(foldTurns(s)), len(seeds)})
+	})
+}
+
 // room is the place of a conversation in a cache that holds only one.
 type room chan struct{}
 

@@ -189,6 +189,10 @@ class Branch:
             self.trail = trail_before
             self.found.need("discarded notes are rejected", asked[-1].info["fold"].get("issue"))
             self.found.met["discarded notes"] += 1
+            earlier = self.rollout.turns[: self.rollout.turns.index(asked[0])]
+            if all(turn.fold for turn in earlier):
+                self.found.met["calls that are repeated before the first reply"] += 1
+                return self.call(given=given, is_asked_for=is_asked_for)
             return is_asked_for
         self.paid_steps += bool(plan.questions) and self.costs_step()
         self.found.met["calls between given turns"] += given
