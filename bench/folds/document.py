@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 MOST_MB = 600
 MOST_GROWTH = 12
@@ -46,6 +46,13 @@ def megabytes(folder: pathlib.Path) -> float:
     return sum(file.stat().st_size for file in folder.rglob("*") if file.is_file()) / 1e6
 
 
+def check_folds(folder: pathlib.Path, chunks: int) -> None:
+    shards = [shard for file in folder.rglob("manifest.json") for shard in json.loads(file.read_text())["shards"]]
+    folds = sum(shard.get("kinds", {}).get("fold", 0) for shard in shards)
+    if folds != 8 * chunks:
+        sys.exit(f"the rollouts have not read each chunk: they have {folds} folds")
+
+
 @contextlib.contextmanager
 def fake_policy() -> Iterator[str]:
     command = [FOCUS, "fake-server", "--tokenizer", TOKENIZER, "--reply", "steady:50"]
@@ -69,9 +76,7 @@ def job(chunks: int, mode: str) -> Cost:
             _, status, usage = os.wait4(process.pid, 0)
         if status:
             sys.exit("the job has failed")
-        kinds = json.loads((folder / "run/manifest.json").read_text())["shards"][0]["kinds"]
-        if kinds != {"fold": 8 * chunks, "task": 8}:
-            sys.exit(f"the rollouts have not read each chunk: their sequences are {kinds}")
+        check_folds(folder, chunks)
         return Cost(usage.ru_utime + usage.ru_stime, megabytes(folder / "run"), usage.ru_maxrss * 1024 / 1e6)
 
 
@@ -85,8 +90,8 @@ def step(chunks: int, mode: str) -> Cost:
     def cpu() -> float:
         return time.process_time() + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
-    def reward(completions: list[Any], **_: Any) -> list[float]:
-        return [len(str(one)) % 2 for one in completions]
+    def reward(completion: str) -> float:
+        return len(completion) % 2
 
     torch.set_num_threads(1)
     with tempfile.TemporaryDirectory() as name:
@@ -109,14 +114,16 @@ def step(chunks: int, mode: str) -> Cost:
         )
         trainer = FocusTrainer(
             str(REPOSITORY / "policy/tinylm/model"),
-            reward_funcs=reward,
+            # With reward_funcs, the manager would not get the column `document`.
+            job={"reward": reward, "tasks": {"columns": {"prompt": "prompt"}}},
             args=args,
             train_dataset=Dataset.from_list([task(chunks)]),
             context={"path": str(manager), "args": {"memory_tokens": 4}},
-            set={"output.large_columns": mode, "tasks.columns.prompt": "prompt"},
+            set={"output.large_columns": mode},
         )
         began = cpu()
         trainer.train()
+        check_folds(folder, chunks)
         return Cost(cpu() - began, megabytes(folder / "out"), resource.getrusage(resource.RUSAGE_SELF)[2] * 1024 / 1e6)
 
 
