@@ -138,7 +138,7 @@ func BenchmarkLongTurns(b *testing.B) {
 				w := &walk{turns: turns, notes: []string{strings.Repeat("n", 1100)}}
 				c := agent.Config{MaxSteps: 2000, MaxTokens: 2048, Legacy: legacy.Behaviors{KeptTurnsDelayTrigger: release}}
 				s := play(b, w.agent(b, c, summarize(b, contexts.SummarizeConfig{MaxPromptTokens: trigger, KeepTurns: 2})))
-				above, inRow, mostInRow, longest := 0, 0, 0, 0
+				var above, inRow, mostInRow, longest int
 				for _, prompt := range w.prompts {
 					tokens := len(scripted.Encode(prompt))
 					longest = max(longest, tokens)

@@ -164,7 +164,9 @@ func TestTheCutIsChosenEarlyAndTheSummaryIsPlacedLate(t *testing.T) {
 				}
 				continue
 			}
-			before, summarised, after := pagesIn(textOf(turns[i-1].Prefix())), pagesIn(textOf(turn.Prefix())), pagesIn(textOf(turns[i+1].Prefix()))
+			before := pagesIn(textOf(turns[i-1].Prefix()))
+			summarised := pagesIn(textOf(turn.Prefix()))
+			after := pagesIn(textOf(turns[i+1].Prefix()))
 			require.Equal(t, atCut[:len(atCut)-1], summarised, "300 tokens are one page with its call")
 			require.Equal(t, append(before, slices.Max(before)+1), slices.Concat(summarised, after), "each page is summarised or stays")
 			require.Contains(t, textOf(turns[i+1].Prefix()), turn.Reply.Content)

@@ -117,7 +117,9 @@ func (t TaskInfo) parts() largevalue.Task {
 }
 
 func (t TaskInfo) withParts(p largevalue.Task) TaskInfo {
-	t.Truth, t.Meta, t.Large = p.Truth, p.Meta, p.Places
+	t.Truth = p.Truth
+	t.Meta = p.Meta
+	t.Large = p.Places
 	return t
 }
 

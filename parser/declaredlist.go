@@ -25,7 +25,8 @@ func (t *turn) callList(text string) (string, *fault) {
 			return "", t.malformed("the calls are not a list of name(key=literal)")
 		}
 		rest = rest[len(m[0]):]
-		name, after, quoted, other := m[1], m[2], m[3]+m[4], m[5]
+		name, after := m[1], m[2]
+		quoted, other := m[3]+m[4], m[5]
 		token := ""
 		switch {
 		case open == inList && after == "(":

@@ -77,7 +77,8 @@ func TestAMisreadAnswerStopsOnlyARunThatComparesAllOfIt(t *testing.T) {
 }
 
 func TestAMisreadAnswerDoesNotStopAResumedRun(t *testing.T) {
-	file, first, out := markedJob(t), newDir(t), t.TempDir()
+	file := markedJob(t)
+	first, out := newDir(t), t.TempDir()
 	code, _, errs := focus(t, "run", file, "--out", first, "--resume")
 	require.Equal(t, ExitRefused, code, "without a run in the folder, --resume starts a new one: %s", errs)
 	ran(t, file, "--out", first, "--set", "warnings={answer-misread: ignore}")

@@ -22,7 +22,8 @@ func TestOnlyANewRunReadsTheResponseTemplateOfItsTokenizer(t *testing.T) {
 		return strings.Replace(text, "{", `{"response_template": `+spec+", ", 1)
 	})
 	require.NoError(t, os.WriteFile(filepath.Join(model, "chat_template.jinja"), []byte(template), 0o600))
-	file, first, killed := tinyJob(t, model), newDir(t), t.TempDir()
+	file := tinyJob(t, model)
+	first, killed := newDir(t), t.TempDir()
 	assert.False(t, slices.ContainsFunc(ran(t, file, "--out", first).Notices, isMisread))
 	ran(t, markedJob(t), "--out", newDir(t), "--set", "policy.response_template="+spec)
 

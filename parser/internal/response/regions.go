@@ -109,7 +109,8 @@ func firstMarker(text string, pos int, watches []watch) (m pyregex.Match, opens 
 		for _, w := range watches {
 			other, ok := w.matcher.At(pos)
 			if ok && (!found || other.End > m.End) {
-				m, opens, found = other, w.opens, true
+				m, opens = other, w.opens
+				found = true
 			}
 		}
 		if found {

@@ -37,11 +37,15 @@ func encodeGroup(rows []*dataset.Sample) (g groupBatch, err error) {
 		return g, err
 	}
 	short := task
-	short.Truth, short.Meta, short.Large = cut.Truth, cut.Meta, cut.Places
-	if g.wholeTask, err = json.MarshalWithOption(task, json.DisableHTMLEscape()); err != nil {
+	short.Truth = cut.Truth
+	short.Meta = cut.Meta
+	short.Large = cut.Places
+	g.wholeTask, err = json.MarshalWithOption(task, json.DisableHTMLEscape())
+	if err != nil {
 		return g, err
 	}
-	if g.shortTask, err = json.MarshalWithOption(short, json.DisableHTMLEscape()); err != nil {
+	g.shortTask, err = json.MarshalWithOption(short, json.DisableHTMLEscape())
+	if err != nil {
 		return g, err
 	}
 	shortRows := make([]*dataset.Sample, len(rows))
