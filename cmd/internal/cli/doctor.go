@@ -145,7 +145,7 @@ func writeReport(w io.Writer, dir string, r doctor.Report) error {
 	line("folder", dir)
 	line("verdict", strings.ReplaceAll(r.Result(), "`", ""))
 	line("problem", r.Problem)
-	line("family", cmp.Or(r.Family, "unknown: the folder has no config.json with a model_type"))
+	line("family", cmp.Or(r.Family, "unknown: the folder has no readable config.json with a model_type"))
 	line("template", cmp.Or(r.Template, "none in the folder, so the built-in ChatML is used"))
 	line("parser", r.Dialect)
 	line("reasoning", r.Reasoning)

@@ -63,7 +63,8 @@ func Examine(ctx context.Context, dir fs.FS, o Options) (Report, error) {
 // examine tests the folder with these options. It sets the date if the chat template asks for
 // one.
 func examine(ctx context.Context, dir fs.FS, o *Options) (Report, error) {
-	r := Report{Family: modelType(dir)}
+	family, errConfig := modelType(dir)
+	r := Report{Family: family}
 	chat, err := render.LoadFS(dir, o.Render)
 	if errors.Is(err, render.ErrDate) {
 		o.Render.Date = exampleDate
@@ -84,6 +85,9 @@ func examine(ctx context.Context, dir fs.FS, o *Options) (Report, error) {
 		r.Stops = append(r.Stops, tok.Decode([]rollout.TokenID{id}))
 	}
 	r.Notes, r.Warnings = chat.Limits(), chat.Warnings()
+	if errConfig != nil {
+		r.Warnings = append(r.Warnings, "config.json cannot be read: "+errConfig.Error())
+	}
 	g, err := r.prepare(chat, *o)
 	if err != nil {
 		r.Problem = err.Error()
@@ -169,15 +173,19 @@ func (r *Report) chooseParser(chat *render.Chat, o Options) (parser.Parser, erro
 	return d.New(), nil
 }
 
-// modelType returns model_type of config.json, or an empty text.
-func modelType(dir fs.FS) string {
+// modelType returns model_type of config.json. It is empty for the folder of a tokenizer, which has no such file.
+func modelType(dir fs.FS) (string, error) {
 	var config struct {
 		Type string `json:"model_type"`
 	}
-	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
-		_ = json.Unmarshal(data, &config)
+	data, err := pyjson.ReadFile(dir, "config.json")
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
 	}
-	return config.Type
+	if err == nil {
+		err = json.Unmarshal(data, &config)
+	}
+	return config.Type, err
 }
 
 // controlText returns a text with the added tokens of the tokenizer: first those that the chat

@@ -178,6 +178,19 @@ func TestInfinityInTheFilesOfAModel(t *testing.T) {
 	assert.Subset(t, r.Stops, []string{"<s>", "</s>"})
 }
 
+func TestADamagedConfigIsNamed(t *testing.T) {
+	dir := folder(t, chatml)
+	dir["config.json"] = &fstest.MapFile{Data: []byte(`{"model_type": "llama",`)}
+	r, err := doctor.Examine(t.Context(), dir, doctor.Options{})
+	require.NoError(t, err)
+	assert.Contains(t, r.Warnings, "config.json cannot be read: unexpected end of JSON input")
+
+	delete(dir, "config.json")
+	r, err = doctor.Examine(t.Context(), dir, doctor.Options{})
+	require.NoError(t, err)
+	assert.Empty(t, r.Warnings)
+}
+
 // BenchmarkReadBack is what the check adds to the start of a job.
 func BenchmarkReadBack(b *testing.B) {
 	m := modelOf(b, textOf(b, goldens.Path(b, "chat", "templates", "llamacpp__Qwen-Qwen3-0.6B.jinja")))
