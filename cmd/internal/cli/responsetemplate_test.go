@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/internal/notice"
 )
 
 func TestOnlyANewRunReadsTheResponseTemplateOfItsTokenizer(t *testing.T) {
@@ -38,4 +39,20 @@ func TestOnlyANewRunReadsTheResponseTemplateOfItsTokenizer(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
 	assert.True(t, slices.ContainsFunc(ran(t, file, "--out", killed, "--resume").Notices, isMisread), "the run keeps the parser text")
+}
+
+func TestAResponseTemplateBesideANamedParserGetsAWarning(t *testing.T) {
+	const supplied = `policy.response_template={start_anchor: "assistant", fields: {content: {}}}`
+	isUnused := func(w notice.Warning) bool { return w.Code == notice.KeyUnused }
+	for _, c := range []struct {
+		template, parser string
+		warns            bool
+	}{
+		{supplied, "hermes", true},
+		{supplied, "auto", false},
+		{"policy.response_template={}", "hermes", false},
+	} {
+		sum := ran(t, tinyJob(t, modelDir), "--out", newDir(t), "--set", c.template, "--set", "parser="+c.parser)
+		assert.Equal(t, c.warns, slices.ContainsFunc(sum.Notices, isUnused), c)
+	}
 }

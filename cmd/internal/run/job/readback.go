@@ -8,6 +8,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/readback"
 	"focus/internal/notice"
+	"focus/internal/template"
 	"focus/parser"
 	"focus/rollout"
 )
@@ -67,4 +68,21 @@ func (c Config) hasBuiltInParser() bool {
 	kind := c.Parser.Or("parser", autoParser).Kind
 	_, isDialect := parser.Named(kind)
 	return kind == autoParser || isDialect && kind != "token_chunk"
+}
+
+// unusedResponseTemplate returns a warning if the job supplies a response template that none of its sources reads.
+func (l *Live) unusedResponseTemplate() string {
+	declares, ok := l.Can.Template.(template.Declares)
+	if !ok {
+		return ""
+	}
+	_, supplied := declares.ResponseTemplate()
+	reads := func(s *Source) bool {
+		// The loop joins chunks, and reads them with the parser that fits.
+		return parser.Unnamed(s.agent.Parser) || slices.Contains(s.agent.Parser.Abilities().Kinds, rollout.ActionTokenChunk)
+	}
+	if !supplied || slices.ContainsFunc(l.Sources, reads) {
+		return ""
+	}
+	return "policy.response_template has no effect, because the job names a parser: remove one of the two"
 }

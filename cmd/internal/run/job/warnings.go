@@ -77,6 +77,7 @@ func (l *Live) warnOfJob() {
 	}
 	to.Warn(notice.MixShares, l.leftOver())
 	to.Warn(notice.KeyUnused, l.idleMemory())
+	to.WarnAbout(notice.KeyUnused, "response_template", l.unusedResponseTemplate())
 	to.WarnAbout(notice.KeyUnused, "value", l.unusedValues())
 	to.WarnAbout(notice.KeyUnused, "gamma", l.unusedGamma(tally.Shapes{}))
 	l.hasHindsight = l.choosesWithHindsight()
