@@ -316,6 +316,22 @@ class TRLPluginTest(PluginTest):
         self.trainer(tasks=TASKS[:1], max_completion_length=None, max_steps=1).train()
         self.assertGreaterEqual(min(turn["max_tokens"] for row in self.rows() for turn in info(row)["turns"]), 2000)
 
+    def test_the_job_reads_a_response_template_that_is_set_on_the_tokenizer(self):
+        def first_step(response_template):
+            trainer = self.trainer(set=["reward=exact"], tasks=[TASKS[0] | {"answer": "0"}], max_steps=1)
+            trainer.processing_class.chat_template = (
+                "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}"
+                "{% if m.role == 'assistant' %}[over]{% endif %}<|im_end|>\n{% endfor %}"
+                "{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
+            )
+            trainer.processing_class.response_template = response_template
+            return trainer.train().global_step
+
+        described = {"start_anchor": "<|im_start|>assistant\n", "fields": {"content": {"close": "[over]"}}}
+        self.assertEqual(first_step(described), 1)
+        with self.assertRaisesRegex(JobError, "would give a right answer 0"):
+            first_step(None)
+
     def test_max_completion_length_is_that_of_trl(self):
         """TRL's own tool loop and the plug-in run one environment greedily, so they must train the same tokens."""
         rules = "Work out the expression with calculator, one operation at a time. Then submit."
