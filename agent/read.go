@@ -56,6 +56,7 @@ func (x *exchange) parse(o *openReply, t *rollout.Turn, hit stopHit) *Taken {
 	// If the prompt ends with "<think>", the reply begins as reasoning although it has no opening tag.
 	sent := a.tail(o.ids.Truncate(o.start))
 	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
+	reply.Prompt = sent
 	x.cutText(&reply, hit)
 
 	out := &Taken{Turn: t, Parsed: a.cfg.Parser.Parse(reply), Stop: hit.stop, Dropped: hit.dropped, PictureToken: a.endsAtPictureToken(t)}
@@ -122,6 +123,7 @@ func (a *Agent) wholeParser() parser.Parser {
 // finalChunk returns the last segment of a reply, with the answer and the reasoning of all segments.
 func (a *Agent) finalChunk(ids []rollout.TokenID, reply parser.Reply, sent string) rollout.TokenChunk {
 	reply.Thinking = parser.Thinks(a.wholeParser(), sent)
+	reply.Prompt = sent
 	whole := a.wholeParser().Parse(reply).Message
 	return rollout.TokenChunk{Tokens: ids, Reply: whole.Content, Reasoning: whole.Reasoning, Final: true}
 }

@@ -9,8 +9,25 @@ import (
 // declared reads replies as a response template describes them.
 type declared struct {
 	*response.Template
-	// lead is the end of the prompt that already belongs to the reply, such as an empty block of reasoning.
-	lead string
+	// usualLead is the lead of a prompt of one question. A lead is the end of a prompt that already belongs to the
+	// reply, such as an empty block of reasoning.
+	usualLead string
+}
+
+// lead returns the lead of a prompt. It can differ from the usual one: a program may switch the reasoning off for one
+// request, and its prompt then opens the answer.
+func (d declared) lead(prompt string) string {
+	lead, found := d.Lead(prompt)
+	if !found {
+		return d.usualLead
+	}
+	for g := range d.Regions(lead, nil) {
+		// The anchor may be that of an earlier reply, whose calls must not run again.
+		if g.Field != nil && (g.Field == d.Calls || trim(lead[g.From:g.To]) != "") {
+			return d.usualLead
+		}
+	}
+	return lead
 }
 
 // declaredTurn is the state of reading one reply by a response template.
@@ -30,7 +47,7 @@ type declaredTurn struct {
 
 // read parses the whole turn, with its reasoning.
 func (d declared) read(t *turn) *fault {
-	lead := d.lead
+	lead := d.lead(t.prompt)
 	var inside *response.Field
 	if t.thinking && d.Reasoning != nil {
 		lead = ""

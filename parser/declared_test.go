@@ -95,7 +95,7 @@ func TestResponseTemplateIsChosenWhereNoDialectFits(t *testing.T) {
 		"the job supplies it":           {declaring{spec: blocks, chatML: true, silent: true, supplied: true}, declared, declared},
 		"text reads the answers":        {declaring{spec: unknown, chatML: true, silent: true}, `the key "opens"`, "text"},
 		"it has an unknown feature":     {declaring{spec: unknown}, `the key "opens"`, `the key "opens"`},
-		"it is for other answers":       {declaring{spec: strings.Replace(blocks, "[say]", "[tell]", 1)}, "does not read an answer", "does not read an answer"},
+		"it is for other answers":       {declaring{spec: strings.Replace(blocks, "[say]", "[tell]", 1)}, "does not read an answer", "text"},
 		"it is for other calls":         {declaring{spec: strings.Replace(blocks, "[use", "[call", 1)}, "does not read the tool calls", declared},
 		"it has no calls":               {declaring{spec: blocks[:strings.Index(blocks, ",\n\t\"tool_calls")] + "}}"}, "no field tool_calls", declared},
 		"the model has no such feature": {declaring{}, "`response_template` in `policy`", "text"},
@@ -157,6 +157,21 @@ func TestResponseTemplateReadsReplies(t *testing.T) {
 			calls += call.Name + string(call.Arguments)
 		}
 		require.Equal(t, []any{c.status, c.reasoning, c.content, c.calls}, []any{got.Status, got.Message.Reasoning, got.Message.Content, calls}, name)
+	}
+}
+
+func TestResponseTemplateReadsWhatThePromptHasOpened(t *testing.T) {
+	for name, c := range map[string]struct{ usual, prompt, text string }{
+		"only this prompt opens the answer":      {"", "<bot>[mind]<eom>[say]", "7"},
+		"only the usual prompt opens the answer": {"[say]", "<bot>", "[mind]Hm<eom>[say]7"},
+		"the anchor is too far back":             {"[say]", "[say]", "7"},
+		"the anchor is that of an earlier call":  {"", "<bot>[use a]<eom>", "[say]7"},
+		"the anchor is that of an earlier text":  {"", "<bot>[say]6", "[say]7"},
+	} {
+		r := parser.Finished(c.text, "<eot>")
+		r.Prompt = c.prompt
+		got := declaredParser(t, blocks, c.usual).Parse(r)
+		require.Equal(t, rollout.Text{Content: "7"}, got.Action, name)
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 // declaredName is the name that [Choose] gives the parser of a response template.
 const declaredName = "response_template"
 
+var errOtherAnswers = errors.New("it does not read an answer as the chat template writes it")
+
 // responseTemplate returns the response template of a model, and whether its job has supplied it.
 func responseTemplate(w template.Template) (spec string, supplied bool) {
 	if declares, ok := w.(template.Declares); ok {
@@ -32,7 +34,7 @@ func detectDeclared(w template.Template) (Dialect, error) {
 	d := newDeclared(t, w)
 	// A tokenizer may have been saved with another chat template than the one for which its response template was written.
 	if !supplied && !readsAnswers(d, w) {
-		return Dialect{}, declaredError(w, errors.New("it does not read an answer as the chat template writes it"))
+		return Dialect{}, declaredError(w, errOtherAnswers)
 	}
 	return Dialect{Name: declaredName, New: func() Parser { return d }}, nil
 }
@@ -98,7 +100,12 @@ func needsDeclared(p Parser, w template.Template, d Dialect, err error) bool {
 		return false
 	}
 	text, err = Fit(text, w)
-	return err != nil || !readsAnswers(text, w)
+	if err == nil && readsAnswers(text, w) {
+		return false
+	}
+	// A template for other answers is no help, and must not stop a job that ran without it.
+	_, err = detectDeclared(w)
+	return !errors.Is(err, errOtherAnswers)
 }
 
 // readsAnswers reports whether p finds just the answer in the replies that the chat template writes, with and without
@@ -126,7 +133,7 @@ func newDeclared(t *response.Template, w template.Template) Parser {
 	// If the chat template refuses this conversation, the first prompt of the job gets the error.
 	s, _ := w.Sample([]rollout.Message{rollout.User("What is this?"), rollout.Assistant("It is one.")}, nil)
 	d := &dialect{open: newMarkers(), declared: true}
-	lead := t.Lead(s.Prompt)
+	lead, _ := t.Lead(s.Prompt)
 	marks := declaredMarks(t.Reasoning, w)
 	switch {
 	case marks.Close == "":

@@ -20,6 +20,9 @@ type Reply struct {
 	Tools   []rollout.ToolSchema
 	// Thinking is true if the prompt ended inside the reasoning; see [Thinks].
 	Thinking bool
+	// Prompt is the end of the prompt, at least its last [PromptTail] ids. A response template finds there which part
+	// of the reply the prompt has opened. If it is empty, a prompt of one question stands for it.
+	Prompt string
 	// Before is the text of the earlier segments of the same reply. For a reply in chunks
 	// only the last segment has it.
 	Before string

@@ -18,8 +18,8 @@ func trim(s string) string { return strings.Trim(s, blanks) }
 type turn struct {
 	src string
 	pos int
-	// stop is the text of the stop token, if src lacks it.
-	stop string
+	// prompt is [Reply].Prompt. stop is the text of the stop token, if src lacks it.
+	prompt, stop string
 	// wasCut is true if the reply did not end by itself, and noCalls if it is read for a model without tools.
 	wasCut, noCalls bool
 	// body is where the text after the reasoning begins.
@@ -53,7 +53,7 @@ func newTurn(r Reply, marks []string) *turn {
 		}
 	}
 	return &turn{
-		src: r.Before + text, stop: r.Text[len(text):], tools: r.Tools, thinking: r.Thinking,
+		src: r.Before + text, prompt: r.Prompt, stop: r.Text[len(text):], tools: r.Tools, thinking: r.Thinking,
 		wasCut: r.Finish != rollout.FinishStop, noCalls: r.settings.noCalls,
 	}
 }

@@ -1,8 +1,9 @@
 // Package pyregex matches regular expressions as Python's module regex does with the flag DOTALL. Response
 // templates are written for that module.
 //
-// Go's regexp has no lookahead, and its \w, \s, \d, \b and $ mean something else. A plain backtracking matcher, such
-// as the dependency regexp2, takes quadratic time on a reply that repeats a marker. This one takes linear time.
+// Go's regexp has no lookahead, and its \w, \s, \d, \b and $ mean something else. regexp2, which the tokenizer
+// uses, has lookahead. But it backtracks without a memory, so it takes quadratic time on a reply that repeats a marker.
+// Its only guard is a timeout, with which a reward would depend on the machine's load.
 //
 // # Invariants
 //

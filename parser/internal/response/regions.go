@@ -19,14 +19,14 @@ type Region struct {
 	Groups map[string]string
 }
 
-// Lead returns the part of a prompt that already belongs to the reply. That is the text after the last start anchor;
-// empty if there is no anchor.
-func (t *Template) Lead(prompt string) string {
+// Lead returns the part of a prompt that already belongs to the reply. That is the text after the last start anchor.
+// found is false if the prompt has no anchor.
+func (t *Template) Lead(prompt string) (lead string, found bool) {
 	anchors := t.anchor.All(prompt)
 	if len(anchors) == 0 {
-		return ""
+		return "", false
 	}
-	return prompt[anchors[len(anchors)-1].End:]
+	return prompt[anchors[len(anchors)-1].End:], true
 }
 
 // watch is a marker that may come next.

@@ -101,6 +101,7 @@ func (m *Model) beginning(t *turn, turn *rollout.Turn, n int) parser.Reply {
 	reply.Tools = t.req.Tools
 	promptTail, _ := m.abilities.Decode(turn.Context.Truncate(start).From(max(0, start-parser.PromptTail)))
 	reply.Thinking = parser.Thinks(m.reader, promptTail)
+	reply.Prompt = promptTail
 	return reply
 }
 

@@ -15,7 +15,7 @@ import (
 // openDeclared returns a rig for a model that writes each part of a reply as a block, as Inkling and Muse do.
 func openDeclared(t *testing.T) *templateRig {
 	const template = toolsPart + `{% for m in messages %}<|im_start|>{{ m.role }}:{% if m.role != 'assistant' %}{{ m.content }}{% else %}` +
-		`{% if m.reasoning_content %}[mind]{{ m.reasoning_content }}[end]{% endif %}{% if m.content %}[say]{{ m.content }}[end]{% endif %}` +
+		`{% if m.reasoning_content %}[mind]{{ m.reasoning_content }}[end]{% endif %}{% if m.content %}{{ '[tell]' if other_form else '[say]' }}{{ m.content }}[end]{% endif %}` +
 		`{% for c in m.tool_calls or [] %}[use {{ c.function.name }}]{{ c.function.arguments|tojson }}[end]{% endfor %}{% endif %}<|im_end|>{% endfor %}` + headerPart +
 		`{% if add_generation_prompt and opens_answer %}[say]{% elif add_generation_prompt and opens_reasoning %}[mind]{% endif %}`
 	dir := policytest.Folder()
@@ -65,15 +65,15 @@ func TestAResponseTemplateServesOpeningsAndStops(t *testing.T) {
 	require.Equal(t, "One", reply["content"])
 }
 
-func TestARequestCannotMoveTheStartOfADeclaredReply(t *testing.T) {
+func TestTheVariablesOfARequestAreFollowedIfItsAnswerStaysReadable(t *testing.T) {
 	r := openDeclared(t)
 	switched := func(name string) obj { return with(body(user("go")), "chat_template_kwargs", obj{name: true}) }
 
-	r.willWrite("7[end]")
-	status, answer := post(r.Context(), r.session, chatPath, switched("opens_answer"))
+	r.willWrite("[tell]7[end]")
+	status, answer := post(r.Context(), r.session, chatPath, switched("other_form"))
 	require.Equal(t, http.StatusBadRequest, status, answer)
 	require.Contains(t, answer, "policy.chat_template_kwargs")
 
-	reply := r.reply("Hm.[end][say]7[end]", switched("opens_reasoning"))
-	require.Equal(t, "7", reply["content"], "a variable that leaves the answer readable is followed")
+	require.Equal(t, "7", r.reply("Hm.[end][say]7[end]", switched("opens_reasoning"))["content"])
+	require.Equal(t, "8", r.reply("8[end]", switched("opens_answer"))["content"])
 }

@@ -51,8 +51,8 @@ func (m *Model) shape(req *wire.Request) (*shaping, error) {
 	return r, err
 }
 
-// checkDeclared refuses variables with which a response template misreads an answer. Its parser knows only how the
-// job's own prompts end, and whether a prompt has opened the reasoning.
+// checkDeclared refuses variables with which a response template misreads an answer, such as one that chooses
+// another form of replies. The parser was chosen for the job's own variables.
 func (m *Model) checkDeclared(r *shaping) error {
 	player, model := m.textAgent, readback.Model{Can: m.policy.Abilities(), Parser: m.reader}
 	if len(r.Tools) > 0 {
@@ -68,7 +68,7 @@ func (m *Model) checkDeclared(r *shaping) error {
 	if bad == nil || model.Check() != nil {
 		return nil
 	}
-	return wire.Refuse(wire.TemplateKwargs, "or another field of this request changes how a reply begins, so %s: "+
+	return wire.Refuse(wire.TemplateKwargs, "or another field of this request changes the form of a reply, so %s: "+
 		"set its variable for the whole job, in policy.chat_template_kwargs", bad)
 }
 

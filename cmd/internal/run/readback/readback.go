@@ -97,7 +97,7 @@ func endsWithMarker(text string) bool {
 
 // sampled returns a reply as the agent loop would give it to the parser.
 func (m Model) sampled(w policy.Written, reasoning string) parser.Reply {
-	reply := parser.Reply{Finish: rollout.FinishStop, Tools: m.Tools, Thinking: parser.Thinks(m.Parser, w.Prompt)}
+	reply := parser.Reply{Finish: rollout.FinishStop, Tools: m.Tools, Prompt: w.Prompt, Thinking: parser.Thinks(m.Parser, w.Prompt)}
 	text := m.untilStop(m.After(w.Prompt, reasoning, w.Text))
 	reply.Tokens = m.IDs(text, w.End)
 	reply.Matched = reply.Tokens[len(reply.Tokens)-1]
