@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -12,7 +13,6 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/goldens"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -68,7 +68,13 @@ func chatPrompt(system, user string) string {
 
 // The expected requests come from pi's own functions.
 func TestWithTheTextsOfPiTheRequestsAreThoseOfPi(t *testing.T) {
-	b, err := os.ReadFile(goldens.Path(t, "pi", "requests.json"))
+	python := os.Getenv("FOCUS_PI_PYTHON")
+	if python == "" {
+		t.Skip("set FOCUS_PI_PYTHON to a Python with .ci/pins/pi.txt")
+	}
+	script := exec.CommandContext(t.Context(), python, "testdata/pi_requests.py")
+	script.Stderr = os.Stderr
+	b, err := script.Output()
 	require.NoError(t, err)
 	var pi struct {
 		Instruction, TranscriptTemplate, SummaryTemplate, CutTemplate string
