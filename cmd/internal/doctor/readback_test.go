@@ -80,7 +80,7 @@ func TestModelsWithoutADialectAreCaught(t *testing.T) {
 		"muse_spark":   "to=user<|message|>An owl is a bird.",
 	} {
 		t.Run(name, func(t *testing.T) {
-			m, err := modelOf(t, textOf(t, goldens.Path(t, "chat-recent", name+".jinja"))).With(nil)
+			m, err := modelOf(t, published(t, name+".jinja")).With(nil)
 			require.NoError(t, err)
 			bad := m.Check()
 			require.NotNil(t, bad)
@@ -142,7 +142,7 @@ func TestTheDoctorReadsAnAnswerWithoutReasoning(t *testing.T) {
 func TestDeepSeekV41Plays(t *testing.T) {
 	for _, name := range []string{"deepseekv4_1_flash", "deepseekv4_1_flash_1017"} {
 		t.Run(name, func(t *testing.T) {
-			template := textOf(t, goldens.Path(t, "chat-recent", name+".jinja"))
+			template := published(t, name+".jinja")
 			r := examine(t, template, doctor.Options{})
 			require.Equal(t, "plays", r.Verdict(), r.FirstProblem())
 			require.Equal(t, "deepseek_v41", r.Dialect)

@@ -3,45 +3,45 @@ package doctor_test
 import (
 	"encoding/json"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/doctor"
-	"focus/internal/goldens"
 )
 
-// No dialect reads these models. Muse Glimmer and Inkling have published response templates.
-func TestModelsPlayByTheirResponseTemplates(t *testing.T) {
-	var published map[string]map[string]any
-	data, err := os.ReadFile(goldens.Path(t, "responses", "templates.json"))
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(data, &published))
-
-	// Muse Spark also writes text before its calls, to the recipient commentary.
-	var again map[string]map[string]any
-	require.NoError(t, json.Unmarshal(data, &again))
-	spark := again["transformers muse_glimmer"]
-	spark["fields"].(map[string]any)["content"] = map[string]any{
-		"open_pattern": `to=(?:user|commentary)<\|message\|>`, "close": []string{"<|eot|>", "<|eom|>"}, "repeats": true, "join": "\n",
+// published returns one of the files that parser/internal/compare/published.py writes.
+func published(t *testing.T, file string) string {
+	t.Helper()
+	dir := os.Getenv("FOCUS_PUBLISHED_TEMPLATES")
+	if dir == "" {
+		t.Skip("set FOCUS_PUBLISHED_TEMPLATES, as the stage responses does")
 	}
+	return textOf(t, filepath.Join(dir, file))
+}
+
+// No dialect reads these models. Inkling's response template is vLLM's. No package has that of Muse, so it is ours.
+func TestModelsPlayByTheirResponseTemplates(t *testing.T) {
+	var templates map[string]map[string]any
+	require.NoError(t, json.Unmarshal([]byte(published(t, "templates.json")), &templates))
+	require.NoError(t, json.Unmarshal([]byte(textOf(t, "testdata/responses.json")), &templates))
 
 	for file, c := range map[string]struct {
 		own, supplied map[string]any
 		stop          string
 	}{
-		"trl__inkling":         {own: published["vllm inkling"], stop: "<|content_model_end_sampling|>"},
-		"miles__inkling_fixed": {own: published["vllm inkling"], stop: "<|content_model_end_sampling|>"},
-		"trl__muse_glimmer_v2": {own: published["transformers muse_glimmer"], stop: "<|eot|>"},
-		"trl__muse_spark_v3":   {supplied: spark, stop: "<|eot|>"},
+		"inkling":          {own: templates["vllm inkling"], stop: "<|content_model_end_sampling|>"},
+		"inkling_training": {own: templates["vllm inkling"], stop: "<|content_model_end_sampling|>"},
+		"muse_glimmer_v2":  {own: templates["ours for Muse"], stop: "<|eot|>"},
+		"muse_spark_v3":    {supplied: templates["ours for Muse"], stop: "<|eot|>"},
 	} {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
-			template, err := os.ReadFile(goldens.Path(t, "responses", "chat", file+".jinja"))
+			config, err := json.Marshal(map[string]any{"bos_token": "<s>", "eos_token": "</s>", "response_template": c.own})
 			require.NoError(t, err)
-			dir := folder(t, string(template))
-			dir["tokenizer_config.json"].Data, err = json.Marshal(map[string]any{"bos_token": "<s>", "eos_token": "</s>", "response_template": c.own})
-			require.NoError(t, err)
+			dir := folder(t, published(t, file+".jinja"))
+			dir["tokenizer_config.json"].Data = config
 			var o doctor.Options
 			o.Render.ResponseTemplate = c.supplied
 			o.Render.Tools = "template"

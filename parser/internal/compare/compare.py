@@ -1,11 +1,9 @@
 """Compares focus with transformers on generated replies, for each published response template.
 
-Usage: compare.py PROGRAM GOLDENS. PROGRAM is built from main.go.
+Usage: compare.py PROGRAM FILE... PROGRAM is built from main.go. Each file has templates by their names.
 """
 
-import ast
 import collections
-import importlib.util
 import json
 import random
 import subprocess
@@ -14,31 +12,12 @@ from pathlib import Path
 from typing import Any
 
 import regex
-import transformers
-from packaging.version import Version
 from replies import TOOLS, Json, Writer
 from transformers.utils.chat_parsing import ResponseParser
 from transformers.utils.chat_parsing.response_templates import load_response_template
 
 PROMPTS, REPLIES = 10, 110  # for each template, and for each prompt
 LEAST_EQUAL = 500
-
-
-def templates_in(package: str, file: str) -> dict[str, Json]:
-    """Runs only the assignments and loops of a module, because an import would load torch and a web server."""
-    found = importlib.util.find_spec(package)
-    assert found and found.origin
-    names: Json = {"transformers": transformers, "Version": Version}
-    for statement in ast.parse(Path(found.origin).parent.joinpath(file).read_text()).body:
-        if isinstance(statement, ast.Assign | ast.For):
-            try:
-                exec(compile(ast.Module([statement], []), file, "exec"), names)  # noqa: S102
-            except NameError:
-                continue
-    names |= {key[0]: value for key, value in names.get("_RESPONSE_TEMPLATE_FALLBACKS", {}).items()}
-    templates = {f"{package} {name}": v for name, v in names.items() if isinstance(v, dict) and "fields" in v}
-    assert templates, f"{package} has no response template in {file}"
-    return templates
 
 
 class Oracle(ResponseParser):  # type: ignore[misc]
@@ -162,10 +141,8 @@ def compare_patterns(program: str) -> bool:
     return not counts["different"] and counts["equal"] >= 4000
 
 
-def main(program: str, goldens: str) -> int:
-    templates = templates_in("trl", "chat_template_utils.py") | templates_in("transformers", "cli/serving/utils.py")
-    templates |= json.loads(Path(goldens, "responses", "templates.json").read_text())
-    templates |= json.loads(Path(__file__).with_name("templates.json").read_text())
+def main(program: str, *files: str) -> int:
+    templates = {name: template for file in files for name, template in json.loads(Path(file).read_text()).items()}
     results = [compare_patterns(program), *(compare_replies(program, *item) for item in templates.items())]
     return 0 if all(results) else 1
 
