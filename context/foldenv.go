@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/env"
+	"focus/internal/foldnotes"
 	"focus/rollout"
 )
 
@@ -82,7 +83,7 @@ func storeTools() *env.ToolEnv[foldState] {
 			Parameters: json.RawMessage(`{"type":"object","properties":{"name":{"type":"string"},"text":{"type":"string"}},"required":["name","text"],"additionalProperties":false}`),
 		}, storeText),
 		env.ReadTool(rollout.ToolSchema{
-			Name: "recall", Description: "Read the text stored under a name.",
+			Name: foldnotes.RecallTool, Description: "Read the text stored under a name.",
 			Parameters: json.RawMessage(`{"type":"object","properties":{"name":{"type":"string"}},"required":["name"],"additionalProperties":false}`),
 		}, recallText),
 		env.ReadTool(rollout.ToolSchema{

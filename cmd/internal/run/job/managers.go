@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 
 	"focus/cmd/internal/run/method"
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/config"
+	"focus/internal/foldnotes"
 	"focus/internal/notice"
 	"focus/rollout"
 	"focus/search"
@@ -125,14 +125,13 @@ func (p *Plan) warnOfUncalled(manager contexts.Manager) {
 // warnOfLostTexts warns if a fold is told that the task can recall what it stores, and the task cannot.
 func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, tools []rollout.ToolSchema) {
 	_, canStore := ws.(env.Store)
-	canRecall := slices.ContainsFunc(tools, func(t rollout.ToolSchema) bool { return t.Name == "recall" })
-	if !canStore || canRecall {
+	if !canStore || foldnotes.CanRecall(tools) {
 		return
 	}
 	for _, member := range contexts.Members(manager) {
 		m, ok := member.Manager.(*contexts.Summarize)
 		if ok && !m.Config().InPlace && m.Config().FoldWorkspace == nil {
-			p.Warnings.WarnAbout(notice.MethodIgnored, "recall", "a fold of summarize stores texts in the environment's workspace, but the task has no tool `recall`. "+
+			p.Warnings.WarnAbout(notice.MethodIgnored, foldnotes.RecallTool, "a fold of summarize stores texts in the environment's workspace, but the task has no tool `recall`. "+
 				"Unless another tool reads them, add the context manager `workspace`")
 		}
 	}
