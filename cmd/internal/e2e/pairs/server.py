@@ -70,7 +70,7 @@ class Server(ThreadingHTTPServer):
         self.features = features
         self.weights = weights
         self.version = "default"
-        self.aborts = 0
+        self.aborted: set[str] = set()
         self.record: list[Sampled] = []
         # It runs while a reply of a rollout is under way.
         self.during_reply: Callable[[], None] = lambda: None
@@ -92,8 +92,7 @@ class Server(ThreadingHTTPServer):
                 self.version = request["new_version"]
                 return 200, {}
             case "/abort_requests":
-                if "probe" not in str(request):
-                    self.aborts += 1
+                self.aborted.update(request["request_ids"])
                 return 200, {}
         return 404, {}
 
@@ -115,7 +114,7 @@ class Server(ThreadingHTTPServer):
             reply = tokens.encode(attempt + tokens.END)  # the probe wants to see replies that differ
         choice = until_stop(reply, options)
         if of_rollout:
-            self.allow_abort(choice, seed)
+            self.allow_abort(request, choice, seed)
         ids = choice["token_ids"]
         hashes = tokens.hashes(ids, before=before[-1])
         if of_rollout:
@@ -146,12 +145,12 @@ class Server(ThreadingHTTPServer):
             choice["logprobs"] = {"tokens": [f"token_id:{token}" for token in ids], "token_logprobs": logprobs}
         return 200, answer
 
-    def allow_abort(self, choice: Json, seed: int) -> None:
-        """Cuts a reply short if an abort comes while it is under way."""
-        aborts = self.aborts
+    def allow_abort(self, request: Json, choice: Json, seed: int) -> None:
+        """Cuts a reply short if an abort names it while it is under way. Each route of vLLM has its form of a name."""
+        form = "generate-tokens-{}" if "token_ids" in request else "cmpl-{}-0"
         self.during_reply()
         ids = choice["token_ids"]
-        if self.aborts != aborts and len(ids) > 1:
+        if form.format(request["request_id"]) in self.aborted and len(ids) > 1:
             choice.update(token_ids=ids[: 1 + seed % (len(ids) - 1)], finish_reason="abort", stop_reason=None)
 
 
