@@ -215,6 +215,9 @@ func storedRows(t *testing.T, dir string) map[rollout.SampleID]string {
 		}
 		s.Info.Volatile = cmp.Or(s.Info.Volatile, &dataset.VolatileInfo{})
 		s.Info.Volatile.Outline = nil // releases before 0.6.0 did not store it
+		for i := range s.Info.Volatile.Rewrites {
+			s.Info.Volatile.Rewrites[i].Reason = "" // 0.6.0 did not store it
+		}
 		text, err := json.Marshal(s)
 		require.NoError(t, err)
 		out[s.SampleID] = string(text)
