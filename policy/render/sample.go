@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"focus/policy"
+	"focus/policy/render/jinja"
 	"focus/rollout"
 )
 
@@ -37,12 +38,7 @@ func (t *Template) parting(r ending, reply int) int {
 	out, sent := r.out, r.sent
 	blank := func(s string, i int) bool { return i < len(s) && strings.IndexByte(" \t\r\n", s[i]) >= 0 }
 	// Compare both from the end of the message before the reply.
-	i, j, last := len(sent)-len(r.header), 0, ""
-	for _, s := range out.Content {
-		if k, ok := s.Source.Message(); ok && k < reply {
-			j = max(j, s.End)
-		}
-	}
+	i, j, last := len(sent)-len(r.header), endBeforeReply(r, reply), ""
 	end := j
 	for i < len(sent) && j < len(out.Text) {
 		a, ok := t.addedAt(out, j)
@@ -71,6 +67,23 @@ func (t *Template) parting(r ending, reply int) int {
 				return j + len(last)
 			}
 			return end
+		}
+	}
+	return end
+}
+
+// endBeforeReply returns where the last message before the reply ends in the finished conversation.
+func endBeforeReply(r ending, reply int) int {
+	begin := firstByte(r.out, jinja.FromMessage(reply))
+	if begin < 0 {
+		begin = r.end
+	}
+	end := 0
+	for _, s := range r.out.Content {
+		k, ok := s.Source.Message()
+		// A task's text with a tag does not name its message, so only its place tells.
+		if ok && k < reply || s.Source == fromTask && s.End <= begin {
+			end = max(end, s.End)
 		}
 	}
 	return end

@@ -219,3 +219,22 @@ func TestVariablesOfATaskActAsThoseOfAPolicy(t *testing.T) {
 	t.Logf("the variable changes the prompts of %d templates", differ)
 	require.Greater(t, differ, 20)
 }
+
+func TestATagInTheTaskDoesNotMoveTheStartOfAReply(t *testing.T) {
+	// Only the prompt opens the reasoning, so the finished conversation does not continue it. The note is a text
+	// of the task that comes after the reply.
+	const template = `{% for m in messages %}<|im_start|>{{ m.role + '\n' + m.content }}<|im_end|>{% endfor %}` +
+		`{% if add_generation_prompt %}<|im_start|>{{ 'assistant\n' }}[THINK]{% else %}{{ note }}{% endif %}`
+	chat := taggedChat(t, template, render.Options{})
+	system := rollout.Message{Role: rollout.RoleSystem, Content: "Be brief."}
+	for name, messages := range map[string][]rollout.Message{
+		"no tag":                  {rollout.User("Answer.")},
+		"a tag":                   {rollout.User("Answer in <b>.")},
+		"a tag after other texts": {system, rollout.User("Answer in <b>.")},
+	} {
+		own := forTask(t, chat, rollout.Task{Messages: messages, TemplateKwargs: `{"note": "The end."}`}).Abilities().Template
+		w, err := own.Sample(append(messages, rollout.Assistant("An owl.")), nil)
+		require.NoError(t, err, name)
+		require.Equal(t, "An owl.", w.Text, name)
+	}
+}
