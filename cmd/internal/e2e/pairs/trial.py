@@ -27,7 +27,7 @@ from features import Features
 from findings import Findings
 from objects import with_objects
 from rollouts import SOLVED_ABOVE, Run, read_rows
-from server import TEACHER_WEIGHTS, Json, Server
+from server import TEACHER_WEIGHTS, Json, Sampled, Server
 
 FOCUS = os.path.abspath(os.environ["FOCUS"])
 HUNG_AFTER = 600  # seconds
@@ -132,9 +132,16 @@ class Trial(ExitStack):
             again = self.run("--resume")
         else:
             again = self.run("--reuse", "first")
-            self.found.equal("replies after --reuse", len(self.policy.record), asked)
+            self.found.equal("replies after --reuse", self.needed(self.policy.record[asked:]), [])
         self.found.equal("digest", again["verified"]["digest"], first["verified"]["digest"])
         return again
+
+    def needed(self, answers: list[Sampled]) -> list[str]:
+        """Leaves out the summaries that no row has. Such a request was cancelled, so the log lacks its reply."""
+        if self.features["background"] == "yes":
+            stored = {h for turn in Run(self.job, read_rows(Path("run"))).turns for h in turn.hashes}
+            answers = [answer for answer in answers if not answer.fold or answer.hashes[0] in stored]
+        return [answer.text for answer in answers]
 
     def run_on_two_workers(self) -> Json:
         """Each worker plays one rollout at a time. The first reply waits for a second request, so that the other one gets a task too."""
