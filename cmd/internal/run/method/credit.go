@@ -15,22 +15,23 @@ import (
 	"focus/search/credit"
 )
 
-// Group is what an estimator in Python reads beside the numbers of a tree.
+// Group is the group of rollouts that an advantage estimator in Python reads, in addition to their rewards.
 type Group struct {
 	Tree *search.Tree
-	// Agent is empty unless the numbers are the scores of one agent.
+	// Agent names the agent whose scores are being compared. It is empty if the rewards of whole rollouts are compared.
 	Agent string
-	// Shares gives each turn its reward.
+	// Shares divides the reward of a rollout among its turns.
 	Shares returns.Shares
 }
 
-// estimator is a credit in Python. It only works within [Estimate].
+// estimator is an advantage estimator that a user has written in Python. It only works within [Estimate].
 type estimator struct {
 	credit.TurnFunc
 	scorer
 }
 
-// NewCredit loads an estimator. A nil job loads nothing, for a caller that only reads the keys.
+// NewCredit loads an advantage estimator from a Python file. A nil job loads nothing, for a caller that only reads the
+// job's keys.
 func (j *Job) NewCredit(ctx context.Context, c Config) (_ credit.Method, err error) {
 	e := &estimator{}
 	e.Name = fmt.Sprintf("python{%s}", filepath.Base(c.Path))
@@ -43,7 +44,7 @@ func (j *Job) NewCredit(ctx context.Context, c Config) (_ credit.Method, err err
 	return e, err
 }
 
-// estimatorsIn returns those of a method and of its terms.
+// estimatorsIn returns the Python estimators in m: m itself, or the terms of m if it combines several estimators.
 func estimatorsIn(m credit.Method) (all []*estimator) {
 	switch m := m.(type) {
 	case *estimator:
@@ -56,10 +57,10 @@ func estimatorsIn(m credit.Method) (all []*estimator) {
 	return all
 }
 
-// HasCredit reports whether a method is in Python, or has such a term.
+// HasCredit reports whether the advantage estimator m, or one of the estimators that it combines, is written in Python.
 func HasCredit(m credit.Method) bool { return estimatorsIn(m) != nil }
 
-// KeepsState reports whether a method in Python, or such a term, has the parameter `state`.
+// KeepsState reports whether a Python estimator in m has the parameter `state`, in which it keeps data between groups.
 func KeepsState(m credit.Method) bool {
 	return slices.ContainsFunc(estimatorsIn(m), func(e *estimator) bool { return e.about.State })
 }
@@ -73,8 +74,8 @@ func hasAgentScores(t *search.Tree) bool {
 	return false
 }
 
-// RehearseCredit calls each estimator in Python on two made-up groups of a task. In the second one all rewards are
-// equal, because a division by their deviation is the commonest mistake.
+// RehearseCredit calls each Python estimator on two made-up groups of a task, as a check at the start. In the second
+// group all rewards are equal, because a division by their standard deviation is the commonest mistake.
 func RehearseCredit(ctx context.Context, m credit.Method, r Rehearsal) error {
 	for _, e := range estimatorsIn(m) {
 		for worst, name := range []string{"a made-up group", "a made-up group with equal rewards"} {
@@ -88,7 +89,7 @@ func RehearseCredit(ctx context.Context, m credit.Method, r Rehearsal) error {
 	return nil
 }
 
-// Rehearsal says what the made-up groups of a job look like.
+// Rehearsal describes the made-up groups with which a job checks its Python estimators at the start.
 type Rehearsal struct {
 	Task            rollout.Task
 	Rollouts, Turns int
@@ -97,7 +98,7 @@ type Rehearsal struct {
 	Valued  bool
 }
 
-// group returns rollouts that have the rewards 1 and worst in turns.
+// group returns a made-up group whose rollouts alternate between the rewards 1 and worst.
 func (r Rehearsal) group(worst float64) creditInput {
 	in := creditInput{Rehearsal: true, Row: rowOf(&r.Task), Nodes: []creditNode{{Parent: search.NoParent}}}
 	in.episodes = newCreditEpisodes(&r.Task)

@@ -14,27 +14,30 @@ import (
 	"focus/search/credit"
 )
 
-// creditCall is one run of a job's credit over the numbers of a group.
+// creditCall is the state of one run of a job's advantage estimator over one group.
 type creditCall struct {
 	Group
 	with engine.Access
-	// states has a JSON object for each term in Python and each agent, such as "0" or "1/judge".
+	// states has the JSON of the `state` of each Python estimator. The key is the estimator's position and, if there is
+	// one, the agent, such as "0" or "1/judge".
 	states map[string]json.RawMessage
 	terms  int
 	tokens []leafTokens
 }
 
-// creditTerm is an estimator in such a run. weight is the product of those of its terms of combine.
+// creditTerm is one Python estimator within a [creditCall]. Its weight is the product of the weights of the `combine`
+// terms that contain it.
 type creditTerm struct {
 	*estimator
 	call     *creditCall
 	weight   float64
 	stateKey string
-	// before is its state before the group.
+	// before is the JSON of the estimator's `state` before this group.
 	before json.RawMessage
 }
 
-// Estimate runs a credit that is in Python or has such terms, and adds its state and its tokens to the group.
+// Estimate computes the advantages of a group with an estimator that is written in Python or has Python terms. It
+// writes the estimator's new state and its advantages for single tokens into the argument to.
 func Estimate(ctx context.Context, e credit.Estimator, to *engine.CreditCall, g Group, numbers credit.Tree) (*credit.Credit, error) {
 	c := &creditCall{Group: g, with: to.Access, states: map[string]json.RawMessage{}}
 	if to.State != "" {
@@ -48,7 +51,7 @@ func Estimate(ctx context.Context, e credit.Estimator, to *engine.CreditCall, g 
 		return nil, err
 	}
 	if len(c.states) > 0 {
-		text, _ := json.Marshal(c.states) // each was read as JSON
+		text, _ := json.Marshal(c.states) // each state was read as JSON, so it can be written
 		to.State = string(text)
 	}
 	for _, l := range c.tokens {
@@ -79,8 +82,8 @@ func (c *creditCall) bind(ctx context.Context, m credit.Method, weight float64) 
 	return m
 }
 
-// rolloutCredit is the result for a rollout: one number for All turns, or one for Each segment that Python was shown.
-// Tokens replaces some of the latter.
+// rolloutCredit has the advantages that Python returned for one rollout: one number for All turns, or one for Each
+// segment that Python was shown. Tokens has one number per token for some segments, in place of the segment's number.
 type rolloutCredit struct {
 	All    *float64
 	Each   []*float64
@@ -95,7 +98,8 @@ func (t creditTerm) advantages(ctx context.Context, leaves []credit.Leaf, nodes 
 	if err != nil {
 		return nil, err
 	}
-	// Hinted and rewound branches come in calls of their own. Their successes must not enter a running baseline.
+	// Hinted and rewound branches are compared in separate calls. The estimator's state is not kept after such a call,
+	// because their successes must not enter a running baseline.
 	isApart := slices.ContainsFunc(leaves[0].Branch, func(n int) bool { return nodes[n].Apart })
 	if state != "" && !isApart {
 		t.call.states[t.stateKey] = json.RawMessage(state)
@@ -124,11 +128,12 @@ func (t creditTerm) advantages(ctx context.Context, leaves []credit.Leaf, nodes 
 	return lists, nil
 }
 
-// ask calls the function, and returns the state that it has left.
+// ask calls the user's estimator on a group. It returns the advantages, and the JSON of the estimator's new `state`.
 func (t creditTerm) ask(ctx context.Context, input creditInput, leaves []credit.Leaf) (results []rolloutCredit, state string, _ error) {
 	c := t.call
 	if c.Agent == "" && hasAgentScores(c.Tree) {
-		// Only the values of the whole rollouts are used. The function is called for each agent.
+		// With scores per agent, the estimator is called once for each agent. This pass over the whole rollouts only
+		// supplies their values, so it needs no advantages from Python.
 		return slices.Repeat([]rolloutCredit{{All: new(0.0)}}, len(leaves)), "", nil
 	}
 	ends := make([]*rollout.State, len(leaves))
@@ -136,7 +141,8 @@ func (t creditTerm) ask(ctx context.Context, input creditInput, leaves []credit.
 		ends[i] = &c.Tree.Node(endOf(l)).State
 	}
 	asks := &scores{function: t.function, with: c.with, known: &knownMessages{unread: ends}}
-	// A place is a rollout, and a range of its segments.
+	// Python names a sampled reply by three numbers: the index of the rollout, and the start and end of a range of its
+	// segments.
 	asks.sampledAt = func(place []int) (end *rollout.State, turns []*rollout.Turn) {
 		end = ends[place[0]]
 		log := slices.Collect(end.Turns())

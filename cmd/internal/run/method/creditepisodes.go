@@ -8,8 +8,8 @@ import (
 	"focus/search"
 )
 
-// creditEpisodes is what method_credit.py gets. It is also the [outline.Form] of its rollouts, which share most of
-// their messages and segments in a tree.
+// creditEpisodes is the group that the Python worker gets for an estimator. It stores each message and segment once,
+// because the rollouts of a tree share most of them. It implements [outline.Form].
 type creditEpisodes struct {
 	Rehearsal   bool            `json:"rehearsal"`
 	Row         json.RawMessage `json:"row"`
@@ -18,10 +18,11 @@ type creditEpisodes struct {
 	State       json.RawMessage `json:"state,omitempty"`
 	Nodes       []creditNode    `json:"nodes"`
 	Rollouts    []creditEpisode `json:"rollouts"`
-	// Messages has the JSON of each message.
+	// Messages has the JSON of each distinct message of the group.
 	Messages textTable       `json:"messages"`
 	Segments []placedSegment `json:"segments"`
-	// Earlier is set if the run has [Job].Legacy.EstimatorGetsJSON. It has the messages as that run's release spelled them.
+	// Earlier has the group in the format of an earlier release. It is set only if the run has
+	// [Job].Legacy.EstimatorGetsJSON.
 	Earlier *creditInput `json:"earlier,omitempty"`
 
 	// segmentAt has the position of each turn in Segments.
@@ -33,7 +34,7 @@ type creditEpisode struct {
 	outline.Ended
 }
 
-// placedSegment is a segment with the first node after it.
+// placedSegment is a sampled segment of a reply, with the first node of the tree that follows the segment.
 type placedSegment struct {
 	outline.Segment
 	Node search.NodeID `json:"node"`
@@ -48,16 +49,16 @@ func (e *creditEpisodes) addSegment(t *rollout.Turn, node search.NodeID) {
 	e.Segments = append(e.Segments, placedSegment{outline.Whole{}.Segment(t), node})
 }
 
-// Segment refers to a turn that addSegment has got.
+// Segment returns a reference to the entry of a turn in Segments. The turn must have been passed to addSegment.
 func (e *creditEpisodes) Segment(t *rollout.Turn) outline.Segment {
 	return outline.Segment{Turn: e.segmentAt[t]}
 }
 
-// Pieces refers to Messages, and adds those that it lacks.
+// Pieces returns the messages as ranges of the table Messages. It adds the messages that the table lacks.
 func (e *creditEpisodes) Pieces(messages []rollout.Message) []outline.Piece {
 	pieces := []outline.Piece{}
 	for _, m := range messages {
-		text, _ := json.Marshal(outline.Literal(m).Message) // it has only texts and whole numbers
+		text, _ := json.Marshal(outline.Literal(m).Message) // a message has only texts and integers, so this cannot fail
 		at := int(e.Messages.addText(string(text)))
 		if last := len(pieces) - 1; last >= 0 && pieces[last].End == at {
 			pieces[last].End++
@@ -68,7 +69,8 @@ func (e *creditEpisodes) Pieces(messages []rollout.Message) []outline.Piece {
 	return pieces
 }
 
-// addMadeUp adds a rollout of a rehearsal, in which each reply has one observation. Its conversation ends before the last one.
+// addMadeUp adds a made-up rollout for the check at the start. Each reply has one observation, and the conversation
+// ends before the last observation.
 func (e *creditEpisodes) addMadeUp(r *creditRollout, messages []rollout.Message) {
 	o := &outline.Outline{Messages: e.Pieces(messages), Prompt: r.Prompt, Answer: len(messages) - 2, Aside: 1}
 	for i, turn := range r.Turns {

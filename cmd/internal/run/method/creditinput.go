@@ -12,10 +12,11 @@ import (
 	"focus/search/credit"
 )
 
-// creditInput names the input of an estimator. Its seed and its key in the log are a hash of this JSON, which must
-// stay as releases have written it. A new field of an Episode belongs into package outline.
+// creditInput identifies the group that an estimator is called with. The call's seed and its key in the log are a hash
+// of this JSON, which must therefore stay as releases have written it. A new field of an Episode belongs in package
+// outline.
 type creditInput struct {
-	// Task gives each group random numbers of its own.
+	// Task is part of the hash, so that each group gets a random seed of its own.
 	Task      rollout.TaskID  `json:"task"`
 	Rehearsal bool            `json:"rehearsal"`
 	Row       json.RawMessage `json:"row"`
@@ -23,7 +24,7 @@ type creditInput struct {
 	Rollouts  []creditRollout `json:"rollouts"`
 	textTable
 
-	// episodes is what Python gets.
+	// episodes is the form of the group that is actually sent to Python.
 	episodes *creditEpisodes
 }
 
@@ -56,15 +57,15 @@ type creditRollout struct {
 	creditResult
 	Turns    []creditTurn `json:"turns"`
 	Messages []textID     `json:"messages"`
-	// Prompt counts the messages before the first sampled reply.
+	// Prompt is the number of messages before the first sampled reply.
 	Prompt int `json:"prompt"`
 
-	// positions has the place in the log of each segment of Turns.
+	// positions has, for each segment in Turns, its index among all turns of the rollout.
 	positions []int
 	logLength int
 }
 
-// creditTurn is a whole reply.
+// creditTurn is one whole reply of the model, with all its segments, in the input of an estimator.
 type creditTurn struct {
 	Kind        rollout.Tag     `json:"kind"`
 	Agent       string          `json:"agent"`
@@ -95,13 +96,13 @@ func (in *textTable) addText(text string) textID {
 
 func (in *textTable) addMessages(messages ...rollout.Message) (ids []textID) {
 	for _, m := range forPython(messages) {
-		text, _ := json.Marshal(m) // it has only texts
+		text, _ := json.Marshal(m) // a message has only texts, so this cannot fail
 		ids = append(ids, in.addText(string(text)))
 	}
 	return ids
 }
 
-// groupWriter makes the input for one set of rollouts that are compared.
+// groupWriter builds the input of a Python estimator for one group of rollouts.
 type groupWriter struct {
 	Group
 	creditInput
@@ -150,7 +151,8 @@ func (j *Job) describeGroup(g Group, leaves []credit.Leaf, nodes []credit.Node) 
 	return w.creditInput
 }
 
-// addSegments decodes the turns on the way to a node, each only once.
+// addSegments decodes the turns between the root and a node, and adds them to the input. It skips turns that an earlier
+// rollout has added.
 func (w *groupWriter) addSegments(end search.NodeID) {
 	for n := range w.Tree.Path(end) {
 		turns, _ := w.Tree.Edge(n.ID) // each edge was checked when it was added
@@ -164,8 +166,9 @@ func (w *groupWriter) addSegments(end search.NodeID) {
 	}
 }
 
-// addTurns adds and returns the replies that can be trained. The last one for the task gets the reward of the end and of all
-// turns that are not shown, so that the rewards of the turns add up to that of the rollout.
+// addTurns adds the trainable replies of a rollout to r, and returns them. The last reply to the task also gets the
+// final reward and the rewards of all turns that the estimator does not see, so that the rewards of the turns add up to
+// the reward of the rollout.
 func (w *groupWriter) addTurns(r *creditRollout, s *rollout.State, episode rollout.Episode, endReward float64) (shown []rollout.Reply) {
 	position := map[*rollout.Turn]int{}
 	for t := range s.Turns() {
@@ -183,7 +186,7 @@ func (w *groupWriter) addTurns(r *creditRollout, s *rollout.State, episode rollo
 		}
 		turn := creditTurn{Kind: first.Tag, Agent: first.AgentName(), Text: w.segments[first].Text, Observation: w.addText(observedText(reply.Observations))}
 		if first.Kind() == rollout.SubAgentAction {
-			turn.Kind = rollout.TagTask // as a reward gets it: the call of a sub-agent is no notes
+			turn.Kind = rollout.TagTask // a sub-agent's call is a task turn, not notes, as for a reward
 		}
 		if len(reply.Turns) > 1 {
 			turn.Text = w.addText(w.job.sampledText(reply.Turns...)) // a segment can end within a character
@@ -205,15 +208,16 @@ func (w *groupWriter) addTurns(r *creditRollout, s *rollout.State, episode rollo
 	return shown
 }
 
-// shows reports whether the advantage of a turn would be used.
+// shows reports whether the estimator sees a turn. It sees only the turns whose advantage would be used in training.
 func (g Group) shows(t *rollout.Turn) bool {
 	return t.Unused() == "" && (g.Agent == "" || t.AgentName() == g.Agent)
 }
 
-// rewardOf returns the part of a turn in the return of its rollout.
+// rewardOf returns what one turn contributes to the return of its rollout, including the turn's penalty.
 func (g Group) rewardOf(t *rollout.Turn) float64 { return t.Penalty + g.Shares.Step(t) }
 
-// repliesAndNotes returns the sampled replies of an episode and the turns of its folds, in the order of their beginnings.
+// repliesAndNotes returns the sampled replies of an episode and the turns of its folds, in the order in which they
+// began.
 func repliesAndNotes(s *rollout.State, episode rollout.Episode) []rollout.Reply {
 	all := slices.DeleteFunc(slices.Clone(episode.Replies), func(r rollout.Reply) bool { return r.At < 0 })
 	for at, t := range slices.Collect(s.Turns()) {
@@ -221,13 +225,14 @@ func repliesAndNotes(s *rollout.State, episode rollout.Episode) []rollout.Reply 
 			all = append(all, rollout.Reply{Message: cmp.Or(t.Reply, &rollout.Message{}).Whole(), Agent: t.AgentName(), At: at, Turns: []*rollout.Turn{t}})
 		}
 	}
-	// The log of a program has its turns row by row.
+	// An agent program's turns are stored by training sequence, not by time, so sort by round first.
 	round := func(r rollout.Reply) int { return cmp.Or(r.Turns[0].Conversation, &rollout.Conversation{}).Round }
 	slices.SortFunc(all, func(a, b rollout.Reply) int { return cmp.Or(cmp.Compare(round(a), round(b)), cmp.Compare(a.At, b.At)) })
 	return all
 }
 
-// observedText names each picture, so that two boards with the same caption are different texts.
+// observedText joins the texts of some observations. It includes the hash of each image, so that two game boards with
+// the same caption give different texts.
 func observedText(messages []rollout.Message) string {
 	texts := make([]string, len(messages))
 	for i, m := range messages {

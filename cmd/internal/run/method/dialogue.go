@@ -15,55 +15,60 @@ import (
 	"focus/rollout"
 )
 
-// errDiverged says that a function was run again, and has asked for something else than before. What was done for its
-// earlier needs must be thrown away, and a new dialogue must begin. That uses no retry.
+// errDiverged says that a user's function was run again from its start, and made other requests than the first time.
+// The work for its earlier requests must be thrown away, and a new dialogue must begin. This does not count as a retry.
 var errDiverged = blame.Mark(blame.Neighbour, errors.New("a method in Python had to run again, and has decided otherwise"))
 
-// step is what a function does next: it waits for Needs, or has ended with Result.
+// step is the Python worker's report when a user's function stops running: the function either waits for answers to the
+// requests in Needs, or has returned Result.
 type step struct {
 	Needs  []json.RawMessage `json:"needs,omitempty"`
 	Result json.RawMessage   `json:"result,omitempty"`
-	// Lines has the user's line of each need, and Line that of the result.
+	// Lines has the line of the user's code that made each request, and Line the line that returned the result.
 	Lines []string `json:"lines,omitempty"`
 	Line  string   `json:"line,omitempty"`
-	// Report is what the adapter says besides. Unlike the needs, it may differ when the function runs again.
+	// Report has further information from the Python adapter. Unlike the requests, it may differ when the function runs
+	// again.
 	Report json.RawMessage `json:"report,omitempty"`
-	// TooDeep counts the questions since the last step that were nested too deep, and so have become no need.
+	// TooDeep counts the calls of `ask` since the last step that the worker refused because they were nested too deep.
 	TooDeep int `json:"too_deep,omitempty"`
-	// After is the digest of the answers that have led to this step.
+	// After is the hash of the answers that the function got just before this step.
 	After string `json:"after,omitempty"`
-	// Unknown says that the worker lacks what the frame builds on.
+	// Unknown says that the worker no longer has the suspended call or the earlier input to which the message refers.
 	Unknown bool `json:"unknown,omitempty"`
 }
 
-// dialogue is one call of a function. Call next and answer in turns, keep if the result is usable, and always close.
-// One goroutine uses it at a time.
+// dialogue is one call of a user's Python function, during which the function can make requests to focus. Call next and
+// answer alternately, call keep if the result is usable, and always call close. One goroutine uses it at a time.
 type dialogue struct {
 	*function
-	// task chooses the worker. It may be nil if the function never has a need.
+	// task decides which Python worker runs the call. It may be nil if the function never makes a request.
 	task *rollout.Task
-	// origin is that of the task whose row is in the input, if task is nil.
+	// origin is the Origin of the task whose row is in the input. It is used if task is nil.
 	origin string
 	seed   int64
-	// input is what the adapter gets. If it builds on earlier calls, wholeInput returns one that does not.
+	// input is sent to the Python adapter. It may refer to data of earlier calls. If the worker has lost that data,
+	// wholeInput returns an input that is complete by itself.
 	input      any
 	wholeInput func() any
-	// log may be nil. key must come from [replies.Answers.DecisionKey].
+	// log stores the steps of the call under key, and may be nil. key must come from [replies.Answers.DecisionKey].
 	log *replies.Answers
 	key replies.Key
 
-	// steps are those so far, and answers has a list for the needs of each.
+	// steps has the steps of the call so far, and answers has the list of answers to the requests of each step.
 	steps   []step
 	answers []json.RawMessage
-	// after is the digest of the last answers. afterInRelease is the one without their logprobs, as older logs have it.
+	// after is the hash of the latest answers. afterInRelease is their hash without logprobs, which the logs of older
+	// releases have.
 	after, afterInRelease string
-	// logged has the steps of an earlier life, for as long as this one has gone the same way.
+	// logged has the steps that the log stored for this call. It becomes nil once the call leaves the logged path.
 	logged []step
-	// session names the function while a worker holds it.
+	// session identifies the suspended call in its Python worker. It is empty while no worker holds the call.
 	session string
 }
 
-// next returns the next step. After an error other than [errDiverged] it can be called again.
+// next returns the function's next step, from the log or from Python. After an error other than [errDiverged], next can
+// be called again.
 func (d *dialogue) next(ctx context.Context) (step, error) {
 	n := len(d.steps)
 	if n == 0 && !d.log.Get(d.key, &d.logged) {
@@ -84,7 +89,7 @@ func (d *dialogue) next(ctx context.Context) (step, error) {
 	return s, nil
 }
 
-// answer takes a list with one answer for each need of the last step.
+// answer records the answers that the function gets next. list has one answer for each request of the last step.
 func (d *dialogue) answer(list any) error {
 	text, err := json.Marshal(list)
 	d.answers = append(d.answers, text)
@@ -100,7 +105,8 @@ func (d *dialogue) answer(list any) error {
 	return err
 }
 
-// run gets the next step from Python.
+// run gets the next step from Python. If no worker holds the call, run starts the function again and replays the
+// earlier answers.
 func (d *dialogue) run(ctx context.Context) (step, error) {
 	if d.session != "" {
 		s, err := d.send(ctx, "resume", d.answers[len(d.answers)-1])
@@ -121,14 +127,14 @@ func (d *dialogue) run(ctx context.Context) (step, error) {
 		s, err = d.send(ctx, "resume", d.answers[i])
 	}
 	if err == nil && s.Unknown {
-		return s, errDiverged // the worker has ended once more
+		return s, errDiverged // the worker has died again during the replay
 	}
 	return s, err
 }
 
-// sameJSON ignores the blanks and escapes that the log changes.
+// sameJSON reports whether two JSON texts are equal, apart from the blanks and escapes that the log changes.
 func sameJSON(a, b json.RawMessage) bool {
-	x, _ := json.Marshal(a) // both were read as JSON
+	x, _ := json.Marshal(a) // both texts were read as JSON, so this cannot fail
 	y, _ := json.Marshal(b)
 	return bytes.Equal(x, y)
 }
@@ -145,7 +151,7 @@ func (d *dialogue) begin(ctx context.Context, input any) (step, error) {
 func (d *dialogue) send(ctx context.Context, op string, input json.RawMessage) (step, error) {
 	var got struct {
 		step
-		// Verify says that the worker does not look at all data of the method's object after each call.
+		// Verify says that the user's object is too large for the worker to check for changes after each call.
 		Verify bool `json:"verify"`
 	}
 	err := d.code.Call(ctx, python.MethodCall{Op: op, Session: d.session, Task: d.task, Origin: d.origin, Seed: d.seed, Input: input}, &got)
@@ -158,14 +164,14 @@ func (d *dialogue) send(ctx context.Context, op string, input json.RawMessage) (
 	return got.step, err
 }
 
-// keep logs the steps so far.
+// keep writes the steps of the call to the log, unless they all came from the log.
 func (d *dialogue) keep() {
 	if d.logged == nil {
 		d.log.Put(d.key, d.steps)
 	}
 }
 
-// close cancels the function if it still waits.
+// close cancels the user's function in its worker, if the function still waits for answers.
 func (d *dialogue) close() {
 	if d.session != "" {
 		d.code.Post(python.MethodCall{Op: "drop", Session: d.session, Task: d.task})

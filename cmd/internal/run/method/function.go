@@ -22,36 +22,38 @@ import (
 	"focus/policy"
 )
 
-// Job is what the methods of one job share.
+// Job has what the Python context managers, searches, estimators and value models of one job share.
 type Job struct {
 	Python *python.Host
 	Seed   int64
-	// Policy is set before the rehearsals, which ask whether it can score.
+	// Policy must be set before the checks at the start, which ask whether the policy can score tokens.
 	Policy policy.Policy
 	// Legacy has the behaviours of earlier releases that the run keeps, so that it finds its decisions in its log.
 	Legacy legacy.Behaviors
-	// Notice gets lines and warnings before the start.
+	// Notice receives the messages and warnings for the user before the job starts.
 	Notice io.Writer
-	// Reuses says that another run may have all replies, so no model has to be up.
+	// Reuses says that the job reuses another run, which may have all replies, so no model server has to be up.
 	Reuses bool
-	// ReusesDecisions says that it may have all decisions too, so no service that a method calls has to be up.
+	// ReusesDecisions says that the reused run may also have all results of the user's functions, so no service that
+	// these functions call has to be up.
 	ReusesDecisions bool
 
-	// steering has the SHA-256 of each file that decides what the policy is asked.
+	// steering has the SHA-256 of each Python file that can change the policy's prompts. That excludes estimators.
 	steering map[string]string
-	// steerers are the functions in those files.
+	// steerers are the loaded context managers, searches and value models.
 	steerers []*function
 	closers  []func() error
 	sessions atomic.Int64
 }
 
-// ChangedSince returns the files that decide what the policy is asked, and had another SHA-256 in an earlier run.
+// ChangedSince returns the Python files that can change the policy's prompts and whose SHA-256 differs from the one in
+// code, which comes from an earlier run.
 func (j *Job) ChangedSince(code map[string]string) []string {
 	files := slices.Sorted(maps.Keys(j.steering))
 	return slices.DeleteFunc(files, func(file string) bool { return code[file] == "" || code[file] == j.steering[file] })
 }
 
-// Close closes what the methods have opened.
+// Close closes the clients and stops the goroutines that the job's Python methods have started.
 func (j *Job) Close() (err error) {
 	for _, end := range j.closers {
 		err = errors.Join(err, end())
@@ -69,9 +71,9 @@ type Config struct {
 	// Args are passed by name to the function, or to the class.
 	Args map[string]any `yaml:"args"`
 
-	// apart is that of [python.MethodConfig].
+	// apart configures Python workers that run only this method. See [python.MethodConfig].
 	apart python.Config
-	// writtenLimit is the limit of apart without its default.
+	// writtenLimit is the time limit of one call as the job file gives it, or 0 if the default applies.
 	writtenLimit time.Duration
 }
 
@@ -83,20 +85,23 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// function is a loaded method.
+// function is a user's context manager, search, estimator or value model that is loaded in the Python workers.
 type function struct {
 	job           *Job
 	code          *python.Method
 	section, path string
-	// version names the code with its arguments. It is the same on all machines, which the path is not.
+	// version is a hash of the user's code and its arguments. Unlike the path, it is the same on all machines.
 	version string
-	// workers counts those that any call can go to. It is 0 if each call goes to the worker of its task.
+	// workers is the number of Python workers among which a call can go to any. It is 0 if each call goes to the worker
+	// of its task.
 	workers int
-	// hasLargeData says that only [Job.Verify] is sure to find a change of its object.
+	// hasLargeData says that the user's object is too large to check after each call, so only [Job.Verify] is sure to
+	// find a change to it.
 	hasLargeData atomic.Bool
 }
 
-// load loads the method of a section, and decodes what its adapter says about it.
+// load loads the Python file that a section of the job names, such as `context`. It decodes the worker's description of
+// the file into about.
 func (j *Job) load(ctx context.Context, section string, c Config, about any) (*function, error) {
 	code, said, err := j.Python.Method(ctx, python.MethodConfig{Section: section, Path: c.Path, Name: c.Name, Args: c.Args, Modules: ModuleTexts(), Apart: c.apart, WrittenLimit: c.writtenLimit})
 	if err != nil {
@@ -131,7 +136,7 @@ func ModuleTexts() map[string]string {
 	return texts
 }
 
-// digestOf returns a short name for some texts, none of which has a zero byte.
+// digestOf returns a short hash of some texts. No text may contain a zero byte.
 func digestOf(parts ...[]byte) string {
 	h := sha256.New()
 	for _, part := range parts {
@@ -141,23 +146,24 @@ func digestOf(parts ...[]byte) string {
 	return hex.EncodeToString(h.Sum(nil)[:12])
 }
 
-// say tells the user at the start how the code is run.
+// say prints a line at the start of the job that tells the user how their code is run.
 func (f *function) say(text string) {
 	if f.job.Notice != nil {
-		_, _ = fmt.Fprintf(f.job.Notice, "%s %s: %s\n", f.section, f.path, text) // a job needs no reader
+		_, _ = fmt.Fprintf(f.job.Notice, "%s %s: %s\n", f.section, f.path, text) // a job runs on even if nobody reads its notices
 	}
 }
 
-// warn gives each text once in a job.
+// warn warns the user about their Python file. Each text is shown once per job.
 func (f *function) warn(code notice.Code, text string) {
 	notice.To(f.job.Notice).WarnEach(code, fmt.Sprintf("%s %s: %s", f.section, f.path, text))
 }
 
-// badValue says that a method has returned or passed something that cannot be used. It wraps no error: the agent
-// would take the refusal of a chat template for a fault of the model, and score the rollout.
+// badValue is the error for a value that the user's code has returned or passed and that focus cannot use. It wraps no
+// error, because the agent would take a wrapped refusal of the chat template for a fault of the model, and score the
+// rollout.
 type badValue struct{ section, text string }
 
-// badValueAt returns that error for a line of the user's code.
+// badValueAt returns a [badValue] that names a line of the user's code.
 func (f *function) badValueAt(line string, why error) error {
 	return badValue{f.section, fmt.Sprintf("%s: %v", line, why)}
 }
@@ -167,10 +173,10 @@ func (e badValue) Error() string { return e.text }
 // Cause implements the cause of a [rollout.Failure].
 func (e badValue) Cause() string { return e.section + "_bad_result" }
 
-// Temporary returns false, because the code would get the same again.
+// Temporary returns false, because on a retry the user's code would get the same input and fail again.
 func (badValue) Temporary() bool { return false }
 
-// warnOfChanges names the values of a state that the next call gets with another type.
+// warnOfChanges warns about values in the user's `state` that the next call gets back with another type.
 func (f *function) warnOfChanges(changes []string) {
 	for _, text := range changes {
 		f.warn(notice.StateValues, text)

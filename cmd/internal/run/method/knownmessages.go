@@ -10,20 +10,21 @@ import (
 	"focus/rollout"
 )
 
-// knownMessages gives the messages that come back from Python their sampled ids and their pictures.
+// knownMessages restores the sampled token ids and the images of messages that come back from Python, which sees only
+// their texts.
 type knownMessages struct {
-	// unread has the rollouts that Python was shown since the last use.
+	// unread has the rollouts that Python was shown and whose messages have not been indexed yet.
 	unread []*rollout.State
-	// replies has, by [textKey], the different lists of ids that were sampled for a message.
+	// replies has, under the [textKey] of a reply, one message for each distinct list of token ids that gave this text.
 	replies  map[string][]rollout.Message
 	seen     map[*rollout.Turn]bool
 	pictures map[string]rollout.Picture
 }
 
-// textKey names all that Python sees of a message.
+// textKey returns a map key that covers everything that Python sees of a message.
 func textKey(m rollout.Message) string {
-	text, _ := json.Marshal(forPython([]rollout.Message{m})) // it has only texts
-	// A byte that is no UTF-8 is written as this escape, and comes back as the character.
+	text, _ := json.Marshal(forPython([]rollout.Message{m})) // a message has only texts, so this cannot fail
+	// JSON writes a byte that is not UTF-8 as the escape \ufffd, which comes back from Python as the character itself.
 	return strings.ReplaceAll(string(text), `\ufffd`, "\ufffd")
 }
 
@@ -60,8 +61,8 @@ func (k *knownMessages) pictureAt(url string) (rollout.Picture, error) {
 	return pictureOfData(url)
 }
 
-// resolve returns the messages of new items. If a text was sampled with different ids, those of own count, or else
-// the first. own can be nil.
+// resolve turns messages that Python has sent in full into messages with their sampled ids and images. If one text was
+// sampled with different ids, the ids in the rollout own win, or else the first that were seen. own can be nil.
 func (k *knownMessages) resolve(items []item, own *rollout.State) ([]rollout.Message, error) {
 	k.read()
 	var messages []rollout.Message

@@ -36,11 +36,12 @@ func (c ManagerConfig) Validate() error {
 	return errors.Join(errs...)
 }
 
-// definition is what the file of a manager defines.
+// definition is the Python worker's description of the context manager in a user's file.
 type definition struct {
 	Compacts bool
 	Tools    []rollout.ToolSchema
-	// Triggers are those that focus has itself. OwnTrigger says that there is another one, which only Python can ask.
+	// Triggers are the manager's built-in triggers, which Go evaluates. OwnTrigger says that the user has also written
+	// a trigger, which only Python can evaluate.
 	Triggers []struct {
 		Tokens, Turns int
 		Counter       *contexts.StateCounter
@@ -49,15 +50,17 @@ type definition struct {
 	InReply     bool `json:"in_reply"`
 	MaxTokens   int  `json:"max_tokens"`
 	FinalAnswer bool `json:"final_answer"`
-	// Declared says that InReply is no guess. Surprises has a warning for each part that may not do what was meant.
+	// Declared says that the user has set InReply, so that it was not guessed from the code. Surprises has a warning
+	// for each part of the file that may not do what the user meant.
 	Declared  bool
 	Surprises []string
 	Hooks     hooks
-	// BuiltIn is the result of [BuiltInOf]. With it, all else is empty.
+	// BuiltIn is the JSON of the built-in manager that the file has made, if any. All other fields are then empty.
 	BuiltIn string `json:"built_in"`
 }
 
-// trigger returns Triggers as one, or nil.
+// trigger combines the manager's built-in triggers into one that fires if any of them does. It returns nil if there are
+// none.
 func (d *definition) trigger() contexts.Trigger {
 	var all []contexts.Trigger
 	for _, t := range d.Triggers {
@@ -82,11 +85,11 @@ type manager struct {
 	*function
 	defined definition
 	models  map[string]*otherModel
-	// tasks has the key of each task whose conversations a worker keeps.
+	// tasks has the key of each task whose conversations a Python worker has cached.
 	tasks sync.Map
 }
 
-// NewManager loads a context manager. A trigger of the job takes the place of that in the file.
+// NewManager loads a context manager from a Python file. A trigger in the job replaces the trigger in the file.
 func (j *Job) NewManager(ctx context.Context, c ManagerConfig, trigger contexts.Trigger) (_ contexts.Manager, err error) {
 	m := &manager{ContextTools: &contexts.ContextTools{}}
 	m.function, err = j.load(ctx, "context", c.Config, &m.defined)
@@ -134,7 +137,8 @@ func (m *manager) offerTools() (err error) {
 	return err
 }
 
-// OnlyRewrites reports whether m is a manager in Python that leaves nothing else in a prompt than its rewrites.
+// OnlyRewrites reports whether m is a Python context manager without tools, which changes prompts only by rewriting the
+// conversation.
 func OnlyRewrites(m contexts.Manager) bool {
 	own, ok := m.(*manager)
 	return ok && len(own.defined.Tools) == 0
@@ -152,7 +156,8 @@ func (m *manager) Defaults() contexts.Defaults {
 	return contexts.Defaults{MaxTokens: m.defined.MaxTokens, FinalAnswer: m.defined.FinalAnswer, BranchPoints: m.branchPoints()}
 }
 
-// ShouldCompact reports whether Python must be called. A trigger of the user's own is asked in that call.
+// ShouldCompact reports whether Python must be called before this turn. A trigger that the user has written is
+// evaluated within that call.
 func (m *manager) ShouldCompact(rs rollout.State, p policy.Prompt, a contexts.Agent) bool {
 	if m.mustInitialize(&rs) {
 		return true
@@ -160,28 +165,29 @@ func (m *manager) ShouldCompact(rs rollout.State, p policy.Prompt, a contexts.Ag
 	return m.defined.Compacts && (m.Trigger == nil || m.defined.OwnTrigger || m.Base.ShouldCompact(rs, p, a))
 }
 
-// isDue reports whether `compact` is called, whatever a trigger of the user's own says.
+// isDue reports whether `compact` must be called even if the user's own trigger does not fire.
 func (m *manager) isDue(c *contexts.Compaction) bool {
 	return !m.defined.OwnTrigger || c.Reason != contexts.ReasonThreshold || !m.defined.Hooks.Decides && m.hasFired(c)
 }
 
-// hasFired asks the triggers that focus has itself.
+// hasFired reports whether one of the manager's built-in triggers fires.
 func (m *manager) hasFired(c *contexts.Compaction) bool {
 	return m.Base.ShouldCompact(c.Rollout, policy.Prompt{Tokens: c.Prompt}, c.Agent)
 }
 
-// Compact calls `compact`, at most once before each turn unless it asks for more.
+// Compact calls the user's `compact`, at most once before each turn unless that function calls c.again.
 func (m *manager) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
 	if m.mustInitialize(&c.Rollout) {
 		return m.initializeAndCompact(ctx, &c)
 	}
-	return m.newVisit(&c).compact(ctx)
+	return m.newManagerCall(&c).compact(ctx)
 }
 
-func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
+func (v *managerCall) compact(ctx context.Context) (contexts.Result, error) {
 	c := v.c
 	next := len(c.Rollout.Given) + c.Rollout.TurnsTaken() + 1
-	// The agent asks again after notes that have changed nothing, and when the prompt turns out to be too long.
+	// The agent can call Compact twice before one turn: after notes that have changed nothing, and when the prompt
+	// turns out to be too long.
 	hasHadItsCall := v.memory.compactedBefore == next || v.memory.askedBefore == next && c.Reason == contexts.ReasonThreshold
 	if !v.defined.Compacts || hasHadItsCall && c.Reason != contexts.ReasonAgain {
 		return contexts.Result{}, contexts.ErrDeclined
@@ -191,7 +197,7 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	v.input.Fired = v.defined.Hooks.Decides && v.hasFired(c)
 	out, err := v.call(ctx)
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
-		bad.Turns = v.asked.Turns // it knows only those of its own question
+		bad.Turns = v.asked.Turns // the error has only the turns of the question that failed
 	}
 	if err != nil {
 		return contexts.Result{}, err
@@ -208,7 +214,8 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	}
 	res := contexts.Result{Turns: v.asked.Turns, Data: v.branchData(), Writes: out.Writes, Again: out.Again}
 	if v.rewritten == nil {
-		// Only a rewrite fills a spent counter, and without that the environment would refuse all further calls.
+		// Only a rewrite resets a counter of the environment that has run out, and without that the environment would
+		// refuse all further calls. In that case the unchanged conversation counts as a rewrite.
 		res.Unchanged = c.OpenIDs != nil || !v.MustRelieve(c)
 		if !res.Unchanged {
 			res.Messages = v.live()
@@ -222,8 +229,9 @@ func (v *visit) compact(ctx context.Context) (contexts.Result, error) {
 	return res, nil
 }
 
-// incomplete returns the error for notes that the manager has refused. Its issue lets `credit: fold` punish them.
-func (v *visit) incomplete(why string, truncated bool) error {
+// incomplete returns the error for notes that the user's manager has refused. It marks the last turn with an Issue, so
+// that `credit: fold` can penalise the notes.
+func (v *managerCall) incomplete(why string, truncated bool) error {
 	if n := len(v.asked.Turns); n > 0 && !truncated {
 		last := v.asked.Turns[n-1]
 		last.Issue = "refused: " + why
@@ -232,7 +240,8 @@ func (v *visit) incomplete(why string, truncated bool) error {
 	return &contexts.IncompleteError{Turns: v.asked.Turns, Reasons: []string{why}, Truncated: truncated}
 }
 
-// changedSpan returns the part of before that lies between the beginning and the end which after has too.
+// changedSpan returns the range of before that a rewrite has replaced: all but the prefix and the suffix that after
+// shares with it.
 func changedSpan(before, after []rollout.Message) rollout.Span {
 	span := rollout.Span{End: len(before)}
 	for len(after) > 0 && span.Start < span.End && content.Same(before[span.Start], after[0]) {
@@ -246,10 +255,10 @@ func changedSpan(before, after []rollout.Message) rollout.Span {
 	return span
 }
 
-// runTool answers one call of the model.
+// runTool runs one call that the model has made to a tool of the Python context manager.
 func (m *manager) runTool(ctx context.Context, call contexts.OperationCall) (contexts.Operated, error) {
 	rs := call.Rollout
-	v := m.newVisit(call.Compaction())
+	v := m.newManagerCall(call.Compaction())
 	if v.asked.HasEnded {
 		return contexts.Operated{}, contexts.ErrEnded
 	}

@@ -333,8 +333,8 @@ func TestOnlyNewMessagesAreSent(t *testing.T) {
 	m := &manager{function: &function{job: &Job{}}}
 	rs := rollout.NewState(pagesTask, []rollout.Message{rollout.User("TASK")}, nil, nil)
 	for turn := range 5 {
-		v := m.newVisit(&contexts.Compaction{Messages: rs.Messages.From(0), Seed: rs.Seed, Rollout: rs})
-		added, err := v.takeNews()
+		v := m.newManagerCall(&contexts.Compaction{Messages: rs.Messages.From(0), Seed: rs.Seed, Rollout: rs})
+		added, err := v.takeUpdate()
 		require.NoError(t, err)
 		assert.Len(t, added.Messages, 1)
 		assert.Equal(t, turn == 0, added.Start != nil)

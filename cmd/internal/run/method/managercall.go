@@ -16,39 +16,42 @@ import (
 	"focus/search"
 )
 
-// memory is what a branch keeps of a manager. It never changes once it is in a rollout.
+// memory is what a branch keeps between the calls of a Python context manager. It never changes once it is in a
+// rollout.
 type memory struct {
 	// state is the JSON of c.state.
 	state        string
 	folds, calls int
-	// askedBefore is the number of the last turn before which Python was called, from 1. compactedBefore is that for
-	// `compact` itself, which a trigger of the user's own may not have called.
+	// askedBefore is the number of the last turn before which Python was called, counted from 1. compactedBefore is the
+	// last turn before which `compact` ran. They differ if the user's own trigger did not fire.
 	askedBefore, compactedBefore int
-	sent                         sent
+	sent                         sentConversation
 }
 
 // memories has the memory of each manager that has been called in a branch.
 type memories map[*manager]*memory
 
-// managerInput is what method_context.py gets.
+// managerInput is the input of one call of a Python context manager.
 type managerInput struct {
-	Task   rollout.TaskID `json:"task"`
-	Branch string         `json:"branch"`
-	News   *news          `json:"news"`
-	Tokens int            `json:"tokens"`
-	Turn   int            `json:"turn"`
-	Folds  int            `json:"folds"`
-	State  string         `json:"state"`
-	// Open is nil unless the manager reads it, and Tool unless the model has called one.
+	Task   rollout.TaskID      `json:"task"`
+	Branch string              `json:"branch"`
+	News   *conversationUpdate `json:"news"`
+	Tokens int                 `json:"tokens"`
+	Turn   int                 `json:"turn"`
+	Folds  int                 `json:"folds"`
+	State  string              `json:"state"`
+	// Open is the unfinished reply, or nil if the manager does not read it. Tool is the model's call of one of the
+	// manager's tools, or nil.
 	Open *openReply    `json:"open,omitempty"`
 	Tool *chatFunction `json:"tool,omitempty"`
-	// First and Due are for OwnTrigger: the rollout begins, and another trigger has fired.
+	// OwnTrigger says that Python must evaluate the user's own trigger. For that trigger, First says that this is the
+	// first call in the rollout, and Due that `compact` must run in any case.
 	OwnTrigger bool `json:"own_trigger"`
 	First      bool `json:"first"`
 	Due        bool `json:"due"`
 	Rehearsal  bool `json:"rehearsal"`
-	// Initialize calls that hook. Fired tells `should_compact` of another trigger. They are left out if they are false,
-	// so that an older run finds its decisions in its log.
+	// Initialize tells the worker to call `initialize`. Fired tells `should_compact` that a built-in trigger has fired.
+	// Both are left out if they are false, so that an older run finds its decisions in its log.
 	Initialize bool `json:"initialize,omitempty"`
 	Fired      bool `json:"fired,omitempty"`
 }
@@ -58,59 +61,61 @@ type openReply struct {
 	Text string            `json:"open_text"`
 }
 
-// managerResult is its result. Messages and State are empty if they stay.
+// managerResult is the result of one call of a Python context manager. Messages and State are empty if the call has not
+// changed them.
 type managerResult struct {
 	Messages []item
 	State    stateChange
 	Writes   []contexts.Write
 	// Again says that `compact` has called c.again.
 	Again bool
-	// Changes has a warning for each type that the state does not keep.
+	// Changes has a warning for each value in c.state whose type does not survive being stored.
 	Changes []string
 	// Unreturned says that `compact` has edited c.messages, and returned None.
 	Unreturned bool
-	// Idle says that no trigger has fired.
+	// Idle says that `compact` did not run, because no trigger has fired.
 	Idle bool
-	// Text is the result of a tool, or the reason why a call or notes are Refused. Truncated says that a limit is the cause.
+	// Text is the result of a tool. If the manager has Refused a tool call or notes, Text is the reason, and Truncated
+	// says that a token limit is the cause.
 	Text               string
 	Refused, Truncated bool
-	// Effect is the name that `operation` has given to its change.
+	// Effect is the name that a tool made with `operation` has given to its change of the conversation.
 	Effect string
-	// Doubt is an error that the made-up input of a rehearsal may have caused.
+	// Doubt is the text of a [dryRunError]: an error that the made-up input of the check at the start may have caused.
 	Doubt string
 }
 
-// visit is one call of `compact` or of a tool.
-type visit struct {
+// managerCall is one call of a Python context manager: of `compact`, of `initialize`, or of one of its tools.
+type managerCall struct {
 	*manager
 	c      *contexts.Compaction
 	log    *replies.Answers
 	seed   int64
 	input  managerInput
 	memory memory
-	// messages is filled by live.
+	// messages caches the conversation that [managerCall.live] returns.
 	messages []rollout.Message
-	// questions counts the calls of c.ask, and asked has what the policy has answered in this step.
+	// questions counts the calls of c.ask, and asked has the turns that the policy has sampled for them.
 	questions int
 	asked     *contexts.Asked
-	// tree is nil unless a search asks. Its rollouts then have the pictures.
+	// tree is set only if a search asks the questions. Images are then also looked up in the tree's rollouts.
 	tree *search.Tree
 	// workspaceUses counts the calls of c.workspace.
 	workspaceUses int
-	// scoreRounds counts the steps in which the code has waited for scores.
+	// scoreRounds counts how often the user's code has waited for the results of c.score.
 	scoreRounds int
-	// inChain says that this call has asked for another one, or was asked for.
+	// inChain says that this call has called c.again, or runs because the previous call did.
 	inChain bool
-	// rewritten is nil unless the conversation has changed.
+	// rewritten is the new conversation, or nil if the call has not changed the conversation.
 	rewritten *conversation
 }
 
-func (m *manager) newVisit(c *contexts.Compaction) *visit {
+func (m *manager) newManagerCall(c *contexts.Compaction) *managerCall {
 	rs := &c.Rollout
 	if c.Asked == nil {
-		c.Asked = &contexts.Asked{} // a rehearsal has no agent that would read it
+		c.Asked = &contexts.Asked{} // in the check at the start, no agent provides this record
 	}
-	v := &visit{manager: m, c: c, asked: c.Asked, memory: memory{state: "{}"}}
+	v := &managerCall{manager: m, c: c, asked: c.Asked, memory: memory{state: "{}"}}
 	if kept := branchdata.Get[memories](rs)[m]; kept != nil {
 		v.memory = *kept
 	}
@@ -129,8 +134,8 @@ func (m *manager) newVisit(c *contexts.Compaction) *visit {
 	return v
 }
 
-// live returns the conversation that the user's code was given. Do not write to it.
-func (v *visit) live() []rollout.Message {
+// live returns the current conversation, which the user's code was given. Do not write to the slice.
+func (v *managerCall) live() []rollout.Message {
 	if v.messages == nil {
 		v.messages = v.c.Live().From(0)
 	}
@@ -146,8 +151,9 @@ func finishedReplies(rs *rollout.State) (n int) {
 	return n
 }
 
-// call runs the user's code to its end, or takes its decisions from the log. It sets rewritten and memory.
-func (v *visit) call(ctx context.Context) (out managerResult, err error) {
+// call runs the user's code to its end, or takes its decisions from the log. It updates the fields rewritten and
+// memory.
+func (v *managerCall) call(ctx context.Context) (out managerResult, err error) {
 	d, err := v.newDialogue()
 	if err != nil {
 		return out, err
@@ -164,7 +170,7 @@ func (v *visit) call(ctx context.Context) (out managerResult, err error) {
 		return out, fmt.Errorf("read the result of %s: %w", v.path, err)
 	}
 	if out.Doubt != "" {
-		return out, doubt(out.Doubt)
+		return out, dryRunError(out.Doubt)
 	}
 	v.warnOfChanges(out.Changes)
 	if out.Writes != nil && !v.c.Agent.Abilities().ExactTokens {
@@ -185,26 +191,26 @@ func (v *visit) call(ctx context.Context) (out managerResult, err error) {
 	return out, err
 }
 
-func (v *visit) newDialogue() (*dialogue, error) {
+func (v *managerCall) newDialogue() (*dialogue, error) {
 	given, errGiven := json.Marshal(v.input)
-	added, errNews := v.takeNews()
-	if err := errors.Join(errGiven, errNews); err != nil {
+	added, errUpdate := v.takeUpdate()
+	if err := errors.Join(errGiven, errUpdate); err != nil {
 		return nil, fmt.Errorf("write the input of %s: %w", v.path, err)
 	}
-	with := func(n *news) any {
+	with := func(n *conversationUpdate) any {
 		input := v.input
 		input.News = n
 		return input
 	}
 	v.forgetAtEnd()
 	return &dialogue{
-		function: v.function, task: &v.c.Rollout.Task, seed: v.seed, input: with(added), wholeInput: func() any { return with(v.allNews()) },
+		function: v.function, task: &v.c.Rollout.Task, seed: v.seed, input: with(added), wholeInput: func() any { return with(v.fullUpdate()) },
 		log: v.log, key: v.log.DecisionKey(v.version, strconv.FormatInt(v.seed, 10), added.Digest, digestOf(given)),
 	}, nil
 }
 
-// forgetAtEnd lets the worker release the conversations of the task when that has ended.
-func (v *visit) forgetAtEnd() {
+// forgetAtEnd arranges that the Python worker drops its cached conversations of the task when the task ends.
+func (v *managerCall) forgetAtEnd() {
 	if v.log == nil {
 		return
 	}
@@ -219,16 +225,17 @@ func (v *visit) forgetAtEnd() {
 	})
 }
 
-// converse answers the questions of the function, and returns its last step.
-func (v *visit) converse(ctx context.Context, d *dialogue) (step, error) {
-	qs := questions{visit: v, Asked: v.asked, name: "c.ask", progress: progress{paused: map[int]thread{}, taken: len(v.asked.Turns)}}
+// converse answers the requests of the user's function until the function returns. It returns the last step, which has
+// the result.
+func (v *managerCall) converse(ctx context.Context, d *dialogue) (step, error) {
+	qs := questions{managerCall: v, Asked: v.asked, name: "c.ask", progress: progress{paused: map[int]thread{}, taken: len(v.asked.Turns)}}
 	for {
 		s, err := d.next(ctx)
 		if err != nil || s.Needs == nil {
 			return s, err
 		}
 		qs.SubAgents = append(qs.SubAgents, s.refusedQuestions()...)
-		answers, err := v.meet(ctx, &qs, s)
+		answers, err := v.answerRequests(ctx, &qs, s)
 		if err != nil {
 			return s, err
 		}
@@ -238,14 +245,15 @@ func (v *visit) converse(ctx context.Context, d *dialogue) (step, error) {
 	}
 }
 
-// meet returns the answers to the needs of a step. The workspace answers at once, and the questions together.
-func (v *visit) meet(ctx context.Context, qs *questions, s step) ([]any, error) {
+// answerRequests returns one answer for each request of a step. It answers the calls of c.score first, each call of
+// c.workspace at once, and the calls of c.ask together.
+func (v *managerCall) answerRequests(ctx context.Context, qs *questions, s step) ([]any, error) {
 	answers := make([]any, len(s.Needs))
-	hasScores, err := v.meetScores(ctx, s, answers)
+	hasScores, err := v.answerScoreRequests(ctx, s, answers)
 	if err != nil {
 		return nil, err
 	}
-	var asked []need
+	var asked []request
 	var places []int
 	for i, what := range s.Needs {
 		var wanted struct {
@@ -254,7 +262,7 @@ func (v *visit) meet(ctx context.Context, qs *questions, s step) ([]any, error) 
 		}
 		err := json.Unmarshal(what, &wanted)
 		switch {
-		case answers[i] != nil: // a score
+		case answers[i] != nil: // a call of c.score, which has its answer already
 		case err != nil:
 			err = v.badValueAt(s.Lines[i], err)
 		case wanted.Workspace != nil:
@@ -262,11 +270,11 @@ func (v *visit) meet(ctx context.Context, qs *questions, s step) ([]any, error) 
 		case v.input.Initialize && wanted.Model == "":
 			err = v.badValueAt(s.Lines[i], errors.New("`initialize` cannot ask the policy: ask in `compact`"))
 		case hasScores:
-			// Code that has its scores may ask next. So all questions get the order, and the seeds, that they would have
-			// without the scores.
+			// The question must wait, because code that gets its scores now may ask next. In this way all questions get
+			// the order, and the seeds, that they would have without the scores.
 			answers[i] = answer{Wait: true}
 		default:
-			asked = append(asked, need{what: what, line: s.Lines[i]})
+			asked = append(asked, request{what: what, line: s.Lines[i]})
 			places = append(places, i)
 		}
 		if err != nil {

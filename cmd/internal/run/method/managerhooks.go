@@ -12,15 +12,16 @@ import (
 	"focus/rollout"
 )
 
-// hooks says which methods of ContextManager a manager overrides.
+// hooks says which methods of the Python class ContextManager a user's manager overrides.
 type hooks struct {
-	// Decides is for `should_compact`, and Initializes for `initialize`.
+	// Decides says that the manager overrides `should_compact`, and Initializes that it overrides `initialize`.
 	Decides, Initializes bool
-	// BranchPoints is every_decision, sparse, or empty.
+	// BranchPoints says where a search may branch: "every_decision", "sparse", or empty if the manager has not chosen.
 	BranchPoints string `json:"branch_points"`
 }
 
-// BuiltInOf returns the JSON of the built-in manager that the file of m has made, or "". That takes the place of m.
+// BuiltInOf returns the JSON of the built-in context manager that the Python file of m has made, or "". The job must
+// use that built-in manager in place of m.
 func BuiltInOf(m contexts.Manager) string {
 	if own, ok := m.(*manager); ok {
 		return own.defined.BuiltIn
@@ -34,13 +35,14 @@ func IsManager(m contexts.Manager) bool {
 	return ok
 }
 
-// branchPoints returns those that m has chosen, or nil.
+// branchPoints returns the manager's choice of where a search may branch, or nil if it has made none.
 func (m *manager) branchPoints() rollout.BranchPoints {
 	byName := map[string]rollout.BranchPoints{"every_decision": rollout.EveryDecision{}, "sparse": rollout.SparseCheckpoints{}}
 	return byName[m.defined.Hooks.BranchPoints]
 }
 
-// BranchPointsOf returns those that the managers in Python have chosen, or nil. It refuses different choices.
+// BranchPointsOf returns where a search may branch according to the Python managers in a list, or nil if none has
+// chosen. It returns an error if two managers have chosen differently.
 func BranchPointsOf(list contexts.Manager) (chosen rollout.BranchPoints, err error) {
 	for _, m := range managersIn(list) {
 		points := m.branchPoints()
@@ -55,14 +57,15 @@ func BranchPointsOf(list contexts.Manager) (chosen rollout.BranchPoints, err err
 	return chosen, nil
 }
 
-// mustInitialize reports whether `initialize` is still to be called. That happens before the first turn, and not in
-// [contexts.Initializer], whose errors are never retried: a worker can end, and a service can be down.
+// mustInitialize reports whether the manager's `initialize` is still to be called in this rollout. It is called before
+// the first turn, and not through [contexts.Initializer], whose errors are never retried: a worker can die, and a
+// service can be down.
 func (m *manager) mustInitialize(rs *rollout.State) bool {
 	return m.defined.Hooks.Initializes && branchdata.Get[memories](rs)[m] == nil
 }
 
-// initialize calls `initialize`, and returns what the branch keeps of it.
-func (v *visit) initialize(ctx context.Context) (map[string]any, error) {
+// initialize calls the manager's `initialize`, and returns the context data that the branch must keep.
+func (v *managerCall) initialize(ctx context.Context) (map[string]any, error) {
 	v.input.Initialize = true
 	out, err := v.call(ctx)
 	if err != nil {
@@ -74,9 +77,9 @@ func (v *visit) initialize(ctx context.Context) (map[string]any, error) {
 	return v.branchData(), nil
 }
 
-// initializeAndCompact is Compact before the first turn.
+// initializeAndCompact handles Compact before the first turn: it calls `initialize`, and then `compact` if that is due.
 func (m *manager) initializeAndCompact(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
-	data, err := m.newVisit(c).initialize(ctx)
+	data, err := m.newManagerCall(c).initialize(ctx)
 	if err != nil {
 		return contexts.Result{}, err
 	}
@@ -85,7 +88,7 @@ func (m *manager) initializeAndCompact(ctx context.Context, c *contexts.Compacti
 	if c.Reason == contexts.ReasonThreshold && !m.ShouldCompact(c.Rollout, policy.Prompt{Tokens: c.Prompt}, c.Agent) {
 		return unchanged, nil
 	}
-	res, err := m.newVisit(c).compact(ctx)
+	res, err := m.newManagerCall(c).compact(ctx)
 	if errors.Is(err, contexts.ErrDeclined) {
 		return unchanged, nil
 	}
@@ -94,12 +97,13 @@ func (m *manager) initializeAndCompact(ctx context.Context, c *contexts.Compacti
 	return res, err
 }
 
-// rehearseStart returns rs after `initialize`.
+// rehearseStart calls the manager's `initialize` in the check at the start, and returns the rollout with the resulting
+// state.
 func (m *manager) rehearseStart(ctx context.Context, rs rollout.State, a contexts.Agent) (rollout.State, error) {
 	if !m.mustInitialize(&rs) {
 		return rs, nil
 	}
-	v := m.newVisit(&contexts.Compaction{Seed: rs.Seed, Rollout: rs, Agent: a, Tools: a.Tools()})
+	v := m.newManagerCall(&contexts.Compaction{Seed: rs.Seed, Rollout: rs, Agent: a, Tools: a.Tools()})
 	v.input.Rehearsal = true
 	data, err := v.initialize(ctx)
 	return withData(rs, data), err

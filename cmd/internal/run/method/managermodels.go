@@ -16,13 +16,13 @@ import (
 	"focus/rollout"
 )
 
-// otherModelTokens is the default limit of another model's reply.
+// otherModelTokens is the default token limit for a reply of a model under the key `models`.
 const otherModelTokens = 2048
 
-// otherModel is one of the key models.
+// otherModel is a chat API under the key `models`, which a context manager can ask in place of the policy.
 type otherModel struct {
 	client *chatapi.Client
-	// id names it in the log. It has the address only if the job names no model.
+	// id identifies the model in the log. It contains the server's address only if the job gives no model name.
 	id string
 
 	mu     sync.Mutex
@@ -43,7 +43,7 @@ func (m *manager) openModels(all map[string]chatapi.Config) error {
 	return nil
 }
 
-// probe finds a wrong address, key or name. After it has worked, it does nothing.
+// probe sends a test request, to find a wrong address, API key or model name. After one success it does nothing.
 func (o *otherModel) probe(ctx context.Context) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -59,8 +59,9 @@ func samplingOf(maxTokens int, seed int64) rollout.SamplingParams {
 	return rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: cmp.Or(maxTokens, otherModelTokens), Seed: seed}
 }
 
-// askOther returns the reply of another model, from the log if that has it.
-func (v *visit) askOther(ctx context.Context, q *thread) (a answer, err error) {
+// askOther returns the reply of a model under the key `models` to a question. It takes the reply from the log if
+// possible.
+func (v *managerCall) askOther(ctx context.Context, q *thread) (a answer, err error) {
 	model := v.models[q.Model]
 	sampling := samplingOf(q.MaxTokens, rollout.DeriveSeed("model", strconv.FormatInt(v.seed, 10), strconv.Itoa(v.questions)))
 	request, _ := json.Marshal([]any{forPython(q.messages), sampling.MaxTokens, sampling.Seed}) // texts and numbers can always be written
@@ -70,7 +71,7 @@ func (v *visit) askOther(ctx context.Context, q *thread) (a answer, err error) {
 	}
 	if err := model.probe(ctx); err != nil {
 		if blame.Of(err) != blame.Job {
-			err = blame.Mark(blame.Gone, err) // a probe is the same for all rollouts, so the job waits for the server
+			err = blame.Mark(blame.Gone, err) // a failed probe is no fault of one rollout, so the job waits for the server
 		}
 		return a, fmt.Errorf("%s: models.%s: %w", q.line, q.Model, err)
 	}
@@ -79,7 +80,7 @@ func (v *visit) askOther(ctx context.Context, q *thread) (a answer, err error) {
 		return a, fmt.Errorf("%s: models.%s: %w", q.line, q.Model, err)
 	}
 	a = answer{Text: reply.Message.Content, Reasoning: reply.Message.Reasoning, Truncated: reply.Cut}
-	// A server without a parser for reasoning leaves it in the text.
+	// A server without a reasoning parser leaves the <think> block in the text of the reply.
 	if rest, thinks := strings.CutPrefix(strings.TrimSpace(a.Text), "<think>"); thinks {
 		reasoning, text, _ := strings.Cut(rest, "</think>")
 		a.Reasoning, a.Text = strings.TrimSpace(reasoning), strings.TrimSpace(text)

@@ -8,41 +8,46 @@ import (
 	"focus/rollout"
 )
 
-// sent is what the last call in a rollout was given. The worker of that branch may still have it.
-type sent struct {
+// sentConversation is what the previous call of a manager in this rollout was sent. The Python worker may still have it
+// cached.
+type sentConversation struct {
 	branch   string
 	messages rollout.List[rollout.Message]
 	prompt   rollout.Tokens
-	// digest names all that any call was given of the row, the messages and the prompts.
+	// digest is a running hash of the row, the messages and the prompts that all calls so far were sent.
 	digest string
-	// first is the digest after the first call of the rollout. It covers the row, so it can stand for it.
+	// first is the digest after the first call of the rollout. It covers the task's row, so it serves as the name of
+	// the cached row.
 	first string
 }
 
-// news bring the worker's copy of a conversation from the digest After to Digest.
-type news struct {
-	// Start begins a new copy.
+// conversationUpdate has the changes that bring the Python worker's copy of a conversation from the digest After to
+// Digest.
+type conversationUpdate struct {
+	// Start is set if the worker must begin a new copy of the conversation.
 	Start  *start `json:"start,omitempty"`
 	After  string `json:"after"`
 	Digest string `json:"digest"`
-	// Messages follow the first From ones. Replies has the positions of those that the model has written.
+	// Messages replace all but the first From messages of the copy. Replies has the positions of the new messages that
+	// the model has written.
 	From     int                `json:"from"`
 	Messages []chatMessage[any] `json:"messages"`
 	Replies  []int              `json:"replies,omitempty"`
-	// Prompt follows the first PromptFrom ids. Only a trigger of the user's own reads it.
+	// Prompt has the token ids of the prompt after the first PromptFrom. Only a trigger that the user has written reads
+	// them.
 	PromptFrom int               `json:"prompt_from"`
 	Prompt     []rollout.TokenID `json:"prompt,omitempty"`
 }
 
 type start struct {
-	// Row is left out if the worker should have it under RowName.
+	// Row is the task's row. It is left out if the worker should have it cached under RowName.
 	Row     json.RawMessage    `json:"row,omitempty"`
 	RowName string             `json:"row_name,omitempty"`
 	Seed    []chatMessage[any] `json:"seed"`
 }
 
-// takeNews returns what the worker lacks, and notes it as sent.
-func (v *visit) takeNews() (*news, error) {
+// takeUpdate returns the part of the conversation that the Python worker lacks, and records that it was sent.
+func (v *managerCall) takeUpdate() (*conversationUpdate, error) {
 	before := v.memory.sent
 	now := &v.memory.sent
 	now.branch = v.c.Rollout.Branch
@@ -50,33 +55,34 @@ func (v *visit) takeNews() (*news, error) {
 	if v.defined.OwnTrigger && v.input.Tool == nil {
 		now.prompt = v.c.Prompt
 	}
-	added := v.newsSince(before)
+	added := v.updateSince(before)
 	text, err := json.Marshal(added)
 	now.digest = digestOf(text)
 	added.Digest = now.digest
 	now.first = cmp.Or(now.first, now.digest)
 	if before.digest == "" {
-		return v.allNews(), err
+		return v.fullUpdate(), err
 	}
 	if before.branch != now.branch {
-		// The parent's copy has gone on in the parent's own way. Only its row, which can have megabytes, is still the same.
-		added = v.allNews()
+		// A new branch cannot use the worker's copy of its parent, which has continued in another way. Only the cached
+		// row, which can have megabytes, is still the same.
+		added = v.fullUpdate()
 		added.Start.Row = nil
 	}
 	return added, err
 }
 
-// allNews returns the news for a worker that has nothing of the branch.
-func (v *visit) allNews() *news {
-	all := v.newsSince(sent{})
+// fullUpdate returns the whole conversation, for a Python worker that has no copy of this branch.
+func (v *managerCall) fullUpdate() *conversationUpdate {
+	all := v.updateSince(sentConversation{})
 	all.Digest = v.memory.sent.digest
 	all.Start.RowName = v.memory.sent.first
 	return all
 }
 
-func (v *visit) newsSince(before sent) *news {
+func (v *managerCall) updateSince(before sentConversation) *conversationUpdate {
 	now, c := &v.memory.sent, v.c
-	n := &news{After: before.digest}
+	n := &conversationUpdate{After: before.digest}
 	if before.digest == "" {
 		n.Start = &start{Row: rowOf(&c.Rollout.Task), Seed: forPython(c.Seed)}
 	}

@@ -16,23 +16,28 @@ import (
 )
 
 const (
-	// rehearsedTurns are made up, and rehearsedQuestions are answered in one call.
+	// The check at the start makes up rehearsedTurns turns, and answers up to rehearsedQuestions questions in one call
+	// of a manager.
 	rehearsedTurns     = 4
 	rehearsedQuestions = 16
-	// rehearsedCalls follow each other before one turn, if the manager asks for them.
+	// rehearsedCalls limits how often the check at the start calls a manager before one turn, if the manager keeps
+	// calling c.again.
 	rehearsedCalls = 16
 	madeUp         = "This text is made up for a rehearsal."
 )
 
-// errRehearsed ends a rehearsal early and without a fault. For example, the code may ask until the notes have some form.
+// errRehearsed ends the check at the start early, and counts as success. For example, the user's code may ask until the
+// notes have a form that made-up answers never have.
 var errRehearsed = errors.New("the rehearsal has gone far enough")
 
-// doubt is an error of the user's code that may come only from what a rehearsal has made up.
-type doubt string
+// dryRunError is an error of the user's code in the check at the start that the made-up input may have caused. It gives
+// a warning, and does not stop the job.
+type dryRunError string
 
-func (d doubt) Error() string { return string(d) }
+func (d dryRunError) Error() string { return string(d) }
 
-// Rehearse probes the other models, and calls `compact` on the first task with made-up turns. It asks no model for notes.
+// Rehearse checks a context manager at the start. It probes the models under the key `models`, and calls `compact` on
+// the first task with made-up turns. It asks no model for notes.
 func (m *manager) Rehearse(ctx context.Context, rs rollout.State, a contexts.Agent) error {
 	for _, name := range slices.Sorted(maps.Keys(m.models)) {
 		if m.job.Reuses {
@@ -43,12 +48,12 @@ func (m *manager) Rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 		}
 	}
 	err := m.rehearse(ctx, rs, a)
-	_, doubtful := errors.AsType[doubt](err)
+	_, isDryRunError := errors.AsType[dryRunError](err)
 	_, refused := errors.AsType[*contexts.IncompleteError](err)
 	switch {
 	case err == nil, refused, errors.Is(err, errRehearsed), errors.Is(err, contexts.ErrDeclined):
 		return nil
-	case doubtful, m.job.ReusesDecisions && blame.Of(err) == blame.Outage:
+	case isDryRunError, m.job.ReusesDecisions && blame.Of(err) == blame.Outage:
 		notice.To(m.job.Notice).WarnAbout(notice.RehearsalFailed, m.path, fmt.Sprintf(
 			"the context manager has failed on made-up turns, with %.300q. A rollout in which that happens gets no reward", err))
 		return nil
@@ -67,7 +72,7 @@ func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 		}
 		why := contexts.ReasonThreshold
 		if turn == rehearsedTurns {
-			why = contexts.ReasonManual // whatever the trigger says
+			why = contexts.ReasonManual // the last call runs `compact` even if no trigger fires
 		} else if m.Trigger != nil && !m.defined.OwnTrigger {
 			continue
 		}
@@ -79,16 +84,16 @@ func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 	return nil
 }
 
-// rehearseCalls returns rs after the calls before one turn.
+// rehearseCalls makes the manager's calls before one made-up turn, and returns the rollout with their changes.
 func (m *manager) rehearseCalls(ctx context.Context, rs rollout.State, a contexts.Agent, why contexts.Reason) (rollout.State, error) {
 	for range rehearsedCalls {
 		c := contexts.Compaction{Seed: rs.Seed, State: rs.Env, Rollout: rs, Agent: a, Tools: a.Tools(), Reason: why}
 		p, err := a.Policy().Prepare(rs.Messages.From(0), c.Tools)
 		if err != nil {
-			return rs, errRehearsed // the manager has passed each conversation of its own, so the task or the made-up turn is the cause
+			return rs, errRehearsed // the manager's rewrites were checked, so the task or the made-up turn is at fault
 		}
 		c.Prompt = p.Tokens
-		v := m.newVisit(&c)
+		v := m.newManagerCall(&c)
 		v.input.Rehearsal = true
 		res, err := v.compact(ctx)
 		if err != nil {
@@ -103,10 +108,11 @@ func (m *manager) rehearseCalls(ctx context.Context, rs rollout.State, a context
 		}
 		why = contexts.ReasonAgain
 	}
-	return rs, errRehearsed // no real turn would come in the middle of these calls
+	return rs, errRehearsed // stop here, because no real turn would come in the middle of a chain of c.again
 }
 
-// withMadeUpTurn appends a call of the environment's first tool and its result, or two texts if it has none.
+// withMadeUpTurn appends a made-up turn to a rollout: a call of the environment's first tool and its result, or a reply
+// and an observation if the environment has no tools.
 func withMadeUpTurn(rs rollout.State, a contexts.Agent) rollout.State {
 	text := fmt.Sprintf("%s It is of turn %d.", madeUp, rs.Len())
 	reply, observation := rollout.Assistant(text), rollout.User(text)
@@ -118,9 +124,10 @@ func withMadeUpTurn(rs rollout.State, a contexts.Agent) rollout.State {
 	return rs.WithMessages(reply, observation).WithTurn(&rollout.Turn{Tag: rollout.TagTask})
 }
 
-// makeUpAnswer answers a question of a rehearsal, if the chat template takes it.
-func (v *visit) makeUpAnswer(q *thread) (answer, error) {
-	// The rehearsal of a search is limited by its rounds, and one of them can have many questions.
+// makeUpAnswer returns a made-up answer to a question in the check at the start. It returns an error if the chat
+// template refuses the question.
+func (v *managerCall) makeUpAnswer(q *thread) (answer, error) {
+	// A search has no limit on questions here: its check is limited by rounds, and one round can have many questions.
 	if v.tree == nil && v.questions > rehearsedQuestions {
 		return answer{}, errRehearsed
 	}

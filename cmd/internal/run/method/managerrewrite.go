@@ -18,35 +18,39 @@ import (
 	"focus/search"
 )
 
-// item is a message of Python. It is an unchanged one by its position, a new one, or the open reply.
+// item is one message of a conversation that Python sends. It is an unchanged message, given by its position At in the
+// conversation or Seed in the task's first messages, or a New message, or the IDs of the unfinished reply.
 type item struct {
 	At, Seed *int
 	New      *chatMessage[[]content.Part]
-	// Equal says that it only equals the message at At, and may have been made from another.
+	// Equal says that the message only has the same content as the message at At, and may be a copy of another one.
 	Equal bool
 	// Edits is the position of the message that New was made from, if that is known.
 	Edits *int
-	// IDs has numbers and texts.
+	// IDs is the content of the unfinished reply, as a list of token ids and of texts that focus must tokenize.
 	IDs []any
 }
 
-// conversation is a list of items as focus has it. openIDs is nil unless one of them has ids.
+// conversation is a list of [item] values, turned into focus's own messages. openIDs has the tokens of the unfinished
+// reply, or is nil if no item gave them.
 type conversation struct {
 	messages []rollout.Message
 	openIDs  []rollout.TokenID
-	// edited and added say that it has a changed message, and a new one.
+	// edited says that the user's code has changed a message, and added that it has written a new one.
 	edited, added bool
 }
 
-// rewrite checks the conversation that a line has returned, and keeps it if it is another than the live one.
-func (v *visit) rewrite(items []item, line string) error {
+// rewrite checks the conversation that the user's code has returned at line. It stores the conversation in the field
+// rewritten if it differs from the current one.
+func (v *managerCall) rewrite(items []item, line string) error {
 	c := v.c
 	if v.input.Tool != nil {
-		// The results of the reply that calls the tool come next, so it stays last, whatever the tool has removed.
+		// The reply that calls the tool stays the last message, whatever the tool has removed, because the tool's
+		// result comes next.
 		last := len(v.live()) - 1
 		items = slices.DeleteFunc(items, func(it item) bool { return it.At != nil && *it.At == last })
 		if n := len(items) - 1; n >= 0 && items[n].New != nil && len(items[n].New.ToolCalls) > 0 {
-			items = items[:n] // an edited copy of that reply, whose calls would be there twice
+			items = items[:n] // drop an edited copy of the calling reply, or its calls would be there twice
 		}
 		items = append(items, item{At: &last})
 	}
@@ -58,7 +62,8 @@ func (v *visit) rewrite(items []item, line string) error {
 		return v.badValueAt(line, err)
 	}
 	if v.input.Tool != nil {
-		// The calls of that reply are still open in the live conversation. That must not excuse a second copy of them.
+		// The tool calls of the last reply have no results yet. Check the rest without that reply, so that a second
+		// copy of these calls is not excused too.
 		kept, live := next.messages[:len(next.messages)-1], v.live()[:len(v.live())-1]
 		if _, err := pairing.Check(kept, slices.Concat(c.Seed, live)); err != nil {
 			return v.badValueAt(line, err)
@@ -72,28 +77,29 @@ func (v *visit) rewrite(items []item, line string) error {
 		return err
 	}
 	next.messages = checked.Messages
-	// A rewrite begins a new training sequence, which an equal conversation does not need.
+	// A rewrite begins a new training sequence, so an unchanged conversation does not count as one.
 	if slices.EqualFunc(next.messages, v.live(), content.Same) && (next.openIDs == nil || slices.Equal(next.openIDs, c.OpenIDs)) {
 		if !v.inChain || v.questions == 0 {
 			return nil
 		}
-		next.added = true // a reader has written the same notes as for the chunk before, and they count as those did
+		next.added = true // in a chain of c.again, notes that equal the previous chunk's still count as notes
 	}
 	v.rewritten = next
 	v.memory.folds++
 	return nil
 }
 
-// blameRefusal gives a line the blame if err says that the chat template refuses its conversation.
-func (v *visit) blameRefusal(line string, err error) error {
+// blameRefusal turns a refusal of the chat template into a [badValue] at a line of the user's code. It returns other
+// errors unchanged.
+func (v *managerCall) blameRefusal(line string, err error) error {
 	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
 		return v.badValueAt(line, fmt.Errorf("the chat template refuses this conversation: %w", err))
 	}
 	return err
 }
 
-// effect names what the manager has done.
-func (v *visit) effect() string {
+// effect returns one word for how the manager has changed the conversation, such as "summarised" or "dropped".
+func (v *managerCall) effect() string {
 	switch {
 	case v.rewritten.added && v.questions > 0:
 		return "summarised"
@@ -105,24 +111,24 @@ func (v *visit) effect() string {
 	return "dropped"
 }
 
-// resolve returns the messages of a question, in which each call has its results.
-func (v *visit) resolve(items []item) (*conversation, error) {
+// resolve turns the items of a question into messages, and checks that tool calls and their results are paired.
+func (v *managerCall) resolve(items []item) (*conversation, error) {
 	out, err := v.read(items)
 	if err != nil {
 		return nil, err
 	}
 	check := pairing.Check
 	if v.tree != nil {
-		// A search quotes whole rollouts, whose last reply may have a call that never ran. A refusal would let the model
-		// make its group fail.
+		// A search quotes whole rollouts, whose last reply may have a tool call that never ran. Such a call is
+		// accepted, because a refusal would let the model make its group fail.
 		check = pairing.Mended
 	}
 	out.messages, err = check(out.messages, slices.Concat(v.c.Seed, v.live()))
 	return out, err
 }
 
-// read returns the messages that items stand for.
-func (v *visit) read(items []item) (out *conversation, err error) {
+// read turns the items that Python has sent into focus's own messages.
+func (v *managerCall) read(items []item) (out *conversation, err error) {
 	out = &conversation{}
 	for i, it := range items {
 		switch {
@@ -144,8 +150,9 @@ func (v *visit) read(items []item) (out *conversation, err error) {
 	return out, checkOwnResults(items, v.live())
 }
 
-// checkOwnResults refuses a call that is followed by the result of another turn, as in messages[:3] + messages[-3:].
-// Ids need not show that, because a model that writes them itself can repeat one.
+// checkOwnResults refuses a conversation in which a tool call is followed by the result of another turn, as in
+// messages[:3] + messages[-3:]. It compares positions and not call ids, because a model that writes the ids itself can
+// repeat one.
 func checkOwnResults(items []item, live []rollout.Message) error {
 	for i := 1; i < len(items); i++ {
 		call, result := items[i-1], items[i]
@@ -180,12 +187,13 @@ func newMessage(sent *chatMessage[[]content.Part], pictureAt func(url string) (r
 	return m, nil
 }
 
-func (v *visit) appendNew(to *conversation, it item) error {
+func (v *managerCall) appendNew(to *conversation, it item) error {
 	m, err := newMessage(it.New, v.pictureAt)
 	if err != nil {
 		return err
 	}
-	// Other managers of a list must not take notes for an observation, nor an observation for notes.
+	// Set Summary, because the job's other context managers must not take notes for an observation, nor an observation
+	// for notes.
 	switch {
 	case it.Edits != nil:
 		m.Summary = v.live()[*it.Edits].Summary
@@ -200,8 +208,9 @@ func (v *visit) appendNew(to *conversation, it item) error {
 	return nil
 }
 
-// pictureAt returns a picture that the rollout has had, or a new one from a data URL.
-func (v *visit) pictureAt(url string) (rollout.Picture, error) {
+// pictureAt returns the image that a URL from Python names: an image that the rollout has had, or a new one in a data
+// URL.
+func (v *managerCall) pictureAt(url string) (rollout.Picture, error) {
 	if p, ok := pictureIn(&v.c.Rollout, url); ok {
 		return p, nil
 	}
@@ -213,7 +222,7 @@ func (v *visit) pictureAt(url string) (rollout.Picture, error) {
 	return pictureOfData(url)
 }
 
-// pictureOfData reads a data URL.
+// pictureOfData decodes the image in a base64 data URL.
 func pictureOfData(url string) (rollout.Picture, error) {
 	if _, data, ok := strings.Cut(url, ";base64,"); ok && strings.HasPrefix(url, "data:") {
 		file, err := picture.DecodeBase64(data)
@@ -237,8 +246,9 @@ func pictureIn(s *rollout.State, url string) (rollout.Picture, bool) {
 	return rollout.Picture{}, false
 }
 
-// openIDsOf returns the ids from which the open reply goes on.
-func (v *visit) openIDsOf(pieces []any) ([]rollout.TokenID, error) {
+// openIDsOf turns the token ids and texts that a manager has returned into the tokens from which the unfinished reply
+// continues.
+func (v *managerCall) openIDsOf(pieces []any) ([]rollout.TokenID, error) {
 	can := v.c.Agent.Abilities()
 	ids := []rollout.TokenID{}
 	for _, piece := range pieces {
@@ -262,7 +272,8 @@ func (v *visit) openIDsOf(pieces []any) ([]rollout.TokenID, error) {
 	return ids, nil
 }
 
-// speltOut returns ids that can stand inside a reply.
+// speltOut replaces stop tokens and image tokens with ordinary tokens of the same text, so that the ids can stand
+// inside a reply.
 func speltOut(can *policy.Abilities, ids []rollout.TokenID) []rollout.TokenID {
 	return giventext.SpeltOut(ids, slices.Concat(can.StopIDs, can.PictureIDs), can.Bytes, can.Encode)
 }

@@ -8,11 +8,11 @@ import (
 	"focus/rollout"
 )
 
-// meetScores puts the answers to the calls of c.score at their places among those of a step. It reports whether there
-// are any.
-func (v *visit) meetScores(ctx context.Context, s step, answers []any) (found bool, err error) {
-	needs := s.needsWith(scoreOp, 0)
-	if len(needs) == 0 {
+// answerScoreRequests answers the calls of c.score among the requests of a step, and writes each result at its position
+// in answers. It reports whether the step has such calls.
+func (v *managerCall) answerScoreRequests(ctx context.Context, s step, answers []any) (found bool, err error) {
+	requests := s.requestsWith(scoreOp, 0)
+	if len(requests) == 0 {
 		return false, nil
 	}
 	v.scoreRounds++
@@ -21,20 +21,21 @@ func (v *visit) meetScores(ctx context.Context, s step, answers []any) (found bo
 	case v.input.Rehearsal && v.scoreRounds > rehearsedQuestions:
 		err = errRehearsed
 	case v.input.Rehearsal:
-		got, err = v.makeUpScores(needs)
-	case v.scoreRounds > maxNeeds:
-		err = v.badValueAt(needs[0].line, fmt.Errorf("one call has waited for scores more than %d times: give its loop an end", maxNeeds))
+		got, err = v.makeUpScores(requests)
+	case v.scoreRounds > maxRequests:
+		err = v.badValueAt(requests[0].line, fmt.Errorf("one call has waited for scores more than %d times: give its loop an end", maxRequests))
 	default:
-		got, err = v.answerScores(ctx, managerScores{v}, needs)
+		got, err = v.answerScores(ctx, managerScores{v}, requests)
 	}
 	for i, score := range got {
-		answers[needs[i].number] = score
+		answers[requests[i].number] = score
 	}
 	return true, err
 }
 
-// managerScores is the [scoreSource] of a manager. A sampled reply is named by its position in the conversation.
-type managerScores struct{ *visit }
+// managerScores is the [scoreSource] of a context manager, which names a sampled reply by its position in the
+// conversation.
+type managerScores struct{ *managerCall }
 
 // Score implements [scoreSource].
 func (m managerScores) Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
@@ -55,8 +56,9 @@ func (m managerScores) contentOf(c scoreCall) (_ []rollout.Message, turns []*rol
 	return prompt.messages, turns, err
 }
 
-// turnsOf returns a reply of the conversation as one turn without a prompt. The turns of the log would not do: a manager
-// can have rewritten the reply while it was open, and the reply that calls a tool is not among them yet.
+// turnsOf returns the reply at a position of the conversation as one turn without a prompt. It cannot use the rollout's
+// recorded turns: a manager can have rewritten the reply while it was unfinished, and a reply that calls a tool is not
+// recorded yet.
 func (m managerScores) turnsOf(at int) ([]*rollout.Turn, error) {
 	ids := m.live()[at].Whole().Sampled
 	if len(ids) == 0 {

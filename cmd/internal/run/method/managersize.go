@@ -6,17 +6,19 @@ import (
 	"focus/rollout"
 )
 
-// A result may exceed what the manager was given by the larger of these: a fixed size, or one for each token of the window.
+// A manager's new conversation may exceed its input by the larger of two sizes in bytes: a fixed size, or a size for
+// each token of the context length.
 const (
 	allowedGrowth         = 4 << 20
 	allowedGrowthPerToken = 16
 )
 
-// checkSize refuses a conversation that is far too long for the model, before the tokenizer spends much memory on it.
-// Only growth counts. A huge observation can be the model's doing, and its rollout must still be scored.
-func (v *visit) checkSize(items []item) error {
+// checkSize refuses a rewritten conversation that is far too long for the model, before the tokenizer spends much
+// memory on it. Only what the manager has added counts, because a huge observation can be the model's doing, and its
+// rollout must still be scored.
+func (v *managerCall) checkSize(items []item) error {
 	if v.job.Python.Legacy.UncheckedContextSize {
-		return nil // such a rollout has ended with a full context, and a resumed run keeps its rules
+		return nil // older releases ended such a rollout with a full context, and a resumed run keeps that rule
 	}
 	size := 0
 	for _, it := range items {
@@ -32,7 +34,7 @@ func (v *visit) checkSize(items []item) error {
 	return fmt.Errorf("the new conversation has %d MiB of text, which is far more than the model can read: return less", size>>20)
 }
 
-func (v *visit) sizeOf(it item) (size int) {
+func (v *managerCall) sizeOf(it item) (size int) {
 	switch {
 	case it.At != nil:
 		return textBytes(v.live()[*it.At])

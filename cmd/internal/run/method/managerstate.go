@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 )
 
-// largestWholeState is the size up to which a patch of c.state saves too little.
+// largestWholeState is the size in bytes up to which c.state is logged whole, because a patch would save too little.
 const largestWholeState = 128
 
-// stateChange is the new c.state in a result. Python sends its JSON as a text, and the log can have a patch in its
-// place. The zero value keeps the state.
+// stateChange is the new c.state in the result of a manager. Python sends the whole JSON as a text, and the log can
+// have a patch in its place. The zero value leaves the state unchanged.
 type stateChange struct {
 	whole string
 	patch patch
@@ -30,8 +30,9 @@ func (c stateChange) apply(before string) (string, error) {
 	return cmp.Or(c.whole, before), nil
 }
 
-// shorten replaces a large state in the result of a step with a patch. Otherwise the log of a growing state would
-// take the square of the turns. The key of the entry covers the state before, so the patch meets no other one.
+// shorten replaces a large c.state in the result of a step with a patch against the previous state. Otherwise the log
+// of a growing state would grow with the square of the turns. The key of the log entry covers the previous state, so
+// the patch is never applied to another one.
 func (c stateChange) shorten(s *step, before string) (err error) {
 	if len(c.whole) <= largestWholeState {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"focus/internal/notice"
 )
 
-// managersIn returns those in Python.
+// managersIn returns the context managers of a list that are written in Python.
 func managersIn(list contexts.Manager) (all []*manager) {
 	for _, member := range contexts.Members(list) {
 		if m, ok := member.Manager.(*manager); ok {
@@ -15,7 +15,8 @@ func managersIn(list contexts.Manager) (all []*manager) {
 	return all
 }
 
-// WarnOfOpenReplies warns of each manager that is called between segments only by a guess, or has no segments.
+// WarnOfOpenReplies warns about each Python manager that reads the unfinished reply, if the job has no segments or if
+// focus has only guessed from the code that the manager reads it.
 func WarnOfOpenReplies(list contexts.Manager) {
 	_, hasSegments := contexts.SegmentationOf(list)
 	for _, m := range managersIn(list) {
@@ -31,7 +32,7 @@ func WarnOfOpenReplies(list contexts.Manager) {
 	}
 }
 
-// ManagerWithLimit returns the path of a manager in Python that limits each reply to so many tokens, or "".
+// ManagerWithLimit returns the path of a Python context manager whose max_tokens equals tokens, or "" if there is none.
 func ManagerWithLimit(list contexts.Manager, tokens int) string {
 	for _, m := range managersIn(list) {
 		if tokens > 0 && m.defined.MaxTokens == tokens {

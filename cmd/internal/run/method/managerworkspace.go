@@ -10,21 +10,21 @@ import (
 	"focus/internal/branchdata"
 )
 
-// maxWorkspaceUses ends an endless loop, as maxQuestions does.
+// maxWorkspaceUses limits how often one call of a manager can use c.workspace, in order to end an endless loop.
 const maxWorkspaceUses = 16384
 
-// workspaceUse is a call of a method of c.workspace. It is a need, so the log repeats a write, and gives a decision
-// only to a branch that has read the same texts.
+// workspaceUse is a call of a method of c.workspace. It is a request like any other, so a replay from the log repeats
+// each write, and a logged result is reused only in a branch that has read the same texts.
 type workspaceUse struct{ Method, Name, Text string }
 
-// workspaceAnswer is its result, unless the store has refused a text.
+// workspaceAnswer is the result of a call of c.workspace. Refusal says why the store has refused to write a text.
 type workspaceAnswer struct {
 	Value   any    `json:"value"`
 	Refusal string `json:"refusal,omitempty"`
 }
 
-// useWorkspace answers the call in a line.
-func (v *visit) useWorkspace(use *workspaceUse, line string) (workspaceAnswer, error) {
+// useWorkspace lists, reads or writes the texts of c.workspace for the call at a line of the user's code.
+func (v *managerCall) useWorkspace(use *workspaceUse, line string) (workspaceAnswer, error) {
 	line += ": c.workspace"
 	store, ok := v.c.Rollout.ContextData(contexts.SavedTextsKey).(env.Store)
 	if !ok {
@@ -52,8 +52,8 @@ func (v *visit) useWorkspace(use *workspaceUse, line string) (workspaceAnswer, e
 	return workspaceAnswer{}, err
 }
 
-// saveText writes to a fork, because other branches have the same store.
-func (v *visit) saveText(shared env.Store, name, text string) error {
+// saveText writes a text into a fork of the workspace, because other branches share the original store.
+func (v *managerCall) saveText(shared env.Store, name, text string) error {
 	fork, err := shared.Fork()
 	if err != nil {
 		return err
@@ -62,8 +62,9 @@ func (v *visit) saveText(shared env.Store, name, text string) error {
 	return fork.(env.Store).Write(name, []byte(text))
 }
 
-// branchData returns what the branch keeps of a call that has succeeded.
-func (v *visit) branchData() map[string]any {
+// branchData returns the context data that the branch keeps after a successful call: the managers' memories, and the
+// workspace if the call has used it.
+func (v *managerCall) branchData() map[string]any {
 	all := memories{}
 	maps.Copy(all, branchdata.Get[memories](&v.c.Rollout))
 	all[v.manager] = new(v.memory)

@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// pictureScheme and a hash stand for a picture. Its bytes stay in focus.
+// pictureScheme begins the URL that Python sees for an image. The image's hash follows it, and its bytes stay in focus.
 const pictureScheme = "picture:"
 
 // chatMessage is a message in the form of OpenAI's chat API. Its content is a text or a list of parts.
@@ -32,7 +32,7 @@ type chatFunction struct {
 	Arguments string `json:"arguments"`
 }
 
-// forPython returns messages as a method gets them.
+// forPython converts messages to the format of OpenAI's chat API, in which the user's Python code gets them.
 func forPython(messages []rollout.Message) []chatMessage[any] {
 	out := make([]chatMessage[any], len(messages))
 	for i, m := range messages {
@@ -61,7 +61,8 @@ func contentOf(m rollout.Message) any {
 	return parts
 }
 
-// rowOf returns the columns of a task. One that an environment of focus has made has its description instead.
+// rowOf returns the row of a task as a JSON object. For a task that a built-in environment has generated, it returns
+// the task's description.
 func rowOf(t *rollout.Task) json.RawMessage {
 	for _, row := range []json.RawMessage{t.Row, t.Meta} {
 		if len(row) > 0 && row[0] == '{' {

@@ -7,13 +7,14 @@ import (
 	"focus/rollout"
 )
 
-// nodeNotes has the trained notes on the edge into a node.
+// nodeNotes has the text and the logprobs of the notes that the policy wrote in the folds between a node and its
+// parent.
 type nodeNotes struct {
 	Text     string `json:"text"`
 	Logprobs []byte `json:"logprobs"`
 }
 
-// notesIn returns nil if the turns have no trained notes of the main agent.
+// notesIn returns the trained notes that the main agent wrote in the folds among turns, or nil if there are none.
 func (j *Job) notesIn(turns []*rollout.Turn) *nodeNotes {
 	var notes []*rollout.Turn
 	var texts []string

@@ -5,24 +5,28 @@ import (
 	"strings"
 )
 
-// shortestCopy is the length from which a copy takes fewer bytes in JSON than its text.
+// shortestCopy is the length in bytes from which a patch refers to the older text, because the reference then takes
+// less JSON than the text itself.
 const shortestCopy = 32
 
-// patch makes a text from an older one. Both must be ASCII, because a piece can end at any byte.
+// patch is a list of pieces that builds a new text from an older one. Both texts must be ASCII, because a piece can end
+// at any byte.
 type patch []piece
 
-// piece is Text, followed by the bytes From up to To of the older text.
+// piece is one part of a patch: the literal Text, followed by the bytes From up to To of the older text.
 type piece struct {
 	Text string `json:"text,omitempty"`
 	From int    `json:"from,omitempty"`
 	To   int    `json:"to,omitempty"`
 }
 
-// patchBetween returns a patch whose size depends on the changes, and not on the lengths of the texts.
-// A common beginning and end would not do: a state often has a counter before a list, or two lists that grow.
+// patchBetween returns a patch that turns old into now. Its size depends on the changes, and not on the lengths of the
+// texts. To keep only a common prefix and suffix would not do: a state often has a counter before a list, or two lists
+// that grow.
 func patchBetween(old, now string) (p patch) {
 	for now != "" {
-		// Each piece costs a search of old. Ever longer copies limit that work for a text that was shuffled.
+		// Each piece costs a search of the old text. The shortest match grows with each piece, which limits that work
+		// for a shuffled text.
 		next := firstPiece(old, now, shortestCopy+len(p))
 		p = append(p, next)
 		now = now[len(next.Text)+next.To-next.From:]
@@ -30,7 +34,8 @@ func patchBetween(old, now string) (p patch) {
 	return p
 }
 
-// firstPiece returns a piece for the beginning of now. Its steps double, so a long new text needs few searches.
+// firstPiece returns the piece of a patch that builds the beginning of now. It doubles the offset at which it looks for
+// a match, so a long new text needs few searches.
 func firstPiece(old, now string, shortest int) piece {
 	for at := 0; at+shortest <= len(now); at = max(2*at, shortest) {
 		from, to := longMatch(old, now[at:], shortest)
@@ -46,8 +51,9 @@ func firstPiece(old, now string, shortest int) piece {
 	return piece{Text: now}
 }
 
-// longMatch finds a beginning of now in old that is more than half as long as the longest one. The first match
-// would not do, because the items of a list can be equal. The span is empty if no match has the given length.
+// longMatch returns a range of old that equals a prefix of now, and is more than half as long as the longest such
+// range. The first match would not do, because the items of a list can be equal. The range is empty if no match has the
+// given length.
 func longMatch(old, now string, length int) (from, to int) {
 	for length <= len(now) {
 		offset := strings.Index(old[from:], now[:length])

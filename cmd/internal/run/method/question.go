@@ -12,7 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// This file plays one question, turn by turn. questions.go decides which of them play at the same time.
+// This file samples the replies to one call of `ask`, turn by turn. questions.go decides which calls are sampled at the
+// same time.
 
 const (
 	mixedCalls  = "Not run: these tools cannot be called in one reply. Call them one after the other."
@@ -20,7 +21,8 @@ const (
 	noStepsLeft = "Not run: no steps are left."
 )
 
-// question is a call of `ask`, or the Results with which a Paused one goes on.
+// question is a request from Python: a new call of `ask`, or the Results of the user's tools with which the question
+// numbered Paused continues.
 type question struct {
 	Messages  []item
 	MaxTokens int `json:"max_tokens"`
@@ -28,22 +30,23 @@ type question struct {
 	Model     string
 	Begin     string
 	Stop      []string
-	// TaskTools names tools of the environment, and AllTools stands for all of them. Python runs OwnTools.
+	// TaskTools names the tools of the environment that the model may call, and AllTools allows all of them. OwnTools
+	// are the user's functions, which Python runs.
 	TaskTools []string             `json:"task_tools"`
 	AllTools  bool                 `json:"all_tools"`
 	OwnTools  []rollout.ToolSchema `json:"own_tools"`
-	// Steps is the number of replies whose calls run.
+	// Steps is the most replies whose tool calls are run.
 	Steps int
 
 	Paused  int
 	Results []string
-	// Within has the paused questions whose tools have led to this one.
+	// Within has the numbers of the paused questions from whose tools this question was asked.
 	Within []int
 }
 
 func (q *question) acts() bool { return q.Steps > 0 && (q.AllTools || len(q.TaskTools) > 0) }
 
-// answer is the last reply to a question, unless NoRoom says why there is none.
+// answer is what a call of `ask` returns to Python: the model's last reply, or in NoRoom the reason why there is none.
 type answer struct {
 	Text      string     `json:"text"`
 	Reasoning string     `json:"reasoning"`
@@ -52,27 +55,32 @@ type answer struct {
 	Calls     []chatCall `json:"calls,omitempty"`
 	// Logprobs has a little-endian float32 for each sampled token of the reply. It is nil if the model gives none.
 	Logprobs []byte `json:"logprobs,omitzero"`
-	// Stop is empty while the question goes on.
+	// Stop says why the question has ended. It is empty while the question goes on.
 	Stop rollout.StopReason `json:"stop,omitempty"`
-	// Earlier has the messages between the question and that reply.
+	// Earlier has the replies and tool results between the question and its last reply.
 	Earlier []chatMessage[any] `json:"earlier,omitempty"`
-	// Paused is the number of a question that needs the results of Calls.
+	// Paused is set to the number of the question if it waits for Python to run the tool calls in Calls.
 	Paused int `json:"paused,omitempty"`
-	// Wait says that another question has the environment, or that scores come first, so this one must be sent again.
+	// Wait tells Python to send the question again later, because another question is using the environment or scores
+	// must be answered first.
 	Wait bool `json:"wait,omitempty"`
 }
 
-// thread is a question that is being played. A copy of it is independent.
+// thread is a call of `ask` in progress, with its conversation so far. A copy of a thread can be changed without
+// changing the original.
 type thread struct {
 	question
 	line string
-	// messages is the conversation so far. The first asked of them are the question.
+	// messages is the conversation so far, and asked is the number of messages at its start that the user's code has
+	// passed.
 	messages []rollout.Message
 	asked    int
 	tools    []rollout.ToolSchema
-	// apart is [contexts.Question].Separate. Only such a thread has several turns.
+	// apart sets [contexts.Question].Separate: the thread has its own conversation and training sequence, as a sub-agent
+	// has. Only such a thread can have several turns.
 	apart bool
-	// turns are as they were sampled. number counts the turns of the step up to the first of them.
+	// turns has the thread's turns as they were sampled. number identifies the thread: it is the position of its first
+	// turn among the turns of all questions, counted from 1.
 	turns  []*rollout.Turn
 	number int
 }
@@ -83,7 +91,8 @@ func (th *thread) add(messages ...rollout.Message) {
 
 func (th *thread) last() *rollout.Turn { return th.turns[len(th.turns)-1] }
 
-// chooseTools sets the tools of the prompt.
+// chooseTools sets the tools that the question's prompt offers: the chosen tools of the environment, and the user's own
+// functions.
 func (th *thread) chooseTools(ofTask []rollout.ToolSchema) error {
 	if th.AllTools && len(ofTask) == 0 {
 		return errors.New("the environment has no tools: remove `tools`, or give it your own functions")
@@ -111,14 +120,15 @@ func hasTool(tools []rollout.ToolSchema, name string) bool {
 	return slices.ContainsFunc(tools, func(tool rollout.ToolSchema) bool { return tool.Name == name })
 }
 
-// sampled is the result of one request. Without a turn, err says why.
+// sampled is the result of one request to the policy. If it has no turn, err says why.
 type sampled struct {
-	// turn is as Ask has returned it, and logged as the rollout gets it.
+	// turn is the turn as [contexts.Compaction.Ask] returned it, and logged is the same turn as the rollout records it.
 	turn, logged *rollout.Turn
 	err          error
 }
 
-// sample asks for the next turn of a thread, and changes nothing. ahead counts the requests before it that have no reply yet.
+// sample asks the policy for the next turn of a thread, and changes no state. ahead is the number of requests that were
+// sent together with this one and come before it.
 func (qs *questions) sample(ctx context.Context, th *thread, ahead int) sampled {
 	q := contexts.Question{
 		Messages: th.messages, MaxTokens: th.MaxTokens, Untrained: !th.Train, Stop: th.Stop,
@@ -126,7 +136,7 @@ func (qs *questions) sample(ctx context.Context, th *thread, ahead int) sampled 
 	}
 	earlier := th.turns
 	if !th.apart && ahead == 0 {
-		earlier = qs.Turns // the question may go on from the one before
+		earlier = qs.Turns // the question may continue the conversation of the previous question
 	}
 	switch len(th.turns) {
 	case 0:
@@ -134,7 +144,8 @@ func (qs *questions) sample(ctx context.Context, th *thread, ahead int) sampled 
 	case th.Steps:
 		q.Messages = append(slices.Clip(q.Messages), rollout.User(agent.DefaultFinalInstruction))
 	}
-	// A reply that was sampled ahead may be thrown away, so the request gets a copy of the record.
+	// A reply that was sampled ahead of its turn may be thrown away, so the request gets its own copy of the list of
+	// turns.
 	c := *qs.c
 	c.Asked = &contexts.Asked{Turns: slices.Clip(qs.Turns)}
 	if qs.affords == nil {
@@ -156,7 +167,8 @@ func sampledIDs(turns []*rollout.Turn) (n int) {
 	return n
 }
 
-// take adds a turn to its thread, and answers its calls if focus can.
+// take adds a sampled turn to its thread. It then ends the thread, or refuses the turn's tool calls, or runs them in
+// the environment, or pauses the thread for Python to run them.
 func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, error) {
 	if s.turn == nil {
 		return qs.withoutTurn(th, s.err)
@@ -167,7 +179,8 @@ func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, e
 	}
 	qs.record(th, s)
 	if s.err != nil && qs.affords != nil {
-		return th.endedAs(rollout.StopPictureToken), nil // a search has no rollout that a token of pictures could end
+		// a sampled image token ends only the question, because a search asks outside any rollout
+		return th.endedAs(rollout.StopPictureToken), nil
 	}
 	if s.err != nil {
 		qs.HasEnded = true
@@ -191,13 +204,14 @@ func (qs *questions) take(ctx context.Context, th *thread, s sampled) (answer, e
 	case qs.EnvIsClosed:
 		th.refuse(action, noStepsLeft)
 	default:
-		// The environment also gets a broken call, since it may count those.
+		// The environment also gets a malformed tool call, because it may count such calls.
 		return answer{Paused: th.number}, qs.act(ctx, th)
 	}
 	return answer{Paused: th.number}, nil
 }
 
-// withoutTurn answers for a thread whose request has got no reply.
+// withoutTurn returns the answer for a thread that got no reply, for example because its conversation does not fit the
+// context length.
 func (qs *questions) withoutTurn(th *thread, err error) (answer, error) {
 	full, isFull := errors.AsType[*contexts.IncompleteError](err)
 	_, refused := errors.AsType[*policy.TemplateError](err)
@@ -207,7 +221,8 @@ func (qs *questions) withoutTurn(th *thread, err error) (answer, error) {
 	}
 	switch {
 	case len(th.turns) > 0 && (isFull || refused):
-		// The model's own turns have led here, so the rollout must keep its reward.
+		// The model's own turns have made the conversation unusable. That is a truncation and no failure, so the
+		// rollout keeps its reward.
 		return answer{Truncated: true, Stop: stop, Earlier: forPython(th.messages[th.asked:]), Logprobs: []byte{}}, nil
 	case isFull:
 		return answer{NoRoom: full.Reasons[0], Stop: stop}, nil
@@ -215,7 +230,7 @@ func (qs *questions) withoutTurn(th *thread, err error) (answer, error) {
 	return answer{}, qs.blameRefusal(th.line, err)
 }
 
-// record appends a turn to its thread, and to the turns of the step.
+// record appends a sampled turn to its thread, and to the list of the turns of all questions.
 func (qs *questions) record(th *thread, s sampled) {
 	qs.taken++
 	switch len(th.turns) {
@@ -239,12 +254,14 @@ func (th *thread) answer() answer {
 	}
 }
 
-// lacksTool reports whether the environment might run a tool that the question was not given.
+// lacksTool reports whether a reply calls a tool that the question does not offer, and that the environment might run
+// all the same.
 func (th *thread) lacksTool(calls rollout.Calls) bool {
 	return !th.AllTools && slices.ContainsFunc(calls.Calls, func(c rollout.ToolCall) bool { return !hasTool(th.tools, c.Name) })
 }
 
-// refuse tells the model why nothing of its reply has run. A fault of the reply itself replaces the given reason.
+// refuse adds the messages that tell the model why none of its tool calls has run. If the reply is malformed or names
+// an unknown tool, the model reads that in place of why.
 func (th *thread) refuse(action rollout.Action, why string) {
 	if invalid, ok := action.(rollout.Invalid); ok {
 		th.add(rollout.User(invalid.Feedback))
@@ -261,7 +278,8 @@ func (th *thread) refuse(action rollout.Action, why string) {
 	}
 }
 
-// act gives the action of the last turn to the environment of the task.
+// act runs the tool calls of a thread's last reply in the task's environment, and appends the observations to the
+// thread.
 func (qs *questions) act(ctx context.Context, th *thread) error {
 	answers, err := qs.c.Act(ctx, th.last())
 	th.add(answers...)

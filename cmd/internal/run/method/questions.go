@@ -18,48 +18,50 @@ import (
 )
 
 const (
-	// maxQuestions ends a call that asks in an endless loop. Its time limit does not, because that starts again with each answer.
+	// maxQuestions limits the questions in one call of a manager, in order to end an endless loop. The call's time
+	// limit would not end it, because that limit starts again with each answer.
 	maxQuestions = 1024
-	// maxInnerQuestions is the same for those that tools ask. The model decides about these, so it
-	// reads that there is no room, and its rollout keeps its reward.
+	// maxInnerQuestions limits the questions that tools ask in one call. The model decides how many there are, so a
+	// further question is answered with NoRoom, and the rollout keeps its reward.
 	maxInnerQuestions = 1024
-	// maxTogether questions of one call are sampled at the same time.
+	// maxTogether is the most questions of one call that are sampled at the same time.
 	maxTogether = 64
 )
 
 // questions answers the calls of `ask` in one call of a manager, or in one search.
 //
-// The result is always that of one request after the other, in the order of the needs. Requests are sent together
-// only where that makes no difference.
+// The result is always that of one request after the other, in the order in which the user's code asked. Requests are
+// sent together only where that makes no difference.
 type questions struct {
-	*visit
+	*managerCall
 	*contexts.Asked
-	// name is what the user has called, such as c.ask.
+	// name is the function that the user's code has called, such as c.ask. Error messages show it.
 	name string
-	// affords is set in a search, whose questions belong to no rollout. It reports whether so many more requests
-	// and ids fit its budget.
+	// affords reports whether so many more requests and sampled tokens fit the budget of a search. It is nil in a
+	// context manager.
 	affords func(requests, tokens int) bool
 	progress
 }
 
-// progress is what a call keeps between two rounds of questions.
+// progress is the state of the questions that a manager's call or a search keeps from one round of questions to the
+// next.
 type progress struct {
-	// paused has the threads that wait for Python, by their numbers.
+	// paused has the threads that wait for Python to run their tools, by the number of the thread.
 	paused map[int]thread
-	// taken counts the turns, and inner the questions that tools have asked.
+	// taken counts the sampled turns, and inner counts the questions that tools have asked.
 	taken, inner int
 }
 
-// answerAll returns an answer for each need.
-func (qs *questions) answerAll(ctx context.Context, needs []need) ([]any, error) {
-	threads := make([]*thread, len(needs))
-	for i, n := range needs {
+// answerAll returns an answer for each request, all of which are calls of `ask`.
+func (qs *questions) answerAll(ctx context.Context, requests []request) ([]any, error) {
+	threads := make([]*thread, len(requests))
+	for i, n := range requests {
 		threads[i] = &thread{line: n.line + ": " + qs.name, messages: n.messages}
 		if err := qs.open(threads[i], n.what); err != nil {
 			return nil, qs.badValueAt(threads[i].line, err)
 		}
 	}
-	answers := make([]any, 0, len(needs))
+	answers := make([]any, 0, len(requests))
 	for len(answers) < len(threads) {
 		rest := threads[len(answers):]
 		together := rest[:qs.countTogether(rest)]
@@ -79,9 +81,10 @@ func (qs *questions) answerAll(ctx context.Context, needs []need) ([]any, error)
 	return answers, nil
 }
 
-// open fills the thread of a need.
-func (qs *questions) open(th *thread, need json.RawMessage) error {
-	if err := json.Unmarshal(need, &th.question); err != nil {
+// open decodes a request into a thread. The request either begins a new question, or continues a paused one with the
+// results of its tools.
+func (qs *questions) open(th *thread, what json.RawMessage) error {
+	if err := json.Unmarshal(what, &th.question); err != nil {
 		return err
 	}
 	if th.Paused != 0 {
@@ -120,16 +123,17 @@ func (qs *questions) open(th *thread, need json.RawMessage) error {
 	return err
 }
 
-// conversationOf returns the messages that a new thread asks.
+// conversationOf returns the messages with which a new question begins.
 func (qs *questions) conversationOf(th *thread) (*conversation, error) {
 	if th.messages == nil {
 		return qs.resolve(th.Messages)
 	}
-	messages, err := pairing.Mended(th.messages, nil) // a search in Go has given them
+	messages, err := pairing.Mended(th.messages, nil) // a search in Go passes the messages themselves
 	return &conversation{messages: messages}, err
 }
 
-// countTogether returns how many of the first threads can be sampled at the same time. That is at least one.
+// countTogether returns how many threads at the start of the list can be sampled at the same time. The result is at
+// least 1.
 func (qs *questions) countTogether(threads []*thread) int {
 	n, tokens := 0, 0
 	for ; n < len(threads) && threads[n].Model == "" && !threads[n].acts(); n++ {
@@ -141,7 +145,7 @@ func (qs *questions) countTogether(threads []*thread) int {
 	return n
 }
 
-// fits reports whether the budget has room for requests with so many ids in all.
+// fits reports whether the budget has room for so many more requests, which sample up to so many tokens in all.
 func (qs *questions) fits(requests, tokens int) bool {
 	if qs.affords != nil {
 		return qs.affords(len(qs.Turns)+requests, sampledIDs(qs.Turns)+tokens)
@@ -151,7 +155,8 @@ func (qs *questions) fits(requests, tokens int) bool {
 	return err == nil && ok && budget.Room(qs.c.Rollout.Generated()+qs.Spent+sampledIDs(qs.Turns)) >= tokens
 }
 
-// sampleTogether returns the next turn of each thread, or nil where it must be asked for in order.
+// sampleTogether samples the next turn of several threads at the same time. An entry of the result is nil if the caller
+// must sample that turn itself, in order.
 func (qs *questions) sampleTogether(ctx context.Context, threads []*thread) []*sampled {
 	ready := make([]*sampled, len(threads))
 	if len(threads) == 1 {
@@ -170,16 +175,17 @@ func (qs *questions) sampleTogether(ctx context.Context, threads []*thread) []*s
 			return nil
 		})
 	}
-	_ = all.Wait() // each has its own error
-	// A question that has found no room takes no seed, so the later ones have taken the wrong ones.
+	_ = all.Wait() // each entry of ready has its own error
+	// A question that got no reply uses up no seed, so the later ones were sampled with the wrong seeds and must be
+	// sampled again.
 	if at := slices.IndexFunc(ready, func(s *sampled) bool { return s.turn == nil }); at >= 0 {
 		clear(ready[at+1:])
 	}
 	return ready
 }
 
-// play takes a thread to its end, or to calls that Python must run. ready is its next turn or nil, and round has all
-// threads for which the code waits.
+// play continues a thread until it ends or has tool calls that Python must run. ready is its next turn if that is
+// sampled already, and round has all threads for which the user's code waits.
 func (qs *questions) play(ctx context.Context, th *thread, ready *sampled, round []*thread) (answer, error) {
 	if len(th.turns) == 0 {
 		if a, isAnswered, err := qs.begin(ctx, th, round); isAnswered {
@@ -198,7 +204,8 @@ func (qs *questions) play(ctx context.Context, th *thread, ready *sampled, round
 		if err != nil || a.Paused == 0 {
 			return a, err
 		}
-		// A thread that does not act takes one turn in a round, since the others may have been sampled already.
+		// A thread that does not use the environment takes only one turn per round, because the turns of the other
+		// threads may have been sampled already.
 		if a.Calls != nil || !th.acts() {
 			qs.paused[th.number] = *th
 			return a, nil
@@ -207,7 +214,8 @@ func (qs *questions) play(ctx context.Context, th *thread, ready *sampled, round
 	}
 }
 
-// begin counts a new question, and answers it if the policy is not asked now.
+// begin counts a new question. It answers the question at once if the policy is not sampled for it now: if it must
+// wait, exceeds a limit, is part of the check at the start, or goes to another model.
 func (qs *questions) begin(ctx context.Context, th *thread, round []*thread) (a answer, isAnswered bool, err error) {
 	if th.acts() && qs.isEnvTaken(th, round) {
 		return answer{Wait: true}, true, nil
@@ -218,7 +226,7 @@ func (qs *questions) begin(ctx context.Context, th *thread, round []*thread) (a 
 		qs.inner++
 	}
 	switch {
-	case qs.affords == nil && qs.questions-qs.inner > maxQuestions, qs.inner > maxNeeds:
+	case qs.affords == nil && qs.questions-qs.inner > maxQuestions, qs.inner > maxRequests:
 		err = qs.badValueAt(th.line, fmt.Errorf("one call may ask at most %d times: give its loop an end", maxQuestions))
 	case isInner && qs.inner > maxInnerQuestions:
 		a.NoRoom = fmt.Sprintf("the tools have asked %d times, which is the limit", maxInnerQuestions)
@@ -235,8 +243,9 @@ func (qs *questions) begin(ctx context.Context, th *thread, round []*thread) (a 
 	return a, true, err
 }
 
-// isEnvTaken reports whether a paused question acts on the environment, and th is not asked by its tools. One
-// that the code has given up is in no need of the round.
+// isEnvTaken reports whether th must wait because a paused question is using the environment. A question that the
+// paused one's tools have asked need not wait. A paused question with no thread in round was abandoned, and does not
+// count.
 func (qs *questions) isEnvTaken(th *thread, round []*thread) bool {
 	for number, other := range qs.paused {
 		isAlive := func(t *thread) bool { return t.number == number || slices.Contains(t.Within, number) }

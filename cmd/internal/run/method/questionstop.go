@@ -6,15 +6,17 @@ import (
 	"focus/rollout"
 )
 
-// This file says why a question has ended.
+// This file finds the stop reason of a call of `ask`.
 
-// Only a nested question has these stop reasons. It was not asked, because there were too many, or it was too deep.
+// These are the stop reasons of a nested question that was never asked, because there were too many or it was nested
+// too deep.
 const (
 	StopMaxQuestions rollout.StopReason = "max_questions"
 	StopMaxDepth     rollout.StopReason = "max_depth"
 )
 
-// isSubAgent reports whether the question can take several turns. A single reply is often cut on purpose, as for a probe.
+// isSubAgent reports whether the question can take several turns. Only such questions are counted by stop reason,
+// because a single reply is often truncated on purpose.
 func (q *question) isSubAgent() bool { return q.Steps > 0 }
 
 // stopAfter returns the stop reason of a thread whose last reply has this action.
@@ -51,25 +53,28 @@ func (th *thread) endedAs(stop rollout.StopReason) answer {
 	return a
 }
 
-// countEnd counts a sub-agent that has ended, and any nested question that was one too many.
+// countEnd records the stop reason of a sub-agent that has ended, or of a nested question that exceeded the limit on
+// questions.
 func (qs *questions) countEnd(th *thread, stop rollout.StopReason) {
 	if stop != "" && th.isSubAgent() || stop == StopMaxQuestions {
 		qs.SubAgents = append(qs.SubAgents, stop)
 	}
 }
 
-// refusedQuestions returns a stop reason for each question that the worker has refused before this step.
+// refusedQuestions returns [StopMaxDepth] once for each question that the Python worker refused before this step as
+// nested too deep.
 func (s step) refusedQuestions() []rollout.StopReason {
 	return slices.Repeat([]rollout.StopReason{StopMaxDepth}, s.TooDeep)
 }
 
-// withoutStops returns the answers by which the log finds the next decision, and whether they differ from the list.
-// The logs of earlier releases know no stop reasons.
+// withoutStops returns the answers without their stop reasons, and whether the list has answers to questions at all.
+// The log hashes answers in this form, because the logs of earlier releases have no stop reasons.
 func withoutStops(list any) (bare []any, differs bool) {
 	return editAnswers(list, func(a *answer) { a.Stop = "" })
 }
 
-// withoutLogprobs returns the answers as a release has logged them that gave Python no logprobs.
+// withoutLogprobs returns the answers without stop reasons and logprobs, which is how releases that gave Python no
+// logprobs hashed them.
 func withoutLogprobs(list any) (bare []any, differs bool) {
 	return editAnswers(list, func(a *answer) {
 		a.Stop = ""
@@ -77,7 +82,8 @@ func withoutLogprobs(list any) (bare []any, differs bool) {
 	})
 }
 
-// editAnswers returns a copy of a list in which the answers to questions are edited, and whether it has any.
+// editAnswers returns a copy of a list of answers with edit applied to each answer to a question. It reports whether
+// there was such an answer.
 func editAnswers(list any, edit func(*answer)) (edited []any, found bool) {
 	all, _ := list.([]any)
 	for _, one := range all {

@@ -13,33 +13,33 @@ import (
 	"focus/rollout"
 )
 
-// scoreOp is the `op` of a [scoreCall].
+// scoreOp is the value of the field `op` that marks a request from Python as a [scoreCall].
 const scoreOp = "score"
 
-// scoreCall is a call of score.
+// scoreCall is a call of `score` in the user's code, which asks for the policy's logprobs of a reply.
 type scoreCall struct {
-	// Messages is nil for the prompt that a sampled reply has had.
+	// Messages is the prompt. If it is nil, a sampled reply is scored after the prompt from which it was sampled.
 	Messages []item
 	Tools    bool
-	// Begin and Text are the reply, unless Sampled says where it is.
+	// Begin and Text are the reply to score, unless Sampled gives the position of a reply that the policy has sampled.
 	Begin, Text string
 	Sampled     []int
 	Top         int
-	// MadeUp is the number of tokens of a sampled reply in a rehearsal.
+	// MadeUp is the number of tokens that a made-up sampled reply has in the check at the start.
 	MadeUp int `json:"made_up"`
 }
 
-// scoreSource is where the calls of score in some function are answered.
+// scoreSource answers the calls of `score` for one kind of user's function, such as a context manager or a search.
 type scoreSource interface {
-	// contentOf returns the messages and the sampled turns that a call names.
+	// contentOf returns the prompt and the sampled turns that a call of `score` refers to.
 	contentOf(c scoreCall) ([]rollout.Message, []*rollout.Turn, error)
 	Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error)
 }
 
-// answerScores returns the answers to some calls of score, which are sent together.
-func (f *function) answerScores(ctx context.Context, from scoreSource, needs []need) ([]any, error) {
-	requests := make([]rollout.ScoreRequest, len(needs))
-	for i, n := range needs {
+// answerScores returns the answers to some calls of `score`. It sends them to the policy together.
+func (f *function) answerScores(ctx context.Context, from scoreSource, requests []request) ([]any, error) {
+	batch := make([]rollout.ScoreRequest, len(requests))
+	for i, n := range requests {
 		c, err := f.readScoreCall(n)
 		if err != nil {
 			return nil, err
@@ -48,12 +48,13 @@ func (f *function) answerScores(ctx context.Context, from scoreSource, needs []n
 		if err != nil {
 			return nil, f.badValueAt(n.scoreLine(), err)
 		}
-		requests[i] = rollout.ScoreRequest{Messages: messages, NoTools: !c.Tools, Begin: c.Begin, Text: c.Text, Turns: turns, Top: c.Top}
+		batch[i] = rollout.ScoreRequest{Messages: messages, NoTools: !c.Tools, Begin: c.Begin, Text: c.Text, Turns: turns, Top: c.Top}
 	}
-	got, err := from.Score(ctx, requests...)
-	// Python raises its own error where it awaits a score that is too long.
+	got, err := from.Score(ctx, batch...)
+	// A text that is too long to score is no error here: Python raises an exception where the user's code awaits that
+	// score.
 	if err != nil && !errors.Is(err, rollout.ErrTooLongToScore) {
-		return nil, f.withScoreLine(err, needs)
+		return nil, f.withScoreLine(err, requests)
 	}
 	answers := make([]any, len(got))
 	for i, score := range got {
@@ -62,10 +63,11 @@ func (f *function) answerScores(ctx context.Context, from scoreSource, needs []n
 	return answers, nil
 }
 
-func (n need) scoreLine() string { return n.line + ": score" }
+func (n request) scoreLine() string { return n.line + ": score" }
 
-// readScoreCall also refuses a policy that cannot answer the call, so that a rehearsal finds that.
-func (f *function) readScoreCall(n need) (c scoreCall, _ error) {
+// readScoreCall decodes a call of `score`. It also returns an error if the policy cannot answer the call, so that the
+// check at the start finds that.
+func (f *function) readScoreCall(n request) (c scoreCall, _ error) {
 	if err := json.Unmarshal(n.what, &c); err != nil {
 		return c, f.badValueAt(n.scoreLine(), err)
 	}
@@ -75,7 +77,8 @@ func (f *function) readScoreCall(n need) (c scoreCall, _ error) {
 	return c, nil
 }
 
-// checkScoring is [agent.CheckScoring], unless the run may find all scores in the log of one that it reuses.
+// checkScoring returns an error if the policy cannot score tokens with so many top alternatives. It checks less if the
+// job reuses another run, whose log may have all scores.
 func (j *Job) checkScoring(top int) error {
 	if can := j.Policy.Abilities(); j.Reuses && can.ExactTokens && can.Encode != nil {
 		return nil
@@ -83,23 +86,24 @@ func (j *Job) checkScoring(top int) error {
 	return agent.CheckScoring(j.Policy, top)
 }
 
-// withScoreLine puts the user's line in the place of the number of a request.
-func (f *function) withScoreLine(err error, needs []need) error {
+// withScoreLine rewrites the error of a failed score, so that it names the line of the user's code and not the index of
+// the request.
+func (f *function) withScoreLine(err error, requests []request) error {
 	failed, ok := errors.AsType[*logprobs.RequestError](err)
 	if !ok {
 		return err
 	}
-	line := needs[failed.Index].scoreLine()
+	line := requests[failed.Index].scoreLine()
 	if _, invalid := errors.AsType[logprobs.InvalidError](err); invalid {
 		return f.badValueAt(line, failed.Err)
 	}
 	return fmt.Errorf("%s: %w", line, failed.Err)
 }
 
-// makeUpScores is [function.answerScores] in a rehearsal.
-func (f *function) makeUpScores(needs []need) ([]any, error) {
-	answers := make([]any, len(needs))
-	for i, n := range needs {
+// makeUpScores answers calls of `score` with made-up logprobs, in the check at the start.
+func (f *function) makeUpScores(requests []request) ([]any, error) {
+	answers := make([]any, len(requests))
+	for i, n := range requests {
 		c, err := f.readScoreCall(n)
 		if err != nil {
 			return nil, err
@@ -123,18 +127,18 @@ type scores struct {
 	*function
 	with        engine.Access
 	isRehearsal bool
-	// admit is that of [agent.Scorer].
+	// admit returns an error if the budget has no room to score so many tokens. See [agent.Scorer].
 	admit func(tokens int) error
 	// sampledAt returns the turns that [scoreCall].Sampled names, and a rollout that has them.
 	sampledAt func(place []int) (*rollout.State, []*rollout.Turn)
 	known     *knownMessages
 }
 
-func (s *scores) answer(ctx context.Context, needs []need) ([]any, error) {
+func (s *scores) answer(ctx context.Context, requests []request) ([]any, error) {
 	if s.isRehearsal {
-		return s.makeUpScores(needs)
+		return s.makeUpScores(requests)
 	}
-	return s.answerScores(ctx, s, needs)
+	return s.answerScores(ctx, s, requests)
 }
 
 func (s *scores) contentOf(c scoreCall) (messages []rollout.Message, turns []*rollout.Turn, err error) {

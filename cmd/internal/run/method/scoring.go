@@ -11,38 +11,40 @@ import (
 	"focus/rollout"
 )
 
-// scorer is a function that gets a list, can wait for scores, and returns numbers.
+// scorer is a user's estimator or value model: a Python function that gets a list, can call `score`, and returns
+// numbers.
 type scorer struct {
 	*function
 	about struct {
 		Name  string
 		Async bool
-		// ComparesHints is the declaration of a credit.
+		// ComparesHints says that an estimator has declared that it compares branches with different hints.
 		ComparesHints bool `json:"compares_hints"`
-		// State says that a credit has the parameter `state`.
+		// State says that an estimator has the parameter `state`.
 		State bool
 	}
 }
 
-// scorerResult is what the function has returned. State is the JSON of what a credit keeps.
+// scorerResult is what an estimator or a value model has returned. State is the JSON of an estimator's new `state`, and
+// Doubt is the text of a [dryRunError].
 type scorerResult struct {
 	Numbers      any
 	State, Doubt string
-	// Changes has a warning for each type that the state does not keep.
+	// Changes has a warning for each value in `state` whose type does not survive being stored.
 	Changes []string
 }
 
-// errNeedsTask says that a function has called score for a list that belongs to no task.
+// errNeedsTask says that a value model has called `score` on a batch that mixes tasks. A score must belong to one task.
 var errNeedsTask = errors.New("a score needs a task")
 
-// score calls the function, or takes its result from the log.
+// score calls the user's estimator or value model, or takes its result from the log.
 func (s *scorer) score(ctx context.Context, asks *scores, input any, out *scorerResult) error {
 	given, err := json.Marshal(input)
 	if err != nil {
 		return fmt.Errorf("write the input of %s: %w", s.path, err)
 	}
 	name := fmt.Sprint(s.job.Seed, " ", digestOf(given))
-	// An estimator gets more than the input that names its call.
+	// An estimator is sent another form of its input than the one that is hashed for the seed and the log.
 	if named, ok := input.(interface{ sent() any }); ok {
 		given, err = json.Marshal(named.sent())
 	}
@@ -54,7 +56,7 @@ func (s *scorer) score(ctx context.Context, asks *scores, input any, out *scorer
 	if task := asks.with.Task; s.about.Async {
 		d.task = task
 	} else if task != nil {
-		d.origin = task.Origin // a plain function has no needs, so any worker can take it
+		d.origin = task.Origin // a function that is not async makes no requests, so any worker can run it
 	}
 	defer d.close()
 	last, err := asks.serveToEnd(ctx, d)
@@ -65,13 +67,14 @@ func (s *scorer) score(ctx context.Context, asks *scores, input any, out *scorer
 		return fmt.Errorf("read the result of %s: %w", s.path, err)
 	}
 	if out.Doubt != "" {
-		return doubt(s.about.Name + " in " + out.Doubt)
+		return dryRunError(s.about.Name + " in " + out.Doubt)
 	}
 	d.keep()
 	return nil
 }
 
-// serveToEnd answers the needs of a function, and returns its last step.
+// serveToEnd answers a function's calls of `score` until the function returns. It returns the last step, which has the
+// result.
 func (s *scores) serveToEnd(ctx context.Context, d *dialogue) (step, error) {
 	for {
 		last, err := d.next(ctx)
@@ -80,10 +83,10 @@ func (s *scores) serveToEnd(ctx context.Context, d *dialogue) (step, error) {
 			return last, err
 		case s.with.Task == nil:
 			return last, errNeedsTask
-		case len(d.steps) > maxNeeds:
-			return last, s.badValueAt(last.Lines[0], fmt.Errorf("one call has waited for scores more than %d times: give its loop an end", maxNeeds))
+		case len(d.steps) > maxRequests:
+			return last, s.badValueAt(last.Lines[0], fmt.Errorf("one call has waited for scores more than %d times: give its loop an end", maxRequests))
 		}
-		answers, err := s.answer(ctx, last.needsWith(scoreOp, 0))
+		answers, err := s.answer(ctx, last.requestsWith(scoreOp, 0))
 		if err == nil {
 			err = d.answer(answers)
 		}
@@ -93,12 +96,13 @@ func (s *scores) serveToEnd(ctx context.Context, d *dialogue) (step, error) {
 	}
 }
 
-// afterRehearsal returns the error of a rehearsal if real input would cause it too, and else warns of what it would cost.
+// afterRehearsal handles the error of a check at the start. It returns the error if real input would cause it too.
+// Otherwise it only warns, and cost tells the user what such an error would mean in the run.
 func (f *function) afterRehearsal(err error, input, cost string) error {
 	if err == nil {
 		return nil
 	}
-	if _, doubtful := errors.AsType[doubt](err); !doubtful && (!f.job.ReusesDecisions || blame.Of(err) != blame.Outage) {
+	if _, isDryRunError := errors.AsType[dryRunError](err); !isDryRunError && (!f.job.ReusesDecisions || blame.Of(err) != blame.Outage) {
 		return fmt.Errorf("in the check at the start, with %s: %w", input, err)
 	}
 	notice.To(f.job.Notice).WarnAbout(notice.RehearsalFailed, f.section+" "+f.path, fmt.Sprintf("the %s has failed on %s, with %.300q. %s", f.section, input, err, cost))

@@ -8,28 +8,31 @@ import (
 	"focus/search"
 )
 
-// searchName is the name of the strategy and of its allocator in the rows.
+// searchName is the name under which the output of a run records a Python search and its allocator.
 const searchName = "python"
 
-// Search is a search in Python. The zero value stands for one while a job file is checked, and plays nothing.
+// Search is a search that a user has written in Python. The zero value stands in for one while a job file is checked,
+// and generates nothing.
 type Search struct {
 	*function
 	reads searchReads
-	// budget is the one that the job has written.
+	// budget is search.budget as the job gives it, without defaults.
 	budget search.Cost
 	// planned is the declaration `planned_rollouts`, or 0.
 	planned int
 }
 
-// searchReads says which attributes of a node the code may read.
+// searchReads says whether the code of a Python search may read the reward and the value of a node.
 type searchReads struct {
-	// Reward and Value say that the name occurs anywhere in the files. If Declared, the user has chosen Reward.
+	// Reward and Value say that the names `reward` and `value` occur anywhere in the user's files. Declared says that
+	// the user has set Reward with `reads_rewards`.
 	Reward, Value, Declared bool
-	// RewardInSearch says that it occurs in the search itself, or in a function that it calls by name.
+	// RewardInSearch says that the name `reward` occurs in the search function itself, or in a function that it calls
+	// by name.
 	RewardInSearch bool `json:"reward_in_search"`
 }
 
-// NewSearch loads a search. budget is the one that the job has written.
+// NewSearch loads a search from a Python file. budget is search.budget as the job gives it, without defaults.
 func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *Search, err error) {
 	s = &Search{budget: budget}
 	var about struct {
@@ -48,7 +51,7 @@ func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *S
 	return s, nil
 }
 
-// SearchOf returns the search of a strategy, or nil if that is not in Python.
+// SearchOf returns the Python search of a strategy, or nil if the strategy is not written in Python.
 func SearchOf(s search.Strategy) *Search {
 	if len(s.Passes) == 0 {
 		return nil
@@ -62,7 +65,8 @@ func (s *Search) declared() search.Func {
 	return search.Func{ReadsRewards: s.reads.Reward, ReadsValues: s.reads.Value, Budget: s.budget, PlannedRollouts: s.planned}
 }
 
-// Strategy returns the strategy of a [search.Func], with s as its allocator.
+// Strategy returns the strategy that runs this search. It equals the strategy of a [search.Func], with s as its
+// allocator.
 func (s *Search) Strategy() search.Strategy {
 	strategy := s.declared().Strategy()
 	strategy.Name = searchName
@@ -73,26 +77,29 @@ func (s *Search) Strategy() search.Strategy {
 // Name implements [search.Allocator].
 func (*Search) Name() string { return searchName }
 
-// Traits says what the code can do. Each tree records what it has done there.
+// Traits says what the user's search may do, such as reading rewards. Each tree records what the search has really done
+// in it.
 func (s *Search) Traits() search.Traits { return s.declared().Traits() }
 
-// ReadsRewards reports whether the code gets rewards. If not, they are never sent to it.
+// ReadsRewards reports whether the user's search gets the rewards of nodes. If not, they are never sent to Python.
 func (s *Search) ReadsRewards() bool { return s.reads.Reward }
 
-// PreferWholeGroups gives up rewards that only other code in the file names, such as a credit. If the search reads one
-// after all, it gets an error that names the declaration. Call it before the first tree.
+// PreferWholeGroups withholds rewards from the search if only other code in its file, such as an estimator, names
+// `reward`. If the search reads a reward after all, it gets an error that names the declaration. Call it before the
+// first tree.
 func (s *Search) PreferWholeGroups() {
 	if !s.reads.Declared && !s.reads.RewardInSearch {
 		s.reads.Reward = false
 	}
 }
 
-// Open returns a [search.Waiter]. It does not call Python.
+// Open returns the [search.Waiter] that runs the search on one tree. It does not call Python yet.
 func (s *Search) Open(v *search.View) search.Selector {
 	return &planner{Search: s, Rounds: search.NewRounds(v), tree: v.Tree(), released: map[search.NodeID]bool{}}
 }
 
-// warnOfDefaultBudget is for a search that has not returned. setting names what the user can write.
+// warnOfDefaultBudget warns that a search was ended before it returned, if the budget was the default one. setting
+// names what the user can write to raise the budget.
 func (f *function) warnOfDefaultBudget(declared search.Func, setting string) {
 	if limit := declared.Strategy().Budget; limit != declared.Budget {
 		notice.To(f.job.Notice).Warn(notice.SearchCut, fmt.Sprintf(

@@ -12,30 +12,31 @@ import (
 	"focus/search"
 )
 
-// askingBranch gives the questions of a search their seeds. No rollout has this name.
+// askingBranch is the branch name from which the seeds of a search's questions are derived. No rollout has this name.
 const askingBranch = "search"
 
-// searchAsker answers the questions of one tree. Their turns are counted, and are in no row.
+// searchAsker answers the questions that a search asks the policy in one tree. Their turns are counted, but are in no
+// training sequence.
 type searchAsker struct {
 	*function
 	with        engine.Access
 	tree        *search.Tree
 	isRehearsal bool
 	fits        func(search.Cost) bool
-	// name is what the user has called.
+	// name is the function that the user's code has called, such as t.ask. Error messages show it.
 	name string
 
-	// progress, turns and subAgents are the results so far. They are thrown away after an error, because the same
-	// questions then come again.
+	// progress, turns and subAgents are the results of the questions so far. They are thrown away after an error,
+	// because the same questions are then asked again.
 	progress  progress
 	turns     []*rollout.Turn
 	subAgents []rollout.StopReason
 }
 
 // ask is the [operation] for the calls of t.ask.
-func (p *planner) ask(ctx context.Context, with engine.Access, needs []need) ([]any, search.Cost, error) {
+func (p *planner) ask(ctx context.Context, with engine.Access, requests []request) ([]any, search.Cost, error) {
 	a := searchAsker{function: p.function, with: with, tree: p.tree, isRehearsal: p.isRehearsal, fits: p.fits, name: "t.ask", progress: p.asked}
-	answers, err := a.answer(ctx, needs)
+	answers, err := a.answer(ctx, requests)
 	if err != nil && !errors.Is(err, errBudgetSpent) {
 		return nil, search.Cost{}, err
 	}
@@ -43,26 +44,26 @@ func (p *planner) ask(ctx context.Context, with engine.Access, needs []need) ([]
 	return answers, a.count(), err
 }
 
-// answer takes each question one request further.
-func (a *searchAsker) answer(ctx context.Context, needs []need) ([]any, error) {
-	v, err := a.newVisit()
+// answer answers the questions of a search, each up to its next reply from the policy.
+func (a *searchAsker) answer(ctx context.Context, requests []request) ([]any, error) {
+	v, err := a.newManagerCall()
 	if err != nil {
-		return nil, a.badValueAt(needs[0].line, err)
+		return nil, a.badValueAt(requests[0].line, err)
 	}
-	qs := questions{visit: v, Asked: &contexts.Asked{}, name: a.name, progress: a.progress}
+	qs := questions{managerCall: v, Asked: &contexts.Asked{}, name: a.name, progress: a.progress}
 	qs.paused = map[int]thread{}
 	maps.Copy(qs.paused, a.progress.paused)
 	qs.affords = func(requests, tokens int) bool {
 		return a.fits(search.Cost{Turns: len(a.turns) + requests, GeneratedTokens: sampledIDs(a.turns) + tokens})
 	}
-	answers, err := qs.answerAll(ctx, needs)
+	answers, err := qs.answerAll(ctx, requests)
 	a.progress = qs.progress
 	a.turns = append(a.turns, qs.Turns...)
 	a.subAgents = append(a.subAgents, qs.SubAgents...)
 	return answers, err
 }
 
-// count adds all turns to the counts of the group, and returns their cost.
+// count adds the turns of the questions to the statistics of the group, and returns their cost.
 func (a *searchAsker) count() search.Cost {
 	cost := search.Cost{Turns: len(a.turns), GeneratedTokens: sampledIDs(a.turns)}
 	for _, t := range a.turns {
@@ -76,8 +77,9 @@ func (a *searchAsker) count() search.Cost {
 	return cost
 }
 
-// newVisit returns the place from which a search asks: a rollout of its task without messages and turns.
-func (a *searchAsker) newVisit() (*visit, error) {
+// newManagerCall returns a [managerCall] on an empty rollout of the task, so that a search can ask questions through
+// the code that serves context managers.
+func (a *searchAsker) newManagerCall() (*managerCall, error) {
 	loop, ok := a.with.Player.(interface {
 		WithReplies(agent.Replies) *agent.Agent
 	})
@@ -89,5 +91,5 @@ func (a *searchAsker) newVisit() (*visit, error) {
 		return nil, err
 	}
 	c := &contexts.Compaction{Agent: ofTask, Rollout: rollout.State{Task: *a.with.Task, Branch: askingBranch}}
-	return &visit{manager: &manager{function: a.function}, c: c, tree: a.tree, input: managerInput{Rehearsal: a.isRehearsal}}, nil
+	return &managerCall{manager: &manager{function: a.function}, c: c, tree: a.tree, input: managerInput{Rehearsal: a.isRehearsal}}, nil
 }

@@ -11,14 +11,16 @@ import (
 	"focus/search"
 )
 
-// funcSearch is a [search.Func] with what a job offers to it.
+// funcSearch is a search that a user has written as a Go function. It lets that [search.Func] ask and score with the
+// job's policy.
 type funcSearch struct {
-	// function has no code. It names the search in errors and warnings.
+	// function has no Python code here. It only names the search in errors and warnings.
 	*function
 	own search.Func
 }
 
-// AdoptFunc returns s with an allocator that the engine can run, if it is a [search.Func]. Otherwise it returns s.
+// AdoptFunc wraps the allocator of s so that the engine can run it, if that allocator is a [search.Func]. It returns
+// any other strategy unchanged.
 func (j *Job) AdoptFunc(s search.Strategy) (search.Strategy, error) {
 	for _, p := range s.Passes {
 		own, ok := p.Allocator.(search.Func)
@@ -32,7 +34,7 @@ func (j *Job) AdoptFunc(s search.Strategy) (search.Strategy, error) {
 			return s, fmt.Errorf("search: %w", err)
 		}
 		if s.Budget != own.Strategy().Budget {
-			own.Budget = s.Budget // it was changed in the strategy, so it is no default
+			own.Budget = s.Budget // the user has changed the strategy's budget, so it is not the default
 		}
 		p.Allocator = &funcSearch{function: &function{job: j, section: "search", path: s.Name}, own: own}
 		s.Passes = []search.Pass{p}
@@ -54,16 +56,16 @@ func (s *funcSearch) Open(v *search.View) search.Selector {
 	return &funcPlanner{FuncRun: s.own.Open(v).(*search.FuncRun), of: s, tree: v.Tree()}
 }
 
-// funcPlanner is the search of one tree.
+// funcPlanner runs a search that is written as a Go function on one tree.
 type funcPlanner struct {
 	*search.FuncRun
 	of   *funcSearch
 	tree *search.Tree
-	// with is that of the present call of Plan.
+	// with gives access to the policy and the log during the current call of Plan.
 	with engine.Access
-	// asked is how far its questions have come.
+	// asked is the state of the search's questions between rounds.
 	asked progress
-	// hasMadeUp says that the function has got something that a rehearsal has made up.
+	// hasMadeUp says that the search function has been given made-up data in the check at the start.
 	isRehearsal, hasMadeUp bool
 }
 
@@ -76,10 +78,11 @@ func (p *funcPlanner) Plan(ctx context.Context, with engine.Access, turns int) (
 		can.Text = func([]rollout.TokenID) string { return madeUp }
 	}
 	picks, err = p.FuncRun.Plan(ctx, can)
-	// To parse a made-up text can fail although it never fails for a real one. That must not refuse the job.
+	// The search may fail to parse a made-up text although it can parse every real one. Such an error must not stop the
+	// job.
 	isSure := ctx.Err() != nil || slices.Contains([]blame.Verdict{blame.Refused, blame.Job}, blame.Of(err))
 	if err != nil && p.hasMadeUp && !isSure {
-		return 0, doubt(err.Error())
+		return 0, dryRunError(err.Error())
 	}
 	p.hasMadeUp = p.isRehearsal
 	return picks, err

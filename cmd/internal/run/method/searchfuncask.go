@@ -14,9 +14,9 @@ import (
 	"focus/search"
 )
 
-// This file answers Ask and Score of a search in Go by the code that answers a search in Python.
+// This file answers the calls of Ask and Score from a search in Go, with the code that answers a search in Python.
 
-// ask is [search.Abilities].Ask.
+// ask implements [search.Abilities].Ask: it samples the policy's replies to the questions of a search in Go.
 func (p *funcPlanner) ask(ctx context.Context, asked []search.Question, fits func(search.Cost) bool) ([]search.Reply, search.Cost, error) {
 	a := searchAsker{function: p.of.function, with: p.with, tree: p.tree, isRehearsal: p.isRehearsal, fits: fits, name: "Ask", progress: p.asked}
 	replies, err := a.replyToAll(ctx, asked)
@@ -27,12 +27,13 @@ func (p *funcPlanner) ask(ctx context.Context, asked []search.Question, fits fun
 	return replies, a.count(), err
 }
 
-// replyToAll plays questions to their ends. In each round, all that go on take one request.
+// replyToAll runs questions to their ends, and calls their tools in between. In each round, every unfinished question
+// gets one reply from the policy.
 func (a *searchAsker) replyToAll(ctx context.Context, asked []search.Question) ([]search.Reply, error) {
 	replies := make([]search.Reply, len(asked))
-	var open []need
+	var open []request
 	for i, q := range asked {
-		n := questionNeed(i, question{MaxTokens: q.MaxTokens, Begin: q.Begin, Stop: q.Stop, OwnTools: q.Tools, Steps: q.Steps})
+		n := questionRequest(i, question{MaxTokens: q.MaxTokens, Begin: q.Begin, Stop: q.Stop, OwnTools: q.Tools, Steps: q.Steps})
 		n.messages = q.Messages
 		open = append(open, n)
 	}
@@ -41,7 +42,7 @@ func (a *searchAsker) replyToAll(ctx context.Context, asked []search.Question) (
 		if err != nil {
 			return nil, err
 		}
-		var next []need
+		var next []request
 		for k, n := range open {
 			got := answers[k].(answer)
 			if got.Paused == 0 {
@@ -52,20 +53,21 @@ func (a *searchAsker) replyToAll(ctx context.Context, asked []search.Question) (
 			if err != nil {
 				return nil, err
 			}
-			next = append(next, questionNeed(n.number, question{Paused: got.Paused, Results: results}))
+			next = append(next, questionRequest(n.number, question{Paused: got.Paused, Results: results}))
 		}
 		open = next
 	}
 	return replies, nil
 }
 
-// questionNeed returns the need of the question with an index.
-func questionNeed(index int, q question) need {
-	what, _ := json.Marshal(q) // a schema that is no JSON leaves it empty, and is refused when it is read
-	return need{what: what, line: fmt.Sprintf("question %d", index), number: index}
+// questionRequest turns a question of a search in Go into a request like one from Python. index is the question's
+// position in the call.
+func questionRequest(index int, q question) request {
+	what, _ := json.Marshal(q) // an invalid tool schema leaves what empty, which is refused when it is decoded
+	return request{what: what, line: fmt.Sprintf("question %d", index), number: index}
 }
 
-// runTools returns the results for which a paused question waits.
+// runTools runs the tool calls for which a paused question of a search in Go waits, and returns their results.
 func (a *searchAsker) runTools(ctx context.Context, q search.Question, paused answer) (results []string, _ error) {
 	if paused.Calls == nil {
 		return nil, nil // focus has refused the calls, and has answered them itself
@@ -89,7 +91,7 @@ func replyOf(a answer) search.Reply {
 	return r
 }
 
-// score is [search.Abilities].Score.
+// score implements [search.Abilities].Score: it gets the policy's logprobs of some texts for a search in Go.
 func (p *funcPlanner) score(ctx context.Context, requests []rollout.ScoreRequest, fits func(search.Cost) bool) ([]rollout.ScoreResult, search.Cost, error) {
 	if p.isRehearsal {
 		scores, err := p.makeUpScores(requests)
@@ -99,7 +101,7 @@ func (p *funcPlanner) score(ctx context.Context, requests []rollout.ScoreRequest
 	scorer := p.with.Scorer()
 	scorer.Admit = admitScores(fits, &cost)
 	scores, err := scorer.Score(ctx, requests...)
-	// The search reads in each result whether it was too long.
+	// A text that is too long to score is no error here, because its result tells the search so.
 	if err == nil || errors.Is(err, rollout.ErrTooLongToScore) {
 		return scores, cost, nil
 	}

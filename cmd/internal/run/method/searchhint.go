@@ -8,13 +8,13 @@ import (
 	"focus/search/credit"
 )
 
-// hintCall has the arguments of t.expand that give a branch something.
+// hintCall has the arguments of t.expand that give a branch a hint: the beginning of its reply, or messages to append.
 type hintCall struct {
 	Begin string            `json:"begin,omitempty"`
 	Say   []rollout.Message `json:"say,omitempty"`
 }
 
-// hintInto returns what the edge into a node was given.
+// hintInto returns the hint with which the branch that leads to a node was started. It is empty if there was none.
 func hintInto(n *search.Node) hintCall {
 	h := n.Hint()
 	if h == nil {
@@ -23,7 +23,7 @@ func hintInto(n *search.Node) hintCall {
 	return hintCall{Begin: h.Begin, Say: h.Say}
 }
 
-// ComparesHints reports whether a credit in Python has declared that it compares branches with different hints.
+// ComparesHints reports whether a Python estimator in m has declared that it compares branches with different hints.
 func ComparesHints(m credit.Method) bool {
 	return slices.ContainsFunc(estimatorsIn(m), func(e *estimator) bool { return e.about.ComparesHints })
 }

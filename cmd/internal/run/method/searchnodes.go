@@ -10,14 +10,15 @@ import (
 	"focus/search"
 )
 
-// expandAnswer answers an [expandCall].
+// expandAnswer is the answer to a call of t.expand. It has one path of new nodes for each node that was expanded.
 type expandAnswer struct {
 	Paths [][]searchNode `json:"paths"`
-	// Root has the messages of the root, once in a tree. Only a rollout shows them, because the environment makes them.
+	// Root has the messages of the root node, and is sent once per tree. They are known only after the first rollout,
+	// because the environment makes them.
 	Root []chatMessage[any] `json:"root,omitempty"`
 }
 
-// searchNode has what a node adds to its parent.
+// searchNode is a node as a Python search gets it. It has only what the node adds to its parent.
 type searchNode struct {
 	ID search.NodeID `json:"id"`
 	messageChange
@@ -32,15 +33,15 @@ type searchNode struct {
 	Value    *float64   `json:"value,omitempty"`
 }
 
-// messageChange turns one list of messages into another: the last Drop ones go, the last of the rest gets More content
-// and reasoning, and Added follow.
+// messageChange turns a parent's messages into its child's: the last Drop messages are removed, the two texts in More
+// are appended to the content and the reasoning of the last remaining message, and Added follow.
 type messageChange struct {
 	Drop  int                `json:"drop,omitempty"`
 	More  []string           `json:"more,omitempty"`
 	Added []chatMessage[any] `json:"added,omitempty"`
 }
 
-// answers describes the paths of the last round.
+// answers returns the answer to each call of t.expand in the last round, from the paths that the calls have generated.
 func (p *planner) answers(paths [][]*search.Node) []expandAnswer {
 	all := make([]expandAnswer, len(p.calls))
 	if p.rootMessages == nil {
@@ -82,7 +83,8 @@ func (p *planner) messagesOf(c *nodeMessages) []rollout.Message {
 
 func (p *planner) describePath(path []*search.Node, before *nodeMessages) []searchNode {
 	out := make([]searchNode, len(path))
-	// The first step can have given messages, and the last one can settle the episode.
+	// The first and the last node of a path take the slow way: the first can have the messages of a hint, and the end
+	// of a rollout can change its episode.
 	added, beforeLast := p.addedAlong(path[:max(0, len(path)-1)])
 	for i, n := range path {
 		out[i] = p.describe(n)
@@ -90,7 +92,7 @@ func (p *planner) describePath(path []*search.Node, before *nodeMessages) []sear
 		switch more := moreOfOpenReply(&before.node.State, &n.State); {
 		case i > 0 && i <= len(added):
 			out[i].messageChange = changeOf(nil, added[i-1])
-			after.messages = beforeLast // only those of the last such node are read
+			after.messages = beforeLast // these are right only for the last such node, and no other's are read
 		case more != nil:
 			out[i].More = more
 		default:
@@ -101,9 +103,9 @@ func (p *planner) describePath(path []*search.Node, before *nodeMessages) []sear
 	return out
 }
 
-// addedAlong returns the messages that each node after the first one adds, and all messages at the last node.
-// It returns nothing unless the steps only add whole messages. To derive the episode at each node takes a time
-// that grows with the square of the turns.
+// addedAlong returns the messages that each node of a path after the first one adds, and all messages at the last node.
+// It returns nothing unless the nodes only add whole messages. It is a shortcut, because deriving the episode at each
+// node takes a time that grows with the square of the turns.
 func (p *planner) addedAlong(path []*search.Node) (added [][]rollout.Message, atEnd []rollout.Message) {
 	if len(path) < 2 {
 		return nil, nil
@@ -111,18 +113,18 @@ func (p *planner) addedAlong(path []*search.Node) (added [][]rollout.Message, at
 	sum := slices.Clip(p.messagesAt(path[0]))
 	for _, n := range path[1:] {
 		turns, _ := p.tree.Edge(n.ID) // the search has checked the edge
-		// Such messages are in the state, and the turns alone do not show them.
+		// Messages that were appended outside a reply are only in the state, so the turns alone cannot give them.
 		if len(n.State.Appended()) > 0 || slices.ContainsFunc(turns, func(t *rollout.Turn) bool { return t.Reply == nil }) {
 			return nil, nil
 		}
 		if len(turns) > 0 && turns[0].Reply.Earlier != nil {
-			return nil, nil // the step goes on with the message of the step before it
+			return nil, nil // this node continues the last message of its parent
 		}
 		own := rollout.State{}.WithTurn(turns...).Episode().Main().Completion()
 		added = append(added, own)
 		sum = append(sum, own...)
 	}
-	// A step can also have changed an earlier message.
+	// Compare with the real messages at the end of the path, because a node can also have changed an earlier message.
 	atEnd = p.messagesAt(path[len(path)-1])
 	if !slices.EqualFunc(sum, atEnd, content.Same) {
 		return nil, nil
@@ -147,7 +149,7 @@ func (p *planner) describe(n *search.Node) searchNode {
 	return out
 }
 
-// sampledIn returns what the policy has sampled for the task, without the notes of folds.
+// sampledIn returns the text and the packed logprobs of the policy's replies among turns, without the notes of folds.
 func (p *planner) sampledIn(turns []*rollout.Turn) (text string, logprobs []byte) {
 	turns = repliesIn(turns)
 	logprobs = packedLogprobs(turns)
@@ -157,7 +159,8 @@ func (p *planner) sampledIn(turns []*rollout.Turn) (text string, logprobs []byte
 	return p.job.sampledText(turns...), logprobs
 }
 
-// changeOf returns what makes after from before. A segment adds only its own text to the open reply.
+// changeOf returns the change that turns the messages before into after. For a segment that continues an unfinished
+// reply, the change has only the new text.
 func changeOf(before, after []rollout.Message) messageChange {
 	for len(before) > 0 && len(after) > 0 && content.Same(before[0], after[0]) {
 		before, after = before[1:], after[1:]
@@ -169,7 +172,7 @@ func changeOf(before, after []rollout.Message) messageChange {
 		longer.Content += text
 		longer.Reasoning += reasoning
 		if content.Same(longer, after[0]) && len(longer.Pictures) == 0 && utf8.ValidString(text) && utf8.ValidString(reasoning) {
-			// Without a copy, each node would keep its whole reply in memory.
+			// Copy the substrings, or each node would keep its whole reply in memory.
 			return messageChange{More: []string{strings.Clone(text), strings.Clone(reasoning)}, Added: forPython(after[1:])}
 		}
 	}

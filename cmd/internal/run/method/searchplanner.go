@@ -15,7 +15,7 @@ import (
 	"focus/search"
 )
 
-// searchInput is what method_search.py gets.
+// searchInput is the input with which a Python search starts on a tree.
 type searchInput struct {
 	Row       json.RawMessage `json:"row"`
 	Seed      int64           `json:"seed"`
@@ -23,7 +23,7 @@ type searchInput struct {
 	Rehearsal bool            `json:"rehearsal"`
 }
 
-// expandCall is a call of t.expand, without its finished nodes.
+// expandCall is a call of t.expand. Python has already left out the nodes whose rollouts have ended.
 type expandCall struct {
 	Nodes        []search.NodeID
 	Steps        int
@@ -31,48 +31,52 @@ type expandCall struct {
 	hintCall
 }
 
-// searchReport comes with each step. Read says that the code has read a reward or a value. Unheld has the nodes that
-// it has given up since the last step. Ignored has warnings about what has had no effect.
+// searchReport comes with each step of a Python search. Read says that the code has read a reward or a value. Unheld
+// has the nodes that the code has let go of since the last step. Ignored has warnings about code that has had no
+// effect.
 type searchReport struct {
 	Read    bool
 	Unheld  []search.NodeID
 	Ignored []string
 }
 
-// planner is the search of one tree. A round has all calls of t.expand for which the code waits together.
+// planner runs a Python search on one tree, in rounds. A round has all calls of t.expand for which the user's code
+// waits together.
 type planner struct {
 	*Search
 	*search.Rounds
 	tree *search.Tree
-	// dialogue is nil before the first round.
+	// dialogue is the call of the user's search function. It is nil before the first round.
 	dialogue *dialogue
-	// calls are those of this round.
+	// calls are the calls of t.expand in the current round.
 	calls []expandCall
-	// unserved is a step whose other needs lack answers. served has those answers, with nil for each call of t.expand.
+	// unserved is a step whose calls of t.ask or t.score are not all answered yet. served has one entry per request of
+	// the step: its answer, or nil for a call of t.expand.
 	unserved *step
 	served   []any
-	// earlierNeeds counts the needs of the rounds before this one.
-	earlierNeeds int
+	// earlierRequests counts the requests of the rounds before the current one.
+	earlierRequests int
 	// fits reports whether the budget has room for a cost, and charge takes it from the budget.
 	fits   func(search.Cost) bool
 	charge func(search.Cost)
-	// asked is how far its questions have come.
+	// asked is the state of the search's questions between rounds.
 	asked progress
-	// known has the messages of the first knownNodes nodes.
+	// known indexes the messages of the tree's first knownNodes nodes, for calls of t.score.
 	known      knownMessages
 	knownNodes int
-	// rootMessages is nil until the code has got them.
+	// rootMessages has the messages of the root node. It is nil until they have been sent to Python.
 	rootMessages []rollout.Message
-	// answer is the node that the function has returned, or the root.
+	// answer is the node that the user's search function has returned, or else the root.
 	answer search.NodeID
-	// released has all nodes whose sessions are closed, and leftBehind the newest of them.
+	// released has the nodes that the search has let go of, whose sessions can be closed. leftBehind has the nodes that
+	// the last round added to released.
 	released   map[search.NodeID]bool
 	leftBehind []*search.Node
 
 	isRehearsal, hasDiverged bool
-	// hasUnscored says that a search with rewards was given a failed node.
+	// hasUnscored says that a search that reads rewards was given a node that has failed or has no reward.
 	hasUnscored bool
-	// hasReturned says that the function has ended.
+	// hasReturned says that the user's search function has returned.
 	hasReturned bool
 }
 
@@ -84,7 +88,8 @@ func (p *planner) Answer() search.NodeID { return p.answer }
 
 func (p *planner) LeftBehind() []*search.Node { return p.leftBehind }
 
-// Plan gives the code the answers of the last round, and takes its next one. A round with only other needs has no picks.
+// Plan sends the user's search the answers of the last round, and reads its next round. It returns the number of nodes
+// to expand, which is 0 if the round has only questions and scores.
 func (p *planner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
 	if p.dialogue == nil {
 		p.dialogue = p.newDialogue(with.Log)
@@ -111,7 +116,7 @@ func (p *planner) nextStep(ctx context.Context) error {
 		if err := p.dialogue.answer(p.allAnswers()); err != nil {
 			return p.badValueAt(p.path, err)
 		}
-		p.earlierNeeds += len(p.served)
+		p.earlierRequests += len(p.served)
 		p.calls = nil
 		p.served = nil
 	}
@@ -127,19 +132,20 @@ func (p *planner) newDialogue(log *replies.Answers) *dialogue {
 	task := &p.tree.Task
 	seed := rollout.DeriveSeed("search", strconv.FormatInt(p.job.Seed, 10), string(task.Key()))
 	seedText := strconv.FormatInt(seed, 10)
-	// With one seed, t.random and the module random would give the same numbers.
+	// t.random gets a seed of its own, or it would give the same numbers as Python's module random.
 	input := searchInput{Row: rowOf(task), Seed: rollout.DeriveSeed("t.random", seedText), Rewards: p.ReadsRewards(), Rehearsal: p.isRehearsal}
 	return &dialogue{function: p.function, task: task, seed: seed, input: input, log: log, key: log.DecisionKey(p.version, seedText, digestOf(input.Row))}
 }
 
-// take turns a step into picks.
+// take reads a step of the search: it queues the expansions that the step asks for, or ends the search if the function
+// has returned.
 func (p *planner) take(s step) error {
 	var report searchReport
 	var result struct {
 		Doubt  string
 		Answer search.NodeID
 	}
-	expansions := s.needsWith("", p.earlierNeeds)
+	expansions := s.requestsWith("", p.earlierRequests)
 	calls := make([]expandCall, len(expansions))
 	err := json.Unmarshal(s.Report, &report)
 	for i, n := range expansions {
@@ -152,9 +158,9 @@ func (p *planner) take(s step) error {
 	case err != nil:
 		return p.badValueAt(p.path, err)
 	case result.Doubt != "":
-		return doubt(result.Doubt)
+		return dryRunError(result.Doubt)
 	}
-	if !p.isRehearsal { // made-up rollouts end at other nodes than real ones
+	if !p.isRehearsal { // do not warn in the check, whose made-up rollouts end at other nodes than real ones
 		for _, text := range report.Ignored {
 			p.warn(notice.MethodIgnored, text)
 		}
@@ -179,7 +185,8 @@ func (p *planner) take(s step) error {
 
 func (p *planner) addPicks(c expandCall, line string) error {
 	if slices.ContainsFunc(c.Nodes, func(id search.NodeID) bool { return p.released[id] }) {
-		// The code has run again with the same calls so far, but has kept another node this time.
+		// The search wants a node that it has released. It must have run again with the same calls so far, but kept
+		// another node this time.
 		p.dialogue.log.Drop(p.dialogue.key)
 		return errDiverged
 	}
@@ -190,11 +197,11 @@ func (p *planner) addPicks(c expandCall, line string) error {
 	return nil
 }
 
-// release notes the nodes from which nothing can go on any more.
+// release records the nodes that the search has let go of, and from which no rollout can therefore continue.
 func (p *planner) release(unheld []search.NodeID) {
 	p.leftBehind = nil
 	for _, id := range unheld {
-		// A call that the code has cancelled is played all the same.
+		// Keep a node that this round expands: a call of t.expand runs even if the user's code has cancelled it.
 		if !slices.ContainsFunc(p.calls, func(c expandCall) bool { return slices.Contains(c.Nodes, id) }) {
 			p.released[id] = true
 			p.leftBehind = append(p.leftBehind, p.tree.Node(id))
@@ -202,7 +209,8 @@ func (p *planner) release(unheld []search.NodeID) {
 	}
 }
 
-// Finish logs the decisions. Those of half a search would not help: the code has to run again to go on from them.
+// Finish logs the steps of the search, gives its last warnings and closes it. The steps are logged only at the end,
+// because the user's code would have to run again to continue from half a search.
 func (p *planner) Finish() {
 	p.dialogue.keep()
 	if p.hasUnscored && !p.ReadOutcomes() && !p.reads.Declared {
@@ -215,7 +223,7 @@ func (p *planner) Finish() {
 	p.Close()
 }
 
-// Close cancels the function if it still waits.
+// Close cancels the user's search function in its worker, if the function still waits for answers.
 func (p *planner) Close() {
 	if p.dialogue != nil {
 		p.dialogue.close()

@@ -8,10 +8,11 @@ import (
 	"focus/search"
 )
 
-// rehearsedRounds ends the rehearsal of a search that only its budget would end.
+// rehearsedRounds limits the rounds of a search in the check at the start, because some searches only end when their
+// budget is spent.
 const rehearsedRounds = 8
 
-// These limit the time that [GrowInFull] takes.
+// These limits on the turns of a rollout, the rounds and the nodes bound the time that [GrowInFull] takes.
 const (
 	fullTurns  = 256
 	fullRounds = 1024
@@ -21,12 +22,12 @@ const (
 // OwnSearch is the allocator of a search that a user has written as one function, in Python or in Go.
 type OwnSearch interface {
 	ReadsRewards() bool
-	// Rehearse plays the first rounds with made-up turns after start. Each node gets its estimate. tree must be a new
-	// search of this allocator.
+	// Rehearse checks the search at the start: it runs the first rounds with made-up turns after start. tree must be a
+	// new search of this allocator.
 	Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error
 }
 
-// OwnSearchOf returns nil if a strategy is not one function.
+// OwnSearchOf returns the search of a strategy if a user has written it as one function, and else nil.
 func OwnSearchOf(s search.Strategy) OwnSearch {
 	if len(s.Passes) == 0 {
 		return nil
@@ -45,23 +46,23 @@ func (f *function) rehearseSearch(ctx context.Context, player engine.Player, tre
 	return f.afterRehearsal(err, "made-up turns", "A task in which that happens is not trained")
 }
 
-// rehearser is the selector of an [OwnSearch].
+// rehearser runs an [OwnSearch] on one tree, and can be switched to made-up answers for the check at the start.
 type rehearser interface {
 	beginRehearsal()
 	Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error)
 	Close()
 }
 
-// GrowInFull plays a new search, in Python or in Go, with made-up rollouts that are as long as the player allows.
-// If the search fails on them, its tree stays as far as it has come.
+// GrowInFull runs a new search, in Python or in Go, with made-up rollouts that are as long as the agent loop allows. If
+// the search fails on them, its tree keeps the nodes that it has so far.
 func GrowInFull(ctx context.Context, player engine.Player, s *search.Search, start search.Checkpoint) {
-	// An allocator in Go may rely on the state of its environment, which a made-up rollout lacks.
+	// Ignore a panic: an allocator in Go may rely on the state of its environment, which a made-up rollout lacks.
 	defer func() { _ = recover() }()
 	turns, _ := player.Bounds(rollout.State{}, 0)
 	_ = madeUpPlay{player: player, start: start, turns: min(turns, fullTurns), rounds: fullRounds}.grow(ctx, s)
 }
 
-// madeUpPlay answers a search without a model, for some rounds. Each rollout has the same number of turns.
+// madeUpPlay runs a search for some rounds without a model, on made-up rollouts that all have the same number of turns.
 type madeUpPlay struct {
 	player        engine.Player
 	start         search.Checkpoint
@@ -87,7 +88,7 @@ func (m madeUpPlay) grow(ctx context.Context, s *search.Search) error {
 	return nil
 }
 
-// expandAll answers expansions until the search waits or ends.
+// expandAll answers the expansions of a search with made-up turns, until the search waits or ends.
 func (m madeUpPlay) expandAll(s *search.Search) error {
 	for x, ok := s.Next(); ok && s.Tree().Len() < fullNodes; x, ok = s.Next() {
 		from := m.start
@@ -101,7 +102,7 @@ func (m madeUpPlay) expandAll(s *search.Search) error {
 	return nil
 }
 
-// path plays an expansion. Every second rollout succeeds.
+// path returns the made-up nodes for one expansion. Every second rollout succeeds.
 func (m madeUpPlay) path(at search.Checkpoint, x search.Expansion) (path []search.Checkpoint) {
 	at.Branchable = true
 	for steps := 1; ; steps++ {

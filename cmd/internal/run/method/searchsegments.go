@@ -6,19 +6,20 @@ import (
 	"focus/rollout"
 )
 
-// moreOfOpenReply returns the content and the reasoning that s adds to its parent, if it adds one segment to an open
-// reply and nothing else. Otherwise it returns nil, and the two episodes must be compared. To do that for each segment
-// takes a time that grows with the square of the reply.
+// moreOfOpenReply returns the content and the reasoning that s adds to its parent, if s adds one segment to an
+// unfinished reply and nothing else. Otherwise it returns nil, and the caller must compare the two episodes. It is a
+// shortcut, because that comparison for each segment takes a time that grows with the square of the reply.
 func moreOfOpenReply(parent, s *rollout.State) []string {
 	if s.Len() != parent.Len()+1 || !endsInOpenReply(parent) || !endsInOpenReply(s) {
 		return nil
 	}
 	last, t := parent.Last(), s.Last()
-	// After a manager has shortened the reply, the earlier message is made anew from the ids.
+	// If a context manager has shortened the reply, its earlier part was decoded anew, so the segment does more than
+	// append.
 	if t.Reply.Earlier != last.Reply {
 		return nil
 	}
-	// This is how an episode tells a further segment from a new reply.
+	// An episode uses the same test to tell a further segment from a new reply.
 	if last.Finish == rollout.FinishStop || t.PrefixLen != last.Context.Len() || !t.Context.HasPrefix(last.Context) {
 		return nil
 	}
@@ -26,15 +27,16 @@ func moreOfOpenReply(parent, s *rollout.State) []string {
 	if len(m.ToolCalls) > 0 || m.Content == "" && m.Reasoning == "" {
 		return nil
 	}
-	// JSON would replace the parts of a character that a border has cut, although the whole reply has that character.
+	// The border of a segment can cut a UTF-8 character. JSON would replace its parts, although the whole reply has
+	// that character.
 	if !utf8.ValidString(m.Content) || !utf8.ValidString(m.Reasoning) {
 		return nil
 	}
 	return []string{m.Content, m.Reasoning}
 }
 
-// endsInOpenReply reports whether the last message of the episode is an open reply of the agent's own loop, with at
-// least two segments.
+// endsInOpenReply reports whether the last message of the episode is an unfinished reply of the built-in agent loop
+// that has at least two segments.
 func endsInOpenReply(s *rollout.State) bool {
 	t := s.Last()
 	if t == nil || t.Tag != rollout.TagTask || t.Conversation != nil || !t.LeavesReplyOpen() {

@@ -38,18 +38,18 @@ func (c ValueConfig) Validate() error {
 	return err
 }
 
-// asyncBatches is how many batches an async function gets at once in each process.
+// asyncBatches is how many batches an async value model gets at once in each of its processes.
 const asyncBatches = 16
 
 // Value is a value model in Python. It is safe for concurrent use.
 type Value struct {
 	scorer
 	batches *batcher
-	// hasScored says that the function has called score.
+	// hasScored says that the value model has called `score` once, so its nodes can no longer be batched across tasks.
 	hasScored atomic.Bool
 }
 
-// valueNode is a node as method_value.py gets it. Nothing in it may tell a reward or the ground truth.
+// valueNode is a node as a Python value model gets it. Nothing in it may reveal a reward or the ground truth.
 type valueNode struct {
 	Messages  []chatMessage[any] `json:"messages"`
 	Text      string             `json:"text"`
@@ -77,7 +77,7 @@ func (j *Job) NewValue(ctx context.Context, c ValueConfig) (_ *Value, err error)
 	if v.about.Async {
 		v.batches.most *= asyncBatches
 	}
-	// A batch serves many rollouts, so it must not end with one of them.
+	// A batch serves many rollouts, so its context must not be cancelled when one of them ends.
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	v.batches.call = func(nodes []json.RawMessage) ([]*float64, error) { return v.call(life, valueInput{Nodes: nodes}) }
 	j.closers = append(j.closers, func() error {
@@ -101,7 +101,8 @@ func (v *Value) warnOfSplit(nodes int, err error) {
 	notice.To(v.job.Notice).Warn(notice.ValueBatch, fmt.Sprintf("the value model has failed on a batch of %d nodes, and on none of them alone: lower value.batch. The first error: %v", nodes, err))
 }
 
-// Estimate returns a value or nil for each state of a path that begins after from.
+// Estimate returns the value of each state in path, or nil where the value model gives none. from is the state before
+// the path.
 func (v *Value) Estimate(ctx context.Context, with engine.Access, from *rollout.State, path []rollout.State) ([]*float64, error) {
 	if !v.hasScored.Load() {
 		values, err := v.estimateInBatches(ctx, with.Log, from, path)
@@ -113,7 +114,8 @@ func (v *Value) Estimate(ctx context.Context, with engine.Access, from *rollout.
 	return v.estimateWithScores(ctx, with, from, path)
 }
 
-// estimateInBatches logs each node by itself, because batches differ from run to run.
+// estimateInBatches gets the values of a path through batches that all rollouts share. It logs each node by itself,
+// because batches differ from run to run.
 func (v *Value) estimateInBatches(ctx context.Context, log *replies.Answers, from *rollout.State, path []rollout.State) ([]*float64, error) {
 	values := make([]*float64, len(path))
 	keys := make([]replies.Key, len(path))
@@ -149,14 +151,16 @@ func (v *Value) describe(parent, s *rollout.State) (json.RawMessage, error) {
 	turns = repliesIn(turns)
 	main := s.Episode().Main()
 	messages := slices.Concat(main.Prompt, main.Completion())
-	// A game can answer the last reply with "Correct!". The policy never reads that, and it would tell the reward.
+	// Drop the observations after the last reply. A game can answer "Correct!" there, which the policy never reads and
+	// which would reveal the reward.
 	if n := len(main.Replies); n > 0 && s.Done() {
 		messages = messages[:len(messages)-len(main.Replies[n-1].Observations)]
 	}
 	return json.Marshal(valueNode{forPython(messages), v.job.sampledText(turns...), s.Done(), s.Truncated || s.Reason().Truncated(), notes})
 }
 
-// Rehearse asks for the values of two made-up replies to a prompt, together and then one alone.
+// Rehearse checks a value model at the start. It asks for the values of two made-up replies to a prompt, first together
+// and then one alone, and warns if the value depends on the batch.
 func (v *Value) Rehearse(ctx context.Context, prompt []rollout.Message) error {
 	if len(prompt) == 0 {
 		prompt = []rollout.Message{rollout.User(madeUp)}
@@ -164,7 +168,8 @@ func (v *Value) Rehearse(ctx context.Context, prompt []rollout.Message) error {
 	var nodes []json.RawMessage
 	for i := range min(2, v.batches.size) {
 		text := strings.Repeat(madeUp+"\n\n", 2-i)
-		node, _ := json.Marshal(valueNode{Messages: forPython(append(slices.Clip(prompt), rollout.Assistant(text))), Text: text, Done: i == 0}) // it has only texts
+		// a node has only texts and booleans, so this cannot fail
+		node, _ := json.Marshal(valueNode{Messages: forPython(append(slices.Clip(prompt), rollout.Assistant(text))), Text: text, Done: i == 0})
 		nodes = append(nodes, node)
 	}
 	together, err := v.call(ctx, valueInput{nodes, true})

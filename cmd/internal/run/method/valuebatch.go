@@ -9,10 +9,10 @@ import (
 	"focus/internal/blame"
 )
 
-// batcher joins the nodes of all rollouts into batches. It waits for no timer: a batch has the nodes that have arrived
-// during the calls before it.
+// batcher joins the nodes of all rollouts into batches for a value model. It waits for no timer: a batch has the nodes
+// that arrived while the earlier calls ran.
 type batcher struct {
-	// size is the most nodes of a batch, and most the number of calls at once.
+	// size is the most nodes in a batch, and most is the most calls of the value model that run at once.
 	size, most int
 	call       func([]json.RawMessage) ([]*float64, error)
 	// onSplit is told of a batch that has failed, although each of its nodes works alone.
@@ -24,7 +24,7 @@ type batcher struct {
 	running int
 }
 
-// wantedValue has its value and error when done is closed.
+// wantedValue is a node that waits for the value model. Its value and err are set when done is closed.
 type wantedValue struct {
 	node  json.RawMessage
 	value *float64
@@ -32,7 +32,8 @@ type wantedValue struct {
 	done  chan struct{}
 }
 
-// ask returns the values of some nodes. With an error, it returns those before the one that has failed.
+// ask returns the values of some nodes. With an error, it returns the values of the nodes before the one that has
+// failed.
 func (b *batcher) ask(ctx context.Context, nodes []json.RawMessage) (values []*float64, _ error) {
 	own := b.add(nodes)
 	for _, w := range own {
@@ -76,7 +77,7 @@ func (b *batcher) remove(own []*wantedValue) {
 	b.waiting = slices.DeleteFunc(b.waiting, func(w *wantedValue) bool { return slices.Contains(own, w) })
 }
 
-// take returns the next batch. If that is empty, the caller must end.
+// take removes the next batch from the queue and returns it. If the batch is empty, the calling goroutine must end.
 func (b *batcher) take() []*wantedValue {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -94,7 +95,8 @@ func (b *batcher) answer(batch []*wantedValue) {
 		nodes[i] = w.node
 	}
 	values, err := b.call(nodes)
-	// One odd reply must not fail the rollouts that happen to share its batch. A service that is down fails them all anyway.
+	// Try each node alone, because one odd reply must not fail the rollouts that happen to share its batch. That is
+	// useless if a service is down, which fails them all.
 	if err != nil && len(batch) > 1 && !slices.Contains([]blame.Verdict{blame.Outage, blame.Gone, blame.Job}, blame.Of(err)) {
 		for i := range batch {
 			b.answer(batch[i : i+1])

@@ -8,8 +8,9 @@ import (
 	"focus/rollout"
 )
 
-// estimateWithScores gives the function the nodes of one path alone, because a score belongs to a task. The log has
-// each call with its needs, so a resumed run charges the same tokens to the budget.
+// estimateWithScores gets the values of a path from a value model that calls `score`. Each batch has only nodes of this
+// path, because a score belongs to one task. The log has each call with its requests, so a resumed run charges the same
+// tokens to the budget.
 func (v *Value) estimateWithScores(ctx context.Context, with engine.Access, from *rollout.State, path []rollout.State) (values []*float64, _ error) {
 	known := &knownMessages{unread: []*rollout.State{&path[len(path)-1]}}
 	for batch := range slices.Chunk(path, v.batches.size) {
@@ -20,7 +21,7 @@ func (v *Value) estimateWithScores(ctx context.Context, with engine.Access, from
 			if err != nil {
 				return nil, err
 			}
-			turns, _ := batch[i].Edge(*from) // describe has checked it
+			turns, _ := batch[i].Edge(*from) // describe has checked the edge
 			in.Nodes = append(in.Nodes, node)
 			edges = append(edges, repliesIn(turns))
 			from = &batch[i]

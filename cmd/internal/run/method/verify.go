@@ -7,16 +7,16 @@ import (
 	"focus/rollout"
 )
 
-// Verify returns an error if a call for the task may have read data that a manager, a search or a value model has
-// changed in its object. Call it before the task's group is stored. Only large data needs it: a worker compares
-// small data after each call, and all data of an estimator.
+// Verify returns an error if a manager, a search or a value model has changed data in its own Python object that a call
+// for the task may have read. Call it before the task's group is stored. Only large data needs this check: a worker
+// compares small data, and all data of an estimator, after each call.
 func (j *Job) Verify(ctx context.Context, task rollout.Task) error {
 	for _, f := range j.steerers {
 		if !f.hasLargeData.Load() {
 			continue
 		}
-		for _, home := range f.homesOf(task) {
-			if err := f.code.Call(ctx, python.MethodCall{Op: "verify", Task: &home}, &struct{}{}); err != nil {
+		for _, onWorker := range f.oneTaskPerWorker(task) {
+			if err := f.code.Call(ctx, python.MethodCall{Op: "verify", Task: &onWorker}, &struct{}{}); err != nil {
 				return err
 			}
 		}
@@ -24,13 +24,13 @@ func (j *Job) Verify(ctx context.Context, task rollout.Task) error {
 	return nil
 }
 
-// homesOf returns a task for each worker that may have served this one.
-func (f *function) homesOf(task rollout.Task) []rollout.Task {
-	// Tasks go to the workers in turn, by their index.
-	homes := make([]rollout.Task, max(1, f.workers))
-	for i := range homes {
-		homes[i] = task
-		homes[i].Index += i
+// oneTaskPerWorker returns copies of a task whose indexes lead to each Python worker that may have served the task.
+func (f *function) oneTaskPerWorker(task rollout.Task) []rollout.Task {
+	// Tasks are assigned to the Python workers round-robin, by their index.
+	tasks := make([]rollout.Task, max(1, f.workers))
+	for i := range tasks {
+		tasks[i] = task
+		tasks[i].Index += i
 	}
-	return homes
+	return tasks
 }
