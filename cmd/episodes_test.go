@@ -86,7 +86,7 @@ func TestStoredEpisodesAreThoseOfPython(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			oracle := exec.CommandContext(t.Context(), python, "-B", "-W", "ignore", "testdata/episodes.py", dir)
-			oracle.Env = append(os.Environ(), "PYTHONPATH=../dataset/python")
+			oracle.Env = append(os.Environ(), "PYTHONPATH=../python")
 			oracle.Stderr = os.Stderr
 			want, err := oracle.Output()
 			require.NoError(t, err)

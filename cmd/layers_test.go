@@ -19,6 +19,7 @@ import (
 var layers = [][]string{
 	{"rollout", "examples", "docs"}, // the last two only hold files for the program
 	{"internal"},
+	{"python"},
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
 	{"context"},

@@ -243,7 +243,7 @@ def public_modules(module: griffe.Module) -> Iterator[griffe.Module]:
 
 
 def main() -> None:
-    loader = griffe.GriffeLoader(search_paths=[ROOT / "dataset/python", ROOT / "env/python"], allow_inspection=False)
+    loader = griffe.GriffeLoader(search_paths=[ROOT / "python"], allow_inspection=False)
     package = loader.load("focus_rollouts")
     loader.load("focus_sandbox")
     page = Page()

@@ -18,8 +18,8 @@ from pathlib import Path
 TARGETS = ["linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"]
 VERSION_FILES = [
     "cmd/internal/run/job/version.go",
-    "dataset/python/focus_rollouts/__init__.py",
-    "dataset/python/pyproject.toml",
+    "python/focus_rollouts/__init__.py",
+    "python/pyproject.toml",
 ]
 # These settings say where Go finds modules and keeps its caches. They do not change the program, because go.sum pins each module.
 KEPT_GO_SETTINGS = [

@@ -79,7 +79,7 @@ for name; do
 done
 browser=$(command -v chromium-headless-shell || command -v chromium)
 if [ -n "${FOCUS:-}" ]; then ln -s "$FOCUS" "$work/focus"; else go -C "$root" build -o "$work/focus" ./cmd/focus; fi
-export FOCUS=$work/focus PATH=$work:$PATH PYTHONPATH=$root/dataset/python
+export FOCUS=$work/focus PATH=$work:$PATH PYTHONPATH=$root/python
 cd "$work"
 focus new quickstart >/dev/null
 for name; do "make_$name"; done

@@ -1,27 +1,37 @@
 package python
 
 import (
-	"embed"
 	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
+
+	files "focus/python"
 )
 
-//go:embed focus_worker/*.py focus_sandbox/*.py
-var workerFiles embed.FS
-
-// workerSource returns the text of the worker's files by their paths, as JSON.
+// workerSource returns the texts of the worker's modules, as JSON. The key of focus_worker/runtime/calls.py is
+// "focus_worker/runtime.calls.py", because each release of focus_rollouts finds a module in that way when it runs
+// the worker in its own process.
 var workerSource = sync.OnceValue(func() []byte {
-	// Nothing here can fail: the files are part of the program.
-	paths, _ := fs.Glob(workerFiles, "*/*.py")
 	texts := map[string]string{}
-	for _, path := range paths {
-		text, _ := workerFiles.ReadFile(path)
-		texts[path] = string(text)
-	}
+	// Nothing here can fail: the files are part of the program.
+	_ = fs.WalkDir(files.Worker, ".", func(path string, entry fs.DirEntry, _ error) error {
+		if entry.IsDir() {
+			return nil
+		}
+		text, _ := files.Worker.ReadFile(path)
+		top, inner, _ := strings.Cut(path, "/")
+		if folder, ok := strings.CutSuffix(inner, "/__init__.py"); ok {
+			// The loaders know no subpackages. To Python, each module with a path is one.
+			inner = folder + ".py"
+			text = append(text, "__path__ = []\n"...)
+		}
+		texts[top+"/"+strings.ReplaceAll(inner, "/", ".")] = string(text)
+		return nil
+	})
 	source, _ := json.Marshal(texts)
 	return source
 })
@@ -64,7 +74,7 @@ def shared(folder):
 codes = shared(os.environ["FOCUS_TEST_BYTECODE"]) if os.environ.get("FOCUS_TEST_BYTECODE") else {}
 class Worker:
     def find_spec(self, name, path=None, target=None):
-        file = name.replace(".", "/") + (".py" if "." in name else "/__init__.py")
+        file = name.replace(".", "/", 1) + (".py" if "." in name else "/__init__.py")
         if file in texts:
             return importlib.machinery.ModuleSpec(name, self, origin=file, is_package="." not in name)
     def create_module(self, spec):

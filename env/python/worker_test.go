@@ -39,7 +39,7 @@ func startWorker(t *testing.T, interpreter string) *worker {
 		t.Skipf("no Python: %v", err)
 	}
 	cmd := exec.Command(interpreter, "-B", "-c", "from focus_worker.wire import main; main()")
-	cmd.Env = append(os.Environ(), "PYTHONHASHSEED=0")
+	cmd.Env = append(os.Environ(), "PYTHONHASHSEED=0", "PYTHONPATH=../../python")
 	in, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()

@@ -15,4 +15,4 @@ if ! cmp -s "$root/examples/train/requirements.txt" "$home/installed.txt"; then
 	cp "$root/examples/train/requirements.txt" "$home/installed.txt"
 fi
 go -C "$root" build -o "$home/bin/focus" ./cmd/focus
-PYTHONPATH="$root/dataset/python:$root/examples/train" exec "$home/bin/python" "$root/examples/train/$script" --focus "$home/bin/focus" "$@"
+PYTHONPATH="$root/python:$root/examples/train" exec "$home/bin/python" "$root/examples/train/$script" --focus "$home/bin/focus" "$@"

@@ -12,7 +12,7 @@ from grpo import packed, train, without_loss
 from transformers import AutoModelForCausalLM
 from unpacked import unpacked
 
-sys.path.append(str(ROOT / "dataset/python/tests"))
+sys.path.append(str(ROOT / "python/tests"))
 import runs
 
 ARGS = argparse.Namespace(passes=1, steps=1, clip=0.2, entropy=0)

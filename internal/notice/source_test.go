@@ -76,7 +76,7 @@ func TestEachCodeIsGivenSomewhere(t *testing.T) {
 // pythonSources returns the text of each module of the Python package.
 func pythonSources(t *testing.T) map[string]string {
 	t.Helper()
-	root := os.DirFS("../../dataset/python/focus_rollouts")
+	root := os.DirFS("../../python/focus_rollouts")
 	all := map[string]string{}
 	require.NoError(t, fs.WalkDir(root, ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(name, ".py") {

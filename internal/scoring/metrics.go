@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// These limits are also those of focus_worker/metrics.py.
+// The Python worker has the same limits, in python/focus_worker/boundary/metrics.py.
 const (
 	maxMetrics = 128
 	maxDepth   = 4

@@ -33,7 +33,7 @@ Chore = Callable[[float], bool | None]
 _TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
 _GLANCE = 0.005  # the same, where the end of the wait wakes no poll
 _MOST_REPEATS = 3
-HEADER_DIGITS = 16  # env/python/wire.md describes them
+HEADER_DIGITS = 16  # python/wire.md describes them
 _RANK_DIGITS = 4
 
 

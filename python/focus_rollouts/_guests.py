@@ -1,4 +1,4 @@
-"""Imports the worker that focus sends, once for each connection. env/python/wire.md describes the connection."""
+"""Imports the worker that focus sends, once for each connection. python/wire.md describes the connection."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Reads the parameters and the type hints of a user's function, through the wrappers around it.
 
 The worker and focus_rollouts each run without the other, so this module imports only the standard library.
-Edit it as focus_worker/hints.py. `go generate ./dataset/python` copies it to focus_rollouts/_hints.py.
+Edit it as focus_worker/boundary/hints.py. `.ci/generate` copies it to focus_rollouts/_hints.py.
 """
 
 from __future__ import annotations

@@ -14,12 +14,12 @@ ADVICE = (
 
 
 def is_owner() -> bool:
-    return "FOCUS_SANDBOX_ELSEWHERE" in os.environ and "focus_worker.calls" in sys.modules
+    return "FOCUS_SANDBOX_ELSEWHERE" in os.environ and "focus_worker.runtime.calls" in sys.modules
 
 
 def refuse_unless_loading() -> None:
     """Ends a call that the workers repeat anyway."""
-    calls = sys.modules["focus_worker.calls"]
+    calls = sys.modules["focus_worker.runtime.calls"]
     frame = calls.FRAME.get({})
     releases = calls.Call.running and calls.Call.running.releases
     if frame.get("op") not in ("load", "tasks") or releases:
@@ -31,7 +31,7 @@ def refuse_unless_loading() -> None:
 def needed() -> Iterator[None]:
     """Lets the owner open a sandbox after all, because its tasks or tools may depend on what runs there."""
     refuse_unless_loading()
-    blame = sys.modules["focus_worker.blame"]
+    blame = sys.modules["focus_worker.runtime.blame"]
     try:
         yield
     except blame.JobError as error:

@@ -86,8 +86,8 @@ class Caller:
     def __call__(self, op: str, body: dict[str, Any], data: bytes = b"") -> tuple[Any, bytes]:
         sys.audit("focus.sandbox")
         # These exist only in a worker of focus. There, a wait for the sandbox is not the time of the user's call.
-        calls = sys.modules.get("focus_worker.calls")
-        blame = sys.modules.get("focus_worker.blame")
+        calls = sys.modules.get("focus_worker.runtime.calls")
+        blame = sys.modules.get("focus_worker.runtime.blame")
         with calls.excused() if calls else nullcontext():
             with self.starting:
                 if not self.server or self.server.pid != os.getpid():

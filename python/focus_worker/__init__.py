@@ -1,47 +1,36 @@
-"""Runs the rewards and environments of a user for focus.
+"""Runs the rewards, environments, programs and methods of a user for focus.
 
 focus starts this package with the user's own interpreter. They exchange the lines that
-wire.md describes. It needs nothing but the standard library of Python 3.9 or newer.
+../wire.md describes. It needs nothing but the standard library of Python 3.9 or newer.
 
-The modules form four layers. A module imports only from its own layer and from those below it,
-and never in a circle, not even for a type. ../layers.toml names the layer of each module.
+The folders are the layers. A module imports only from its own folder and from the layers below it,
+and never in a circle, not even for a type. ../layers.toml holds that.
 
-1. Wire: talks to focus.
+1. The modules here talk to focus.
     wire          reads frames, writes answers, runs async code
     guest         does that inside the process of the caller, for its objects
-    operations    the frames of wire.md
+    operations    has a function for each frame of wire.md
 
-2. Methods: focus's own interfaces for context managers, searches, credits and values.
-    methods       loads and calls one of them, through the adapter in method_SECTION
-    dialogue      keeps such a call alive while focus gets what it needs
-    compaction    the argument of a context manager
-    sampled       the notes and logprobs of a node
-    search_tree   the argument of a search
+2. These run one kind of the user's code each.
+    methods       context managers, searches, estimators and value models
+    rewards       reward functions
+    environments  environments and their sessions
+    programs      functions that play whole rollouts through an API
 
-3. Conventions: what rewards, environments and programs get, and what their results mean.
-    rewards       calls reward functions in the way that their trainer calls them
-    results       turns what a reward returned into a number
-    environments  plays episodes of each kind of environment
-    sessions      opens, copies and closes their objects
-    outside       watches whether copies would share files, processes or sockets
-    tools         describes methods to the model
-    typed_tools   calls the tools of environments, managers and sub-agents
-    messages      turns what an environment answers into messages
-    pictures      finds and writes the pictures in it
-    columns       gives the code of the user the pictures of a task or a rollout
-    programs      runs functions that play whole rollouts through an API
+3. adapters       has one module for each convention of another tool, such as verl's rewards or Gymnasium.
 
-4. Calls: loads and runs any code of the user, whatever it is for.
-    calls         time limit and random numbers while code of the user runs
-    files         finds out what a file defines before it is imported
-    objects       lets an object of the caller stand where a file does
-    hints         reads the parameters and type hints of any function
-    values        takes its flags and numbers, and carries its state
-    blame         collects the evidence of an error
+4. legacy         guesses from the bodies of functions, for jobs that were written for earlier releases.
 
-These use smaller modules, whose first lines say what they do. The layers are not folders, because
-the loader in ../command.go knows no subpackages. The tests in ../tests need no Go.
+5. boundary       converts type hints, values, tools, messages, pictures and results.
+
+6. runtime        imports and calls any code of the user, within its limits, and collects the evidence of errors.
+
+The __init__.py of a folder has only a docstring, because focus sends it as a plain module.
+The tests in ../tests/worker need no Go.
 """
 
-# Among the workers in one process, which have their own copy of each other module.
-SHARED = ("caches", "clock", "current", "threads")
+# In the process of the caller, each worker imports this package under a name of its own.
+PACKAGE = __name__
+
+# The workers in one process share these modules, and have their own copy of each other one.
+SHARED = ("adapters.dspy_cache", "runtime.clock", "runtime.current", "runtime.threads")

@@ -18,15 +18,16 @@ import traceback
 from collections.abc import Callable, Coroutine, Iterator, Mapping
 from typing import Any
 
-from . import objects, other_loop, own_values, threads
-from .blame import FATAL, fatal, is_library, owner_of
-from .calls import FRAME, Call, numpy_random
-from .current import RESTORE
-from .files import short
+from . import own_values
+from .boundary.results import to_json
 from .operations import OPERATIONS
 from .programs import PLAYING
-from .results import to_json
-from .rules import Legacy
+from .runtime import objects, other_loop, threads
+from .runtime.behaviors import Legacy
+from .runtime.blame import FATAL, fatal, is_library, owner_of
+from .runtime.calls import FRAME, Call, numpy_random
+from .runtime.current import RESTORE
+from .runtime.files import short
 from .wire import UNWINDING, Wire
 
 MT19937_BYTES = 4 * 625  # its words and its position
@@ -131,8 +132,8 @@ class Guest(Wire):
             adapter.unshared.catch_up()
 
     def of_methods(self, name: str) -> dict[str, Any]:
-        """Returns a table of the module `methods`, which most jobs never import."""
-        return dict(getattr(sys.modules.get(f"{__package__}.methods"), name, {}))
+        """Returns a table of the module `methods.loading`, which most jobs never import."""
+        return dict(getattr(sys.modules.get(f"{__package__}.methods.loading"), name, {}))
 
     def excuse(self, seconds: float) -> None:
         """Keeps the time in which the caller did its own work out of the time of the open calls."""

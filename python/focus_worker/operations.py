@@ -6,23 +6,23 @@ import sys
 from contextlib import nullcontext, suppress
 from typing import Any
 
-from . import versions
-from .blame import unknown_types
-from .calls import Call, Limit, Randomness
-from .columns import open_picture
-from .common_seed import SeedWatch
-from .environment_loading import load_environment
-from .episode_rewards import EnvNeeded
-from .files import files_of_job
-from .objects import GIVEN, Object
-from .outside import Watch
+from .boundary.columns import open_picture
+from .boundary.provided import offer
+from .environments.common_seed import SeedWatch
+from .environments.loading import load_environment
+from .environments.outside import Watch
+from .environments.sessions import Frame, Session
+from .environments.shared import Globals
 from .programs import cancel, load_program, play, used
-from .provided import offer
-from .reward_files import load_reward
-from .rewards import Reward
-from .rules import follow
-from .sessions import Frame, Session
-from .shared import Globals
+from .rewards.episodes import EnvNeeded
+from .rewards.function import Reward
+from .rewards.loading import load_reward
+from .runtime import versions
+from .runtime.behaviors import follow
+from .runtime.blame import unknown_types
+from .runtime.calls import Call, Limit, Randomness
+from .runtime.files import files_of_job
+from .runtime.objects import GIVEN, Object
 
 LOADED: dict[str, Any] = {}  # rewards and environments, by the name that the caller gave
 SESSIONS: dict[str, Session] = {}  # open sessions, and those that rewards can still read
@@ -32,11 +32,11 @@ async def load(frame: Frame) -> Frame:
     follow(frame.get("legacy", {}))
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:
-        from .owner import watch
+        from .runtime.owner import watch
 
         watch(frame["owner"])
     if frame.get("threads"):
-        from .threads import prepare
+        from .runtime.threads import prepare
 
         prepare()
     given = frame["object"] = Object(frame) if frame["path"] in GIVEN else None
@@ -58,10 +58,10 @@ async def load_code(frame: Frame) -> Frame:
     if frame["kind"] == "program":
         return await load_program(call, frame)
     if frame["kind"] == "method":
-        from . import methods  # most jobs have none
+        from .methods import loading  # most jobs have none
 
-        OPERATIONS.update(methods.OPERATIONS)
-        return await methods.load(call, frame)
+        OPERATIONS.update(loading.OPERATIONS)
+        return await loading.load(call, frame)
     if frame["kind"] == "environment":
         watch = Watch() if frame.get("watch") else None
         with watch or nullcontext():
@@ -109,7 +109,7 @@ def declared_branching(kind: type) -> str:
 
 
 async def machine(frame: Frame) -> Frame:
-    from . import owner
+    from .runtime import owner
 
     return owner.machine()
 

@@ -9,12 +9,13 @@ import json
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from . import clock
-from .blame import FATAL, JobError
-from .caches import switch_off_caches
-from .calls import Call, Randomness, Unsupported, value_or_error
-from .files import Signature, import_module, is_async, locate, read_tree
-from .results import NoScore, as_score, split_agents, split_result, text_of
+from .adapters.dspy_cache import switch_off_caches
+from .boundary.results import NoScore, as_score, split_agents, split_result, text_of
+from .boundary.signatures import Signature, is_async
+from .runtime import clock
+from .runtime.blame import FATAL, JobError
+from .runtime.calls import Call, Randomness, Unsupported, value_or_error
+from .runtime.files import import_module, locate, read_tree
 
 if TYPE_CHECKING:
     from asyncio import Future

@@ -9,11 +9,12 @@ from collections.abc import Coroutine, Iterator
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from .calls import FRAME, STOPS, UNANSWERED, Call
-from .children import prepare_children
+from .boundary.results import describe, to_json
 from .operations import OPERATIONS, SESSIONS
-from .results import describe, to_json
-from .versions import guard_imports
+from .runtime import calls
+from .runtime.calls import FRAME, STOPS, UNANSWERED, Call
+from .runtime.children import prepare_children
+from .runtime.versions import guard_imports
 
 if TYPE_CHECKING:
     import asyncio
@@ -229,6 +230,8 @@ def is_bookkeeping(at: "FrameType | None") -> bool:
 
 
 def main() -> None:
+    # Each release of focus_rollouts looks for the module under this name, to see whether it runs in a worker.
+    sys.modules["focus_worker.calls"] = calls
     wire = Process()
     signal.signal(signal.SIGUSR1, wire.on_signal)
     guard_imports()

@@ -9,7 +9,7 @@ import pathlib
 import subprocess
 import tempfile
 
-REPOSITORY = pathlib.Path(__file__).parents[3]
+REPOSITORY = pathlib.Path(__file__).parents[2]
 TEMP = tempfile.TemporaryDirectory()
 FOLDS = "context={kind: summarize, trigger: state_counter, max_interactions: 2, max_reply_tokens: 64}"
 

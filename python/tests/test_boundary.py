@@ -1,6 +1,6 @@
 """Sends each odd value through every entrance. The oracle is plain Python, where a value stays what it is.
 
-env/python/tests/test_boundary.py does that for type hints.
+python/tests/worker/test_boundary.py does that for type hints.
 """
 
 import collections

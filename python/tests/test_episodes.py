@@ -166,7 +166,7 @@ from focus_rollouts.run import Run
 from focus_rollouts import Episode as Same, pack
 assert Same is Episode"""
         pathlib.Path("score.py").write_text(FILE.format(imports=imports))
-        self.enterContext(unittest.mock.patch.dict(os.environ, PYTHONPATH=str(runs.REPOSITORY / "dataset/python")))
+        self.enterContext(unittest.mock.patch.dict(os.environ, PYTHONPATH=str(runs.REPOSITORY / "python")))
         python = {"interpreter": sys.executable, "workers": 1}
         run = play(JOB, env=Counter, reward={"path": "score.py", "args": {"bonus": 0}}, python=python)
         self.assertEqual([e.reward for e in run.episodes()], [2, 2])

@@ -211,7 +211,7 @@ class WordsTest(InFolder):
         self.assertIn("of 6 tasks, counted once in each epoch;", self.run_search(ASKING, epochs=3))
 
     def test_steps_have_only_what_the_main_agent_saw(self):
-        example = pathlib.Path(__file__).parents[3] / "examples/methods/subagents.yaml"
+        example = pathlib.Path(__file__).parents[2] / "examples/methods/subagents.yaml"
         focus("run", str(example), "--out=run", "--set=python.workers=1")
         mask = {"kind": "mask_observations", "trigger": {"kind": "turns"}, "keep": 1, "batch": 1}
         managers = json.dumps([str(example.with_suffix(".py")), mask])

@@ -57,7 +57,7 @@ def cell(text):
 
 def run_script(text, typed=""):
     """Runs a script in a process group of its own."""
-    variables = os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "dataset/python")}
+    variables = os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "python")}
     return subprocess.run(
         [sys.executable, "-c", text],
         input=typed,
@@ -495,7 +495,7 @@ def score(response, scale=2, w=[1], cache={}):
             "from focus_rollouts import Job\ndef score(response):\n    return 1\nJob(policy='none')\n"
         )
         with (
-            unittest.mock.patch.dict(os.environ, PYTHONPATH=str(runs.REPOSITORY / "dataset/python")),
+            unittest.mock.patch.dict(os.environ, PYTHONPATH=str(runs.REPOSITORY / "python")),
             self.assertRaisesRegex(JobError, "train.py:4: this line starts a job"),
         ):
             self.job(reward="train.py", python={"workers": 1})

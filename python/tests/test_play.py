@@ -191,7 +191,7 @@ class PlayTest(unittest.TestCase):
         pathlib.Path("focus").write_text(f'#!/bin/sh\nexec "{_program.find(None)}" "$@" 9>alive\n')
         os.chmod("focus", 0o700)
         script = f"import focus_rollouts; focus_rollouts.play({JOB}, env='countdown', tasks=dict(count=100, epochs=10000), program='./focus')"
-        environ = os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "dataset/python")}
+        environ = os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "python")}
         with (
             subprocess.Popen([sys.executable, "-c", script], env=environ, stderr=subprocess.PIPE) as caller,
             open("alive") as alive,

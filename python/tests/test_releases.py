@@ -14,7 +14,7 @@ from focus_rollouts.plugins import _releases
 from runs import REPOSITORY
 
 PROJECTS = [
-    tomllib.loads((REPOSITORY / folder / "pyproject.toml").read_text())["project"] for folder in (".", "dataset/python")
+    tomllib.loads((REPOSITORY / folder / "pyproject.toml").read_text())["project"] for folder in (".", "python")
 ]
 EXTRAS = PROJECTS[0]["optional-dependencies"]
 
@@ -74,7 +74,7 @@ class ReleasesTest(unittest.TestCase):
 
     def test_each_import_is_declared(self):
         imported = set()
-        for path in (REPOSITORY / "dataset/python/focus_rollouts").rglob("*.py"):
+        for path in (REPOSITORY / "python/focus_rollouts").rglob("*.py"):
             for node in ast.walk(ast.parse(path.read_text())):
                 if isinstance(node, ast.Import):
                     imported.update(alias.name.partition(".")[0] for alias in node.names)

@@ -6,7 +6,7 @@ import types
 import unittest
 from unittest import mock
 
-from focus_rollouts.plugins._slime_masks import mask_problems
+from focus_rollouts.plugins._slime.masks import mask_problems
 
 
 class SlimeMasksTest(unittest.TestCase):

@@ -65,7 +65,7 @@ class Player:
         file.has_workers = bool(self._workers)
         self.file, self.out, self._program = file, os.path.abspath(os.path.expanduser(out)), program
         self._running: dict[str, _Running] = {}
-        self.trainer: dict[str, Any] = {}  # what rewards get from the trainer; env/python/wire.md lists the keys
+        self.trainer: dict[str, Any] = {}  # what rewards get from the trainer; python/wire.md lists the keys
         self._starts = Starts(self.out) if file.starts or file.credits_in_python else None
         self._warned: list[tuple[str, str]] = []  # codes and texts
 

@@ -30,7 +30,6 @@ from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
 from ..row import Row
-from . import _skyrl_updates
 from ._jobfile import JobFile, refuse
 from ._metrics import Means, Refills, handing_over
 from ._player import Player
@@ -43,7 +42,8 @@ from ._samples import (
     scored,
     with_a_picture,
 )
-from ._skyrl_settings import follow, sampling, split_batch_problems, wants_masks
+from ._skyrl import updates as _skyrl_updates
+from ._skyrl.settings import follow, sampling, split_batch_problems, wants_masks
 from ._updates import count_rollouts
 from ._workers import Workers
 

@@ -30,7 +30,6 @@ with _releases.checked(_releases.SLIME):
 from .. import _pixels, _teacher
 from .._replay import for_slime
 from ..row import Row
-from . import _slime_updates
 from ._jobfile import JobFile, Sampling, refuse
 from ._metrics import Refills, handing_over
 from ._player import Player
@@ -45,7 +44,8 @@ from ._samples import (
     scored,
     with_a_picture,
 )
-from ._slime_settings import ONE_ADVANTAGE, follow, for_rewards
+from ._slime import updates as _slime_updates
+from ._slime.settings import ONE_ADVANTAGE, follow, for_rewards
 
 # The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.
 _started: dict[int, _Rounds] = {}

@@ -22,7 +22,7 @@ with _releases.checked(_releases.TRL):
         has_length,
     )
 
-    from ._trl_internals import Internals
+    from ._trl.internals import Internals
 
 from .._keys import Keys
 from ..job import Job, Path, Settings
@@ -31,19 +31,19 @@ from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._metrics import HAND_OVER, handing_over
 from ._player import Player, received
 from ._samples import Sample, scored
-from ._trl_all_ranks import AllRanks, advice, all_ranks_problems
-from ._trl_check import Check
-from ._trl_lora import MergedLora
-from ._trl_loss import RowsTrainer
-from ._trl_metrics import add_to_table, completions_of, metrics_of_job
-from ._trl_packing import hindrance, unpackable
-from ._trl_peers import connected
-from ._trl_ranks import from_main_process
-from ._trl_rewards import parses_replies
-from ._trl_sampler import Sampler, has_several_machines, sampler_problems, samples_itself
-from ._trl_script import Script
-from ._trl_served import model_keys, served_adapter
-from ._trl_settings import (
+from ._trl.all_ranks import AllRanks, advice, all_ranks_problems
+from ._trl.check import Check
+from ._trl.lora import MergedLora
+from ._trl.loss import RowsTrainer
+from ._trl.metrics import add_to_table, completions_of, metrics_of_job
+from ._trl.packing import hindrance, unpackable
+from ._trl.peers import connected
+from ._trl.ranks import from_main_process
+from ._trl.rewards import parses_replies
+from ._trl.sampler import Sampler, has_several_machines, sampler_problems, samples_itself
+from ._trl.script import Script
+from ._trl.served import model_keys, served_adapter
+from ._trl.settings import (
     default_args,
     follow,
     is_script,
@@ -68,7 +68,7 @@ if TYPE_CHECKING:
     from transformers.trainer_utils import TrainOutput
 
     from ..keys import Context, Credit, Search
-    from ._trl_internals import GRPOConfig, RewardFunc, RolloutFunc
+    from ._trl.internals import GRPOConfig, RewardFunc, RolloutFunc
 
 _STATE = "focus_job.json"
 _PER_GROUP = (

@@ -30,7 +30,6 @@ with _releases.checked(_releases.VERL):
 
 from .. import _pictures, _pixels, _teacher
 from ..credit import CreditWarning
-from . import _verl_hooks, _verl_updates
 from ._jobfile import JobFile, Sampling, refuse
 from ._metrics import Means, handing_over
 from ._player import Player
@@ -38,7 +37,9 @@ from ._prompts import task_prompt
 from ._rehearsal import rehearse
 from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat
-from ._verl_settings import follow, overlong_buffer, tree_warnings
+from ._verl import hooks as _verl_hooks
+from ._verl import updates as _verl_updates
+from ._verl.settings import follow, overlong_buffer, tree_warnings
 
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
 

@@ -6,8 +6,8 @@ import base64
 import io
 from typing import Any
 
-from .blame import JobError
-from .calls import Unsupported
+from ..runtime.blame import JobError
+from ..runtime.calls import Unsupported
 from .pictures import EXIF_ORIENTATION
 
 # These are a data URL, and the first bytes of PNG, JPEG, GIF and WebP in base64.

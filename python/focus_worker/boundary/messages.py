@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from .calls import Unsupported
+from ..runtime.calls import Unsupported
 from .pictures import TEXT_BLOCKS, has_picture, parts_of
 
 Message = dict[str, Any]

@@ -13,8 +13,8 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from . import clock
-from .calls import Call
+from ..runtime import clock
+from ..runtime.calls import Call
 
 Part = dict[str, str]
 

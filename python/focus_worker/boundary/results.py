@@ -8,9 +8,9 @@ import sys
 import traceback
 from typing import Any
 
-from .blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
-from .calls import FRAME, Limit, Unsupported
-from .files import FOLDERS, short
+from ..runtime.blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
+from ..runtime.calls import FRAME, Limit, Unsupported
+from ..runtime.files import FOLDERS, short
 from .metrics import MAX_DEPTH, metrics_of
 
 HERE = os.path.dirname(sys._getframe().f_code.co_filename)

@@ -9,9 +9,9 @@ import typing
 from collections.abc import Container
 from contextlib import suppress
 
-from .files import Signature
+from ..runtime.behaviors import Legacy
 from .hints import UNIONS, hints_of, signature_of, union_of, variables_of, written_hints
-from .rules import Legacy
+from .signatures import Signature
 
 
 def is_method(member: object) -> bool:

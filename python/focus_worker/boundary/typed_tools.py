@@ -7,11 +7,11 @@ import inspect
 from collections.abc import Awaitable, Callable, Collection
 from typing import Any
 
-from .adapters import Adapter, BadArgument, Schema
-from .calls import FRAME, Unsupported
+from ..runtime.behaviors import Legacy
+from ..runtime.calls import FRAME, Unsupported
 from .hints import UNREAD, options_of, signature_of, written_hints
+from .pydantic_types import Adapter, BadArgument, Schema
 from .records import classes_in, is_enum, is_typed_dict
-from .rules import Legacy
 from .tools import parameter_hints, tool_schema
 from .values import native
 
@@ -81,7 +81,7 @@ class TypedTool:
             raise BadArgument(str(error)) from None
 
     def add(self, function: Any, owner: type, name: str, hint: Any) -> None:
-        from .json_uses import json_use  # most jobs have no such parameter
+        from ..legacy.json_uses import json_use  # most jobs have no such parameter
 
         adapter = self.adapter_of(name, hint)
         if not adapter:

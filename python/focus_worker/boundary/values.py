@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from .rules import Legacy
+from ..runtime.behaviors import Legacy
 
 TUPLE = "<focus: tuple>"  # the only key of the JSON object that stands for a tuple
 SCALARS = frozenset({str, int, float, bool, type(None)})

@@ -5,8 +5,8 @@ from __future__ import annotations
 import random
 from typing import Any
 
-from .calls import Randomness, numpy_random
-from .objects import GIVEN
+from ..runtime.calls import Randomness, numpy_random
+from ..runtime.objects import GIVEN
 from .shared import Globals
 
 WORDS = 624  # a generator makes its numbers in blocks of this size

@@ -9,6 +9,8 @@ import types
 from typing import Any
 
 CACHE = type(functools.cache(len))
+from .. import PACKAGE
+
 STANDARD = os.path.dirname(os.__file__) + os.sep
 # These lead into the interpreter.
 OPAQUE = (
@@ -24,7 +26,7 @@ OPAQUE = (
 def is_source(name: str, module: object) -> bool:
     """Says whether a module is the user's although it is no file of the job: it is on PYTHONPATH, or installed with -e."""
     file = getattr(module, "__dict__", {}).get("__file__")
-    if not isinstance(file, str) or name.partition(".")[0] in (__package__, "__main__"):
+    if not isinstance(file, str) or name.partition(".")[0] in (PACKAGE, "__main__"):
         return False
     return (
         file.endswith(".py")

@@ -6,15 +6,15 @@ import functools
 from contextlib import suppress
 from typing import Any
 
-from .arena_games import named_game
-from .calls import Call, Limit, Unsupported
-from .environments import Environment, Trl, WithTools, packages_of, sample
-from .files import import_module, locate, read_tree, short
-from .games import GAME, gem_bases, role_of_step
-from .gym_environments import Gymnasium
+from ..adapters.environments.arena_games import named_game
+from ..adapters.environments.base import Environment, Trl, WithTools, packages_of, sample
+from ..adapters.environments.games import GAME, gem_bases, role_of_step
+from ..adapters.environments.gymnasium import Gymnasium
+from ..adapters.environments.packages import ReasoningGym, SkyRL, TextArena, Verifiers
+from ..runtime.behaviors import Legacy
+from ..runtime.calls import Call, Limit, Unsupported
+from ..runtime.files import import_module, locate, read_tree, short
 from .object_environments import complete, parts_of_object
-from .package_environments import ReasoningGym, SkyRL, TextArena, Verifiers
-from .rules import Legacy
 
 KINDS = {
     "reasoning_gym": ReasoningGym,

@@ -5,10 +5,10 @@ from __future__ import annotations
 import inspect
 from typing import Any
 
-from .calls import Unsupported
-from .files import is_async
-from .games import TOOL, hinted_role
-from .typed_tools import TypedTool
+from ..adapters.environments.games import TOOL, hinted_role
+from ..boundary.signatures import is_async
+from ..boundary.typed_tools import TypedTool
+from ..runtime.calls import Unsupported
 
 
 class OnlyFunctions:

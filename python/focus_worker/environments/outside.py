@@ -13,8 +13,9 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
-from .calls import FRAME
-from .files import FOLDERS, root_of, short
+from .. import PACKAGE
+from ..runtime.calls import FRAME
+from ..runtime.files import FOLDERS, root_of, short
 from .shared import Globals
 
 # What these events open can be used later, so they also count while a file of the job is imported.
@@ -109,7 +110,7 @@ def line_of(event: str, at: FrameType | None) -> str | None:
         if (
             file.startswith("<frozen importlib")
             or at.f_code.co_name == "interrupt"
-            and at.f_globals.get("__package__") == __package__
+            and at.f_globals.get("__package__") == f"{PACKAGE}.runtime"
         ):
             return None
         if root_of(file) or os.path.dirname(file) in FOLDERS:

@@ -6,12 +6,12 @@ from collections.abc import Awaitable, Callable
 from contextlib import nullcontext, suppress
 from typing import Any
 
-from .blame import is_starved
-from .calls import Call, Limit, Randomness, Scope
-from .environments import OpenAgain
-from .messages import for_wire
-from .results import text_of
-from .rules import Legacy
+from ..adapters.environments.base import OpenAgain
+from ..boundary.messages import for_wire
+from ..boundary.results import text_of
+from ..runtime.behaviors import Legacy
+from ..runtime.blame import is_starved
+from ..runtime.calls import Call, Limit, Randomness, Scope
 from .shared import separate_copy
 from .tables import deep_copy
 

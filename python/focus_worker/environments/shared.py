@@ -19,8 +19,8 @@ import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from .files import MODULES, home_of
-from .hints import captured
+from ..boundary.hints import captured
+from ..runtime.files import MODULES, home_of
 from .holders import CACHE, cached_state, hidden_parts, is_source
 from .tables import copies_of_tables
 

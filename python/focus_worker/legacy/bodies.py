@@ -12,9 +12,9 @@ import types
 from contextlib import suppress
 from typing import Any
 
-from .blame import is_library
-from .hints import innermost, layers_of
-from .reach import Reach, attributes
+from ..boundary.hints import innermost, layers_of
+from ..runtime.blame import is_library
+from ..runtime.reach import Reach, attributes
 
 TEXT, MESSAGES = "text", "messages"
 # The depth of a value. An item of a list is one less.

@@ -14,10 +14,10 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from .blame import is_library
+from ..boundary.hints import options_of, signature_of
+from ..boundary.records import classes_in, fields_of, is_enum, is_record, is_typed_dict
+from ..runtime.blame import is_library
 from .bodies import definition_of, name_of
-from .hints import options_of, signature_of
-from .records import classes_in, fields_of, is_enum, is_record, is_typed_dict
 
 PASSES = 4  # each one follows the value at least one step further
 CONTAINERS = (list, tuple, set, frozenset, dict)

@@ -6,8 +6,8 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from .messages import Message
-from .values import native, plain
+from ..boundary.messages import Message
+from ..boundary.values import native, plain
 
 ROLES = ("system", "user", "assistant", "tool")
 TEXT_KEYS = ("reasoning_content", "tool_call_id", "name")

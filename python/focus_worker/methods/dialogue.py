@@ -10,13 +10,13 @@ from collections.abc import Awaitable, Callable, Coroutine
 from types import FrameType
 from typing import Any, NamedTuple
 
-from . import clock
-from .blame import FATAL
-from .calls import FRAME, Call, Limit, Randomness, first_round_of, value_or_error
-from .current import CURRENT
-from .files import short
+from ..boundary.results import NoScore
+from ..runtime import clock
+from ..runtime.blame import FATAL
+from ..runtime.calls import FRAME, Call, Limit, Randomness, first_round_of, value_or_error
+from ..runtime.current import CURRENT
+from ..runtime.files import short
 from .gathered import GatheredTasks
-from .results import NoScore
 from .tasks import Answer, Tasks
 
 Frame = dict[str, Any]

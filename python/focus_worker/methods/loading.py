@@ -10,12 +10,12 @@ import types
 from collections.abc import Awaitable, Callable
 from typing import Any, Protocol
 
-from . import versions
-from .calls import Call, Unsupported
+from ..boundary.hints import signature_of
+from ..boundary.provided import provide
+from ..runtime import versions
+from ..runtime.calls import Call, Unsupported
+from ..runtime.files import import_module, locate, read_tree, root_of, short
 from .dialogue import Dialogue, Frame
-from .files import import_module, locate, read_tree, root_of, short
-from .hints import signature_of
-from .provided import provide
 
 
 class Adapter(Protocol):
@@ -35,6 +35,8 @@ class Adapter(Protocol):
         """Releases what it keeps of a task."""
 
 
+# The module with the adapter of each section. A job imports only those that it uses.
+SECTIONS = {"context": ".context.adapter", "credit": ".credit", "search": ".search", "value": ".value"}
 UNKNOWN = {"unknown": True}
 ADAPTERS: dict[str, Adapter] = {}
 DIALOGUES: dict[str, Dialogue] = {}  # that wait for answers
@@ -49,7 +51,7 @@ async def load(call: Call, frame: Frame) -> Frame:
         file = locate(frame["path"])
         module = await import_module(call, file, read_tree(file))
         code = code_of(file)
-    kind = importlib.import_module(f"{__package__}.method_{frame['convention']}").Adapter
+    kind = importlib.import_module(SECTIONS[frame["convention"]], __package__).Adapter
     adapter = ADAPTERS[frame["fn"]] = await call.run(kind, module, frame)
     return {"async": adapter.waits, "about": {**adapter.about, "code": code}}
 

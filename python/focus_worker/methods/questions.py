@@ -11,11 +11,11 @@ from typing import Any
 from focus_rollouts.context import IncompleteCompactionError, Reply
 from focus_rollouts.scoring import Call
 
+from ..boundary.typed_tools import TypedTool
+from ..boundary.values import native
+from .context.managers import is_mistake, tool_of, use_tool
 from .dialogue import BadValue, Dialogue, Frame
-from .managers import is_mistake, tool_of, use_tool
 from .sampled import unpacked
-from .typed_tools import TypedTool
-from .values import native
 
 DEFAULT_STEPS = 8
 MOST_STEPS = 1024

@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from .calls import Unsupported
+from ..boundary.values import native
+from ..runtime.calls import Unsupported
+from ..runtime.files import root_of
 from .dialogue import Frame
-from .files import root_of
-from .methods import code_object, code_of
-from .values import native
+from .loading import code_object, code_of
 
 
 def declaration(name: str, function: Any, owner: object, module: types.ModuleType, frame: Frame) -> bool | None:

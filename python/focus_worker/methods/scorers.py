@@ -12,16 +12,16 @@ from typing import Any
 
 from focus_rollouts.scoring import Node, Rollout, Score, Segment, TreeNode, Turn
 
-from .blame import JobError
-from .calls import Unsupported
+from ..boundary.results import describe, text_of
+from ..boundary.signatures import is_async
+from ..boundary.values import StoredState, plain, read_state
+from ..runtime.blame import JobError
+from ..runtime.calls import Unsupported
 from .dialogue import BadValue, Dialogue, Frame
-from .files import is_async
-from .method_reads import declaration
-from .methods import bind, definition_of, find, required
-from .results import describe, text_of
+from .loading import bind, definition_of, find, required
+from .reads import declaration
 from .scores import Sampled, allow_scores
 from .unshared import Unshared
-from .values import StoredState, plain, read_state
 
 TYPES: dict[str, Any] = {kind.__name__: kind for kind in (Node, Rollout, Score, Segment, TreeNode, Turn)}
 LARGEST = 1e20  # times a weight, it still fits the float32 of the files

@@ -10,9 +10,9 @@ from typing import Any, NamedTuple, NoReturn
 
 from focus_rollouts.scoring import _SCORER, Score, TooLongError
 
+from ..boundary.values import native
 from .conversations import BadMessage, checked
 from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
-from .values import native
 
 MOST_TOP = 1000  # as for a teacher
 

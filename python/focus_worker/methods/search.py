@@ -6,13 +6,14 @@ import numbers
 import types
 from typing import Any
 
-from .blame import JobError
-from .calls import Unsupported
+from ..boundary.results import describe
+from ..boundary.signatures import is_async
+from ..runtime.blame import JobError
+from ..runtime.calls import Unsupported
+from ..runtime.files import locate
 from .dialogue import BadValue, Dialogue, Frame
-from .files import is_async, locate
-from .method_reads import attributes_in, declaration, declared_value, names_used
-from .methods import bind, definition_of, find
-from .results import describe
+from .loading import bind, definition_of, find
+from .reads import attributes_in, declaration, declared_value, names_used
 from .scores import allow_scores
 from .search_tree import GivenTree, NoAttribute
 from .tasks import Tasks

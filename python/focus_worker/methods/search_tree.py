@@ -11,13 +11,13 @@ from typing import Any, NoReturn
 from focus_rollouts.context import Message, Reply
 from focus_rollouts.search import Node, Tree
 
+from ..boundary.values import native
 from .conversations import BadMessage, Conversation, copy_of
 from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
 from .given_text import hint_of
 from .questions import Question
 from .sampled import NO_NOTES, unpacked
 from .scores import Sampled
-from .values import native
 
 MOST_IDLE_CALLS = 10_000  # in a row that play nothing. They cost no budget, so nothing else would end their loop
 

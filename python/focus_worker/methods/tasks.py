@@ -9,8 +9,8 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from .blame import OBJECT_CODE
-from .files import root_of
+from ..runtime.blame import OBJECT_CODE
+from ..runtime.files import root_of
 
 ASYNCIO = os.path.dirname(asyncio.__file__)
 BETWEEN_TASKS = {os.path.join(ASYNCIO, f"{name}.py") for name in ("locks", "queues", "taskgroups", "tasks")}

@@ -10,10 +10,10 @@ from collections import deque
 from collections.abc import Iterator
 from typing import Any
 
-from .blame import fatal
-from .calls import Call
-from .contents import CONTAINERS, Contents
-from .methods import definition_of
+from ..runtime.blame import fatal
+from ..runtime.calls import Call
+from ..runtime.contents import CONTAINERS, Contents
+from .loading import definition_of
 
 DEPTH = 8  # of the containers that count
 MOST_ITEMS = 1000  # that each call compares. The smallest attributes come first

@@ -6,15 +6,15 @@ import sys
 from importlib import import_module
 from typing import Any, NoReturn
 
-from .blame import fatal
-from .calls import Call, Unsupported
-from .declarations import Guesses
-from .files import Signature, is_async
-from .hints import layers_of, written_hints
-from .provided import provide
-from .results import as_list
-from .reward_texts import Named, Sample
-from .rewards import result_of
+from ..boundary.declarations import Guesses
+from ..boundary.hints import layers_of, written_hints
+from ..boundary.provided import provide
+from ..boundary.results import as_list
+from ..boundary.reward_texts import Named, Sample
+from ..boundary.signatures import Signature, is_async
+from ..runtime.blame import fatal
+from ..runtime.calls import Call, Unsupported
+from .function import result_of
 
 READER = "focus_rollouts._episodes"
 STAND_IN = "focus_rollouts._absent_env"

@@ -8,10 +8,10 @@ import typing
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
-from .bodies import BATCH, COMPLETION, MESSAGES, TEXT, forms_used, ignores
-from .calls import Unsupported
-from .hints import class_of, hint_of, layers_of, without_none
-from .rules import Legacy
+from ..boundary.hints import class_of, hint_of, layers_of, without_none
+from ..legacy.bodies import BATCH, COMPLETION, MESSAGES, TEXT, forms_used, ignores
+from ..runtime.behaviors import Legacy
+from ..runtime.calls import Unsupported
 
 LISTS = (list, Sequence, Collection, Iterable)
 WORDS = {TEXT: "a text", MESSAGES: "messages"}

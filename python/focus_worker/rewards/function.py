@@ -8,16 +8,18 @@ import re
 import types
 from typing import Any
 
-from . import swift
-from .bodies import MESSAGES, TEXT
-from .calls import Call, Unsupported
-from .columns import has_images, with_images
-from .declarations import Guesses, bound_keywords
-from .files import Signature, is_async
-from .forms import OPPOSITE, WORDS, Form, hinted_form
-from .parts import ASKED, BY_NAME, ignores_keywords, input_of, parts_of, what_it_gets
-from .reach import Reach
-from .results import (
+from ..adapters.rewards import swift
+from ..adapters.rewards.trainers import (
+    easyr1_input,
+    easyr1_type,
+    slime_sample,
+    trainer_state,
+    unknown_state,
+    verl_extra_info,
+)
+from ..boundary.columns import has_images, with_images
+from ..boundary.declarations import Guesses, bound_keywords
+from ..boundary.results import (
     NoScore,
     as_json,
     as_list,
@@ -27,8 +29,7 @@ from .results import (
     split_result,
     text_of,
 )
-from .reward_names import FORMED_NAMES, STAND_INS, TEXT_NAMES, TRUTH_NAMES, convention_of, replies_of, words
-from .reward_texts import (
+from ..boundary.reward_texts import (
     Named,
     Sample,
     as_openai,
@@ -39,15 +40,14 @@ from .reward_texts import (
     rendered,
     text_as,
 )
-from .rules import Legacy
-from .trainers import (
-    easyr1_input,
-    easyr1_type,
-    slime_sample,
-    trainer_state,
-    unknown_state,
-    verl_extra_info,
-)
+from ..boundary.signatures import Signature, is_async
+from ..legacy.bodies import MESSAGES, TEXT
+from ..runtime.behaviors import Legacy
+from ..runtime.calls import Call, Unsupported
+from ..runtime.reach import Reach
+from .forms import OPPOSITE, WORDS, Form, hinted_form
+from .names import FORMED_NAMES, STAND_INS, TEXT_NAMES, TRUTH_NAMES, convention_of, replies_of, words
+from .parts import ASKED, BY_NAME, ignores_keywords, input_of, parts_of, what_it_gets
 
 
 def uses(source: str, parameter: str) -> bool:

@@ -8,18 +8,20 @@ import inspect
 import re
 from typing import Any
 
-from . import swift
-from .bodies import MESSAGES
-from .calls import Call, Unsupported
-from .episode_rewards import EpisodeReward, episodes_asked
-from .files import Signature, import_module, locate, read_tree, short
+from .. import PACKAGE
+from ..adapters.rewards import swift
+from ..adapters.rewards.trainers import easyr1_type
+from ..boundary.hints import captured, layers_of
+from ..boundary.signatures import Signature
+from ..legacy.bodies import MESSAGES
+from ..runtime.calls import Call, Unsupported
+from ..runtime.files import import_module, locate, read_tree, short
+from ..runtime.reach import Reach
+from .episodes import EpisodeReward, episodes_asked
 from .forms import Form, declared_form, mentions_messages
-from .hints import captured, layers_of
+from .function import Reward, asks_for_episode
+from .names import CONVENTIONS, convention_of
 from .parts import ASKED
-from .reach import Reach
-from .reward_names import CONVENTIONS, convention_of
-from .rewards import Reward, asks_for_episode
-from .trainers import easyr1_type
 
 
 class Definitions:
@@ -103,7 +105,7 @@ class Definitions:
 
 async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any, ...]:
     """Returns the file, the name and the module of the reward, the reward itself, its syntax tree, and the text that it uses."""
-    built_in = frame["path"].startswith(__package__ + ".")  # it has no file
+    built_in = frame["path"].startswith(PACKAGE + ".")  # it has no file
     file = frame["path"] if built_in else locate(frame["path"])
     tree = ast.parse("") if built_in else read_tree(file)
     defined = Definitions(file, tree)

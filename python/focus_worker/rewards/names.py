@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .files import Signature
+from ..boundary.signatures import Signature
 
 
 def words(text: str) -> list[str]:

@@ -5,15 +5,12 @@ import builtins
 import functools
 import importlib
 import importlib.util
-import inspect
 import os
 import sys
-from collections.abc import Container
 from importlib.machinery import PathFinder
 
 from . import children, versions
 from .calls import Call, Limit, Unsupported
-from .hints import signature_of
 
 FOLDERS = set()  # of everything loaded; errors point to lines of files in them
 MODULES = []  # that were loaded from a file of the job
@@ -198,57 +195,6 @@ async def import_module(call: Call, file: str, tree: ast.Module) -> object:
             f"this line {what} while the file is imported. Put what the script does, also reading its arguments, under "
             '`if __name__ == "__main__":`, or move the reward to a file of its own'
         ).with_traceback(error.__traceback__) from None
-
-
-def is_async(function: object) -> bool:
-    """Says whether a function is async, or the method that runs when an object is called."""
-    function = getattr(function, "func", function)  # of functools.partial
-    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))
-
-
-class Signature:
-    """The parameters of a function, read from its source or from the function itself."""
-
-    def __init__(self, names, optional, keywords, preset=()):
-        self.names = names  # what can be given by name, in order
-        self.optional = optional  # those with a default
-        self.preset = set(preset)  # those whose default is a number or a text, and not 0 or empty
-        self.keywords = keywords  # True if it has **kwargs
-
-    @classmethod
-    def of_node(cls, node: ast.FunctionDef) -> "Signature":
-        a = node.args
-        positional = [p.arg for p in a.posonlyargs + a.args]
-        optional = positional[len(positional) - len(a.defaults) :]
-        optional += [p.arg for p, default in zip(a.kwonlyargs, a.kw_defaults) if default is not None]
-        names = positional + [p.arg for p in a.kwonlyargs]
-        return cls([n for n in names if n != "self"], set(optional), a.kwarg is not None)
-
-    @classmethod
-    def of(cls, function: object) -> "Signature":
-        try:
-            parameters = signature_of(function).parameters.values()
-        except (TypeError, ValueError):
-            return cls([], set(), True)
-        named = [p for p in parameters if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)]
-        return cls(
-            [p.name for p in named],
-            {p.name for p in named if p.default is not p.empty},
-            any(p.kind == p.VAR_KEYWORD for p in parameters),
-            {p.name for p in named if isinstance(p.default, (int, float, str)) and p.default},
-        )
-
-    def missing(self, offered: Container[str]) -> list[str]:
-        return [name for name in self.names if name not in offered and name not in self.optional]
-
-    def accepted(self, offered: dict[str, object]) -> dict[str, object]:
-        """Returns what the function accepts of the offered arguments, and None for what it lacks: null is no column."""
-        offered = {**dict.fromkeys(self.missing(offered)), **offered}
-        return offered if self.keywords else {name: offered[name] for name in self.names if name in offered}
-
-    def __str__(self):
-        shown = [f"{n}=..." if n in self.optional else n for n in self.names]
-        return f"({', '.join(shown + ['**'] * self.keywords)})"
 
 
 def short(file: str) -> str:

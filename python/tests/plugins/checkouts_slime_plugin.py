@@ -30,7 +30,7 @@ from transformers import AutoTokenizer
 
 with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
     from focus_rollouts.plugins import slime as plugin
-    from focus_rollouts.plugins._slime_settings import (
+    from focus_rollouts.plugins._slime.settings import (
         KNOWN,
         KNOWN_OF_EVALUATION,
         flags_of,
@@ -231,7 +231,7 @@ class SlimePluginTest(SlimeRoundTest):
             self.train(args)
         args.rollout_top_k = 3
         with (
-            mock.patch("focus_rollouts.plugins._slime_masks._sglang_lacks_masks", lambda: True),
+            mock.patch("focus_rollouts.plugins._slime.masks._sglang_lacks_masks", lambda: True),
             self.assertRaisesRegex(ValueError, "set --rollout-top-p 1"),
         ):
             self.train(args)

@@ -16,7 +16,7 @@ import torch
 from checkouts_slime_plugin import Flags, Sample, SlimeRoundTest
 from contract import ENTROPY, JOBS, KL, SIZE, Bigrams, Case, Contract, Update, every, key, scores, take_gradient
 from focus_rollouts import trainers
-from focus_rollouts.plugins._slime_updates import missing
+from focus_rollouts.plugins._slime.updates import missing
 from plugged import TASKS, without
 from theirs import load
 

@@ -7,8 +7,8 @@ import warnings
 import runs
 import torch
 from focus_rollouts import Run, _drift, _sampling, check_logprobs, hf, pack, trainable
-from focus_rollouts.plugins._sampler_logits import _logprobs
-from focus_rollouts.plugins._sampler_requests import Distribution
+from focus_rollouts.plugins._sampler.logits import _logprobs
+from focus_rollouts.plugins._sampler.requests import Distribution
 from test_trl_check import disturbed
 from test_trl_plugin import load
 

@@ -3,10 +3,10 @@
 from unittest import mock
 
 from focus_rollouts import trainers
-from focus_rollouts.plugins import _slime_settings
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._player import Player
 from focus_rollouts.plugins._samples import scored
+from focus_rollouts.plugins._slime import settings as _slime_settings
 from plugged import BY_TOKEN, FOLDS, MODEL, TASKS, PluginTest
 
 HOW = Sampling(2, 8, 1, 1, None)

@@ -9,9 +9,10 @@ from unittest import mock
 
 import numpy
 import torch
-from focus_rollouts.plugins import _sampler_logits, _sampler_transformers
-from focus_rollouts.plugins._sampler_requests import Distribution, Queue, Request
-from focus_rollouts.plugins._sampler_transformers import TransformersEngine
+from focus_rollouts.plugins._sampler import logits as _sampler_logits
+from focus_rollouts.plugins._sampler import transformers as _sampler_transformers
+from focus_rollouts.plugins._sampler.requests import Distribution, Queue, Request
+from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import LoraConfig, PromptTuningConfig, get_peft_model
 from plugged import MODEL
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer

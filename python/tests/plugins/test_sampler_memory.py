@@ -3,9 +3,9 @@
 import unittest
 
 import torch
-from focus_rollouts.plugins._sampler_requests import Queue, Request
-from focus_rollouts.plugins._sampler_server import Server
-from focus_rollouts.plugins._sampler_transformers import TransformersEngine
+from focus_rollouts.plugins._sampler.requests import Queue, Request
+from focus_rollouts.plugins._sampler.server import Server
+from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import PromptTuningConfig, get_peft_model
 from test_sampler_engine import ATTENTION, SMALL, answer, made, shapes_of, tokenizer
 from trl.trainer.utils import add_fused_lm_head

@@ -7,11 +7,13 @@ from unittest import mock
 
 import test_sampler_engine as engines
 import torch
-from focus_rollouts.plugins import _sampler_cache, _sampler_stems, _tree_attention
-from focus_rollouts.plugins._sampler_prefixes import can_share
-from focus_rollouts.plugins._sampler_requests import Queue, Request
-from focus_rollouts.plugins._sampler_server import Server
-from focus_rollouts.plugins._sampler_transformers import TransformersEngine
+from focus_rollouts.plugins import _tree_attention
+from focus_rollouts.plugins._sampler import cache as _sampler_cache
+from focus_rollouts.plugins._sampler import stems as _sampler_stems
+from focus_rollouts.plugins._sampler.prefixes import can_share
+from focus_rollouts.plugins._sampler.requests import Queue, Request
+from focus_rollouts.plugins._sampler.server import Server
+from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import LoraConfig, PromptTuningConfig, get_peft_model
 from test_packed_models import small
 from test_sampler_engine import made, shapes_of, tokenizer

@@ -6,8 +6,9 @@ from types import SimpleNamespace
 from unittest import mock
 
 from focus_rollouts import Job
-from focus_rollouts.plugins import _sampler_server, _sampler_vllm
-from focus_rollouts.plugins._sampler_requests import Request
+from focus_rollouts.plugins._sampler import server as _sampler_server
+from focus_rollouts.plugins._sampler import vllm as _sampler_vllm
+from focus_rollouts.plugins._sampler.requests import Request
 from plugged import MODEL, PluginTest
 from transformers import AutoTokenizer
 

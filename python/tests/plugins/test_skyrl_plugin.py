@@ -42,7 +42,7 @@ with without(
     "skyrl.tinker",
 ):
     from focus_rollouts.plugins import skyrl as plugin
-    from focus_rollouts.plugins._skyrl_settings import KNOWN
+    from focus_rollouts.plugins._skyrl.settings import KNOWN
     from skyrl.backends.skyrl_train.utils.ppo_utils import (
         compute_grpo_outcome_advantage,
     )

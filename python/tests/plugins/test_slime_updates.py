@@ -4,7 +4,7 @@ import statistics
 import unittest
 from types import SimpleNamespace
 
-from focus_rollouts.plugins._slime_updates import log_each_rollout_once, missing
+from focus_rollouts.plugins._slime.updates import log_each_rollout_once, missing
 
 FLAGS = {
     "actor_num_nodes": 2,

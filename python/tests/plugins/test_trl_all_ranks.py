@@ -16,7 +16,7 @@ from accelerate.utils import gather_object
 from focus_rollouts import JobError, weighted
 from focus_rollouts._keys import Keys
 from focus_rollouts.plugins._player import Player
-from focus_rollouts.plugins._trl_all_ranks import advice
+from focus_rollouts.plugins._trl.all_ranks import advice
 from focus_rollouts.plugins.trl import FocusTrainer
 from trl_script import MOVES, Counter, Model, ScriptTest, double, odd_days, rows_for, short
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from unittest import mock
 
 import torch
-from focus_rollouts.plugins import _trl_ranks
+from focus_rollouts.plugins._trl import ranks as _trl_ranks
 
 FORK = multiprocessing.get_context("fork")
 

@@ -9,7 +9,7 @@ from accelerate.state import AcceleratorState
 from accelerate.utils import gather_object
 from focus_rollouts import JobError
 from focus_rollouts.groups import rollouts
-from focus_rollouts.plugins import _sampler_logits
+from focus_rollouts.plugins._sampler import logits as _sampler_logits
 from focus_rollouts.plugins.trl import FocusTrainer
 from trl import GRPOTrainer
 from trl_script import ScriptTest, rows_for, short

@@ -15,9 +15,9 @@ import test_trl_pictures
 import torch
 from datasets import Dataset
 from focus_rollouts import JobError, RunError, _caller, old_logprobs
-from focus_rollouts.plugins import _sampler_server
 from focus_rollouts.plugins._jobfile import JobFile
-from focus_rollouts.plugins._trl_sampler import sampler_problems, samples_itself
+from focus_rollouts.plugins._sampler import server as _sampler_server
+from focus_rollouts.plugins._trl.sampler import sampler_problems, samples_itself
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig
 from plugged import MODEL, TASKS, PluginTest

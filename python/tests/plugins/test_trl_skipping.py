@@ -11,8 +11,10 @@ import torch
 import trl
 import two_ranks
 from accelerate.utils import DistributedType
-from focus_rollouts.plugins import _passes, _trl_dealing, _trl_skipping
+from focus_rollouts.plugins import _passes
 from focus_rollouts.plugins._samples import Sample
+from focus_rollouts.plugins._trl import dealing as _trl_dealing
+from focus_rollouts.plugins._trl import skipping as _trl_skipping
 from focus_rollouts.plugins.trl import FocusTrainer
 from plugged import PluginTest
 from test_packed_models import small

@@ -7,8 +7,8 @@ from unittest import mock
 import numpy as np
 import test_trl_packing as packing
 from focus_rollouts.named import Sets
-from focus_rollouts.plugins import _trl_loss
 from focus_rollouts.plugins._samples import Sample
+from focus_rollouts.plugins._trl import loss as _trl_loss
 from plugged import PluginTest
 from test_packed_models import small
 

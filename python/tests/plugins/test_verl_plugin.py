@@ -56,7 +56,7 @@ with without("ray", "transfer_queue", "uvicorn", "fastapi", "torchdata", "aiohtt
     transfer_queue.KVBatchMeta = KVBatchMeta
     from focus_rollouts.plugins import verl as plugin
     from focus_rollouts.plugins._settings import flat
-    from focus_rollouts.plugins._verl_settings import KNOWN
+    from focus_rollouts.plugins._verl.settings import KNOWN
     from omegaconf import OmegaConf
     from verl.trainer import main_ppo
     from verl.trainer.config import AlgoConfig

@@ -3,7 +3,7 @@
 import ast
 import pathlib
 
-from focus_worker.calls import Unsupported
+from focus_worker.runtime.calls import Unsupported
 from played import Played
 
 ROOT = pathlib.Path(__file__).parents[3]

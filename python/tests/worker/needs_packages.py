@@ -6,8 +6,8 @@ import numpy.random
 import pydantic
 import test_common_seed
 import test_randomness
-from focus_worker.adapters import BadArgument
-from focus_worker.typed_tools import TypedTool
+from focus_worker.boundary.pydantic_types import BadArgument
+from focus_worker.boundary.typed_tools import TypedTool
 from test_typed_tools import ABOUT, BOOK, Case
 
 GUEST = """

@@ -8,12 +8,14 @@ import tempfile
 import unittest
 from unittest import mock
 
-from focus_worker import files, operations, provided
-from focus_worker.calls import FRAME
-from focus_worker.objects import GIVEN
-from focus_worker.rules import NAMES, Legacy
+from focus_worker import operations
+from focus_worker.boundary import provided
+from focus_worker.runtime import files
+from focus_worker.runtime.behaviors import NAMES, Legacy
+from focus_worker.runtime.calls import FRAME
+from focus_worker.runtime.objects import GIVEN
 
-PACKAGE = pathlib.Path(__file__).parents[3] / "dataset/python/focus_rollouts"
+PACKAGE = pathlib.Path(__file__).parents[3] / "python/focus_rollouts"
 NUMBERS = itertools.count()
 CHAT = [{"role": "user", "content": "Say."}]
 
@@ -42,7 +44,7 @@ class Played(unittest.TestCase):
         self.enterContext(mock.patch.multiple(Legacy, **dict.fromkeys(NAMES, False)))
         # The digests of all files in the folder would take most of the time.
         self.enterContext(mock.patch.object(operations, "files_of_job", dict))
-        self.enterContext(mock.patch("focus_worker.versions.record_folder", id))
+        self.enterContext(mock.patch("focus_worker.runtime.versions.record_folder", id))
         self.enterContext(mock.patch.object(files, "put_first", id))
         self.warnings = ""
 

@@ -1,6 +1,6 @@
 """Sends each odd hint through every entrance. The oracle is the same function with a plain hint.
 
-dataset/python/tests/test_boundary.py does that for values, which need whole jobs.
+python/tests/test_boundary.py does that for values, which need whole jobs.
 """
 
 import functools
@@ -11,14 +11,14 @@ import sys
 from importlib import import_module
 from unittest import mock
 
-from focus_worker import hints
-from focus_worker.calls import FRAME
-from focus_worker.episode_rewards import episodes_asked
-from focus_worker.forms import hinted_form
-from focus_worker.games import GAME, hinted_role
-from focus_worker.rules import NAMES, Legacy
-from focus_worker.typed_tools import TypedTool
-from focus_worker.values import StoredState, read_state
+from focus_worker.adapters.environments.games import GAME, hinted_role
+from focus_worker.boundary import hints
+from focus_worker.boundary.typed_tools import TypedTool
+from focus_worker.boundary.values import StoredState, read_state
+from focus_worker.rewards.episodes import episodes_asked
+from focus_worker.rewards.forms import hinted_form
+from focus_worker.runtime.behaviors import NAMES, Legacy
+from focus_worker.runtime.calls import FRAME
 from played import PACKAGE, Played, defined
 
 HEAD = "import typing\nfrom typing import Annotated\nfrom focus_rollouts.scoring import Episode\n"
@@ -66,12 +66,12 @@ class Boundary(Played):
     def setUp(self):
         super().setUp()
         self.provide_package()
-        self.managers = import_module("focus_worker.managers")
+        self.managers = import_module("focus_worker.methods.context.managers")
         self.addCleanup(FRAME.reset, FRAME.set({}))
 
     def test_the_package_has_the_same_reader(self):
         same = (PACKAGE / "_hints.py").read_text() == pathlib.Path(hints.__file__).read_text()
-        self.assertTrue(same, "run `go generate ./dataset/python`")
+        self.assertTrue(same, "run `go generate ./python`")
 
     def test_each_hint_at_each_entrance(self):
         def shown(tool):

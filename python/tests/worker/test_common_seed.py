@@ -3,8 +3,8 @@
 import random
 import unittest
 
-from focus_worker.calls import Randomness
-from focus_worker.common_seed import generator_used
+from focus_worker.environments.common_seed import generator_used
+from focus_worker.runtime.calls import Randomness
 
 
 def used_by(reset):

@@ -3,7 +3,7 @@
 import types
 from importlib import import_module
 
-from focus_worker.dialogue import BadValue
+from focus_worker.methods.dialogue import BadValue
 from played import Played
 
 # The first turn has segments of 2, 3 and 1 tokens. The second turn has one of 2 tokens.
@@ -16,7 +16,7 @@ class CreditNumbers(Played):
         self.provide_package()
         module = types.ModuleType("estimator")
         module.advantages = lambda rollouts: []
-        self.adapter = import_module("focus_worker.method_credit").Adapter(
+        self.adapter = import_module("focus_worker.methods.credit").Adapter(
             module, {"path": "estimator.py", "name": "advantages"}
         )
 

@@ -1,6 +1,6 @@
 """What decides the form of a reward and the role of a method, and which warning says so."""
 
-from focus_worker.calls import Unsupported
+from focus_worker.runtime.calls import Unsupported
 from played import Played, sample
 
 HELPERS = """

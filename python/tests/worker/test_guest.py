@@ -5,8 +5,8 @@ import os
 import unittest
 import unittest.mock
 
-from focus_worker.calls import Call
 from focus_worker.guest import Guest
+from focus_worker.runtime.calls import Call
 
 
 class Answers(unittest.TestCase):

@@ -6,8 +6,8 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
-from focus_worker.calls import FRAME, Randomness
-from focus_worker.dialogue import Dialogue
+from focus_worker.methods.dialogue import Dialogue
+from focus_worker.runtime.calls import FRAME, Randomness
 
 SEEDS = (2**40 + 7, 8)
 

@@ -3,8 +3,10 @@
 import copy
 import unittest
 
-from focus_worker import blame, parts, shared
-from focus_worker.reach import Reach
+from focus_worker.environments import shared
+from focus_worker.rewards import parts
+from focus_worker.runtime import blame
+from focus_worker.runtime.reach import Reach
 
 
 def function(body, parameters="key, value, cache={}, log=[], w=[1, 2]", first_line=1):

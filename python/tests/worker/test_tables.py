@@ -8,8 +8,8 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
-from focus_worker.shared import separate_copy
-from focus_worker.tables import deep_copy
+from focus_worker.environments.shared import separate_copy
+from focus_worker.environments.tables import deep_copy
 
 
 class Holder:

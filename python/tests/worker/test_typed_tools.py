@@ -8,14 +8,14 @@ import tempfile
 import unittest
 from unittest import mock
 
-from focus_worker.adapters import BadArgument
-from focus_worker.calls import FRAME, Unsupported
-from focus_worker.declarations import Guesses
-from focus_worker.games import methods_beside_step
-from focus_worker.json_uses import json_use
-from focus_worker.rules import Legacy
-from focus_worker.tools import parameter_hints
-from focus_worker.typed_tools import TypedTool
+from focus_worker.adapters.environments.games import methods_beside_step
+from focus_worker.boundary.declarations import Guesses
+from focus_worker.boundary.pydantic_types import BadArgument
+from focus_worker.boundary.tools import parameter_hints
+from focus_worker.boundary.typed_tools import TypedTool
+from focus_worker.legacy.json_uses import json_use
+from focus_worker.runtime.behaviors import Legacy
+from focus_worker.runtime.calls import FRAME, Unsupported
 
 SHOP = '''
 import dataclasses, enum, json

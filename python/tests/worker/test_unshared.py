@@ -6,9 +6,9 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from focus_worker.blame import FATAL, JobError
-from focus_worker.calls import Call
-from focus_worker.unshared import Unshared
+from focus_worker.methods.unshared import Unshared
+from focus_worker.runtime.blame import FATAL, JobError
+from focus_worker.runtime.calls import Call
 
 
 class Counted(list[int]):

@@ -1,6 +1,6 @@
 """What subclasses and wrappers of the packages' games get of a row. The stage `worlds` runs these tests."""
 
-from focus_worker.results import NoScore
+from focus_worker.boundary.results import NoScore
 from played import Played, defined
 
 GYM = """

@@ -36,8 +36,8 @@ check "the embedded engine: sampling masks" masked masks-embedded "{kind: tinylm
 teaches vllm "kind: server, url: '$vllm', connections: 1"
 teaches sglang "kind: server, url: '$sglang'"
 teaches embedded "kind: tinylm"
-check "the masks are those of the logits" env PYTHONPATH=dataset/python "$python" cmd/internal/e2e/engines/masks.py "$model" "$work"/masks-{sglang,embedded}
-check "transformers confirms the teachers" env PYTHONPATH=dataset/python "$python" cmd/internal/e2e/engines/teacher.py <"$work/taught"
+check "the masks are those of the logits" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/masks.py "$model" "$work"/masks-{sglang,embedded}
+check "transformers confirms the teachers" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/teacher.py <"$work/taught"
 
 adapted=$(address) && start adapted serve_llama "${adapted##*:}" --lora "$work/mine.gguf"
 ready adapted "$adapted/health"

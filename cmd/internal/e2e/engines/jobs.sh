@@ -123,7 +123,7 @@ under_way() {
 }
 
 # steps NAME KEYS FIRST LATER... trains through three later checkpoints, on a server that has the first.
-steps() { FOCUS=$focus PYTHONPATH=dataset/python "$python" cmd/internal/e2e/engines/steps.py "$work/$1" "{kind: server, $2}" "${@:4}" && note "$work/$1" "${@:3}"; }
+steps() { FOCUS=$focus PYTHONPATH=python "$python" cmd/internal/e2e/engines/steps.py "$work/$1" "{kind: server, $2}" "${@:4}" && note "$work/$1" "${@:3}"; }
 
 # taught NAME TEACHER FLAG... lets a teacher with the embedded model's weights score other weights, for teacher.py.
 taught() {

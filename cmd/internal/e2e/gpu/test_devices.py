@@ -20,9 +20,11 @@ import torch
 from datasets import Dataset
 from focus_rollouts import Run, Summarize, trainable, weighted
 from focus_rollouts.context import Turns
-from focus_rollouts.plugins import _sampler_logits, _tree_attention, _trl_width
-from focus_rollouts.plugins._sampler_transformers import TransformersEngine
-from focus_rollouts.plugins._trl_loss import RowsTrainer
+from focus_rollouts.plugins import _tree_attention
+from focus_rollouts.plugins._sampler import logits as _sampler_logits
+from focus_rollouts.plugins._sampler.transformers import TransformersEngine
+from focus_rollouts.plugins._trl import width as _trl_width
+from focus_rollouts.plugins._trl.loss import RowsTrainer
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig
 from test_loop import loop

@@ -15,7 +15,7 @@ func TestAResumedRunKeepsTheSpellingOfCallsInAnEstimator(t *testing.T) {
 	log := textFile(t, "seen.txt", "")
 	// The estimator writes down the arguments, and what `score` would send of a copy of them.
 	credit := textFile(t, "credit.py", `import copy
-from focus_worker.scores import new_messages
+from focus_worker.methods.scores import new_messages
 def arguments(message): return message["tool_calls"][0]["function"]["arguments"]
 def advantages(rollouts):
     reply = copy.deepcopy(rollouts[0].messages[1])

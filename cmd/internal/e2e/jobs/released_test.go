@@ -231,8 +231,8 @@ func TestThePackagesHaveTheVersionOfTheProgram(t *testing.T) {
 	version := gjson.Get(out, "version").String()
 	for _, c := range []struct{ file, line string }{
 		{"pyproject.toml", "\nversion = %q\n"},
-		{"dataset/python/pyproject.toml", "\nversion = %q\n"},
-		{"dataset/python/focus_rollouts/__init__.py", "\n__version__ = %q\n"},
+		{"python/pyproject.toml", "\nversion = %q\n"},
+		{"python/focus_rollouts/__init__.py", "\n__version__ = %q\n"},
 		{"CHANGELOG.md", "\n| %s |"},
 	} {
 		t.Run(c.file, func(t *testing.T) {

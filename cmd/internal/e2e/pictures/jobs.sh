@@ -27,7 +27,7 @@ taught_shown() { shown "$1" "$2" "$3"$'\t'"$5" --set "teacher={kind: server, url
 
 # trained_shown SERVER URL needs a server that has v2.
 trained_shown() {
-	FOCUS=$focus PYTHONPATH=dataset/python "$python" cmd/internal/e2e/pictures/trainer.py "$1" "$2" "$work" && note "$work/$1-trained" "$work/v2"
+	FOCUS=$focus PYTHONPATH=python "$python" cmd/internal/e2e/pictures/trainer.py "$1" "$2" "$work" && note "$work/$1-trained" "$work/v2"
 }
 
 # colours URL MODEL plays the Parquet file of colours.py.

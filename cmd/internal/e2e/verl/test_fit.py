@@ -12,7 +12,7 @@ import numpy
 from contract import weight
 from focus_rollouts import Run, trainable
 from focus_rollouts.plugins._settings import flat
-from focus_rollouts.plugins._verl_settings import KNOWN
+from focus_rollouts.plugins._verl.settings import KNOWN
 from loopback import ray_settings
 from omegaconf import OmegaConf
 from plugged import FOLDS, MODEL, TASKS, TREE, PluginTest

@@ -17,7 +17,7 @@
 //     declares that, or else if its code names them.
 //  7. A score of a sampled reply reads its own ids. Each score is logged under the version of its weights.
 //
-// The other side is in env/python/focus_worker: methods.py, dialogue.py and one adapter for each section.
+// The other side is in python/focus_worker/methods: loading.py, dialogue.py and one adapter for each section.
 //
 // New groups can wait while four searches have not reached their first call of t.expand.
 package method

@@ -15,11 +15,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	modules "focus/dataset/python"
 	"focus/env/python"
 	"focus/internal/legacy"
 	"focus/internal/notice"
 	"focus/policy"
+	modules "focus/python"
 )
 
 // Job has what the Python context managers, searches, estimators and value models of one job share.

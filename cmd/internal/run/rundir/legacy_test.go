@@ -24,7 +24,7 @@ func TestTheWorkerReadsOnlyBehaviorsThatItIsSent(t *testing.T) {
 	var sent map[string]bool
 	require.NoError(t, json.Unmarshal(text, &sent))
 
-	source, err := os.ReadFile("../../../../env/python/focus_worker/rules.py")
+	source, err := os.ReadFile("../../../../python/focus_worker/runtime/behaviors.py")
 	require.NoError(t, err)
 	read := regexp.MustCompile(`(?m)^    (\w+) = False$`).FindAllStringSubmatch(string(source), -1)
 	require.NotEmpty(t, read)

@@ -8,7 +8,7 @@ import secrets
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ._sampler_requests import Distribution, Engine, Refused, Request, Token
+from .requests import Distribution, Engine, Refused, Request, Token
 
 Json = dict[str, Any]
 _NEUTRAL = {"n": 1, "repetition_penalty": 1, "presence_penalty": 0, "frequency_penalty": 0}

@@ -9,7 +9,7 @@ from typing import Any
 import torch
 from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 
-from ._sampler_requests import Distribution, Request, Token
+from .requests import Distribution, Request, Token
 
 
 def sampled(logits: Any, requests: Sequence[Request], *, masks: bool) -> list[Token]:

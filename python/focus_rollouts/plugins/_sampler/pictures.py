@@ -8,8 +8,8 @@ from typing import Any
 
 import torch
 
-from .. import _pictures, _pixels
-from ._sampler_requests import Refused, Request
+from ... import _pictures, _pixels
+from .requests import Refused, Request
 
 
 def expand(processor: Any, request: Request) -> None:

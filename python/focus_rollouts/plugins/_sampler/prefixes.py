@@ -20,10 +20,10 @@ import torch
 from accelerate.utils import is_peft_model
 from transformers import DynamicCache
 
-from . import _sampler_stems as stems
-from . import _tree_attention
-from ._sampler_cache import empty_cache
-from ._sampler_stems import Ids
+from .. import _tree_attention
+from . import stems
+from .cache import empty_cache
+from .stems import Ids
 
 
 def can_share(model: Any) -> bool:

@@ -10,10 +10,10 @@ import numpy as np
 import torch
 from transformers import DynamicCache
 
-from .. import _head
-from . import _sampler_logits
-from ._sampler_requests import Request, Token
-from ._sampler_stems import common
+from ... import _head
+from . import logits as _sampler_logits
+from .requests import Request, Token
+from .stems import common
 
 AT_ONCE = 256
 # TRL wraps the forward pass of each model that it trains. Its wrapper passes a plain call on.

@@ -14,11 +14,11 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from .. import _caller
-from .._warnings import warn
-from . import _sampler_dialect as dialect
-from ._sampler_dialect import Json
-from ._sampler_requests import Engine, Queue, Refused, Request, SteppingEngine
+from ... import _caller
+from ..._warnings import warn
+from . import dialect
+from .dialect import Json
+from .requests import Engine, Queue, Refused, Request, SteppingEngine
 
 _NOT_NOW = "the trainer is not waiting for rollouts"
 # A batch that is not full waits for more requests: for this share of the last batch's time, within these seconds.

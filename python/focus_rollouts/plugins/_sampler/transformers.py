@@ -10,11 +10,12 @@ from typing import Any
 import torch
 from transformers import LogitsProcessorList, StoppingCriteriaList
 
-from . import _sampler_logits, _sampler_pictures
-from ._modes import evaluating, without_sampling_defaults
-from ._sampler_prefixes import Prefixes, can_share
-from ._sampler_requests import Queue, Refused, Request, Token
-from ._sampler_scores import score, score_together
+from .._modes import evaluating, without_sampling_defaults
+from . import logits as _sampler_logits
+from . import pictures as _sampler_pictures
+from .prefixes import Prefixes, can_share
+from .requests import Queue, Refused, Request, Token
+from .scores import score, score_together
 
 _UNLIMITED_WINDOW = 2**20  # for a model without positions, such as Mamba
 # A batch begins again to take in new requests, but only after it has run this many times as long as that costs.

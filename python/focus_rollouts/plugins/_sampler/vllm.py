@@ -8,7 +8,7 @@ import uuid
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ._sampler_requests import Queue, Request, Token
+from .requests import Queue, Request, Token
 
 
 class VllmEngine:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Any
 
-from ._jobfile import JobFile, Sampling
-from ._settings import (
+from .._jobfile import JobFile, Sampling
+from .._settings import (
     DROPS_MISTAKES,
     OWN_TURNS,
     PART_OF_A_ROLLOUT,

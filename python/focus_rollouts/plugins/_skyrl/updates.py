@@ -6,11 +6,11 @@ import itertools
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..credit import CreditWarning
-from ._jobfile import JobFile
-from ._player import Player
-from ._settings import divisor_of_trees
-from ._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts
+from ...credit import CreditWarning
+from .._jobfile import JobFile
+from .._player import Player
+from .._settings import divisor_of_trees
+from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts
 
 
 def parts_of(output: Mapping[str, Any]) -> list[Part]:

@@ -8,9 +8,9 @@ import pathlib
 import re
 from typing import Any
 
-from ._jobfile import JobFile, Sampling
-from ._settings import PART_OF_A_ROLLOUT, Known, Only
-from ._slime_masks import mask_problems
+from .._jobfile import JobFile, Sampling
+from .._settings import PART_OF_A_ROLLOUT, Known, Only
+from .masks import mask_problems
 
 HOOK = "focus_rollouts.trainers.slime_advantages"
 ONE_ADVANTAGE = "slime takes one advantage for each training sequence: use `search: group` without a proposal, and the advantage estimator grpo, drgrpo or rloo; or train with TRL, verl or SkyRL"

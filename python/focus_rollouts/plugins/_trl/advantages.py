@@ -9,7 +9,7 @@ from typing import Any, cast
 
 import numpy as np
 
-from ..row import Row
+from ...row import Row
 
 EPS = 1e-4  # TRL adds it to each standard deviation
 Rewards = Sequence[Sequence[Sequence[float]]]  # by group, rollout and function

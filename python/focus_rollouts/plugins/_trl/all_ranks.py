@@ -9,12 +9,12 @@ from typing import Any
 
 from accelerate.utils import gather_object
 
-from .. import _caller
-from .._keys import Keys
-from .._lines import FarLink, Line
-from ._trl_peers import Peers
-from ._trl_sampler import has_several_machines
-from ._trl_script import Script
+from ... import _caller
+from ..._keys import Keys
+from ..._lines import FarLink, Line
+from .peers import Peers
+from .sampler import has_several_machines
+from .script import Script
 
 _PARTS = ("server", "queue", "environment", "replay", "methods", "reward")
 _SECTIONS = {"environment": "env", "reward": "reward"}  # of the job, for the parts that ranks can share

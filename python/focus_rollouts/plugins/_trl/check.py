@@ -9,10 +9,10 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from .. import _drift
-from .._drift import Drift
-from ._modes import evaluating
-from ._samples import Sample
+from ... import _drift
+from ..._drift import Drift
+from .._modes import evaluating
+from .._samples import Sample
 
 _PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1 and pad_to_multiple_of=None"
 # Each kind of row is judged by itself, so that many right rows of text do not hide a few whose pictures are lost.

@@ -12,14 +12,14 @@ from typing import Any
 import torch
 from accelerate.utils import broadcast_object_list, gather_object
 
-from ._passes import Sorted
-from ._samples import Sample, blank, with_a_picture
-from ._trl_internals import Hooked, Internals
-from ._trl_packing import bound_to_passes
-from ._trl_ranks import parts_from_main_process
-from ._trl_skipping import may_idle, may_skip, needed
-from ._trl_terms import Averaging, Factors, parts_of
-from ._updates import count_rollouts, deal
+from .._passes import Sorted
+from .._samples import Sample, blank, with_a_picture
+from .._updates import count_rollouts, deal
+from .internals import Hooked, Internals
+from .packing import bound_to_passes
+from .ranks import parts_from_main_process
+from .skipping import may_idle, may_skip, needed
+from .terms import Averaging, Factors, parts_of
 
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
 _FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat

@@ -8,15 +8,15 @@ import json
 from collections.abc import Callable
 from typing import Any, ClassVar
 
-from .._shared_loop import outside_of_loop
-from ._trl_generation import Generation
-from ._trl_internals import CASTS_ARGUMENTS, Internals
+from ..._shared_loop import outside_of_loop
+from .generation import Generation
+from .internals import CASTS_ARGUMENTS, Internals
 
 _ONE_CALL = {"start_anchor": "\n", "fields": {"tool_calls": {"content": "json"}}}  # a response template
 
 
 class Episode:
-    """The job's environment. It relays calls, as env/python/wire.md describes, so `call` must stay its only tool."""
+    """The job's environment. It relays calls, as python/wire.md describes, so `call` must stay its only tool."""
 
     _focus_relays: ClassVar[list[dict[str, Any]]]
     # The worker must reach them from the class. Otherwise it takes a tool of a notebook for code that the model has written.

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from ._trl_internals import Internals
+from .internals import Internals
 
 
 @dataclasses.dataclass(frozen=True)

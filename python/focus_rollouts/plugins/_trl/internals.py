@@ -24,9 +24,9 @@ from trl.trainer.grpo_trainer import (
     use_adapter,
 )
 
-from .. import _attention
-from . import _releases
-from ._trl_width import Forward
+from ... import _attention
+from .. import _releases
+from .width import Forward
 
 __all__ = [
     "CASTS_ARGUMENTS",

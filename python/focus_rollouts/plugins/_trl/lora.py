@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from ._jobfile import refuse
-from ._trl_internals import SentWeights
+from .._jobfile import refuse
+from .internals import SentWeights
 
 # Options of LoraConfig whose effect is no change of the base model's weights, or one that TRL does not merge.
 _NOT_MERGED = ("lora_bias", "trainable_token_indices", "layer_replication", "alora_invocation_tokens")

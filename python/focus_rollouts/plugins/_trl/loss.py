@@ -12,24 +12,24 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from .. import _pictures, _pixels
-from .._replay import trl_mask
-from ._jobfile import refuse
-from ._metrics import handing_over
-from ._samples import Sample
-from ._trl_check import Check
-from ._trl_dealing import BLANK, DealingTrainer, Pass
-from ._trl_internals import (
+from ... import _pictures, _pixels
+from ..._replay import trl_mask
+from .._jobfile import refuse
+from .._metrics import handing_over
+from .._samples import Sample
+from .check import Check
+from .dealing import BLANK, DealingTrainer, Pass
+from .internals import (
     Internals,
     disable_gradient_checkpointing,
     forward_parameters,
     pad,
     use_adapter,
 )
-from ._trl_packing import Packed
-from ._trl_settings import parallelism_problems
-from ._trl_terms import Terms
-from ._trl_width import Forward, narrowed
+from .packing import Packed
+from .settings import parallelism_problems
+from .terms import Terms
+from .width import Forward, narrowed
 
 Tensors = dict[str, Any]
 

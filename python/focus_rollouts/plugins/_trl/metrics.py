@@ -7,14 +7,14 @@ import math
 from collections.abc import Sequence
 from typing import Any
 
-from .._agents import rollout_reward
-from .._large import stored_info
-from ..groups import rollouts
-from ..row import Row, trainable
-from ._samples import sample_of
-from ._trl_advantages import deviation, mean
-from ._trl_generation import Record
-from ._trl_internals import Internals, redact_secrets
+from ..._agents import rollout_reward
+from ..._large import stored_info
+from ...groups import rollouts
+from ...row import Row, trainable
+from .._samples import sample_of
+from .advantages import deviation, mean
+from .generation import Record
+from .internals import Internals, redact_secrets
 
 
 class Completion:

@@ -9,11 +9,11 @@ import numpy as np
 import torch
 from accelerate.utils import is_peft_model
 
-from .._replay import trl_mask
-from ..packing import pack
-from . import _tree_attention
-from ._samples import Sample
-from ._trl_internals import METHODS_OF_THE_LOSS, Internals
+from ..._replay import trl_mask
+from ...packing import pack
+from .. import _tree_attention
+from .._samples import Sample
+from .internals import METHODS_OF_THE_LOSS, Internals
 
 _SUMS_OVER_ROWS = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
 

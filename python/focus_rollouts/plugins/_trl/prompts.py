@@ -9,7 +9,7 @@ from typing import Any
 
 from transformers.utils import get_json_schema
 
-from ._trl_internals import Internals
+from .internals import Internals
 
 # transformers also describes what a tool returns. A tool of focus has no such field, so the template puts it back.
 _WHOLE_SCHEMAS = """\

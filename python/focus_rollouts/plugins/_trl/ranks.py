@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 import torch
 from accelerate.utils import broadcast_object_list
 
-from .._wire import JobError
+from ..._wire import JobError
 
 T = TypeVar("T")
 # In seconds. A script that makes the process group itself can have a shorter timeout than `ddp_timeout`.

@@ -12,19 +12,19 @@ from typing import Any, NamedTuple
 
 import torch
 
-from .. import scoring
-from .._episodes import asked_by, from_sample
-from .._shared_loop import outside_of_loop
-from ._trl_episode import Episode
-from ._trl_generation import Generation, Record, tools_of
-from ._trl_internals import (
+from ... import scoring
+from ..._episodes import asked_by, from_sample
+from ..._shared_loop import outside_of_loop
+from .episode import Episode
+from .generation import Generation, Record, tools_of
+from .internals import (
     Internals,
     apply_chat_template,
     is_async_callable,
     parse_response,
     prepare_multimodal_messages,
 )
-from ._trl_prompts import images_of
+from .prompts import images_of
 
 RECORD = "focus_record"
 """The key beside a score that names its `Record`. Its value is a text, because a number would become a metric."""

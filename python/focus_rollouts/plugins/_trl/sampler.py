@@ -12,13 +12,13 @@ from typing import Any
 
 from accelerate.utils import gather_object
 
-from . import _trl_internals
-from ._jobfile import _OF_ANY_KIND, JobFile
-from ._sampler_requests import Engine
-from ._sampler_server import Server
-from ._sampler_transformers import TransformersEngine
-from ._sampler_vllm import VllmEngine
-from ._trl_peers import Peers
+from .._jobfile import _OF_ANY_KIND, JobFile
+from .._sampler.requests import Engine
+from .._sampler.server import Server
+from .._sampler.transformers import TransformersEngine
+from .._sampler.vllm import VllmEngine
+from . import internals as _trl_internals
+from .peers import Peers
 
 _USUAL_CONNECTIONS = 512
 _USE_A_SERVER = (

@@ -14,17 +14,17 @@ from typing import Any
 
 from transformers.utils import get_json_schema
 
-from .._episodes import asked_by
-from .._wire import JobError
-from . import _trl_prompts
-from ._jobfile import JobFile
-from ._trl_advantages import EPS, mean, needs_batch, over_batch, set_advantage
-from ._trl_episode import Episode
-from ._trl_generation import Generation, tools_of
-from ._trl_internals import Internals
-from ._trl_metrics import Completion, is_zero, metrics_of
-from ._trl_peers import Peers
-from ._trl_rewards import RECORD, Rollout, score
+from ..._episodes import asked_by
+from ..._wire import JobError
+from .._jobfile import JobFile
+from . import prompts as _trl_prompts
+from .advantages import EPS, mean, needs_batch, over_batch, set_advantage
+from .episode import Episode
+from .generation import Generation, tools_of
+from .internals import Internals
+from .metrics import Completion, is_zero, metrics_of
+from .peers import Peers
+from .rewards import RECORD, Rollout, score
 
 _NO_LIMIT = 2**30
 _STEPS_WITH_FOLDS = 100

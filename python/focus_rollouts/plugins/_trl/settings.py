@@ -9,10 +9,10 @@ from typing import Any
 from transformers import PreTrainedModel, TrainingArguments
 from trl import GRPOConfig, GRPOTrainer
 
-from ._jobfile import JobFile, Sampling
-from ._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
-from ._trl_advantages import needs_batch
-from ._trl_internals import METHODS_OF_GENERATION
+from .._jobfile import JobFile, Sampling
+from .._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
+from .advantages import needs_batch
+from .internals import METHODS_OF_GENERATION
 
 _WITH_REWARDS_OF_A_JOB = [
     Only("reward_processing_classes", "it would not be used without reward_funcs"),

@@ -11,13 +11,13 @@ import torch
 import trl
 from accelerate.utils import DistributedType
 
-from . import _releases
-from ._samples import Sample
-from ._trl_internals import METHODS_BEFORE_THE_LOSS, METHODS_OF_THE_LOSS, Internals
+from .. import _releases
+from .._samples import Sample
+from .internals import METHODS_BEFORE_THE_LOSS, METHODS_OF_THE_LOSS, Internals
 
 # Each term of these losses is a multiple of its advantage, and their divisors do not depend on the rows of a pass.
 _LOSSES = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
-_KNOWN_MODULES = ("trl.trainer.grpo_trainer", "transformers.trainer", f"{__package__}.")
+_KNOWN_MODULES = ("trl.trainer.grpo_trainer", "transformers.trainer", "focus_rollouts.plugins.")
 # With so many trained tokens, the check of logprobs finds a lost prompt also at its highest limit.
 _CHECKED_TOKENS = 128
 

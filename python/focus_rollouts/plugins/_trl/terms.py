@@ -14,10 +14,10 @@ from typing import Any
 
 import torch
 
-from ._samples import Sample
-from ._trl_internals import Internals
-from ._trl_width import Scores
-from ._updates import Part, by_rollout
+from .._samples import Sample
+from .._updates import Part, by_rollout
+from .internals import Internals
+from .width import Scores
 
 _MEANS_WITHIN_ROWS = ("grpo", "sapo")
 

@@ -7,8 +7,8 @@ from typing import Any
 
 from verl.utils.debug import marked_timer
 
-from ._jobfile import refuse
-from ._verl_images import image_problems
+from .._jobfile import refuse
+from .images import image_problems
 
 
 def install(trainer_class: Any, manager_class: Any) -> None:

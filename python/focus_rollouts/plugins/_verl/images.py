@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ._jobfile import JobFile
+from .._jobfile import JobFile
 
 # The route of this vLLM has no content_parts, and this SGLang cannot return its prompt.
 _TOO_OLD = {"vllm": (0, 24, 0), "sglang": (0, 5, 12)}

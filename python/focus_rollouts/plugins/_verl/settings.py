@@ -6,8 +6,8 @@ import dataclasses
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ._jobfile import JobFile, Sampling
-from ._settings import (
+from .._jobfile import JobFile, Sampling
+from .._settings import (
     DROPS_MISTAKES,
     OWN_TURNS,
     PART_OF_A_ROLLOUT,

@@ -11,11 +11,12 @@ from typing import Any
 
 import torch
 
-from . import _verl_loss, _verl_padding
-from ._jobfile import JobFile, refuse
-from ._samples import Sample
-from ._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
-from ._verl_settings import split_batch_problems
+from .._jobfile import JobFile, refuse
+from .._samples import Sample
+from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
+from . import loss as _verl_loss
+from . import padding as _verl_padding
+from .settings import split_batch_problems
 
 # The other modes divide by the user's number of rollouts or by nothing, so they need no factor.
 _FACTORS = {"token-mean": by_weight, "seq-mean-token-mean": by_rollout}

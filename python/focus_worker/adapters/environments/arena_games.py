@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from .messages import Message, add_observation
-from .pictures import has_picture, is_picture
-from .rules import Legacy
+from ...boundary.messages import Message, add_observation
+from ...boundary.pictures import has_picture, is_picture
+from ...runtime.behaviors import Legacy
 
 Event = tuple[int, Any, Any]  # the sender, the text and its ObservationType
 

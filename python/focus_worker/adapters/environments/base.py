@@ -7,18 +7,18 @@ import inspect
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
-from .adapters import BadArgument
-from .calls import FRAME, Call, Limit, Unsupported
-from .columns import task_pictures, with_images
-from .declarations import Guesses, bound_keywords
-from .files import Signature, is_async
-from .messages import add_observation, content_text, for_wire, prompt_of
-from .pictures import has_picture
-from .results import as_score, describe, mistake_of, split_mistake
-from .rules import Legacy
-from .tools import is_method, self_names
-from .typed_tools import TypedTool
-from .values import native
+from ...boundary.columns import task_pictures, with_images
+from ...boundary.declarations import Guesses, bound_keywords
+from ...boundary.messages import add_observation, content_text, for_wire, prompt_of
+from ...boundary.pictures import has_picture
+from ...boundary.pydantic_types import BadArgument
+from ...boundary.results import as_score, describe, mistake_of, split_mistake
+from ...boundary.signatures import Signature, is_async
+from ...boundary.tools import is_method, self_names
+from ...boundary.typed_tools import TypedTool
+from ...boundary.values import native
+from ...runtime.behaviors import Legacy
+from ...runtime.calls import FRAME, Call, Limit, Unsupported
 
 Frame = dict[str, Any]
 

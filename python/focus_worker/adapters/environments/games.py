@@ -10,14 +10,14 @@ import typing
 from collections.abc import Awaitable
 from typing import Any
 
-from .bodies import definition_of
-from .calls import Unsupported
-from .declarations import Guesses
-from .files import Signature
-from .hints import class_of, hint_of, innermost
-from .rules import Legacy
-from .tools import is_method, self_names
-from .values import native
+from ...boundary.declarations import Guesses
+from ...boundary.hints import class_of, hint_of, innermost
+from ...boundary.signatures import Signature
+from ...boundary.tools import is_method, self_names
+from ...boundary.values import native
+from ...legacy.bodies import definition_of
+from ...runtime.behaviors import Legacy
+from ...runtime.calls import Unsupported
 
 GAME, TOOL = "game", "tool"
 GAME_HINT = "`-> tuple[str, float, bool]`"

@@ -7,17 +7,17 @@ import re
 from contextlib import suppress
 from typing import Any
 
-from .calls import FRAME, Call, Unsupported
-from .declarations import Guesses
-from .environments import Frame, WithTools, as_written, packages_of, sample
-from .files import Signature, is_async
+from ...boundary.declarations import Guesses
+from ...boundary.messages import add_observation, observation_for_wire, prompt_of
+from ...boundary.metrics import metrics_of
+from ...boundary.pictures import has_picture
+from ...boundary.results import as_score, text_of
+from ...boundary.signatures import Signature, is_async
+from ...runtime.behaviors import Legacy
+from ...runtime.calls import FRAME, Call, Unsupported
+from .base import Frame, WithTools, as_written, packages_of, sample
 from .games import adds_get_reward, declared_adding, gem_bases, methods_beside_step, with_suffix
-from .messages import add_observation, observation_for_wire, prompt_of
-from .metrics import metrics_of
-from .pictures import has_picture
 from .resets import Reset
-from .results import as_score, text_of
-from .rules import Legacy
 
 INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
 

@@ -6,14 +6,14 @@ import sys
 from typing import Any
 
 from .arena_games import news_of, opening_of, reward_of
-from .calls import FRAME, Call, Unsupported
-from .environments import Environment, Frame, sample
-from .files import Signature
-from .messages import for_wire, prompt_of
-from .metrics import metrics_of
+from ...runtime.calls import FRAME, Call, Unsupported
+from .base import Environment, Frame, sample
+from ...boundary.signatures import Signature
+from ...boundary.messages import for_wire, prompt_of
+from ...boundary.metrics import metrics_of
 from .resets import Reset
-from .results import as_number, as_score
-from .rules import Legacy
+from ...boundary.results import as_number, as_score
+from ...runtime.behaviors import Legacy
 
 ENDLESS_TASKS = 1000  # of verifiers, unless the job asks for more
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from .calls import Call
-from .declarations import Guesses
-from .environments import Frame, OpenAgain, columns_for, packages_of
-from .files import Signature
-from .hints import MOST_WRAPPERS
-from .rules import Legacy
+from ...boundary.declarations import Guesses
+from ...boundary.hints import MOST_WRAPPERS
+from ...boundary.signatures import Signature
+from ...runtime.behaviors import Legacy
+from ...runtime.calls import Call
+from .base import Frame, OpenAgain, columns_for, packages_of
 
 REFUSED_KEYWORD = re.compile(
     r"(?:(\w+)\(\) )?got (?:an unexpected keyword|multiple values for(?: keyword)?) argument '(.*?)'(?:$|\. )"

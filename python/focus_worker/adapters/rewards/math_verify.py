@@ -9,7 +9,7 @@ import threading
 from decimal import Decimal
 from typing import Any
 
-from .calls import Unsupported
+from ...runtime.calls import Unsupported
 
 try:
     from math_verify import parse, verify

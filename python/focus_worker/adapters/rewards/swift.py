@@ -6,7 +6,7 @@ import re
 from types import SimpleNamespace
 from typing import Any
 
-from .files import Signature
+from ...boundary.signatures import Signature
 
 # ms-swift puts this end of a prompt before each reply, so that its format rewards find the opening tag.
 RESPONSE_PREFIX = re.compile(r"<think>\s*(</think>\s*)?\Z")

@@ -15,24 +15,24 @@ from focus_rollouts.context import (
 )
 from focus_rollouts.scoring import _SCORER
 
-from .blame import JobError
-from .calls import Unsupported, is_async_def
+from ...boundary.messages import is_chat
+from ...boundary.results import describe
+from ...boundary.signatures import is_async
+from ...boundary.typed_tools import TypedTool
+from ...runtime.blame import JobError
+from ...runtime.calls import Unsupported, is_async_def
+from ..conversations import Conversation
+from ..dialogue import BadValue, Dialogue, Frame
+from ..loading import UNKNOWN, bind
+from ..questions import NoRoom
+from ..reads import declaration, names_used
+from ..unshared import Unshared
+from .choice import built_in_section, find_manager
 from .compaction import OPEN_NAMES, NoAttribute, Visit
-from .conversations import Conversation
-from .dialogue import BadValue, Dialogue, Frame
-from .files import is_async
-from .manager_choice import built_in_section, find_manager
-from .manager_hooks import Hooks
-from .manager_operations import Operation, operations_of
-from .manager_surprises import surprises
+from .hooks import Hooks
 from .managers import is_mistake, keys_of, leaves, refuse_hooks, tool_names, tool_of, use_tool
-from .messages import is_chat
-from .method_reads import declaration, names_used
-from .methods import UNKNOWN, bind
-from .questions import NoRoom
-from .results import describe
-from .typed_tools import TypedTool
-from .unshared import Unshared
+from .operations import Operation, operations_of
+from .surprises import surprises
 
 MOST_BRANCHES = 256  # of one task whose conversations are kept; focus sends an older one again
 

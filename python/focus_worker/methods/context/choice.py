@@ -8,10 +8,10 @@ from typing import Any
 
 from focus_rollouts.context._sections import is_built_in, section_of
 
-from .calls import Unsupported
-from .dialogue import Frame
+from ...runtime.calls import Unsupported
+from ..dialogue import Frame
+from ..loading import find
 from .managers import tool_names
-from .methods import find
 
 
 def find_manager(module: types.ModuleType, frame: Frame) -> Any:

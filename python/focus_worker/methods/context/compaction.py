@@ -10,14 +10,14 @@ from typing import Any
 from focus_rollouts.context import Agent, Compaction, Message, Reply, Trigger
 from focus_rollouts.scoring import Score
 
-from .conversations import BadMessage, Conversation, copy_of
-from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
-from .given_text import Writes
-from .manager_workspace import SavedTexts
-from .methods import code_object, definition_of
-from .questions import Question
-from .scores import Sampled, Scores, refuse
-from .values import StoredState, read_state
+from ...boundary.values import StoredState, read_state
+from ..conversations import BadMessage, Conversation, copy_of
+from ..dialogue import BadValue, Dialogue, Frame, line_of, user_frame
+from ..given_text import Writes
+from ..loading import code_object, definition_of
+from ..questions import Question
+from ..scores import Sampled, Scores, refuse
+from .workspace import SavedTexts
 
 OPEN_NAMES = ("open_ids", "open_text")
 MADE_UP_TOKENS = 4  # of a reply in a rehearsal

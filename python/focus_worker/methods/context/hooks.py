@@ -8,13 +8,13 @@ from typing import Any
 
 from focus_rollouts.context import ContextManager, ContextTools, EveryDecision, SparseCheckpoints, Trigger
 
-from .calls import Unsupported
+from ...boundary.hints import signature_of
+from ...boundary.signatures import is_async
+from ...runtime.calls import Unsupported
+from ..dialogue import BadValue, Frame
+from ..loading import definition_of
 from .compaction import Visit
-from .dialogue import BadValue, Frame
-from .files import is_async
-from .hints import signature_of
 from .managers import HOOKS
-from .methods import definition_of
 
 MAY_WAIT = ("initialize", "operation")
 BRANCH_POINTS = {EveryDecision: "every_decision", SparseCheckpoints: "sparse"}

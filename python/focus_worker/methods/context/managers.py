@@ -19,17 +19,17 @@ from focus_rollouts.context import (
     Turns,
 )
 
-from .adapters import BadArgument
-from .calls import Unsupported
-from .dialogue import Frame
-from .files import Signature, is_async
-from .hints import class_of, hints_of, options_of, written_hints
-from .methods import definition_of
-from .records import classes_in, is_enum
-from .rules import Legacy
-from .tools import SIMPLE_TYPES, type_schema
-from .typed_tools import TypedTool
-from .values import native
+from ...boundary.hints import class_of, hints_of, options_of, written_hints
+from ...boundary.pydantic_types import BadArgument
+from ...boundary.records import classes_in, is_enum
+from ...boundary.signatures import Signature, is_async
+from ...boundary.tools import SIMPLE_TYPES, type_schema
+from ...boundary.typed_tools import TypedTool
+from ...boundary.values import native
+from ...runtime.behaviors import Legacy
+from ...runtime.calls import Unsupported
+from ..dialogue import Frame
+from ..loading import definition_of
 
 COLLECTIONS = (set, Iterable, Mapping, Sequence)  # the model can write these, although they get no schema
 GO_ONLY = ("prepare", "record_reply", "apply", "check_policy")

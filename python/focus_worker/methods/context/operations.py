@@ -8,12 +8,12 @@ from typing import Any
 
 from focus_rollouts.context import ContextTools
 
-from .calls import Unsupported
+from ...runtime.calls import Unsupported
+from ..dialogue import BadValue, Frame
+from ..loading import definition_of
 from .compaction import Visit
-from .dialogue import BadValue, Frame
-from .manager_hooks import hook_of
+from .hooks import hook_of
 from .managers import checked_arguments
-from .methods import definition_of
 
 JSON_TYPES = {
     type(None): {"null"},

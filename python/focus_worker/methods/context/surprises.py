@@ -9,9 +9,9 @@ from typing import Any
 
 from focus_rollouts.context import ContextManager
 
-from .hints import signature_of
+from ...boundary.hints import signature_of
+from ..reads import codes_of, globals_of, names_used
 from .managers import GO_ONLY, HOOKS, tool_names
-from .method_reads import codes_of, globals_of, names_used
 
 SETTINGS = ("max_tokens", "final_answer")
 

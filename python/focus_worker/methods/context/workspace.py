@@ -7,7 +7,7 @@ from typing import Any
 
 from focus_rollouts.context import ContextError, Workspace
 
-from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
+from ..dialogue import BadValue, Dialogue, Frame, line_of, user_frame
 
 
 class SavedTexts(Workspace):

@@ -120,7 +120,7 @@ class StandIn:
             loader: Any = self  # its base class, in importlib.abc, is slow to import
             return ModuleSpec(name, loader, is_package=True)
         if self.is_loaded and name.startswith(PACKAGE + "."):
-            from .owner import need_module
+            from ..runtime.owner import need_module
 
             need_module(PACKAGE)
             raise ModuleNotFoundError(

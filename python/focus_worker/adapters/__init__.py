@@ -1,0 +1,1 @@
+"""Plays code that was written for another tool. Each convention has one module."""

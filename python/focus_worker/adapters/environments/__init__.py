@@ -1,0 +1,1 @@
+"""One module for each convention of environments. `base` has what they share."""

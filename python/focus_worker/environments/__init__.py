@@ -1,0 +1,1 @@
+"""Loads environments, chooses their adapters, and opens, copies and closes their sessions."""

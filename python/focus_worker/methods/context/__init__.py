@@ -1,0 +1,1 @@
+"""Runs a context manager that is written in Python."""

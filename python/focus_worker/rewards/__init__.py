@@ -1,0 +1,1 @@
+"""Loads reward functions, chooses their adapters, and scores rollouts with them."""
