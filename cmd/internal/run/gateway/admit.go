@@ -1,29 +1,30 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
-	"focus/rollout"
 )
 
-// admit returns the turns for a request: those that it retries, or new ones whose generations have started.
-// Near the end of the budget, it waits for the generations that are running.
-func (s *Session) admit(ctx context.Context, req *wire.Request) ([]*turn, error) {
-	if err := cmp.Or(s.model.checkPlain(req), s.model.checkLogprobs(req)); err != nil {
-		return nil, err
+// completeHistory counts the fields of a request that have no effect, adds the history that its
+// previous_response_id names, and takes its prefill out of the messages.
+func (s *scheduler) completeHistory(req *wire.Request) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.life.isOver() {
+		return errSessionOver
 	}
-	if err := s.prepareRequest(req); err != nil {
-		return nil, err
-	}
-	if err := s.measurePictures(req); err != nil {
-		return nil, err
-	}
+	s.counts.markIgnored(req.Ignored)
+	return s.forest.completeHistory(req)
+}
+
+// admit returns the turns for a request: the turns that it retries, or new ones whose generations have started.
+// Near the end of the budget, it waits for the generations that are running. The caller must pass the turns to
+// [scheduler.stopWaiting] when the request ends.
+func (s *scheduler) admit(ctx context.Context, req *wire.Request) ([]*turn, error) {
 	for {
 		choices, wait, err := s.tryAdmit(req)
 		if wait == nil {
@@ -37,65 +38,27 @@ func (s *Session) admit(ctx context.Context, req *wire.Request) ([]*turn, error)
 	}
 }
 
-// maxCounts keeps a program from filling the summary with names.
-const maxCounts = 64
-
-// prepareRequest counts the fields of a request that have no effect, adds the history that its
-// previous_response_id names, and takes its prefill out of the messages.
-func (s *Session) prepareRequest(req *wire.Request) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
-		return errSessionOver
-	}
-	s.countIgnored(req.Ignored)
-	if req.Previous != "" {
-		previous := s.turnByID[req.Previous]
-		if previous == nil || !previous.hasReply() {
-			return wire.Errorf(wire.BadRequest, "previous_response_id names no response of this rollout")
-		}
-		req.PrependHistory(append(slices.Clone(previous.history), previous.replyNode.message))
-	}
-	if err := req.CheckPictureCount(); err != nil {
-		return err
-	}
-	req.Messages = s.joinPrefills(req.Messages)
-	return req.SplitPrefill()
-}
-
-// countIgnored records that fields have had no effect.
-func (s *Session) countIgnored(names []string) {
-	for _, name := range names {
-		if len(s.counts) < maxCounts {
-			tally.GroupIgnored.Of(fmt.Sprintf("%.40s", name)).Set(s.counts, 1)
-		}
-	}
-}
-
 // tryAdmit returns the turns of a request, an error, or a channel that is closed when it is time to try again.
-func (s *Session) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan struct{}, err error) {
+// It holds s.mu, which the functions below it need.
+func (s *scheduler) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan struct{}, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
+	if s.life.isOver() {
 		return nil, nil, errSessionOver
 	}
-	messages, found := s.locate(req)
+	messages, found := s.forest.locate(req)
 	if found.retried != nil {
 		// A retry samples nothing. So it is served even if the first request has spent the whole budget.
 		s.joinAsRetry(found.retried.choices)
 		return found.retried.choices, nil, nil
 	}
 
-	freeTokens := s.model.textAgent.Room(s.sampledTokens)
-	if s.mustWait(freeTokens, req.Replies()) {
-		if s.generationEnded == nil {
-			s.generationEnded = make(chan struct{})
-		}
-		return nil, s.generationEnded, nil
+	steps := s.forest.steps()
+	if s.budget.mustWait(steps, req.Replies()) {
+		return nil, s.budget.nextEnd(), nil
 	}
-	if limit := s.limitReached(freeTokens); limit != "" {
-		s.limit = limit
-		s.cancel()
+	if limit := s.budget.limitReached(steps); limit != "" {
+		s.life.stopAt(limit)
 		return nil, nil, errSessionOver
 	}
 
@@ -108,7 +71,7 @@ func (s *Session) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan stru
 	}
 	if player == nil {
 		// No parser reads the calls of this model. That is the job's fault, so the rollout gets no reward.
-		s.fail(blame.Mark(blame.Job, fmt.Errorf("the program offers tools: %w", s.model.toolAgentErr)))
+		s.life.fail(blame.Mark(blame.Job, fmt.Errorf("the program offers tools: %w", s.model.toolAgentErr)))
 		return nil, nil, errSessionOver
 	}
 	choices, err = s.newChoices(req, messages, found.end)
@@ -116,53 +79,143 @@ func (s *Session) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan stru
 		return nil, nil, err
 	}
 	for _, t := range choices {
-		s.startGeneration(player, t, freeTokens)
+		s.startGeneration(player, t)
 	}
 	return choices, nil, nil
 }
 
-// locate returns the history of a request, or that of its first prompt, and how it fits the forest.
-func (s *Session) locate(req *wire.Request) ([]wire.Message, path) {
-	if req.API == wire.Completions {
-		messages := s.splitPrompt(req.Prompts[0])
-		return messages, s.match(&s.plainRoot, messages, req)
-	}
-	messages := s.canonical(req.Messages)
-	return messages, s.match(s.rootOf(req.Tools), messages, req)
-}
-
 // joinAsRetry lets one more request wait for the replies of these turns.
-func (s *Session) joinAsRetry(choices []*turn) {
+func (s *scheduler) joinAsRetry(choices []*turn) {
 	for _, t := range choices {
 		t.waiters++
 		if t.graceTimer != nil {
 			t.graceTimer.Stop()
 		}
 	}
-	tally.CountRetries.Add(s.counts, 1)
+	s.counts.add(tally.CountRetries)
 }
 
-// limitReached returns the budget that allows no further turn, or an empty string.
-func (s *Session) limitReached(freeTokens int) rollout.StopReason {
-	switch {
-	case freeTokens < 1:
-		return rollout.StopMaxTokens
-	case s.steps() >= s.model.maxTurns:
-		return rollout.StopMaxSteps
+// newChoices returns the turns of a request, prompt by prompt. messages and known are those of its first prompt.
+func (s *scheduler) newChoices(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
+	var choices []*turn
+	for i := range max(1, len(req.Prompts)) {
+		own := req
+		if req.API == wire.Completions {
+			own = new(*req)
+			own.Prompts = req.Prompts[i:]
+		}
+		if i > 0 {
+			var found path
+			messages, found = s.forest.locate(own)
+			known = found.end
+		}
+		turns, err := s.newTurnsOfPrompt(own, messages, known)
+		if err != nil {
+			// A branch finds no turn of its parent for the first prompt either, and must get the same error.
+			if i > 0 {
+				return nil, s.recordRefusal(choices[0], err)
+			}
+			return nil, err
+		}
+		choices = append(choices, turns...)
 	}
-	return ""
+	for i, t := range choices {
+		t.choice = i
+		t.choices = choices
+	}
+	return choices, nil
 }
 
-// mustWait reports whether a request for so many replies has to wait until a running generation has ended.
-func (s *Session) mustWait(freeTokens, replies int) bool {
-	if s.running == 0 {
-		return false
+// newTurnsOfPrompt returns the n turns of one prompt, which is rendered once.
+func (s *scheduler) newTurnsOfPrompt(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
+	first, err := s.newTurn(req, messages, known)
+	if err != nil {
+		return nil, err
 	}
-	// The end of the session would cancel the running generations, although the budget has admitted them.
-	if s.limitReached(freeTokens) != "" {
-		return true
+	first.req.Prompts = nil // the forest holds the text
+	turns := []*turn{first}
+	for range req.More {
+		t := new(*first)
+		t.id = ""
+		t.parentReply = nil
+		t.startsBranch = false
+		// The parent has asked for its choices in their order, so each gets the reply with its own index.
+		if s.replayer.isReplaying() {
+			if err := s.replayTurn(t, t.lastMessage, messages); err != nil {
+				return nil, err
+			}
+		}
+		turns = append(turns, t)
 	}
-	// The running generations may use tokens that the new turn counts on. Say 150 tokens are left, a reply may have
-	// 100, and one is running. The new turn may sample between 50 and 100, and only the end of that reply tells.
-	return s.model.textAgent.Room(s.sampledTokens+s.reservedTokens+(replies-1)*freeTokens) < freeTokens
+	return turns, nil
+}
+
+// newTurn returns the turn of a request with its prompt, and adds the request's messages below the node known.
+func (s *scheduler) newTurn(req *wire.Request, messages []wire.Message, known *node) (*turn, error) {
+	t, err := s.forest.newTurn(req, messages, known)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.setPrompt(t, known, messages); err != nil {
+		// The program will compact or exit. In both cases the cache of the long conversation is of no more use.
+		s.reservations.releaseEndingWith(t.anchor)
+		return nil, err
+	}
+	s.forest.addMessages(t, known)
+	return t, nil
+}
+
+// setPrompt renders the prompt of a turn, or takes it from the parent. The nodes below known are new.
+func (s *scheduler) setPrompt(t *turn, known *node, messages []wire.Message) error {
+	if s.replayer.isReplaying() {
+		return s.replayTurn(t, known, messages)
+	}
+	// The ids of the anchor may hold the tools as the parent described them, for example with another folder.
+	if t.anchor != nil && s.replayer.isBranch() {
+		t.req.Tools = t.anchor.req.Tools
+	}
+	var err error
+	if t.isPlain() {
+		t.prompt, err = s.model.renderPlain(t.lastMessage, &t.req)
+	} else {
+		err = s.model.render(t)
+	}
+	if err != nil {
+		return s.recordRefusal(t, err)
+	}
+	return nil
+}
+
+// replayTurn gives a turn of a branch what the parent got for the same request. A request that the parent has not
+// sent ends the session.
+func (s *scheduler) replayTurn(t *turn, known *node, messages []wire.Message) error {
+	refusal, err := s.replayer.fillTurn(t, known, messages, len(s.forest.turns)+1)
+	if err != nil {
+		s.life.fail(err)
+		return errSessionOver
+	}
+	if refusal != nil {
+		return s.recordRefusal(t, refusal)
+	}
+	if t.startsBranch {
+		s.counts.reset() // the parent has counted what came before
+		if s.replayer.inexact {
+			s.counts.mark(tally.CountInexact)
+		}
+	}
+	return nil
+}
+
+// recordRefusal returns the refusal for the error of a prompt, and keeps it for branches. They must get it too: a
+// program that has compacted after "prompt is too long" would otherwise take another way.
+func (s *scheduler) recordRefusal(t *turn, err error) error {
+	if isPolicyFailure(err) {
+		s.life.fail(err)
+		return errSessionOver
+	}
+	refusal := s.model.promptRefusal(t, err)
+	if s.refusedPrompts != nil {
+		s.refusedPrompts[t.position()] = refusal
+	}
+	return refusal
 }

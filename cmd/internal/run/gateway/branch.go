@@ -1,26 +1,10 @@
 package gateway
 
 import (
-	"context"
-	"slices"
-	"sync"
-
-	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
-	"focus/internal/account"
 	"focus/policy"
 	"focus/rollout"
 )
-
-// Workspace is where the program of a rollout that branches runs. The program waits for a reply during each call.
-type Workspace interface {
-	// Begin is called once, before the first reply.
-	Begin(ctx context.Context) error
-	// Note records the workspace before a reply, and reports whether a branch can start there.
-	Note(ctx context.Context, reply string) (bool, error)
-	// Check returns a [*Mismatch] unless the workspace is as the parent's was at the branch point.
-	Check(ctx context.Context) error
-}
 
 // Record is what a branch needs of a finished rollout beside its turns. It can be written as JSON.
 type Record struct {
@@ -61,96 +45,6 @@ type Past struct {
 	*Record
 }
 
-// branchState is the part of a session that only rollouts with a workspace have.
-type branchState struct {
-	workspace Workspace
-	// beginWorkspace calls [Workspace.Begin] once.
-	beginWorkspace func() error
-	// past is empty unless the rollout is a branch.
-	past Past
-	// toReplay has the positions in past of the turns that the program has not asked for yet, in the order
-	// of the parent's requests.
-	toReplay []int
-	// reachedBranchPoint says that the program has come to the branch point, with the workspace of the parent.
-	reachedBranchPoint bool
-	// replaying is open until a branch asks for its first new reply.
-	replaying account.Span
-	// inexact says that a message of the replay was only similar to the parent's.
-	inexact bool
-	// refusals becomes [Record.Refused].
-	refusals map[string]*wire.Error
-	record   *Record
-}
-
-// isBranch reports whether the rollout begins with the replay of a parent.
-func (b *branchState) isBranch() bool { return len(b.past.Turns) > 0 }
-
-// endReplay lets the time from here on count for the program again. The caller holds the lock.
-func (b *branchState) endReplay() {
-	b.replaying.End()
-	b.replaying = account.Span{}
-}
-
-// OpenAt is [Gateway.Open] for a rollout that has branch points, or that is a branch of past.
-func (g *Gateway) OpenAt(ctx context.Context, m *Model, x agent.Expansion, workspace Workspace, past Past) *Session {
-	s := g.Open(ctx, m, x)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(past.Turns) > 0 {
-		s.replaying = account.Begin(ctx, account.Replay)
-	}
-	s.branchState = branchState{workspace: workspace, past: past, refusals: map[string]*wire.Error{}}
-	s.beginWorkspace = sync.OnceValue(func() error { return workspace.Begin(s.ctx) })
-	s.others.toReplay = past.othersBeforePoint()
-	for i := range past.Turns {
-		s.toReplay = append(s.toReplay, i)
-	}
-	slices.SortFunc(s.toReplay, func(a, b int) int { return past.Record.Turns[a].Asked - past.Record.Turns[b].Asked })
-	return s
-}
-
-// Record returns the record of a session of [Gateway.OpenAt] that is finished.
-func (s *Session) Record() *Record { return s.record }
-
-// visitWorkspace records or checks the workspace before the reply of a generation. An error ends the session.
-func (s *Session) visitWorkspace(g generation) error {
-	if s.workspace == nil {
-		return nil
-	}
-	err := s.recordOrCheckWorkspace(g)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err != nil {
-		s.fail(err)
-		return err
-	}
-	if g.turn.startsBranch {
-		s.reachedBranchPoint = true
-	}
-	return nil
-}
-
-func (s *Session) recordOrCheckWorkspace(g generation) error {
-	if err := s.beginWorkspace(); err != nil {
-		return err
-	}
-	t := g.turn
-	if t.isReplayed() {
-		return nil
-	}
-	// With other files, the branch would solve another task than the parent with which it is compared.
-	if t.startsBranch {
-		return s.workspace.Check(s.ctx)
-	}
-	// Recording takes time. It is left out where the request already shows that it can be no branch point.
-	if !s.expansion.Keep || !g.mayBeBranchPoint || t.isSubagent() || t.req.Compaction {
-		return nil
-	}
-	var err error
-	t.workspaceRecorded, err = s.workspace.Note(s.ctx, t.id)
-	return err
-}
-
 // markBranchPoints finds the turns before which a branch can start, and gives each turn the number of those up to it.
 // A replay must be able to bring the program to exactly that moment. The turns are in the order of their requests.
 func markBranchPoints(turns []*turn) {
@@ -180,9 +74,9 @@ func markBranchPoints(turns []*turn) {
 	}
 }
 
-// newRecord returns the record of the turns, which are in the order of the log.
-func (s *Session) newRecord(log []*turn) *Record {
-	record := &Record{Others: s.otherRecords(log), Refused: s.refusals}
+// newRecord returns the record of a finished rollout. log has its turns in the order in which the rollout stores them.
+func newRecord(log []*turn, calls []*otherCall, refusedPrompts map[string]*wire.Error) *Record {
+	record := &Record{Others: otherRecords(log, calls), Refused: refusedPrompts}
 	for _, t := range log {
 		var asSampled []byte
 		if t.AsSampled != t.Message.Content {

@@ -41,7 +41,7 @@ func TestCapturesContinueTheirTurns(t *testing.T) {
 				status, answer := post(t.Context(), r.session, path, []byte(request), agentHeaders(c.Header)...)
 				require.Equal(t, http.StatusOK, status, answer)
 
-				last := r.session.turns[len(r.session.turns)-1]
+				last := r.session.scheduler.forest.turns[len(r.session.scheduler.forest.turns)-1]
 				turnOfRequest[i] = last
 				for k, call := range c.Reply.Calls {
 					callIDs = append(callIDs, `"`+call.ID+`"`, `"`+wire.CallID(last.id, k)+`"`)

@@ -9,61 +9,6 @@ import (
 
 // A request with n above 1, or with several prompts, has one turn for each reply. They are its choices.
 
-// newChoices returns the turns of a request, prompt by prompt. messages and known are those of its first prompt.
-func (s *Session) newChoices(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
-	var choices []*turn
-	for i := range max(1, len(req.Prompts)) {
-		own := req
-		if req.API == wire.Completions {
-			own = new(*req)
-			own.Prompts = req.Prompts[i:]
-		}
-		if i > 0 {
-			var found path
-			messages, found = s.locate(own)
-			known = found.end
-		}
-		turns, err := s.newTurnsOfPrompt(own, messages, known)
-		if err != nil {
-			// A branch finds no turn of its parent for the first prompt either, and must get the same error.
-			if i > 0 {
-				return nil, s.recordRefusal(choices[0], err)
-			}
-			return nil, err
-		}
-		choices = append(choices, turns...)
-	}
-	for i, t := range choices {
-		t.choice = i
-		t.choices = choices
-	}
-	return choices, nil
-}
-
-// newTurnsOfPrompt returns the n turns of one prompt, which is rendered once.
-func (s *Session) newTurnsOfPrompt(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
-	first, err := s.newTurn(req, messages, known)
-	if err != nil {
-		return nil, err
-	}
-	first.req.Prompts = nil // the forest holds the text
-	turns := []*turn{first}
-	for range req.More {
-		t := new(*first)
-		t.id = ""
-		t.parentReply = nil
-		t.startsBranch = false
-		// The parent has asked for its choices in their order, so each gets the reply with its own index.
-		if len(s.toReplay) > 0 {
-			if err := s.replayTurn(t, t.lastMessage, messages); err != nil {
-				return nil, err
-			}
-		}
-		turns = append(turns, t)
-	}
-	return turns, nil
-}
-
 // choicesOfPrompt returns t and the other choices of its request that have the same prompt, in their order.
 func (t *turn) choicesOfPrompt() []*turn {
 	n := 1 + t.req.More
@@ -81,8 +26,8 @@ func (t *turn) isPassedOver() bool {
 }
 
 // steps counts the requests that have a turn. A vote with n: 20 is one step, as it is one step of the program.
-func (s *Session) steps() (n int) {
-	for _, t := range s.turns {
+func (f *forest) steps() (n int) {
+	for _, t := range f.turns {
 		n += boolToInt(t.choice == 0)
 	}
 	return n

@@ -7,21 +7,48 @@
 // A turn is one request with its reply. Its anchor is the earlier turn whose ids its prompt continues. A row is
 // a chain of such turns, and becomes one training sequence. A fold is a turn that compacts a conversation.
 //
-// A request passes through gateway.go, handle.go, admit.go, match.go, history.go, prompt.go and generate.go, or ends
-// in refusal.go. compare.go, thinktext.go, edit.go and stop.go judge a reply that comes back. Other files serve what
-// only some requests ask for:
+// # The parts of a session
 //
-//   - shape.go, schema.go, opening.go, prefill.go and calls.go: the form of a reply.
-//   - choices.go, logprobs.go and plain.go: several replies, their logprobs, and prompts without a chat template.
-//   - models.go, others.go, otheranswer.go and untrained.go: the names that are not the trained policy.
-//   - pictures.go: whether the policy takes pictures, and the ids of their sizes.
-//   - branch.go, replay.go and otherreplay.go: branch points, and the replay of a parent.
+// A [Session] reads and answers HTTP requests (session.go, handle.go). Its parts decide, and none of them knows the
+// session that it belongs to. These parts are safe for concurrent use:
 //
-// When the session ends, finish.go builds the rollout: fold.go finds the folds, unused.go the replies that are not
-// trained, steps.go the agents without history, mainchoice.go and agents.go the conversation that rewards read,
-// rows.go the rows, and episode.go the order of time.
+//   - scheduler (scheduler.go, admit.go, generate.go) gives each request for the trained policy its turns, and runs
+//     their generations.
+//   - otherCalls (others.go, otheranswer.go) serves the models that are not the trained policy. Its untrainedPolicy
+//     (untrained.go) serves the policy without training.
+//   - lifecycle (lifecycle.go) knows whether the session still runs, and which failure, limit or refusal has ended it.
+//   - pictureChecker (picturechecker.go) finds out whether the policy can show the pictures of a request.
+//   - gate (gate.go) lets the handlers in, and waits for them at the end.
+//   - counter (counter.go) and waitTime (waiting.go) hold the counts of the rollout, and its time of waiting for models.
 //
-// Invariants:
+// The scheduler has six parts. Four of them must change in one step when a request is admitted or a reply arrives, so
+// the scheduler's lock guards them together:
+//
+//   - forest (forest.go, match.go, history.go) holds the messages and the turns, and finds earlier replies in a request.
+//   - budget (budget.go) holds the limits of turns and tokens.
+//   - replayer (replay.go, otherreplay.go) answers a branch with the parent's replies.
+//   - reservations (reservations.go) holds the place of each conversation in the cache of a server.
+//
+// The other two work outside that lock, because they take long: sampler (sampler.go, logprobs.go) asks the policy, and
+// workspaceRecorder (workspace.go) records or checks the program's files.
+//
+// Locks are taken in this order: otherCalls, scheduler, lifecycle, and last counter or waitTime.
+//
+// When the session has ended, rolloutBuilder (finish.go) builds the rollout: fold.go finds the folds, unused.go the
+// replies that are not trained, steps.go the agents without history, mainchoice.go and agents.go the conversation that
+// rewards read, branch.go the branch points, rows.go the rows, and episode.go the order of time.
+//
+// # The model
+//
+// A [Model] (model.go) is shared by the sessions of a job. It knows the chat template, the tokenizer and the parser:
+//
+//   - prompt.go renders a prompt, and refusal.go words the error if that fails.
+//   - compare.go, thinktext.go, edit.go and stop.go judge a reply that the program sends back.
+//   - shape.go, schema.go, opening.go, prefill.go and calls.go give a reply the form that its request asks for.
+//   - choices.go and plain.go serve requests for several replies, and prompts without a chat template.
+//   - models.go says what model names mean, and pictures.go whether the policy takes pictures.
+//
+// # Invariants
 //
 //  1. The ids that are sent are the ids that are stored, whatever the matching decides. A wrong match can
 //     only give a context that the program did not ask for, or one more row.
@@ -79,7 +106,9 @@
 //     prove it at the first one, or the job stops. A picture that the model does not see is refused or counted.
 //  25. A reply with a token of pictures ends the session, and the program does not get it.
 //
-// One rollout:
+// # Use
+//
+// A player runs one rollout like this:
 //
 //	s := g.Open(ctx, model, expansion)
 //	… // run the program with s.URL() and s.Key(), until it exits or s.Done() is closed

@@ -1,27 +1,38 @@
 package gateway
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
+	"focus/agent"
 	"focus/cmd/internal/run/tally"
 	"focus/rollout"
 )
 
-// buildRollout returns the state of a session that has ended. programStop and programFailure say how the
-// program has ended.
-func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *rollout.Failure) rollout.State {
+// rolloutBuilder turns what a session has recorded into a rollout. It runs after all requests have ended, and needs no lock.
+type rolloutBuilder struct {
+	model     *Model
+	expansion *agent.Expansion
+	// taskPrompt is the text of [Session.NoteTaskPrompt], or empty.
+	taskPrompt string
+	causes     stopCauses
+	// counts becomes [rollout.State.Counts]. The builder adds the numbers of turns, tokens and rows.
+	counts map[string]int
+}
+
+// build returns the rollout, and its turns in the order in which it stores them. It takes the turns in the order of
+// their requests. programStop and programFailure say how the program has ended.
+func (b *rolloutBuilder) build(turns []*turn, programStop rollout.StopReason, programFailure *rollout.Failure) (rollout.State, []*turn) {
 	// A turn has no reply here only if its generation has panicked.
-	turns := slices.DeleteFunc(s.turns, func(t *turn) bool { return !t.hasReply() })
-	s.classify(turns)
+	turns = slices.DeleteFunc(turns, func(t *turn) bool { return !t.hasReply() })
+	b.classify(turns)
 	replayed := restoreReplayed(turns)
 
-	stop, failure := s.stopReason(programStop, programFailure)
-	task := s.taskTextIn(turns)
+	stop, failure := b.causes.stopReason(programStop, programFailure)
+	task := b.taskTextIn(turns)
 	linkSteps(turns, task)
 	groupByAgent(turns)
-	choice := newMainChoice(turns, task, s.model.mainName)
+	choice := newMainChoice(turns, task, b.model.mainName)
 	main := findMainTurn(turns)
 	// A program that was cut short may have been inside a subagent. One that has ended by itself has not: its
 	// call without a result is, for example, a call of a tool "submit".
@@ -30,43 +41,43 @@ func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *r
 	}
 	nameAgents(turns, main)
 
-	state := rollout.NewState(s.expansion.Task, nil, nil, nil)
+	state := rollout.NewState(b.expansion.Task, nil, nil, nil)
 	if main != nil {
 		if choice.isUncertain(main) {
-			tally.UncertainMain.Set(s.counts, 1)
+			tally.UncertainMain.Set(b.counts, 1)
 		}
 		state.Seed = seedMessages(main)
 		state.Messages = main.replyNode.modelHistory
 		state.ContextVersion = main.contextVersion
 		state.Compactions = main.contextVersion
 	}
-	log := s.orderLog(turns, replayed, main)
+	log := b.orderLog(turns, replayed, main)
 	if main != nil {
 		choice.placeInEpisode(main)
 	}
 	for _, t := range log {
 		state = state.WithTurn(t.logEntry())
 	}
-	state.Branch = s.expansion.Branch
-	state.Counts = s.counts
+	state.Branch = b.expansion.Branch
+	state.Counts = b.counts
 
 	// The infrastructure has failed. The state stays open, so that nothing scores it.
-	if s.err != nil {
-		return state
+	if b.causes.err != nil {
+		return state, log
 	}
-	if s.unserved != nil {
-		return state.Ended(rollout.StopFailed, s.unserved)
+	if b.causes.unscoredRefusal != nil {
+		return state.Ended(rollout.StopFailed, b.causes.unscoredRefusal), log
 	}
 	if main == nil {
-		return state.Ended(rollout.StopFailed, s.failureWithoutTurn(programFailure))
+		return state.Ended(rollout.StopFailed, b.causes.failureWithoutTurn(programFailure)), log
 	}
 	state = state.Ended(stop, failure)
-	s.model.textAgent.MarkCut(&state)
-	return state
+	b.model.textAgent.MarkCut(&state)
+	return state, log
 }
 
 // classify finds the folds and the replies that are not trained, and counts the turns for the summary.
-func (s *Session) classify(turns []*turn) {
+func (b *rolloutBuilder) classify(turns []*turn) {
 	// The folds come first, because a summary that the program goes on with counts as used.
 	markFolds(turns)
 	for i, t := range turns {
@@ -77,7 +88,7 @@ func (s *Session) classify(turns []*turn) {
 		}
 		// The parent has counted its own turns.
 		if !t.isReplayed() {
-			s.countTurn(t)
+			b.countTurn(t)
 		}
 	}
 }
@@ -93,37 +104,31 @@ func (t *turn) appendsReplyAsText(earlier *turn) bool {
 }
 
 // countTurn counts a turn by its outcome, and its sampled ids by whether they are trained.
-func (s *Session) countTurn(t *turn) {
-	tally.GroupTurns.Of(string(t.outcome)).Add(s.counts, 1)
+func (b *rolloutBuilder) countTurn(t *turn) {
+	tally.GroupTurns.Of(string(t.outcome)).Add(b.counts, 1)
 	if t.prompt.Rewrote {
-		tally.CountTemplateForks.Add(s.counts, 1)
+		tally.CountTemplateForks.Add(b.counts, 1)
 	}
 	tokens := tally.CountTrained
 	if !t.isTrained() {
 		tokens = tally.GroupTokens.Of(string(t.unusedReason))
 	}
-	tokens.Add(s.counts, len(t.Turn.Sampled()))
+	tokens.Add(b.counts, len(t.Turn.Sampled()))
 	switch {
 	case t.Dropped > 0 && t.Stop == "":
-		tally.CountAfterCall.Add(s.counts, t.Dropped)
+		tally.CountAfterCall.Add(b.counts, t.Dropped)
 	case t.Dropped > 0:
-		tally.CountAfterStop.Add(s.counts, t.Dropped)
+		tally.CountAfterStop.Add(b.counts, t.Dropped)
 	}
 }
 
-// stopReason returns why the rollout has ended. The session knows some causes of which the program's end is only
-// the effect.
-func (s *Session) stopReason(programStop rollout.StopReason, programFailure *rollout.Failure) (rollout.StopReason, *rollout.Failure) {
-	// A program often crashes when its request is refused at the end of the budget. The budget is the reason.
-	if s.limit != "" {
-		return s.limit, nil
+// taskTextIn returns the text by which the requests that have the task are found. The name of a picture's file can
+// stand in the middle of the [taskText].
+func (b *rolloutBuilder) taskTextIn(turns []*turn) string {
+	if b.taskPrompt != "" && slices.ContainsFunc(turns, func(t *turn) bool { return t.mentions(b.taskPrompt) }) {
+		return b.taskPrompt
 	}
-	// The same holds if its last prompt was too long, or the chat template refused a reply in it. But a program that
-	// ran on until its time was up did not end because of the refusal.
-	if s.lastRefusal != nil && programStop != rollout.StopTimeLimit {
-		return rollout.StopReason(s.lastRefusal.Cause), s.lastRefusal
-	}
-	return programStop, programFailure
+	return taskText(b.expansion.Task)
 }
 
 // seedMessages returns the messages of the main conversation before its first reply.
@@ -135,13 +140,4 @@ func seedMessages(main *turn) []rollout.Message {
 		end = slices.IndexFunc(history, func(m rollout.Message) bool { return m.Role == rollout.RoleAssistant })
 	}
 	return history[:end]
-}
-
-// failureWithoutTurn says why a rollout has no trained turn. The program has used no reply, so the policy cannot
-// be the cause. For example, the program is not installed. That must not look like the reward 0.
-func (s *Session) failureWithoutTurn(programFailure *rollout.Failure) *rollout.Failure {
-	noTurn := &rollout.Failure{Cause: "no_turn", Detail: "the program ended before it got a reply from the model"}
-	failure := *cmp.Or(s.lastRefusal, programFailure, noTurn)
-	failure.Class = rollout.FailureInfrastructure
-	return &failure
 }

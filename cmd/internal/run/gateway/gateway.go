@@ -117,30 +117,3 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request, onlyID string) {
 	}
 	found.(*Session).serve(w, r, route)
 }
-
-// serve answers a request that has the key of the session.
-func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route) {
-	if s.serveOther(w, r, route) {
-		return
-	}
-	route.Store = &s.responses
-	route.IgnoredFields = s.model.ignoredFields
-	route.Pictures = &s.pictures
-	if route.Kind == wire.Stored {
-		// The id may be that of another model's response, which the real API would know. That must not become a 0.
-		if err := s.responses.Serve(w, r, &s.pictures); err != nil {
-			route.API.WriteError(w, s.refuse(err))
-		}
-		return
-	}
-	if route.Kind == wire.Unknown {
-		s.refuseRoute(w, r, route.API)
-		return
-	}
-	if route.ServeWithoutPolicy(w, r, wire.Model{Name: s.model.Name(), Window: s.model.Window(), Listed: s.model.listed}) {
-		return
-	}
-	s.handle(w, r, route)
-}
-
-var errSessionOver = wire.Errorf(wire.SessionOver, "the rollout has ended")

@@ -122,7 +122,7 @@ func TestForcedCallsInRealTemplates(t *testing.T) {
 			require.Len(t, calls, 1, "%s: %s", name, answer)
 			require.Equal(t, "get_weather", calls[0].Get("name").Str, name)
 			require.JSONEq(t, `{"location": "Zürich", "unit": "celsius", "days": 3}`, calls[0].Get("arguments").Str, name)
-			first := r.session.turns[0].Turn
+			first := r.session.scheduler.forest.turns[0].Turn
 			trained, _ := r.chat.Decode(first.Sampled())
 			require.Equal(t, choice == "required", strings.Contains(trained, "get_weather"), "%s: %s", name, trained)
 			require.NotContains(t, trained, "run_python", name)
@@ -130,7 +130,7 @@ func TestForcedCallsInRealTemplates(t *testing.T) {
 			reply := messageOf(answer)
 			status, answer = post(t.Context(), r.session, chatPath, with(request, "messages", []any{question, reply, result(reply, 0, "ok")}))
 			require.Equal(t, http.StatusOK, status, "%s: %s", name, answer)
-			require.True(t, rewrites.MatchString(name) || r.session.turns[1].Turn.Extends(first), name)
+			require.True(t, rewrites.MatchString(name) || r.session.scheduler.forest.turns[1].Turn.Extends(first), name)
 			parsers[r.model.Parser()] = true
 		}
 	}

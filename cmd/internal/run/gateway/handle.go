@@ -1,36 +1,58 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"net/http"
-	"runtime/debug"
 	"time"
 
 	"focus/cmd/internal/run/gateway/wire"
 )
 
-// retryGracePeriod is how long a generation goes on without a client, so that a retry can join it.
-const retryGracePeriod = 30 * time.Second
+// serve answers a request that has the key of the session.
+func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route) {
+	if s.others.serve(w, r, route) {
+		return
+	}
+	route.Store = &s.responses
+	route.IgnoredFields = s.model.ignoredFields
+	route.Pictures = &s.pictureStore
+	if route.Kind == wire.Stored {
+		// The id may be that of another model's response, which the real API would know. That must not become a 0.
+		if err := s.responses.Serve(w, r, &s.pictureStore); err != nil {
+			route.API.WriteError(w, s.life.refuse(err))
+		}
+		return
+	}
+	if route.Kind == wire.Unknown {
+		s.refuseRoute(w, r, route.API)
+		return
+	}
+	if route.ServeWithoutPolicy(w, r, wire.Model{Name: s.model.Name(), Window: s.model.Window(), Listed: s.model.listed}) {
+		return
+	}
+	s.handle(w, r, route)
+}
 
 // handle answers a request for a reply or for a count of tokens.
 func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Route) {
-	if !s.enter(route) {
+	if !s.gate.enter() {
 		route.API.WriteError(w, errSessionOver)
 		return
 	}
-	defer s.busy.Done()
-	defer s.recoverPanic()
-	select {
-	case s.slots <- struct{}{}:
-		defer func() { <-s.slots }()
-	case <-s.ctx.Done():
+	defer s.gate.leave()
+	defer s.life.recoverPanic()
+	if route.Kind == wire.Generate {
+		s.requests.Add(1)
+	}
+	if !s.gate.takeSlot() {
 		route.API.WriteError(w, errSessionOver)
 		return
 	}
+	defer s.gate.freeSlot()
 	req, err := s.read(w, r, route)
 	if err != nil {
-		route.API.WriteError(w, s.refuse(err))
+		route.API.WriteError(w, s.life.refuse(err))
 		return
 	}
 	if route.Kind == wire.CountTokens {
@@ -43,7 +65,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 
 // read returns the request in a body.
 func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route) (*wire.Request, error) {
-	body, err := readInTime(s.ctx, w, r, s.model.maxBody())
+	body, err := readInTime(s.life.ctx, w, r, s.model.maxBody())
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +79,7 @@ func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route)
 	if len(req.Messages) > MaxMessages {
 		return nil, wire.Errorf(wire.TooLarge, "the request has %d messages, and the limit is %d", len(req.Messages), MaxMessages)
 	}
-	s.warnOfOmittedPictures(req)
+	s.pictures.warnIfOmitted(req)
 	return req, nil
 }
 
@@ -67,11 +89,11 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 	defer answer.Close()
 	choices, err := s.admit(ctx, req)
 	if err != nil {
-		answer.Fail(s.refuse(err))
+		answer.Fail(s.life.refuse(err))
 		return
 	}
 	delivered := false
-	defer func() { s.stopWaiting(choices, delivered) }()
+	defer func() { s.scheduler.stopWaiting(choices, delivered) }()
 	answer.Expect(choices[0].id, choices[0].prompt.Tokens.Len())
 	var replies []wire.Reply
 	for _, t := range choices {
@@ -81,13 +103,13 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 			return
 		}
 		if t.err != nil {
-			answer.Fail(s.refuse(t.err))
+			answer.Fail(s.life.refuse(t.err))
 			return
 		}
 		replies = append(replies, t.replyWithEcho())
 	}
 	// Finish waits for this handler, so a client that does not read gets only one more second then.
-	stop := expireAfter(s.ctx, time.Second, http.NewResponseController(w).SetWriteDeadline)
+	stop := expireAfter(s.life.ctx, time.Second, http.NewResponseController(w).SetWriteDeadline)
 	defer stop()
 	// A write to a client that has left can succeed, and the reply would be trained although nobody got it.
 	if ctx.Err() != nil {
@@ -96,25 +118,23 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 	delivered = answer.Send(replies[0], replies[1:]...) == nil
 }
 
-// enter reports whether the session still takes requests. If so, the caller must call s.busy.Done.
-func (s *Session) enter(route wire.Route) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
-		return false
+// admit checks a request for a reply, and returns the turns that the scheduler gives it.
+func (s *Session) admit(ctx context.Context, req *wire.Request) ([]*turn, error) {
+	if err := cmp.Or(s.model.checkPlain(req), s.model.checkLogprobs(req)); err != nil {
+		return nil, err
 	}
-	s.busy.Add(1)
-	if route.Kind == wire.Generate {
-		s.requests++
+	if err := s.prepare(req); err != nil {
+		return nil, err
 	}
-	return true
+	return s.scheduler.admit(ctx, req)
 }
 
-// recoverPanic turns a panic into a failure of the session. The program must not be scored for it.
-func (s *Session) recoverPanic() {
-	if r := recover(); r != nil {
-		s.failUnlocked(fmt.Errorf("gateway: panic: %v\n%s", r, debug.Stack()))
+// prepare gives a request its whole history, and checks that the policy can render its pictures.
+func (s *Session) prepare(req *wire.Request) error {
+	if err := s.scheduler.completeHistory(req); err != nil {
+		return err
 	}
+	return s.pictures.measureAll(req)
 }
 
 // expireAfter lets a deadline of a connection expire some time after ctx has ended. That frees a
@@ -158,35 +178,17 @@ func readInTime(ctx context.Context, w http.ResponseWriter, r *http.Request, lim
 
 // serveTokenCount answers with the length of the prompt, rendered as a new conversation.
 func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
-	if err := s.prepareRequest(req); err != nil {
-		req.API.WriteError(w, s.refuse(err))
-		return
-	}
-	if err := s.measurePictures(req); err != nil {
-		req.API.WriteError(w, s.refuse(err))
+	if err := s.prepare(req); err != nil {
+		req.API.WriteError(w, s.life.refuse(err))
 		return
 	}
 	tokens, err := s.model.countTokens(req)
 	if isPolicyFailure(err) {
-		s.failUnlocked(err)
+		s.life.fail(err)
 	}
 	if err != nil {
-		req.API.WriteError(w, s.refuse(err))
+		req.API.WriteError(w, s.life.refuse(err))
 		return
 	}
 	wire.WriteCount(w, tokens)
-}
-
-// stopWaiting records that a request has ended, with or without the replies of its turns.
-func (s *Session) stopWaiting(choices []*turn, delivered bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range choices {
-		t.delivered = t.delivered || delivered
-		t.waiters--
-		// A client whose timeout has passed usually asks again at once, and then needs no second generation.
-		if t.waiters == 0 && t.repliedAt == 0 {
-			t.graceTimer = time.AfterFunc(retryGracePeriod, t.cancel)
-		}
-	}
 }

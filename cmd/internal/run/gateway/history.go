@@ -11,48 +11,46 @@ import (
 	"focus/rollout"
 )
 
-// newTurn returns the turn of a request, with its prompt. The forest has the history up to the node known.
-// The new messages are added last, so a request that is refused leaves none.
-func (s *Session) newTurn(req *wire.Request, messages []wire.Message, known *node) (*turn, error) {
+// newTurn returns the turn of a request, still without its prompt. The forest has the history up to the node known.
+// Only [forest.addMessages] adds the later messages, so a request that is refused before that call leaves none.
+func (f *forest) newTurn(req *wire.Request, messages []wire.Message, known *node) (*turn, error) {
 	t := &turn{req: *req, lastMessage: known, outcome: outcomeFirst}
 	t.req.Messages = nil
 	if req.CanBeContinued() {
 		t.history = shareTexts(req.History(), known)
 	}
 	// Each request brings its own copy of the tools. The session keeps only one.
-	for _, r := range s.roots {
+	for _, r := range f.roots {
 		if slices.EqualFunc(r.tools, req.Tools, content.SameTool) {
 			t.req.Tools = r.tools
 		}
 	}
 	var err error
-	t.shaping, err = s.model.shape(&t.req)
+	t.shaping, err = f.model.shape(&t.req)
 	if err != nil {
 		return nil, err
 	}
-	s.countIgnored(t.shaping.ignored)
+	f.counts.markIgnored(t.shaping.ignored)
 	for i := known.depth(); i < len(messages); i++ {
-		t.lastMessage = s.newNode(t.lastMessage, messages[:i+1])
+		t.lastMessage = f.newNode(t.lastMessage, messages[:i+1])
 	}
-	s.link(t, messages)
-	s.model.linkPrefill(t)
-	if err := s.setPrompt(t, known, messages); err != nil {
-		// The program will compact or exit. In both cases the cache of the long conversation is of no more use.
-		s.releaseEndingWith(t.anchor)
-		return nil, err
-	}
+	f.link(t, messages)
+	f.model.linkPrefill(t)
+	return t, nil
+}
 
+// addMessages adds the new messages of a turn, which lie below the node known, to the forest.
+func (f *forest) addMessages(t *turn, known *node) {
 	for n := t.lastMessage; n != known; n = n.parent {
 		n.parent.children = append(n.parent.children, n)
 		// Package wire gives a result the name of its tool if it finds the call.
 		if n.message.Role == rollout.RoleTool && n.message.Name == "" {
-			tally.CountUnknownResults.Add(s.counts, 1)
+			f.counts.add(tally.CountUnknownResults)
 		}
 	}
 	if t.anchor != nil {
 		t.anchor.continued = true
 	}
-	return t, nil
 }
 
 // shareTexts returns a copy of a history that uses the strings of the forest, so that each text is in memory once.
@@ -71,10 +69,10 @@ func shareTexts(history []wire.Message, known *node) []wire.Message {
 }
 
 // newNode returns the node for the last of messages. parent is the node of the message before it.
-func (s *Session) newNode(parent *node, messages []wire.Message) *node {
+func (f *forest) newNode(parent *node, messages []wire.Message) *node {
 	m := messages[len(messages)-1]
 	if m.Role == rollout.RoleAssistant {
-		return s.newAssistantNode(parent, m)
+		return f.newAssistantNode(parent, m)
 	}
 	forModel := m.Message
 	if m.Role == rollout.RoleTool {
@@ -102,9 +100,9 @@ func modelCallID(n *node, history []wire.Message, id string) string {
 
 // newAssistantNode returns the node for an assistant message that equals none of the replies that were given
 // after parent. It finds the turn that the message comes from, so that both count as one agent.
-func (s *Session) newAssistantNode(parent *node, m wire.Message) *node {
+func (f *forest) newAssistantNode(parent *node, m wire.Message) *node {
 	// named is the turn that an id of ours in the message names.
-	named := s.turnByID[m.ReplyID]
+	named := f.turnByID[m.ReplyID]
 	if named != nil && !named.hasReply() {
 		named = nil
 	}
@@ -115,7 +113,7 @@ func (s *Session) newAssistantNode(parent *node, m wire.Message) *node {
 		if !t.hasReply() || named != nil && t != named {
 			continue
 		}
-		if edited := s.model.editedNode(t, m); edited != nil {
+		if edited := f.model.editedNode(t, m); edited != nil {
 			return edited
 		}
 		if n.source == nil {
@@ -126,7 +124,7 @@ func (s *Session) newAssistantNode(parent *node, m wire.Message) *node {
 		// No sampled ids fit the message, for example because the program has replaced a word. It is rendered
 		// as text, and a new row starts.
 		n.outcome = outcomeChanged
-		if s.model.forkOnDroppedReasoning && m.Reasoning == "" && sameTextAndCalls(&n.source.replyNode.message, &m) {
+		if f.model.forkOnDroppedReasoning && m.Reasoning == "" && sameTextAndCalls(&n.source.replyNode.message, &m) {
 			n.outcome = outcomeForked
 		}
 		return n
@@ -136,14 +134,14 @@ func (s *Session) newAssistantNode(parent *node, m wire.Message) *node {
 	// reply behind the summary. If that is unchanged, the model sees the ids that it sampled.
 	if named != nil {
 		n.outcome = outcomeChanged
-		if s.model.compare(named.replyNode, &m) != outcomeChanged {
+		if f.model.compare(named.replyNode, &m) != outcomeChanged {
 			n = parent.newChild(m, named.replyNode.modelMessage())
 			n.outcome = outcomeMoved
 		}
 		n.source = named
 		return n
 	}
-	n.source = s.turnWithText(&m)
+	n.source = f.turnWithText(&m)
 	n.outcome = outcomeMoved
 	if n.source == nil {
 		// The program has written the message itself, for example as a few-shot example.
@@ -164,8 +162,8 @@ func withValidArguments(m rollout.Message) rollout.Message {
 }
 
 // turnWithText returns the newest turn whose reply is m or the beginning of m, or nil.
-func (s *Session) turnWithText(m *wire.Message) *turn {
-	for _, t := range slices.Backward(s.turns) {
+func (f *forest) turnWithText(m *wire.Message) *turn {
+	for _, t := range slices.Backward(f.turns) {
 		if !t.hasReply() {
 			continue
 		}
@@ -180,7 +178,7 @@ func (s *Session) turnWithText(m *wire.Message) *turn {
 
 // link sets the anchor, the predecessor and the outcome of a new turn. It walks the history back to the anchor,
 // and marks each reply on the way as used.
-func (s *Session) link(t *turn, messages []wire.Message) {
+func (f *forest) link(t *turn, messages []wire.Message) {
 	anchor := t.lastMessage.anchor
 	if anchor != nil {
 		t.anchor = anchor.source
@@ -201,7 +199,7 @@ func (s *Session) link(t *turn, messages []wire.Message) {
 		if behindLastReply {
 			t.outcome = n.outcome
 			if n.isReply {
-				t.outcome = s.model.compare(n, &messages[n.depth()-1])
+				t.outcome = f.model.compare(n, &messages[n.depth()-1])
 			}
 		}
 		if n.source != nil {

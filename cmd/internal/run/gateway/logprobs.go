@@ -36,7 +36,7 @@ func (m *Model) checkLogprobs(req *wire.Request) error {
 }
 
 // listTokens returns the tokens of a reply with their logprobs, if its request asks for them. It may ask the policy.
-func (s *Session) listTokens(ctx context.Context, t *turn, taken *agent.Taken) ([]wire.Token, error) {
+func (s *sampler) listTokens(ctx context.Context, t *turn, taken *agent.Taken) ([]wire.Token, error) {
 	if !t.req.Logprobs {
 		return nil, nil
 	}
@@ -96,10 +96,10 @@ func (m *Model) needsScores(req *wire.Request, t *rollout.Turn) bool {
 
 // score sets t.scores for the ids from first to end. The weights may have changed since a parent or an earlier
 // try of this rollout has asked, and the program must see the same numbers. So their records go before the policy.
-func (s *Session) score(ctx context.Context, t *turn, sampled *rollout.Turn, first, end int) error {
+func (s *sampler) score(ctx context.Context, t *turn, sampled *rollout.Turn, first, end int) error {
 	k := t.req.Alternatives
 	if t.isReplayed() {
-		t.scores = s.past.Record.Turns[t.parentIndex].Scores
+		t.scores = t.parentScores
 		if scoresFit(t.scores, end-first, k) {
 			return nil
 		}

@@ -15,9 +15,19 @@ type path struct {
 	retried *turn
 }
 
+// locate returns the history of a request, or that of its first prompt, and how it fits the forest.
+func (f *forest) locate(req *wire.Request) ([]wire.Message, path) {
+	if req.API == wire.Completions {
+		messages := f.splitPrompt(req.Prompts[0])
+		return messages, f.match(&f.plainRoot, messages, req)
+	}
+	messages := f.canonical(req.Messages)
+	return messages, f.match(f.rootOf(req.Tools), messages, req)
+}
+
 // match returns the best of the paths that a history can take from a root. There are several if equal
 // requests got equal replies.
-func (s *Session) match(root *node, messages []wire.Message, req *wire.Request) path {
+func (f *forest) match(root *node, messages []wire.Message, req *wire.Request) path {
 	var best path
 	var bestRank []int
 	stack := []*node{root}
@@ -30,7 +40,7 @@ func (s *Session) match(root *node, messages []wire.Message, req *wire.Request) 
 		} else {
 			before := len(stack)
 			for _, child := range n.children {
-				if s.matches(child, &messages[n.depth()]) {
+				if f.matches(child, &messages[n.depth()]) {
 					stack = append(stack, child)
 				}
 			}
@@ -74,7 +84,7 @@ func (p path) rank(req *wire.Request) []int {
 }
 
 // matches reports whether m is the message of a node.
-func (s *Session) matches(n *node, m *wire.Message) bool {
+func (f *forest) matches(n *node, m *wire.Message) bool {
 	if n.message.Role != m.Role {
 		return false
 	}
@@ -83,10 +93,10 @@ func (s *Session) matches(n *node, m *wire.Message) bool {
 		return n.message.SameContent(m.Message) && n.message.ToolCallID == m.ToolCallID
 	}
 	// An id of ours goes before the content. Two replies may both call ls, but the id of the call names one of them.
-	if named := s.turnByID[m.ReplyID]; n.isReply && named != nil && named != n.source {
+	if named := f.turnByID[m.ReplyID]; n.isReply && named != nil && named != n.source {
 		return false
 	}
-	return s.model.compare(n, m) != outcomeChanged
+	return f.model.compare(n, m) != outcomeChanged
 }
 
 // retriedTurn returns the turn that a request is a retry of, or nil. The history of the request ends at n.

@@ -158,10 +158,10 @@ func (s *Session) noteModelName(name string) {
 		return
 	}
 	s.mu.Lock()
-	s.others.firstName = cmp.Or(s.others.firstName, name)
-	first := s.others.firstName
+	s.firstModelName = cmp.Or(s.firstModelName, name)
+	first := s.firstModelName
 	if name != first {
-		tally.CountSeveralNames.Set(s.counts, 1)
+		s.counts.mark(tally.CountSeveralNames)
 	}
 	s.mu.Unlock()
 	if name == first {

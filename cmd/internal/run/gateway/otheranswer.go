@@ -31,42 +31,32 @@ type heldAnswer struct {
 }
 
 // deliver waits for the answer of a call, and writes it. ctx ends when the client leaves.
-func (s *Session) deliver(ctx context.Context, h *heldAnswer, call *otherCall) {
+func (o *otherCalls) deliver(ctx context.Context, h *heldAnswer, call *otherCall) {
 	delivered := false
 	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		o.mu.Lock()
+		defer o.mu.Unlock()
 		call.waiters--
 		call.delivered = call.delivered || delivered
 		// At a limit focus ends a command, and with it the requests that were open then.
-		if !delivered && (s.ctx.Err() == nil || call.afterLimit) {
+		if !delivered && (!o.life.isOver() || call.afterLimit) {
 			call.givenUp = true
 		}
 		// A rollout with a workspace needs all answers for its branches.
-		if call.delivered && call.waiters == 0 && s.workspace == nil && len(call.Answer.Body) > maxKeptAnswer {
+		if call.delivered && call.waiters == 0 && !o.keepsAll && len(call.Answer.Body) > maxKeptAnswer {
 			call.Answer = chatapi.RawAnswer{}
 			call.forgotten = true
 		}
 	}()
 	// Finish waits for this handler, so a client that does not read gets only one more second then.
-	stop := expireAfter(s.others.closing, time.Second, http.NewResponseController(h.w).SetWriteDeadline)
+	stop := expireAfter(o.gate.ctx, time.Second, http.NewResponseController(h.w).SetWriteDeadline)
 	defer stop()
-	if !h.await(ctx, s.others.closing, call) || call.answeredAt == 0 {
-		h.fail(s.endError())
+	if !h.await(ctx, o.gate.ctx, call) || call.answeredAt == 0 {
+		h.fail(o.life.endError())
 		return
 	}
 	// A write to a client that has left can succeed.
 	delivered = ctx.Err() == nil && h.send(call.Answer) == nil
-}
-
-// endError returns what a program is told in place of an answer. The cause of a failure may name servers and keys.
-func (s *Session) endError() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err != nil {
-		return wire.Errorf(wire.SessionOver, "a model has failed, so the rollout has ended without a reward")
-	}
-	return errSessionOver
 }
 
 // await keeps the connection alive until the call has ended. It returns false if the client or the session ends first.

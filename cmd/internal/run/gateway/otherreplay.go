@@ -30,15 +30,15 @@ func (p Past) othersBeforePoint() []OtherRecord {
 	return slices.DeleteFunc(slices.Clone(p.Others), func(r OtherRecord) bool { return r.Asked > point })
 }
 
-// otherRecords returns the requests for other models that a branch of this rollout may replay.
-func (s *Session) otherRecords(log []*turn) (records []OtherRecord) {
+// otherRecords returns the requests for other models that a branch of a rollout may replay.
+func otherRecords(log []*turn, calls []*otherCall) (records []OtherRecord) {
 	lastPoint := 0
 	for _, t := range log {
 		if t.isBranchPoint {
 			lastPoint = max(lastPoint, t.requestedAt)
 		}
 	}
-	for _, call := range s.others.calls {
+	for _, call := range calls {
 		if call.Asked < lastPoint {
 			records = append(records, call.OtherRecord)
 		}
@@ -48,49 +48,46 @@ func (s *Session) otherRecords(log []*turn) (records []OtherRecord) {
 
 // dropOverlappedPoints allows no branch at a turn during which another model had a request. Timing has decided what
 // the program had done by then, and a replay has another timing.
-func (s *Session) dropOverlappedPoints() {
-	for _, t := range s.turns {
+func dropOverlappedPoints(turns []*turn, calls []*otherCall) {
+	for _, t := range turns {
 		overlaps := func(call *otherCall) bool {
 			return call.Asked < t.repliedAt && (call.answeredAt == 0 || call.answeredAt > t.requestedAt)
 		}
-		if t.workspaceRecorded && slices.ContainsFunc(s.others.calls, overlaps) {
+		if t.workspaceRecorded && slices.ContainsFunc(calls, overlaps) {
 			t.workspaceRecorded = false
 		}
 	}
 }
 
-// replayCall gives a call the answer that the parent got. It returns nil if the parent has sent no such request. A
-// new answer would not do: the parent's later replies were sampled after the old one. The caller holds s.mu.
-func (s *Session) replayCall(call *otherCall) *otherCall {
-	o := &s.others
+// answerOther returns the answer that the parent got to a request for another model. A new answer would not do: the
+// parent's later replies were sampled after the old one. The error is a [*Mismatch] if the parent has sent no such request.
+func (r *replayer) answerOther(request *OtherRecord) (chatapi.RawAnswer, error) {
 	// Identical requests go first, because "check part 1" is similar to "check part 2".
-	index := slices.IndexFunc(o.toReplay, func(r OtherRecord) bool { return r.Route == call.Route && bytes.Equal(r.Body, call.Body) })
+	index := slices.IndexFunc(r.othersLeft, func(recorded OtherRecord) bool {
+		return recorded.Route == request.Route && bytes.Equal(recorded.Body, request.Body)
+	})
 	if index < 0 {
-		index = s.findSimilarCall(call)
+		index = r.findSimilarOther(request)
 	}
 	if index < 0 {
-		s.fail(&Mismatch{"requests", fmt.Sprintf("a request for the model %s is none that the parent has sent", call.Model)})
-		return nil
+		return chatapi.RawAnswer{}, &Mismatch{"requests", fmt.Sprintf("a request for the model %s is none that the parent has sent", request.Model)}
 	}
-	call.Answer = o.toReplay[index].Answer
-	o.toReplay = slices.Delete(o.toReplay, index, index+1)
-	s.clock++
-	call.answeredAt = s.clock
-	close(call.done)
-	return call
+	answer := r.othersLeft[index].Answer
+	r.othersLeft = slices.Delete(r.othersLeft, index, index+1)
+	return answer, nil
 }
 
-// findSimilarCall returns the position of the first request to replay that is the same as a call by the rule of
-// package replay, or else of the first that is similar, or -1.
-func (s *Session) findSimilarCall(call *otherCall) int {
-	texts := wire.Texts(call.Body)
+// findSimilarOther returns the position in othersLeft of the first request whose texts package replay takes for the
+// same as the new request's. Without one, it returns the position of the first request with similar texts, or -1.
+func (r *replayer) findSimilarOther(request *OtherRecord) int {
+	texts := wire.Texts(request.Body)
 	similar := -1
-	for i, r := range s.others.toReplay {
-		if r.Model != call.Model || r.Route != call.Route {
+	for i, recorded := range r.othersLeft {
+		if recorded.Model != request.Model || recorded.Route != request.Route {
 			continue
 		}
 		// The log of an older release has the pictures themselves.
-		verdict := s.model.compareTexts(wire.Texts(wire.WithHashedFiles(r.Body)), texts)
+		verdict := r.compareTexts(wire.Texts(wire.WithHashedFiles(recorded.Body)), texts)
 		if verdict == replay.Same {
 			return i
 		}
@@ -98,12 +95,12 @@ func (s *Session) findSimilarCall(call *otherCall) int {
 			similar = i
 		}
 	}
-	s.inexact = s.inexact || similar >= 0
+	r.inexact = r.inexact || similar >= 0
 	return similar
 }
 
 // compareTexts returns the worst verdict on the texts of two requests.
-func (m *Model) compareTexts(recorded, replayed []string) replay.Verdict {
+func (r *replayer) compareTexts(recorded, replayed []string) replay.Verdict {
 	if len(recorded) != len(replayed) {
 		return replay.OtherWord
 	}
@@ -113,7 +110,7 @@ func (m *Model) compareTexts(recorded, replayed []string) replay.Verdict {
 		if wire.IsHashedFile(recorded[i]) && recorded[i] != replayed[i] {
 			return replay.OtherWord
 		}
-		verdict, _ := m.volatile.Compare(recorded[i], replayed[i])
+		verdict, _ := r.volatile.Compare(recorded[i], replayed[i])
 		worst = max(worst, verdict)
 	}
 	return worst

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
@@ -27,7 +28,7 @@ const (
 	MaxUntrained = 1_000
 )
 
-// otherCall is one request for a model that is not the trained policy. Session.mu guards the fields that change.
+// otherCall is one request for a model that is not the trained policy. The lock of [otherCalls] guards the fields that change.
 type otherCall struct {
 	model *otherModel
 	// digest stands for the model, the route and the body.
@@ -53,128 +54,145 @@ type otherCall struct {
 	forgotten bool
 }
 
-// otherCalls is the part of a session that serves the models that are not the trained policy. It outlives a limit of
-// the rollout, because a function may then still ask its judge for the reward.
-type otherCalls struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-	// closing ends the handlers, while their calls go on.
-	closing           context.Context
-	close             context.CancelFunc
-	handlers, running sync.WaitGroup
+// timeline orders the requests for other models among the turns of the trained policy. The [scheduler] implements it.
+type timeline interface {
+	// placeOtherRequest sets the time of a request in request.Asked, and notes which replies of the policy the body
+	// shows. In the replay of a branch, it also sets request.Answer to the parent's answer, and returns the time of
+	// that answer. Otherwise it returns 0. An error means that the session has ended.
+	placeOtherRequest(request *OtherRecord, body []byte) (answeredAt int, err error)
+	// placeOtherAnswer returns the time of an answer that has just arrived.
+	placeOtherAnswer() (answeredAt int)
+}
 
+// otherCalls serves the requests of a session for the models that are not the trained policy, such as a judge or a
+// simulated user. It is safe for concurrent use.
+type otherCalls struct {
+	model     *Model
+	expansion *agent.Expansion
+	life      *lifecycle
+	counts    *counter
+	waiting   *waitTime
+	timeline  timeline
+	untrained *untrainedPolicy
+	// keepsAll says that the rollout may have branches, which need the body and the answer of each call.
+	keepsAll bool
+
+	// gate lets the handlers in. endHandlers ends its context, and so the handlers, while their calls go on.
+	gate        *gate
+	endHandlers context.CancelFunc
+	running     sync.WaitGroup
+
+	// mu guards the fields below, and the fields of the calls that change.
+	mu sync.Mutex
+	// calls has all calls in the order of their requests, and byDigest groups the equal ones.
 	calls    []*otherCall
 	byDigest map[string][]*otherCall
 	// perName counts the calls of each model.
 	perName map[string]int
-	// untrained has a session for each name of the untrained policy that was asked.
-	untrained map[string]*Session
-	// toReplay has the parent's requests from before the branch point that the program has not sent yet.
-	toReplay []OtherRecord
-	// firstName is the first name under which the trained policy was asked.
-	firstName string
 }
 
-func (o *otherCalls) begin(ctx context.Context) {
-	o.ctx, o.cancel = context.WithCancel(ctx)
-	o.closing, o.close = context.WithCancel(o.ctx)
-	o.byDigest = map[string][]*otherCall{}
-	o.perName = map[string]int{}
-	o.untrained = map[string]*Session{}
+// newOtherCalls returns the part of a session that serves other models. slots is the channel of the session's [gate].
+func newOtherCalls(m *Model, x *agent.Expansion, life *lifecycle, counts *counter, waiting *waitTime, turns timeline, slots chan struct{}) *otherCalls {
+	handlerCtx, endHandlers := context.WithCancel(life.otherCtx)
+	return &otherCalls{
+		model:       m,
+		expansion:   x,
+		life:        life,
+		counts:      counts,
+		waiting:     waiting,
+		timeline:    turns,
+		untrained:   newUntrainedPolicy(m.untrained, x, life),
+		gate:        &gate{ctx: handlerCtx, slots: slots},
+		endHandlers: endHandlers,
+		byDigest:    map[string][]*otherCall{},
+		perName:     map[string]int{},
+	}
 }
 
-// OtherModels returns the names that the program has asked for and that are not the trained policy, sorted.
-func (s *Session) OtherModels() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Sorted(maps.Keys(s.others.perName))
+// names returns the names that the program has asked for and that are not the trained policy, sorted.
+func (o *otherCalls) names() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Sorted(maps.Keys(o.perName))
 }
 
-// serveOther answers a request for a model that is not the trained policy, and reports whether it was one.
-func (s *Session) serveOther(w http.ResponseWriter, r *http.Request, route wire.Route) (served bool) {
+// serve answers a request for a model that is not the trained policy, and reports whether it was one.
+func (o *otherCalls) serve(w http.ResponseWriter, r *http.Request, route wire.Route) (served bool) {
 	path := wire.ModelRoute(r)
-	if path == "" || len(s.model.others) == 0 || !s.enterOther() {
+	if path == "" || len(o.model.others) == 0 || !o.gate.enter() {
 		return false
 	}
-	defer s.others.handlers.Done()
-	defer s.recoverPanic()
-	select {
-	case s.slots <- struct{}{}:
-		defer func() { <-s.slots }()
-	case <-s.others.closing.Done():
+	defer o.gate.leave()
+	defer o.life.recoverPanic()
+	if !o.gate.takeSlot() {
 		return false
 	}
-	body, err := readInTime(s.others.closing, w, r, s.model.maxBody())
+	defer o.gate.freeSlot()
+	body, err := readInTime(o.gate.ctx, w, r, o.model.maxBody())
 	if err != nil {
-		route.API.WriteError(w, s.refuse(err))
+		route.API.WriteError(w, o.life.refuse(err))
 		return true
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	r.Header.Del("Content-Encoding")
-	model := s.model.others[wire.ModelOf(body)]
+	model := o.model.others[wire.ModelOf(body)]
 	if model == nil {
 		return false
 	}
-	call := s.callFor(model, r, chatapi.RawRequest{Route: path, Body: body, Header: r.Header.Clone(), Anthropic: model.anthropic})
+	call := o.callFor(model, r, chatapi.RawRequest{Route: path, Body: body, Header: r.Header.Clone(), Anthropic: model.anthropic})
 	if call == nil {
-		route.API.WriteError(w, s.endError())
+		route.API.WriteError(w, o.life.endError())
 		return true
 	}
-	s.deliver(r.Context(), &heldAnswer{w: w, api: route.API, stream: wire.IsStream(body)}, call)
-	return true
-}
-
-// enterOther reports whether the session still takes such requests. If so, the caller must call handlers.Done.
-func (s *Session) enterOther() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.others.closing.Err() != nil {
-		return false
-	}
-	s.others.handlers.Add(1)
+	o.deliver(r.Context(), &heldAnswer{w: w, api: route.API, stream: wire.IsStream(body)}, call)
 	return true
 }
 
 // callFor returns the call that a request retries, or a new one. It returns nil if the session has failed.
-func (s *Session) callFor(model *otherModel, r *http.Request, request chatapi.RawRequest) *otherCall {
+func (o *otherCalls) callFor(model *otherModel, r *http.Request, request chatapi.RawRequest) *otherCall {
 	digest := fmt.Sprintf("%q %s %x", model.name, request.Route, sha256.Sum256(request.Body))
 	// A picture in a body is only compared with another one, so its hash is enough.
 	hashed := wire.WithHashedFiles(request.Body)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	o := &s.others
-	if s.err != nil {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.life.stopCauses().err != nil {
 		return nil
 	}
 	if call := retriedCall(o.byDigest[digest], r.Header); call != nil {
 		call.waiters++
-		tally.CountRetries.Add(s.counts, 1)
+		o.counts.add(tally.CountRetries)
 		return call
 	}
 	if o.perName[model.name] >= model.maxCalls() {
 		// Nothing tells whether the policy or the program has caused the loop, so there is no reward.
-		s.failOther(model, blame.Mark(blame.Refused, fmt.Errorf("the program has sent %d requests in one rollout, which is the limit: does it loop?", model.maxCalls())))
+		o.life.failOther(model.name, blame.Mark(blame.Refused, fmt.Errorf("the program has sent %d requests in one rollout, which is the limit: does it loop?", model.maxCalls())))
 		return nil
 	}
-	s.clock++
 	call := &otherCall{
-		model: model, digest: digest, equalBefore: len(o.byDigest[digest]), done: make(chan struct{}), waiters: 1, afterLimit: s.limit != "",
-		OtherRecord: OtherRecord{Model: model.name, Route: request.Route, Asked: s.clock},
+		model: model, digest: digest, equalBefore: len(o.byDigest[digest]), done: make(chan struct{}), waiters: 1,
+		afterLimit:  o.life.stopCauses().limit != "",
+		OtherRecord: OtherRecord{Model: model.name, Route: request.Route},
 	}
-	if s.workspace != nil {
+	if o.keepsAll {
 		call.Body = hashed
 	}
 	o.calls = append(o.calls, call)
 	o.byDigest[digest] = append(o.byDigest[digest], call)
 	o.perName[model.name]++
-	s.markShown(hashed)
-	if len(s.toReplay) > 0 {
-		return s.replayCall(call)
+	var err error
+	call.answeredAt, err = o.timeline.placeOtherRequest(&call.OtherRecord, hashed)
+	if err != nil {
+		return nil
 	}
-	tally.GroupModels.Of(model.name).Add(s.counts, 1)
-	s.waiting.begin()
+	// A branch has got the parent's answer, so no model is asked.
+	if call.answeredAt > 0 {
+		close(call.done)
+		return call
+	}
+	o.counts.add(tally.GroupModels.Of(model.name))
+	o.waiting.begin()
 	request.OnOutage = func() { call.inOutage.Store(true) }
-	o.running.Go(func() { s.runCall(call, request) })
+	o.running.Go(func() { o.runCall(call, request) })
 	return call
 }
 
@@ -202,37 +220,36 @@ func retriedCall(equal []*otherCall, h http.Header) *otherCall {
 
 // runCall gets the answer of a call. It goes on without a client, so that a retry or the next try of the
 // rollout finds the answer.
-func (s *Session) runCall(call *otherCall, request chatapi.RawRequest) {
+func (o *otherCalls) runCall(call *otherCall, request chatapi.RawRequest) {
 	defer close(call.done)
-	defer s.recoverPanic()
-	ask := s.askServer
+	defer o.life.recoverPanic()
+	ask := o.askServer
 	if call.model.client == nil {
-		ask = s.askUntrained
+		ask = o.untrained.ask
 	}
 	answer, err := ask(call, request)
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting.end()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.waiting.end()
 	if err != nil {
-		s.failOther(call.model, fmt.Errorf("POST %s: %w", request.Route, err))
+		o.life.failOther(call.model.name, fmt.Errorf("POST %s: %w", request.Route, err))
 		return
 	}
-	s.clock++
-	call.answeredAt = s.clock
+	call.answeredAt = o.timeline.placeOtherAnswer()
 	call.Answer = answer
 }
 
 // askServer returns the answer of another server, from the log if that has it.
-func (s *Session) askServer(call *otherCall, request chatapi.RawRequest) (answer chatapi.RawAnswer, err error) {
-	client, log := call.model.client, s.expansion.Log
+func (o *otherCalls) askServer(call *otherCall, request chatapi.RawRequest) (answer chatapi.RawAnswer, err error) {
+	client, log := call.model.client, o.expansion.Log
 	// The key has the branch, so the rollouts of a group get answers of their own.
 	key := log.QuestionKey("model", client.Name, client.Model, call.digest, strconv.Itoa(call.equalBefore))
 	if log.Get(key, &answer) {
 		return answer, nil
 	}
 	request.Body = wire.WithModel(request.Body, client.Model)
-	answer, err = client.Forward(s.others.ctx, request)
+	answer, err = client.Forward(o.life.otherCtx, request)
 	if err != nil {
 		return answer, fmt.Errorf("%s: %w", client.Name, err)
 	}
@@ -240,55 +257,35 @@ func (s *Session) askServer(call *otherCall, request chatapi.RawRequest) (answer
 	return answer, nil
 }
 
-// otherModelError is a failure of a model that is not the trained policy.
-type otherModelError struct{ error }
+// finish ends all requests and calls after the program has ended, and returns the calls in the order of their
+// requests. stop says how the program has ended.
+func (o *otherCalls) finish(stop rollout.StopReason) []*otherCall {
+	o.endHandlers()
+	o.gate.close()
 
-func (e otherModelError) Unwrap() error { return e.error }
-func (otherModelError) Cause() string   { return "other_model" }
-
-// failOther ends the session without a reward, also after a limit. What the program does without its judge or its
-// simulated user says nothing about the policy. The caller holds s.mu.
-func (s *Session) failOther(model *otherModel, err error) {
-	// After the end, an error is only the effect of the cancellation.
-	if s.others.ctx.Err() == nil && s.err == nil {
-		s.err = otherModelError{fmt.Errorf("player.models.%s: %w", model.name, err)}
-		s.cancel()
-		s.others.cancel()
-	}
-}
-
-// finishOthers ends the calls of a session that was shut down. stop says how the program has ended.
-func (s *Session) finishOthers(stop rollout.StopReason) {
-	o := &s.others
-	s.mu.Lock()
-	o.close()
-	s.mu.Unlock()
-	o.handlers.Wait()
-
-	if missed := s.missedCall(stop); missed != nil {
+	if missed := o.missedCall(stop); missed != nil {
 		// The answers go to the log first. So the next try gets them at once, and an outage uses up only one try.
 		o.running.Wait()
-		s.mu.Lock()
-		s.failOther(missed.model, fmt.Errorf("the program did not wait for the answer to POST %s: raise the timeout of its client", missed.Route))
-		s.mu.Unlock()
+		o.life.failOther(missed.model.name, fmt.Errorf("the program did not wait for the answer to POST %s: raise the timeout of its client", missed.Route))
 	}
-	o.cancel()
+	o.life.cancelOther()
 	o.running.Wait()
-	s.dropOverlappedPoints()
+	return o.calls
 }
 
 // missedCall returns a call whose answer the program has gone without, or nil. Say its client gives up on a judge
 // after 30 seconds of an outage. Whether the program then fails or takes a default, the policy is not the cause.
-func (s *Session) missedCall(stop rollout.StopReason) *otherCall {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err != nil {
+func (o *otherCalls) missedCall(stop rollout.StopReason) *otherCall {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	causes := o.life.stopCauses()
+	if causes.err != nil {
 		return nil
 	}
-	endedByFocus := s.limit != "" || stop == rollout.StopTimeLimit
-	for _, call := range s.others.calls {
+	endedByFocus := causes.limit != "" || stop == rollout.StopTimeLimit
+	for _, call := range o.calls {
 		// A retry without a sign can come before the first connection has ended, and is then a later call.
-		sameOrLater := s.others.byDigest[call.digest][call.equalBefore:]
+		sameOrLater := o.byDigest[call.digest][call.equalBefore:]
 		arrived := slices.ContainsFunc(sameOrLater, func(c *otherCall) bool { return c.delivered })
 		if !arrived && (call.givenUp || !endedByFocus) {
 			return call

@@ -101,7 +101,9 @@ func TestTheCountOfTokensHasThePictures(t *testing.T) {
 }
 
 func TestTwoPicturesOfOneSizeAreTwoRequests(t *testing.T) {
-	seedOfLast := func(r *pictureRig) int64 { return r.session.turns[len(r.session.turns)-1].Turn.Sampling.Seed }
+	seedOfLast := func(r *pictureRig) int64 {
+		return r.session.scheduler.forest.turns[len(r.session.scheduler.forest.turns)-1].Turn.Sampling.Seed
+	}
 	r := openWithPictures(t)
 	first := r.reply("left", bodyWithoutTools(showing(t, "Move.", 1)))
 	status, answer := post(t.Context(), r.session, chatPath, bodyWithoutTools(showing(t, "Move.", 2)), retry...)
@@ -190,8 +192,8 @@ func TestAllMessagesShareTheBytesOfAPicture(t *testing.T) {
 	r.reply("a", bodyWithoutTools(showing(t, "A", 1)))
 	r.reply("a", bodyWithoutTools(showing(t, "B", 1)))
 	r.reply("a", bodyWithoutTools(user([]obj{chatPicture(encoded(t, 1))})))
-	for _, turn := range r.session.turns {
-		require.Same(t, r.session.turns[0].prompt.Tokens.Pictures(0)[0].File, turn.prompt.Tokens.Pictures(0)[0].File)
+	for _, turn := range r.session.scheduler.forest.turns {
+		require.Same(t, r.session.scheduler.forest.turns[0].prompt.Tokens.Pictures(0)[0].File, turn.prompt.Tokens.Pictures(0)[0].File)
 	}
 }
 

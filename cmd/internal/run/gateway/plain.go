@@ -51,12 +51,12 @@ func (m *Model) checkPlain(req *wire.Request) error {
 }
 
 // splitPrompt returns a prompt as messages. It finds the longest chain of earlier prompts and replies that it begins with.
-func (s *Session) splitPrompt(prompt wire.Prompt) []wire.Message {
+func (f *forest) splitPrompt(prompt wire.Prompt) []wire.Message {
 	text := prompt.Text
 	if prompt.IDs != nil {
-		text, _ = s.model.abilities.Decode(prompt.IDs)
+		text, _ = f.model.abilities.Decode(prompt.IDs)
 	}
-	last, appended := &s.plainRoot, text
+	last, appended := &f.plainRoot, text
 	var walk func(n *node, rest string)
 	walk = func(n *node, rest string) {
 		if len(rest) < len(appended) || len(rest) == len(appended) && n.depth() > last.depth() {

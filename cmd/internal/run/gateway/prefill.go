@@ -124,15 +124,15 @@ func (m *Model) continueReply(t *turn) error {
 }
 
 // joinPrefills joins assistant messages in a row that are a prefill of this session and what followed it.
-func (s *Session) joinPrefills(messages []wire.Message) []wire.Message {
-	if !slices.ContainsFunc(s.turns, func(t *turn) bool { return t.shaping.hasPrefill() }) {
+func (f *forest) joinPrefills(messages []wire.Message) []wire.Message {
+	if !slices.ContainsFunc(f.turns, func(t *turn) bool { return t.shaping.hasPrefill() }) {
 		return messages
 	}
 	joined := make([]wire.Message, 0, len(messages))
 	for len(messages) > 0 {
 		parts := 0
 		if beginsWithTwoReplies(messages) {
-			for _, t := range s.turns {
+			for _, t := range f.turns {
 				parts = max(parts, t.shaping.partsOfPrefill(messages))
 			}
 		}

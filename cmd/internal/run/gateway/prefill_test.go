@@ -63,7 +63,7 @@ func TestAPrefillAndItsReplyKeepTheRow(t *testing.T) {
 			t.Run(c.name+", "+form, func(t *testing.T) {
 				r := openTemplate(t, c.template, nil)
 				require.Equal(t, assistant(" abc"), r.reply(" abc", continued(user("go"), assistant("It is"))))
-				require.Equal(t, r.chat.Encode(turnsOf("user:go")+c.before+"It is"), r.session.turns[0].prompt.Tokens.Slice())
+				require.Equal(t, r.chat.Encode(turnsOf("user:go")+c.before+"It is"), r.session.scheduler.forest.turns[0].prompt.Tokens.Slice())
 				r.reply("x", bodyWithoutTools(append(append([]obj{user("go")}, reply...), user("more"))...))
 				require.Equal(t, turnsOf("user:go", "assistant:"+c.before+"It is abc", "user:more")+c.header, r.prompt())
 				require.Equal(t, []string{" abc<|im_end|>x<|im_end|>"}, r.trainedText(r.end()))
@@ -174,7 +174,7 @@ func TestOnlyAPrefillIsJoinedWithWhatFollows(t *testing.T) {
 				messages = append(messages, wire.Message{Message: rollout.Assistant(text)})
 			}
 			var texts []string
-			for _, m := range r.session.joinPrefills(messages) {
+			for _, m := range r.session.scheduler.forest.joinPrefills(messages) {
 				texts = append(texts, m.Content)
 			}
 			require.Equal(t, c.want, strings.Join(texts, "|"))
@@ -184,9 +184,9 @@ func TestOnlyAPrefillIsJoinedWithWhatFollows(t *testing.T) {
 
 // In a chat of several speakers, each message can be one of the assistant.
 func BenchmarkManyRepliesInARow(b *testing.B) {
-	s := &Session{turns: []*turn{{shaping: &shaping{prefill: wire.Message{Message: rollout.Assistant("It is")}}}}}
+	f := &forest{turns: []*turn{{shaping: &shaping{prefill: wire.Message{Message: rollout.Assistant("It is")}}}}}
 	messages := slices.Repeat([]wire.Message{{Message: rollout.Assistant(strings.Repeat("x", 500))}}, 500)
 	for b.Loop() {
-		s.joinPrefills(messages)
+		f.joinPrefills(messages)
 	}
 }

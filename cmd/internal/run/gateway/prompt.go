@@ -11,27 +11,27 @@ import (
 )
 
 // canonical returns the messages of a request as they are compared and rendered.
-func (s *Session) canonical(messages []wire.Message) []wire.Message {
-	if !s.model.volatile.IsZero() {
+func (f *forest) canonical(messages []wire.Message) []wire.Message {
+	if !f.model.volatile.IsZero() {
 		messages = slices.Clone(messages)
 		for i, m := range messages {
 			// Another version of the text would move the pictures in it.
 			if m.Role == rollout.RoleSystem && m.Pictures == nil {
-				messages[i].Content = s.firstVersionOf(m.Content)
+				messages[i].Content = f.firstVersionOf(m.Content)
 			}
 		}
 	}
-	return s.model.fitSystemMessages(messages)
+	return f.model.fitSystemMessages(messages)
 }
 
 // firstVersionOf returns the first system message of the session that differs from text only in its volatile
 // parts. If "It is 10:05" replaced "It is 10:04" in the prompt, each minute would start a new row.
-func (s *Session) firstVersionOf(text string) string {
-	key := s.model.volatile.Mask(text, "\x00")
-	if s.firstSystemText[key] == "" {
-		s.firstSystemText[key] = text
+func (f *forest) firstVersionOf(text string) string {
+	key := f.model.volatile.Mask(text, "\x00")
+	if f.firstSystemText[key] == "" {
+		f.firstSystemText[key] = text
 	}
-	return s.firstSystemText[key]
+	return f.firstSystemText[key]
 }
 
 // fitSystemMessages moves system messages to where the chat template takes them. Claude Code 2.1.349 sends

@@ -85,7 +85,7 @@ func TestOnlyItsSessionKnowsAResponse(t *testing.T) {
 	other := r.newSession("other")
 	status, _ := get(other)
 	require.Equal(t, http.StatusNotFound, status)
-	require.NotNil(t, other.unserved, "the rollout gets no reward")
+	require.NotNil(t, other.life.stopCauses().unscoredRefusal, "the rollout gets no reward")
 	status, answer := post(t.Context(), other, "/v1/responses", obj{"input": []any{byReference(response.Get("output.0"))}})
 	require.Equal(t, http.StatusBadRequest, status)
 	require.Contains(t, answer, "names no item of this rollout")

@@ -2,53 +2,15 @@ package gateway
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"focus/cmd/internal/run/gateway/wire"
-	"focus/cmd/internal/run/tally"
 	"focus/policy"
 	"focus/rollout"
 )
-
-// refuse records why a request gets no turn, and returns the error for the program.
-func (s *Session) refuse(err error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	// The program does not learn the cause of a failure, which may name servers and keys.
-	if s.err != nil && s.playerCtx.Err() == nil {
-		return wire.Errorf(wire.Internal, "the model is lost, and the rollout has ended")
-	}
-	if s.ctx.Err() != nil || errors.Is(err, context.Canceled) {
-		return errSessionOver
-	}
-	refusal := asRefusal(err)
-	if stop, scored := scoredRefusals[refusal.Cause]; scored {
-		tally.GroupRefused.Of(string(stop)).Add(s.counts, 1)
-		s.lastRefusal = &rollout.Failure{Class: rollout.FailureTask, Cause: string(stop), Detail: refusal.Message}
-		return refusal
-	}
-	// No reply is known to have caused this, so the rollout gets no reward, whatever the program does next. A tool
-	// that catches the 404 of /v1/embeddings finds nothing, and a 0 for that would teach the model not to search.
-	if s.unserved == nil {
-		s.unserved = &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.RefusedRequest, Detail: refusal.Message}
-	}
-	key := tally.GroupRefused.Of(fmt.Sprintf("%.40s", cmp.Or(refusal.Name, "bad_request")))
-	if len(s.counts) < maxCounts || key.In(s.counts) > 0 {
-		key.Add(s.counts, 1)
-	}
-	return refusal
-}
-
-// scoredRefusals has the refusals that the model's own tokens cause, with the stop reason of a program that ends there.
-var scoredRefusals = map[wire.Cause]rollout.StopReason{
-	wire.ContextFull: rollout.StopContextFull,
-	wire.BadReply:    rollout.StopRefused,
-}
 
 // asRefusal returns the error that a program is told.
 func asRefusal(err error) *wire.Error {
@@ -107,7 +69,7 @@ func (s *Session) refuseRoute(w http.ResponseWriter, r *http.Request, api wire.A
 		api.WriteError(w, refusal)
 		return
 	}
-	api.WriteError(w, s.refuse(refusal))
+	api.WriteError(w, s.life.refuse(refusal))
 }
 
 // refuseKey answers a request with a wrong key. If its address is that of a session, its program has a second client
@@ -117,7 +79,7 @@ func (g *Gateway) refuseKey(w http.ResponseWriter, r *http.Request, api wire.API
 	refusal.Name = "api_key"
 	idInPath, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, sessionPathPrefix), "/")
 	if found, open := g.sessions.Load(cmp.Or(onlyID, idInPath)); open && !wire.IsProbe(r) {
-		_ = found.(*Session).refuse(refusal) // a client without the key learns nothing about the session
+		_ = found.(*Session).life.refuse(refusal) // a client without the key learns nothing about the session
 	}
 	api.WriteError(w, refusal)
 }

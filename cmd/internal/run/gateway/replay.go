@@ -2,13 +2,14 @@ package gateway
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
-	"focus/cmd/internal/run/tally"
+	"focus/internal/account"
 	"focus/internal/replay"
 	"focus/policy"
 	"focus/rollout"
@@ -19,114 +20,127 @@ type Mismatch struct{ Reason, Detail string }
 
 func (m *Mismatch) Error() string { return m.Detail }
 
+// replayer answers the requests of a branch before its branch point with what the parent got, for the trained policy
+// and for other models. It has no lock: the [scheduler] calls it under its own.
+type replayer struct {
+	// past is empty unless the rollout is a branch.
+	past Past
+	// volatile finds the parts of a text that may differ between the parent and the branch.
+	volatile replay.Rule
+
+	// turnsLeft has the positions in past of the turns that the program has not asked for yet, in the order
+	// of the parent's requests.
+	turnsLeft []int
+	// othersLeft has the parent's requests for other models that the program has not sent yet.
+	othersLeft []OtherRecord
+	// inexact says that a message of the replay was only similar to the parent's.
+	inexact bool
+	// timing counts the time as a replay in the account of the rollout, until the branch asks for its first new reply.
+	timing account.Span
+}
+
+// newReplayer begins the replay of past. With an empty past, the result replays nothing.
+func newReplayer(ctx context.Context, volatile replay.Rule, past Past) *replayer {
+	r := &replayer{past: past, volatile: volatile, othersLeft: past.othersBeforePoint()}
+	if r.isBranch() {
+		r.timing = account.Begin(ctx, account.Replay)
+	}
+	for i := range past.Turns {
+		r.turnsLeft = append(r.turnsLeft, i)
+	}
+	slices.SortFunc(r.turnsLeft, func(a, b int) int { return past.Record.Turns[a].Asked - past.Record.Turns[b].Asked })
+	return r
+}
+
+// isBranch reports whether the rollout begins with the replay of a parent.
+func (r *replayer) isBranch() bool { return len(r.past.Turns) > 0 }
+
+// isReplaying reports whether the program has yet to send a request of the parent for the trained policy.
+func (r *replayer) isReplaying() bool { return len(r.turnsLeft) > 0 }
+
+// stopTiming ends the time that counts as a replay in the account of the rollout. A second call has no effect.
+func (r *replayer) stopTiming() {
+	r.timing.End()
+	r.timing = account.Span{}
+}
+
+// endedEarly returns the error of a branch whose program has ended before the branch point, after so many replies.
+func (r *replayer) endedEarly(stop rollout.StopReason, replies int) *Mismatch {
+	if stop == rollout.StopTimeLimit {
+		return &Mismatch{"time", "the replay took more than twice the time limit of a rollout"}
+	}
+	return &Mismatch{"ended", fmt.Sprintf("the program ended after %d of %d recorded replies", replies, len(r.past.Turns)-1)}
+}
+
 // position names the place of a request in the history of its rollout: the reply that it continues, and
 // its number of messages.
 func (t *turn) position() string { return fmt.Sprint(t.anchorID(), ".", t.lastMessage.depth()) }
 
-// setPrompt renders the prompt of a turn, or takes it from the parent. The nodes below known are new.
-func (s *Session) setPrompt(t *turn, known *node, messages []wire.Message) error {
-	if len(s.toReplay) > 0 {
-		return s.replayTurn(t, known, messages)
-	}
-	// The ids of the anchor may hold the tools as the parent described them, for example with another folder.
-	if t.anchor != nil && s.isBranch() {
-		t.req.Tools = t.anchor.req.Tools
-	}
-	var err error
-	if t.isPlain() {
-		t.prompt, err = s.model.renderPlain(t.lastMessage, &t.req)
-	} else {
-		err = s.model.render(t)
-	}
-	if err != nil {
-		return s.recordRefusal(t, err)
-	}
-	return nil
-}
-
-// recordRefusal returns the refusal for the error of a prompt, and keeps it for branches. They must get it too: a
-// program that has compacted after "prompt is too long" would otherwise take another way.
-func (s *Session) recordRefusal(t *turn, err error) error {
-	if isPolicyFailure(err) {
-		s.fail(err)
-		return errSessionOver
-	}
-	refusal := s.model.promptRefusal(t, err)
-	if s.workspace != nil {
-		s.refusals[t.position()] = refusal
-	}
-	return refusal
-}
-
-// replayTurn finds the turn of the parent that a request repeats, and gives t its prompt. Before the branch point,
-// t also gets its reply.
-func (s *Session) replayTurn(t *turn, known *node, messages []wire.Message) error {
-	index, match, mismatch := s.findInParent(t, messages)
+// fillTurn finds the turn of the parent that a request repeats, and gives t the prompt of that turn. Before the branch
+// point, t also gets the reply. If the parent was refused the request, fillTurn returns that refusal. An error is a
+// [*Mismatch], whose text calls the request by its number.
+func (r *replayer) fillTurn(t *turn, known *node, messages []wire.Message, number int) (refusal *wire.Error, err error) {
+	index, match, mismatch := r.findInParent(t, messages, number)
 	if mismatch != nil {
 		// The parent has no turn for a request that it was refused.
-		if refusal := s.past.Refused[t.position()]; refusal != nil {
-			return s.recordRefusal(t, refusal)
+		if refusal := r.past.Refused[t.position()]; refusal != nil {
+			return refusal, nil
 		}
-		s.fail(mismatch)
-		return errSessionOver
+		return nil, mismatch
 	}
-	s.inexact = s.inexact || match.inexact
-	s.toReplay = slices.DeleteFunc(s.toReplay, func(i int) bool { return i == index })
+	r.inexact = r.inexact || match.inexact
+	r.turnsLeft = slices.DeleteFunc(r.turnsLeft, func(i int) bool { return i == index })
 
 	// The new nodes keep the program's text, so that its later requests match. But the model sees the parent's,
 	// such as "took 0.25s" for "took 0.31s", because the parent's replies were sampled after that text.
-	original := s.past.Turns[index]
+	original := r.past.Turns[index]
 	for n := t.lastMessage; n != known; n = n.parent {
 		n.modelHistory = original.Conversation.Messages.Truncate(n.depth())
 	}
-	record := s.past.Record.Turns[index]
+	record := r.past.Record.Turns[index]
 	t.prompt = policy.Prompt{Tokens: original.Prefix(), Covers: len(messages), Prefill: record.Opening}
 	t.changesHeader = record.ChangesHeader
 	t.req.Tools = original.Conversation.Tools
-	if index == len(s.past.Turns)-1 {
-		return s.startBranch(t)
+	if index == len(r.past.Turns)-1 {
+		return nil, r.startBranch(t)
 	}
 
 	t.id = record.ID
 	t.parentIndex = index
+	t.parentScores = record.Scores
 	t.parentReply = &agent.Taken{Turn: original, Stop: string(record.Stop), Rest: string(record.Rest), Dropped: record.Dropped}
 	t.parentReply.Message = original.Conversation.Messages.At(len(messages))
 	t.parentReply.AsSampled = cmp.Or(string(record.AsSampled), t.parentReply.Message.Content)
 	t.parentReply.Status = original.Status
 	t.parentReply.Attempts = original.Attempts
-	return nil
+	return nil, nil
 }
 
 // startBranch makes t, which is at the branch point, the first turn that the branch samples.
-func (s *Session) startBranch(t *turn) error {
+func (r *replayer) startBranch(t *turn) error {
 	t.startsBranch = true
 	// The branch shares all earlier turns with its parent. One that it has skipped would get its reward for nothing.
-	if skipped := len(s.toReplay) + len(s.others.toReplay); skipped > 0 {
-		s.fail(&Mismatch{"requests", fmt.Sprintf("the program reached the branch point without %d of its earlier requests", skipped)})
-		return errSessionOver
-	}
-	clear(s.counts) // the parent has counted what came before
-	if s.inexact {
-		tally.CountInexact.Set(s.counts, 1)
+	if skipped := len(r.turnsLeft) + len(r.othersLeft); skipped > 0 {
+		return &Mismatch{"requests", fmt.Sprintf("the program reached the branch point without %d of its earlier requests", skipped)}
 	}
 	return nil
 }
 
 // findInParent returns the position in the parent's log of the turn that a request repeats, or why there is none.
-func (s *Session) findInParent(t *turn, messages []wire.Message) (index int, best likeness, mismatch *Mismatch) {
+func (r *replayer) findInParent(t *turn, messages []wire.Message, number int) (index int, best likeness, mismatch *Mismatch) {
 	index = -1
-	mismatch = &Mismatch{"requests", fmt.Sprintf("request %d is none that the parent has sent", len(s.turns)+1)}
+	mismatch = &Mismatch{"requests", fmt.Sprintf("request %d is none that the parent has sent", number)}
 	// The messages up to the anchor were compared when they were new.
 	firstNew := 0
 	if anchor := t.lastMessage.anchor; anchor != nil {
 		firstNew = anchor.depth()
 	}
-	for _, i := range s.toReplay {
-		if !s.hasSameForm(i, t, len(messages)) {
+	for _, i := range r.turnsLeft {
+		if !r.hasSameForm(i, t, len(messages)) {
 			continue
 		}
-		recorded := s.past.Turns[i].Conversation.Messages
-		match, differs := s.model.compareReplay(recorded.From(firstNew), messages[firstNew:])
+		recorded := r.past.Turns[i].Conversation.Messages
+		match, differs := r.compareMessages(recorded.From(firstNew), messages[firstNew:])
 		if differs != nil {
 			mismatch = differs
 			continue
@@ -146,9 +160,9 @@ func (s *Session) findInParent(t *turn, messages []wire.Message) (index int, bes
 
 // hasSameForm reports whether turn i of the parent continues the same reply as t, with as many messages and with
 // tools of the same names. The names of subagents are not compared, because Claude Code 2.1.349 makes new ones in each run.
-func (s *Session) hasSameForm(i int, t *turn, messages int) bool {
-	record := s.past.Record.Turns[i]
-	recorded := s.past.Turns[i].Conversation
+func (r *replayer) hasSameForm(i int, t *turn, messages int) bool {
+	record := r.past.Record.Turns[i]
+	recorded := r.past.Turns[i].Conversation
 	sameName := func(a, b rollout.ToolSchema) bool { return a.Name == b.Name }
 	return record.Anchor == t.anchorID() &&
 		record.Named == t.isSubagent() &&
@@ -166,8 +180,8 @@ type likeness struct {
 	inexact bool
 }
 
-// compareReplay compares the messages of a replay with the parent's.
-func (m *Model) compareReplay(recorded []rollout.Message, replayed []wire.Message) (likeness, *Mismatch) {
+// compareMessages compares the messages of a replay with the parent's.
+func (r *replayer) compareMessages(recorded []rollout.Message, replayed []wire.Message) (likeness, *Mismatch) {
 	var l likeness
 	for i, now := range replayed {
 		was := recorded[i]
@@ -185,7 +199,7 @@ func (m *Model) compareReplay(recorded []rollout.Message, replayed []wire.Messag
 		if was.Content == now.Content {
 			l.identical++
 		}
-		switch verdict, detail := m.volatile.Compare(was.Content, now.Content); verdict {
+		switch verdict, detail := r.volatile.Compare(was.Content, now.Content); verdict {
 		case replay.Similar:
 			// Most commands print times or process ids, so few branches would be left if numbers had to be
 			// equal. The files of the branch are compared too, and the model sees the parent's text.
@@ -213,16 +227,4 @@ func restoreReplayed(turns []*turn) []*turn {
 	}
 	slices.SortFunc(replayed, func(a, b *turn) int { return a.parentIndex - b.parentIndex })
 	return replayed
-}
-
-// checkBranchPointReached returns a [*Mismatch] if the program of a branch has ended before the branch point.
-// Such a branch has sampled nothing, so its reward would say nothing about the policy.
-func (s *Session) checkBranchPointReached(stop rollout.StopReason) error {
-	if !s.isBranch() || s.reachedBranchPoint {
-		return nil
-	}
-	if stop == rollout.StopTimeLimit {
-		return &Mismatch{"time", "the replay took more than twice the time limit of a rollout"}
-	}
-	return &Mismatch{"ended", fmt.Sprintf("the program ended after %d of %d recorded replies", len(s.turns), len(s.past.Turns)-1)}
 }

@@ -11,23 +11,19 @@ import (
 
 // orderLog gives each turn its row, and returns the turns in the order of the rollout's log. The replayed turns
 // come first, in the parent's order. The others follow row by row, from each branch point to the next.
-func (s *Session) orderLog(turns, replayed []*turn, main *turn) []*turn {
+func (b *rolloutBuilder) orderLog(turns, replayed []*turn, main *turn) []*turn {
 	markBranchPoints(turns)
 	sampled := slices.DeleteFunc(slices.Clone(turns), (*turn).isReplayed)
 	rows := splitIntoRows(sampled, main)
-	tally.CountRows.Add(s.counts, numberRows(replayed, rows))
+	tally.CountRows.Add(b.counts, numberRows(replayed, rows))
 
 	// A branch keeps a beginning of the log. So all turns from before a branch point must stand before it, also
 	// those of subagents, and the turn at the point must stand before all later ones.
 	sampled = slices.Concat(rows...)
-	slices.SortStableFunc(sampled, func(a, b *turn) int {
-		return cmp.Or(a.pointsSoFar-b.pointsSoFar, boolToInt(b.isBranchPoint)-boolToInt(a.isBranchPoint))
+	slices.SortStableFunc(sampled, func(x, y *turn) int {
+		return cmp.Or(x.pointsSoFar-y.pointsSoFar, boolToInt(y.isBranchPoint)-boolToInt(x.isBranchPoint))
 	})
-	log := slices.Concat(replayed, sampled)
-	if s.workspace != nil {
-		s.record = s.newRecord(log)
-	}
-	return log
+	return slices.Concat(replayed, sampled)
 }
 
 // splitIntoRows returns the turns row by row. The rows of the main agent come first, and its last row is that of main.

@@ -45,7 +45,7 @@ func TestRealSDKs(t *testing.T) {
 	require.NoError(t, err)
 
 	// The script prints each choice with logprobs that it got, and they were asked for in the order of the turns.
-	turns := slices.DeleteFunc(session.turns, func(t *turn) bool { return !t.req.Logprobs })
+	turns := slices.DeleteFunc(session.scheduler.forest.turns, func(t *turn) bool { return !t.req.Logprobs })
 	choices := gjson.ParseBytes(out).Array()
 	require.Len(t, choices, len(turns))
 	require.Len(t, choices, 2*(2*3+2+2*2*2))
@@ -98,7 +98,7 @@ func TestRealSDKsSendPictures(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 
 	for i, api := range []string{"chat", "responses", "messages"} {
-		require.Regexp(t, `\|user `+api+`\{1\}\|assistant .* \{2\}\|assistant $`, r.describe(r.session.turns[2*i+1].prompt.Tokens))
+		require.Regexp(t, `\|user `+api+`\{1\}\|assistant .* \{2\}\|assistant $`, r.describe(r.session.scheduler.forest.turns[2*i+1].prompt.Tokens))
 	}
 	require.Equal(t, []int{2, 2, 2}, picturesOfRows(r.end()))
 }

@@ -3,104 +3,95 @@ package gateway
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
-	"focus/internal/blame"
-	"focus/policy"
 	"focus/rollout"
 )
 
 // Session is one rollout of a program. It is safe for concurrent use.
+//
+// A session reads and answers the HTTP requests, and leaves all decisions to its parts. The package comment lists them.
 type Session struct {
+	// gateway is nil in an inner session of the [untrainedPolicy], which has no address.
 	gateway   *Gateway
-	model     *Model
-	expansion agent.Expansion
 	id        string
-	// playerCtx is the context of the player. ctx also ends when the session is over, which cancel causes.
-	playerCtx, ctx context.Context
-	cancel         context.CancelFunc
-	// slots has an element for each request that is being served.
-	slots chan struct{}
-	// busy counts the handlers and the generations.
-	busy       sync.WaitGroup
-	finishOnce sync.Once
-	state      rollout.State
-	responses  wire.Store
-	pictures   wire.Pictures
-	// measured has the [pictureSize] of each picture that the policy has rendered for this session.
-	measured sync.Map
+	model     *Model
+	expansion *agent.Expansion
 
-	// mu guards the fields below.
+	life      *lifecycle
+	counts    *counter
+	waiting   *waitTime
+	gate      *gate
+	pictures  *pictureChecker
+	scheduler *scheduler
+	others    *otherCalls
+
+	// responses and pictureStore keep what later requests of the program may refer to.
+	responses    wire.Store
+	pictureStore wire.Pictures
+	// requests counts the requests for a reply.
+	requests atomic.Int64
+
+	// mu guards the three fields below.
 	mu sync.Mutex
 	// taskPrompt is set by [Session.NoteTaskPrompt].
 	taskPrompt string
-	roots      []*root
-	// plainRoot is the start of the histories of Completions.
-	plainRoot node
-	// turns has the turns that have a reply or wait for one, in the order of their requests.
-	turns         []*turn
-	turnByID      map[string]*turn
-	conversations []*conversation
-	// firstSystemText has the first version of each system message, by its text without the volatile parts.
-	firstSystemText map[string]string
-	// counts become [rollout.State.Counts].
-	counts map[string]int
-	// clock goes up by one when a generation starts or ends. It orders requests and replies.
-	clock int
-	// requests counts the requests for a reply.
-	requests int
-
-	// sampledTokens counts the ids of all replies. reservedTokens counts those that running generations may sample.
-	sampledTokens, reservedTokens int
-	// running counts the generations that have not ended.
-	running int
-	// generationEnded is closed when a generation ends. It is nil while nobody waits for that.
-	generationEnded chan struct{}
-	waiting         waitTime
-	others          otherCalls
-
+	// firstModelName is the first name under which the trained policy was asked.
+	firstModelName string
 	// stopServers close the listeners of [Session.Serve].
 	stopServers []func() error
-	// limit is the budget or the token of pictures that has ended the session, and err the failure that has.
-	limit rollout.StopReason
-	err   error
-	// lastRefusal is why the model's own tokens have cost a request its turn. It is nil again once a later request
-	// has got one.
-	lastRefusal *rollout.Failure
-	// unserved is the first refusal of any other kind. With it, the rollout has no reward.
-	unserved *rollout.Failure
 
-	branchState
+	// finishOnce sets the results of [Session.Finish] and [Session.Record], which follow it.
+	finishOnce sync.Once
+	state      rollout.State
+	err        error
+	record     *Record
 }
 
-// Open begins a rollout. ctx must be that of the player, which says how long an outage is waited for.
+// Open begins a rollout. ctx must be the player's context, which says how long an outage is waited for.
 // The caller must call [Session.Finish].
 func (g *Gateway) Open(ctx context.Context, m *Model, x agent.Expansion) *Session {
-	m, err := m.forTask(&x.Task)
-	s := &Session{
-		gateway:         g,
-		model:           m,
-		expansion:       x,
-		id:              strings.ToLower(rand.Text()),
-		playerCtx:       ctx,
-		slots:           make(chan struct{}, MaxOpen),
-		turnByID:        map[string]*turn{},
-		firstSystemText: map[string]string{},
-		counts:          map[string]int{},
-	}
-	s.ctx, s.cancel = context.WithCancel(ctx)
-	s.others.begin(ctx)
-	s.pictures.AreShown = s.showsPictures
-	if err != nil {
-		s.failUnlocked(err)
-	}
+	return g.OpenAt(ctx, m, x, nil, Past{})
+}
+
+// OpenAt is [Gateway.Open] for a rollout that has branch points, or that is a branch of past.
+func (g *Gateway) OpenAt(ctx context.Context, m *Model, x agent.Expansion, workspace Workspace, past Past) *Session {
+	s := newSession(ctx, m, x, workspace, past)
+	s.gateway = g
 	g.sessions.Store(s.id, s)
+	return s
+}
+
+// newSession builds the parts of a session, and connects them. workspace is nil unless the rollout may have branches.
+func newSession(ctx context.Context, m *Model, x agent.Expansion, workspace Workspace, past Past) *Session {
+	m, err := m.forTask(&x.Task)
+	counts := newCounter()
+	life := newLifecycle(ctx, counts)
+	if err != nil {
+		life.fail(err)
+	}
+	waiting := new(waitTime)
+	slots := make(chan struct{}, MaxOpen)
+	s := &Session{
+		id:        strings.ToLower(rand.Text()),
+		model:     m,
+		expansion: &x,
+		life:      life,
+		counts:    counts,
+		waiting:   waiting,
+		gate:      &gate{ctx: life.ctx, slots: slots},
+		pictures:  &pictureChecker{model: m, task: &x.Task, life: life, waiting: waiting},
+		scheduler: newScheduler(m, &x, life, counts, waiting, workspace, past),
+	}
+	s.others = newOtherCalls(m, &x, life, counts, waiting, s.scheduler, slots)
+	s.others.keepsAll = workspace != nil
+	s.pictureStore.AreShown = s.pictures.areShown
 	return s
 }
 
@@ -117,7 +108,7 @@ func (s *Session) Key() string { return s.gateway.keyOf(s.id) }
 func (s *Session) Serve(l net.Listener) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
+	if s.life.isOver() {
 		_ = l.Close() // nothing was served
 		return
 	}
@@ -126,21 +117,23 @@ func (s *Session) Serve(l net.Listener) {
 
 // Done is closed when the session takes no more requests: one came after the budget was spent, the policy
 // has failed, or the player's context has ended.
-func (s *Session) Done() <-chan struct{} { return s.ctx.Done() }
+func (s *Session) Done() <-chan struct{} { return s.life.ctx.Done() }
 
 // Requests counts the requests for a reply, also those that were refused.
-func (s *Session) Requests() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.requests
-}
+func (s *Session) Requests() int { return int(s.requests.Load()) }
 
 // Waited is the time so far in which a model had a request of the session. It depends on the load of the
 // servers, so it must not count against a time limit.
-func (s *Session) Waited() time.Duration {
+func (s *Session) Waited() time.Duration { return s.waiting.total() }
+
+// OtherModels returns the names that the program has asked for and that are not the trained policy, sorted.
+func (s *Session) OtherModels() []string { return s.others.names() }
+
+// NoteTaskPrompt tells the session the text that a command gets for a task with pictures. That text names their files.
+func (s *Session) NoteTaskPrompt(prompt string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.waiting.total()
+	s.taskPrompt = strings.TrimSpace(prompt)
 }
 
 // Finish ends the session and returns its rollout, which has no score yet. stop and failure say how the program
@@ -149,52 +142,50 @@ func (s *Session) Waited() time.Duration {
 func (s *Session) Finish(stop rollout.StopReason, failure *rollout.Failure) (rollout.State, error) {
 	s.finishOnce.Do(func() {
 		s.shutDown()
-		s.finishOthers(stop)
-		if s.err == nil {
-			s.err = s.checkBranchPointReached(stop)
-		}
-		s.state = s.withUntrainedTurns(s.buildRollout(stop, failure))
+		calls := s.others.finish(stop)
+		s.setResults(calls, stop, failure)
 	})
 	return s.state, s.err
 }
 
-// shutDown refuses further requests, cancels the open ones, and waits for them. After it, only the calls
-// of other models change the session.
-func (s *Session) shutDown() {
-	s.mu.Lock()
-	// If the job was stopped, the program did not end by itself, and must not be scored.
-	if s.err == nil {
-		s.err = s.playerCtx.Err()
-	}
-	s.cancel()
-	s.endReplay()
-	s.mu.Unlock()
+// Record returns what a branch needs of this rollout. It is nil unless [Gateway.OpenAt] has opened the session, and
+// [Session.Finish] has ended it.
+func (s *Session) Record() *Record { return s.record }
 
-	s.gateway.sessions.Delete(s.id)
-	s.busy.Wait()
-	for _, stop := range s.stopServers {
+// shutDown refuses further requests for the trained policy, cancels the open ones, and waits for them. After it, only
+// the calls of other models change the session.
+func (s *Session) shutDown() {
+	s.scheduler.close()
+	if s.gateway != nil {
+		s.gateway.sessions.Delete(s.id)
+	}
+	s.gate.close()
+	s.scheduler.drain()
+
+	s.mu.Lock()
+	stopServers := s.stopServers
+	s.mu.Unlock()
+	for _, stop := range stopServers {
 		_ = stop() // the sandbox may have closed its listener
 	}
-	for _, c := range s.conversations {
-		c.reservation.End()
-	}
 }
 
-// fail ends the session with a failure of the infrastructure. The caller holds s.mu.
-func (s *Session) fail(err error) {
-	// After the end, an error is only the effect of the cancellation, and must not cost the rollout its reward.
-	if s.ctx.Err() == nil {
-		s.err = err
-		if errors.Is(err, policy.ErrNoPictures) {
-			s.err = blame.Mark(blame.Job, err)
-		}
-		s.cancel()
+// setResults builds the rollout and its record, after all requests and all calls of other models have ended.
+func (s *Session) setResults(calls []*otherCall, stop rollout.StopReason, failure *rollout.Failure) {
+	causes := s.life.stopCauses()
+	if causes.err == nil {
+		causes.err = s.scheduler.checkBranchPointReached(stop)
 	}
-}
+	s.err = causes.err
 
-// failUnlocked is [Session.fail] for a caller that does not hold s.mu.
-func (s *Session) failUnlocked(err error) {
+	turns, refusedPrompts := s.scheduler.results()
+	dropOverlappedPoints(turns, calls)
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.fail(err)
+	builder := rolloutBuilder{model: s.model, expansion: s.expansion, taskPrompt: s.taskPrompt, causes: causes, counts: s.counts.snapshot()}
+	s.mu.Unlock()
+	state, log := builder.build(turns, stop, failure)
+	if s.scheduler.workspace != nil {
+		s.record = newRecord(log, calls, refusedPrompts)
+	}
+	s.state = s.others.untrained.finish(state, builder.counts, s.record)
 }

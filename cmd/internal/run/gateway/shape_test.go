@@ -287,7 +287,7 @@ func TestABranchHasTheShapesOfItsParent(t *testing.T) {
 
 func TestVariablesOfARequestGoOverThoseOfItsTask(t *testing.T) {
 	r := openTemplate(t, "{{ a }}{{ b }}{{ c }}"+messagesPart+headerPart, obj{"a": 1, "b": 1, "c": 1})
-	x := r.session.expansion
+	x := *r.session.expansion
 	x.Task.TemplateKwargs = `{"b": 2, "c": 2}`
 	r.session = r.gateway.Open(t.Context(), r.model, x)
 	r.reply("x", obj{"messages": []obj{user("go")}})

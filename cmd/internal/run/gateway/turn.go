@@ -10,7 +10,7 @@ import (
 	"focus/rollout"
 )
 
-// turn is one request for a reply, and what became of it. Session.mu guards the fields that change.
+// turn is one request for a reply, and what became of it. The lock of the [scheduler] guards the fields that change.
 type turn struct {
 	// id is the id of the reply. The ids of calls and items that the program gets contain it.
 	id string
@@ -50,6 +50,8 @@ type turn struct {
 	// not change. parentIndex is the position of that turn in the parent's log.
 	parentReply *agent.Taken
 	parentIndex int
+	// parentScores has the logprobs that the parent's program got for a replayed turn. It may be nil.
+	parentScores *policy.Scores
 	// startsBranch says that this is the first turn that a branch samples itself.
 	startsBranch bool
 

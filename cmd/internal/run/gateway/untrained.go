@@ -2,12 +2,11 @@ package gateway
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
+	"sync"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
@@ -29,23 +28,40 @@ func newUntrainedModel(c agent.Config, r Rules) (*Model, error) {
 	return NewModel(c, r)
 }
 
-// untrainedSession returns the session of a name.
-func (s *Session) untrainedSession(name string) *Session {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.others.untrained[name] == nil {
-		x := s.expansion
-		x.Branch += " " + name // seeds come from the branch
-		x.Step = nil
-		s.others.untrained[name] = s.gateway.Open(s.others.ctx, s.model.untrained, x)
-	}
-	return s.others.untrained[name]
+// untrainedPolicy answers the requests of a session for the names that mean the policy without training. It opens an
+// inner session for each name, which has no address. It is safe for concurrent use.
+type untrainedPolicy struct {
+	// model is the result of [newUntrainedModel].
+	model     *Model
+	expansion *agent.Expansion
+	life      *lifecycle
+
+	mu sync.Mutex
+	// inner has the session of each name that the program has asked for.
+	inner map[string]*Session
 }
 
-// askUntrained returns the answer of the untrained policy. The log has its replies, as it has all of the policy.
-func (s *Session) askUntrained(call *otherCall, request chatapi.RawRequest) (chatapi.RawAnswer, error) {
-	own := s.untrainedSession(call.Model)
-	r, err := http.NewRequestWithContext(s.others.ctx, http.MethodPost, request.Route, bytes.NewReader(request.Body))
+func newUntrainedPolicy(m *Model, x *agent.Expansion, life *lifecycle) *untrainedPolicy {
+	return &untrainedPolicy{model: m, expansion: x, life: life, inner: map[string]*Session{}}
+}
+
+// sessionOf returns the inner session of a name, and opens it at the first call.
+func (u *untrainedPolicy) sessionOf(name string) *Session {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.inner[name] == nil {
+		x := *u.expansion
+		x.Branch += " " + name // seeds come from the branch
+		x.Step = nil
+		u.inner[name] = newSession(u.life.otherCtx, u.model, x, nil, Past{})
+	}
+	return u.inner[name]
+}
+
+// ask returns the answer of the untrained policy. The log has its replies, as it has all of the policy.
+func (u *untrainedPolicy) ask(call *otherCall, request chatapi.RawRequest) (chatapi.RawAnswer, error) {
+	own := u.sessionOf(call.Model)
+	r, err := http.NewRequestWithContext(u.life.otherCtx, http.MethodPost, request.Route, bytes.NewReader(request.Body))
 	if err != nil {
 		return chatapi.RawAnswer{}, err
 	}
@@ -54,22 +70,17 @@ func (s *Session) askUntrained(call *otherCall, request chatapi.RawRequest) (cha
 	own.serve(w, r, wire.RouteOf(r))
 	answer := chatapi.RawAnswer{Status: w.status, Stream: w.header.Get("Content-Type") == "text/event-stream", Body: w.Bytes()}
 
-	own.mu.Lock()
-	err = own.err
-	unserved, refusal := own.unserved, own.lastRefusal
-	limit := own.limit
-	own.mu.Unlock()
+	causes := own.life.stopCauses()
+	refusal := causes.scoredRefusal
 	switch {
-	case err != nil:
-		return answer, err
-	case limit == rollout.StopPictureToken:
+	case causes.err != nil:
+		return answer, causes.err
+	case causes.limit == rollout.StopPictureToken:
 		// The program goes without this answer, and the trained policy is not the cause.
 		return answer, blame.Mark(blame.Refused, errors.New("the policy has sampled a token that only a picture may have"))
-	case unserved != nil:
+	case causes.unscoredRefusal != nil:
 		// A refusal by focus costs the reward under any name.
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.unserved = cmp.Or(s.unserved, unserved)
+		u.life.noteUnscoredRefusal(causes.unscoredRefusal)
 	case refusal != nil && refusal.Cause != string(rollout.StopContextFull):
 		// The chat template refuses an earlier reply of this name. The trained policy has not written that.
 		return answer, blame.Mark(blame.Refused, errors.New(refusal.Detail))
@@ -90,11 +101,11 @@ func (b *answerBuffer) Header() http.Header    { return b.header }
 func (b *answerBuffer) WriteHeader(status int) { b.status = status }
 func (b *answerBuffer) Flush()                 {}
 
-// withUntrainedTurns ends the sessions of the untrained policy, and adds their turns to a finished rollout. They stand
-// behind all others, and so behind each branch point.
-func (s *Session) withUntrainedTurns(state rollout.State) rollout.State {
-	for _, name := range slices.Sorted(maps.Keys(s.others.untrained)) {
-		own, _ := s.others.untrained[name].Finish(rollout.StopAnswered, nil) // askUntrained has reported each failure
+// finish ends the inner sessions, and adds their turns to a finished rollout, to its counts and to its record, which may
+// be nil. These turns stand behind all others, and so behind each branch point. No call of ask may be running.
+func (u *untrainedPolicy) finish(state rollout.State, counts map[string]int, record *Record) rollout.State {
+	for _, name := range slices.Sorted(maps.Keys(u.inner)) {
+		own, _ := u.inner[name].Finish(rollout.StopAnswered, nil) // ask has reported each failure
 		turns := slices.Collect(own.Turns())
 		for _, t := range turns {
 			t.Agent = name
@@ -105,39 +116,21 @@ func (s *Session) withUntrainedTurns(state rollout.State) rollout.State {
 			t.Tag = rollout.TagTask
 			t.Transition = nil
 			t.Accepted = false
-			tally.GroupTokens.Of(string(rollout.UnusedUntrained)).Add(s.counts, len(t.Sampled()))
-			if s.record != nil {
-				s.record.Turns = append(s.record.Turns, TurnRecord{})
+			tally.GroupTokens.Of(string(rollout.UnusedUntrained)).Add(counts, len(t.Sampled()))
+			if record != nil {
+				record.Turns = append(record.Turns, TurnRecord{})
 			}
 		}
 		for key, n := range own.Counts {
 			if tally.GroupRefused.Has(key) || tally.GroupIgnored.Has(key) {
-				s.counts[key] = max(s.counts[key], n)
+				counts[key] = max(counts[key], n)
 			}
 		}
-		tally.CountRows.Add(s.counts, len(rollout.Regions(slices.Values(turns))))
-		if s.expansion.Step != nil {
-			s.expansion.Step(turns)
+		tally.CountRows.Add(counts, len(rollout.Regions(slices.Values(turns))))
+		if u.expansion.Step != nil {
+			u.expansion.Step(turns)
 		}
 		state = state.WithTurn(turns...)
 	}
 	return state
-}
-
-// markShown notes the replies that a request for another model shows. A draft that a judge has read had an effect,
-// also if the program then asks for another one. The caller holds s.mu.
-func (s *Session) markShown(body []byte) {
-	var texts []string
-	for _, t := range s.turns {
-		reply := strings.TrimSpace(t.reply.Text)
-		if t.used || t.shownToOther || reply == "" {
-			continue
-		}
-		if texts == nil {
-			texts = wire.Texts(body)
-		}
-		t.shownToOther = slices.ContainsFunc(texts, func(text string) bool {
-			return strings.TrimSpace(text) == reply || len(reply) >= shortestQuote && strings.Contains(text, reply)
-		})
-	}
 }

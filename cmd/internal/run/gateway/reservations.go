@@ -7,6 +7,12 @@ import (
 	"focus/internal/kvslot"
 )
 
+// reservations holds the place of each live conversation of a session in the cache of a server. It has no lock: the
+// [scheduler] calls it under its own.
+type reservations struct {
+	conversations []*conversation
+}
+
 // conversation is a chain of turns as the pool of servers sees it. Between its requests, it keeps a
 // reservation in the cache of one server.
 type conversation struct {
@@ -19,9 +25,9 @@ type conversation struct {
 
 // conversationFor returns the conversation that t continues, or a new one. It releases the other conversations
 // that seem to have ended. No program says when one ends, and a wrong guess costs only time.
-func (s *Session) conversationFor(t *turn) *conversation {
+func (r *reservations) conversationFor(ctx context.Context, t *turn) *conversation {
 	var own *conversation
-	for _, c := range slices.Clone(s.conversations) {
+	for _, c := range slices.Clone(r.conversations) {
 		last := c.lastTurn
 		if last.Taken == nil {
 			continue // its generation is running
@@ -31,7 +37,7 @@ func (s *Session) conversationFor(t *turn) *conversation {
 		isOwn := last == t.predecessor || last.repeatedBy == t && own == nil
 		if isOwn {
 			if own != nil {
-				s.release(own)
+				r.release(own)
 			}
 			own = c
 			if last == t.anchor && !last.hasCalls() {
@@ -42,27 +48,35 @@ func (s *Session) conversationFor(t *turn) *conversation {
 		// An agent that has called a tool comes back with the result, as a main agent does after its subagent.
 		// A reply without calls is usually a final answer, unless the conversation has gone on after one before.
 		if !last.hasCalls() && !c.isChat {
-			s.release(c)
+			r.release(c)
 		}
 	}
 	if own == nil {
 		own = &conversation{}
-		own.ctx, own.reservation = kvslot.Apart(s.ctx)
-		s.conversations = append(s.conversations, own)
+		own.ctx, own.reservation = kvslot.Apart(ctx)
+		r.conversations = append(r.conversations, own)
 	}
 	own.lastTurn = t
 	return own
 }
 
 // release gives up the reservation of a conversation, and forgets the conversation.
-func (s *Session) release(c *conversation) {
+func (r *reservations) release(c *conversation) {
 	c.reservation.End()
-	s.conversations = slices.DeleteFunc(s.conversations, func(other *conversation) bool { return other == c })
+	r.conversations = slices.DeleteFunc(r.conversations, func(other *conversation) bool { return other == c })
 }
 
 // releaseEndingWith releases the conversation whose last turn is t, if there is one.
-func (s *Session) releaseEndingWith(t *turn) {
-	if i := slices.IndexFunc(s.conversations, func(c *conversation) bool { return c.lastTurn == t }); i >= 0 {
-		s.release(s.conversations[i])
+func (r *reservations) releaseEndingWith(t *turn) {
+	if i := slices.IndexFunc(r.conversations, func(c *conversation) bool { return c.lastTurn == t }); i >= 0 {
+		r.release(r.conversations[i])
 	}
+}
+
+// releaseAll gives up the reservations of all conversations.
+func (r *reservations) releaseAll() {
+	for _, c := range r.conversations {
+		c.reservation.End()
+	}
+	r.conversations = nil
 }
