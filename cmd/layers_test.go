@@ -31,7 +31,7 @@ var layers = [][]string{
 	{"cmd/internal/run/job"},
 	{"cmd/internal/run/training", "cmd/internal/run/cluster"},
 	{"cmd/internal/run/jobapi"},
-	{"cmd/internal/bench", "cmd/internal/manual", "cmd/internal/doctor", "cmd/internal/evaluate", "cmd/internal/export", "cmd/internal/kinds", "cmd/internal/serve", "cmd/internal/view"},
+	{"cmd/internal/bench", "cmd/internal/manual", "cmd/internal/messagetypes", "cmd/internal/doctor", "cmd/internal/evaluate", "cmd/internal/export", "cmd/internal/kinds", "cmd/internal/serve", "cmd/internal/view"},
 	{"cmd/internal/cli"},
 	{"cmd"},
 	{"cmd/internal/e2e", "examples/tinylm"}, // programs that run focus

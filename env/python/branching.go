@@ -19,6 +19,14 @@ const (
 
 const copyAdvice = "If a copy.deepcopy of your object shares nothing that a rollout changes, set env.branching to copy"
 
+// probeAnswer is the answer to the frame `probe`.
+type probeAnswer struct {
+	Replay    string
+	Elsewhere bool
+	DrawsFrom string `json:"draws_from"`
+	Caches    bool
+}
+
 // try opens a session for one task, and decides how rollouts branch. It returns an error if the
 // environment cannot play the task.
 func (w *World) try(ctx context.Context, task rollout.Task) error {
@@ -41,12 +49,7 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 		return err
 	}
 	c.home, c.patience = w.host.homeOf(task), importLimit // it makes several calls, each with its own limit
-	var a struct {
-		Replay    string
-		Elsewhere bool
-		DrawsFrom string `json:"draws_from"`
-		Caches    bool
-	}
+	var a probeAnswer
 	err = w.host.do(ctx, c, &a)
 	// The class needs a sandbox, so each worker tries it and decides for itself.
 	if a.Elsewhere && w.host.LeftToWorkers != nil && w.host.LeftToWorkers() {

@@ -40,6 +40,9 @@ func (h *Host) code(part, path string, threads int, outages Outages) *code {
 	return &code{host: h.hostOf(part, path), part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads))}
 }
 
+// loadedTools is the part of an answer to `load` that warns of tool parameters which get plain JSON against their hints.
+type loadedTools struct{ Untyped []string }
+
 func (k *code) load(ctx context.Context, f frame, out any) error {
 	if k.host.inCaller() {
 		if err := k.checkObject(); err != nil {
@@ -53,7 +56,7 @@ func (k *code) load(ctx context.Context, f frame, out any) error {
 	if err := k.host.load(ctx, f, &loaded); err != nil {
 		return k.marked(err, nil)
 	}
-	var tools struct{ Untyped []string }
+	var tools loadedTools
 	if err := errors.Join(json.Unmarshal(loaded, &out), json.Unmarshal(loaded, &tools)); err != nil {
 		return fmt.Errorf("read what %s defines: %w", k.path, err)
 	}

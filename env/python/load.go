@@ -29,6 +29,12 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 	return h.startOthers(ctx)
 }
 
+// loadedFiles is the part of each answer to `load` that describes what the worker has imported.
+type loadedFiles struct {
+	Files, Versions map[string]string
+	UnknownTypes    map[string]string `json:"unknown_types"`
+}
+
 // loadInAll loads a file in all workers at the same time. It decodes the answer, which is the same
 // in all of them, into out.
 func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
@@ -49,10 +55,7 @@ func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
 		calls[i] = &one
 		errs[i] = h.queue(&one)
 	}
-	var imported struct {
-		Files, Versions map[string]string
-		UnknownTypes    map[string]string `json:"unknown_types"`
-	}
+	var imported loadedFiles
 	slow := time.NewTimer(h.slow)
 	defer slow.Stop()
 	for i, one := range calls {

@@ -35,6 +35,12 @@ type MethodConfig struct {
 	WrittenLimit time.Duration
 }
 
+// loadedMethod is the answer to the `load` of a method.
+type loadedMethod struct {
+	Async bool
+	About json.RawMessage
+}
+
 // Method loads a method in all workers, and returns what they say about it.
 func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMessage, error) {
 	if c.Apart.Workers > 0 && !isObject(c.Path) {
@@ -47,10 +53,7 @@ func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMes
 		m.limit = h.objectLimit(c.WrittenLimit)
 		m.hasOwnLimit = true
 	}
-	var loaded struct {
-		Async bool
-		About json.RawMessage
-	}
+	var loaded loadedMethod
 	err := m.code.load(ctx, frame{Fn: m.fn, Kind: "method", Convention: c.Section, Name: c.Name, Args: c.Args, Modules: c.Modules}, &loaded)
 	m.code.async = loaded.Async
 	if err == nil {

@@ -111,10 +111,13 @@ func (p *Playing) cancel(ctx context.Context) {
 	_ = p.send(ctx, frame{Op: "cancel"}, 0, nil) // then the worker has ended
 }
 
+// usedAnswer is the answer to the frame `used`.
+type usedAnswer struct{ Seconds float64 }
+
 // Used returns the time since the start, without that in which the worker ran other calls or waited for a CPU.
 // It is 0 when the function has ended.
 func (p *Playing) Used(ctx context.Context) time.Duration {
-	var a struct{ Seconds float64 }
+	var a usedAnswer
 	_ = p.send(ctx, frame{Op: "used"}, 0, &a) // Wait has the error
 	return time.Duration(a.Seconds * float64(time.Second))
 }

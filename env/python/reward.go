@@ -77,7 +77,11 @@ type scorer struct {
 	picturesIsColumn, notesIsColumn, turnAgentsIsColumn atomic.Bool
 	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
 	turn chan struct{}
-	// These are the worker's answer.
+	loadedReward
+}
+
+// loadedReward is the answer to the `load` of a reward.
+type loadedReward struct {
 	Convention, Name, Parameters string
 	Batch, Sessions, Async       bool
 	// IDs says that the function reads token ids.
@@ -118,7 +122,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	}
 	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward"), ofProgram: c.OfProgram, ofPythonEnv: c.OfPythonEnv}
 	f := frame{Fn: s.fn, Kind: "reward", Name: c.Name, Convention: c.Convention, Args: c.Args, Trainer: h.Trainer}
-	if err := s.load(ctx, f, s); err != nil {
+	if err := s.load(ctx, f, &s.loadedReward); err != nil {
 		return reward.Reward{}, err
 	}
 	s.async = s.Async
@@ -262,6 +266,13 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 	return out, nil
 }
 
+// scoreAnswer is the answer to the frame `score`.
+type scoreAnswer struct {
+	Scores   []score
+	Guesses  []string
+	NeedsEnv bool `json:"needs_env"`
+}
+
 type score struct {
 	Score  *float64
 	Agents rollout.AgentScores
@@ -327,11 +338,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 			return nil, err
 		}
 	}
-	var a struct {
-		Scores   []score
-		Guesses  []string
-		NeedsEnv bool `json:"needs_env"`
-	}
+	var a scoreAnswer
 	err = s.do(ctx, c, timelimit.Call{Tool: f.Op, Input: c.body}, &a)
 	s.warnOfGuesses(notice.RewardForm, a.Guesses)
 	if a.NeedsEnv {

@@ -120,16 +120,19 @@ func (a answer) read(out any) error {
 	return err
 }
 
+// answerLine is a line of a worker without its id. It has either OK or Err.
+type answerLine struct {
+	OK      any
+	Err     *workerError
+	Blocked float64
+}
+
 // timed is read that also returns how long the call kept its worker without using the CPU.
 func (a answer) timed(out any) (time.Duration, error) {
 	if a.err != nil {
 		return 0, a.err
 	}
-	line := struct {
-		OK      any
-		Err     *workerError
-		Blocked float64
-	}{OK: out}
+	line := answerLine{OK: out}
 	if err := json.Unmarshal(a.line, &line); err != nil {
 		return 0, fmt.Errorf("read the answer of the Python worker: %w", err)
 	}

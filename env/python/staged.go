@@ -54,6 +54,9 @@ func (h *Host) startOthers(ctx context.Context) error {
 	return nil
 }
 
+// gpuAnswer is the answer to the frame `gpu`. Used says that the code has started CUDA.
+type gpuAnswer struct{ Used bool }
+
 // usesGPU asks a worker whether its code has started CUDA. life is that of [call].
 func (h *Host) usesGPU(ctx context.Context, s *slot, life int) (bool, error) {
 	c, err := frame{Op: "gpu"}.call(importLimit, "the start of a worker")
@@ -62,7 +65,7 @@ func (h *Host) usesGPU(ctx context.Context, s *slot, life int) (bool, error) {
 	}
 	c.home = s
 	c.life = life
-	var gpu struct{ Used bool }
+	var gpu gpuAnswer
 	err = h.exchange(ctx, c).read(&gpu)
 	return gpu.Used, err
 }

@@ -56,38 +56,7 @@ type World struct {
 	// nil before the probe.
 	rules *env.ToolEnv[*session]
 	// loaded is the worker's answer.
-	loaded struct {
-		Convention, Name string
-		// Replies is "text" or "tools".
-		Replies string
-		// Text is [EnvConfig].Text, or the default of the convention.
-		Text  string
-		Tools []rollout.ToolSchema
-		// Relays, unless it is nil, are the tools that the model sees in place of Tools.
-		Relays *[]rollout.ToolSchema
-		// Tasks is "rows", "own" or "seeds".
-		Tasks string
-		Count int
-		// Either says that `reset` takes columns and also works without any, so both rows and seeds are tasks.
-		Either bool
-		// Observes says that the environment can give a first observation.
-		Observes bool
-		// Scored says that the environment gives rewards.
-		Scored bool
-		Async  bool
-		// Branching is what the class says of its branches, or empty.
-		Branching string
-		// Unused are public methods that are no tools, and that the class does not call.
-		Unused []string
-		// IgnoresReward says why nothing calls the method get_reward of the class, or is empty.
-		IgnoresReward string `json:"ignores_reward"`
-		// AddsReward says that the class has `step`, and that get_reward is called too, which it does not declare.
-		AddsReward bool `json:"adds_reward"`
-		// Closes says that the class has a method close that is no tool.
-		Closes bool
-		// Guesses are warnings about what the class leaves undeclared.
-		Guesses []string
-	}
+	loaded loadedEnvironment
 
 	// paidByStep and paidAtEnd say that step and get_reward have given a reward other than 0.
 	paidByStep, paidAtEnd atomic.Bool
@@ -101,6 +70,40 @@ type World struct {
 	mu sync.Mutex
 	// tried says that a task was opened, and copies that a fork asks the worker for a copy.
 	tried, copies bool
+}
+
+// loadedEnvironment is the answer to the `load` of an environment.
+type loadedEnvironment struct {
+	Convention, Name string
+	// Replies is "text" or "tools".
+	Replies string
+	// Text is [EnvConfig].Text, or the default of the convention.
+	Text  string
+	Tools []rollout.ToolSchema
+	// Relays, unless it is nil, are the tools that the model sees in place of Tools.
+	Relays *[]rollout.ToolSchema
+	// Tasks is "rows", "own" or "seeds".
+	Tasks string
+	Count int
+	// Either says that `reset` takes columns and also works without any, so both rows and seeds are tasks.
+	Either bool
+	// Observes says that the environment can give a first observation.
+	Observes bool
+	// Scored says that the environment gives rewards.
+	Scored bool
+	Async  bool
+	// Branching is what the class says of its branches, or empty.
+	Branching string
+	// Unused are public methods that are no tools, and that the class does not call.
+	Unused []string
+	// IgnoresReward says why nothing calls the method get_reward of the class, or is empty.
+	IgnoresReward string `json:"ignores_reward"`
+	// AddsReward says that the class has `step`, and that get_reward is called too, which it does not declare.
+	AddsReward bool `json:"adds_reward"`
+	// Closes says that the class has a method close that is no tool.
+	Closes bool
+	// Guesses are warnings about what the class leaves undeclared.
+	Guesses []string
 }
 
 // Env returns an environment of the user. Data sets that are made at random depend on seed. [env.Abilities].Probe loads it.
@@ -273,6 +276,18 @@ func (w *World) noteRewards(a stepped) {
 	}
 }
 
+// ownTask is a task that an environment has made.
+type ownTask struct {
+	ID       any
+	Messages []message
+	Row      json.RawMessage
+}
+
+// tasksAnswer is the answer to the frame `tasks`.
+type tasksAnswer struct {
+	Tasks []ownTask
+}
+
 // list returns tasks that the environment has itself.
 func (w *World) list(ctx context.Context, seed int64, offset, count int) ([]rollout.Task, error) {
 	if count == 0 {
@@ -283,13 +298,7 @@ func (w *World) list(ctx context.Context, seed int64, offset, count int) ([]roll
 	if err != nil {
 		return nil, err
 	}
-	var a struct {
-		Tasks []struct {
-			ID       any
-			Messages []message
-			Row      json.RawMessage
-		}
-	}
+	var a tasksAnswer
 	if err := w.host.do(ctx, c, &a); err != nil {
 		return nil, w.marked(located(w.cfg.Path, err), nil)
 	}

@@ -111,6 +111,12 @@ func (o jobOptions) printDescription(c *cobra.Command, r *job.Registry, file str
 	return nil
 }
 
+// jobAddress is the first line that `focus job` prints. It tells a trainer how to reach the job.
+type jobAddress struct {
+	Key string `json:"key"`
+	URL string `json:"url"`
+}
+
 func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error {
 	signal.Ignore(syscall.SIGPIPE) // whoever reads the warnings may end first
 	stays := o.parent != 0 && os.Getenv(jobStaysVariable) != ""
@@ -172,7 +178,7 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 		defer cancel()
 		api.Session.AwaitUpdate(soon)
 	})
-	err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"url": "http://" + listener.Addr().String(), "key": api.Key})
+	err = json.NewEncoder(c.OutOrStdout()).Encode(jobAddress{Key: api.Key, URL: "http://" + listener.Addr().String()})
 	if err == nil {
 		err = o.play(playing, c, r, file, api.Session)
 	}
@@ -193,14 +199,17 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 	return nil
 }
 
+// stdinFlags is the JSON that `focus job --stdin` reads.
+type stdinFlags struct {
+	Set     []string
+	Queue   string
+	Trainer json.RawMessage
+	Caller  uintptr
+}
+
 // readStdin reads the flags that may have secrets. Those of the command line take precedence.
 func (o *jobOptions) readStdin(stdin io.Reader) error {
-	var flags struct {
-		Set     []string
-		Queue   string
-		Trainer json.RawMessage
-		Caller  uintptr
-	}
+	var flags stdinFlags
 	if err := json.NewDecoder(stdin).Decode(&flags); err != nil {
 		return err
 	}

@@ -70,6 +70,15 @@ type (
 		Path    string                `json:"path"`
 		Version rollout.PolicyVersion `json:"version"`
 	}
+	warningReply struct {
+		Action notice.Action `json:"action"`
+	}
+	warningsReply struct {
+		Notices []notice.Warning `json:"notices"`
+	}
+	errorReply struct {
+		Error string `json:"error"`
+	}
 )
 
 // Handler returns the routes.
@@ -79,11 +88,11 @@ func (s Server) Handler() http.Handler {
 	route(m, "GET /v1/job", func(ctx context.Context, _ none) (any, error) { return job.Describe(ctx) })
 	route(m, "GET /v1/warnings", func(ctx context.Context, _ none) (any, error) {
 		all, err := job.Warnings(ctx)
-		return map[string]any{"notices": append([]notice.Warning{}, notice.WithoutSubjects(all)...)}, err
+		return warningsReply{Notices: append([]notice.Warning{}, notice.WithoutSubjects(all)...)}, err
 	})
 	route(m, "POST /v1/warnings", func(ctx context.Context, r warningRequest) (any, error) {
 		action, err := job.Warn(ctx, r.Code, r.Text)
-		return map[string]any{"action": action}, err
+		return warningReply{Action: action}, err
 	})
 	route(m, "DELETE /v1/job", func(context.Context, none) (any, error) {
 		s.Close()
@@ -164,7 +173,7 @@ func handler[R any](serve func(context.Context, R) (any, error)) http.HandlerFun
 }
 
 func refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
-	_ = send(w, status, map[string]string{"error": secret.Of(r.Context()).Scrub(err.Error())}) // a text can always be encoded
+	_ = send(w, status, errorReply{Error: secret.Of(r.Context()).Scrub(err.Error())}) // a text can always be encoded
 }
 
 // send answers with Arrow or JSON. After an error nothing was sent.
