@@ -20,10 +20,10 @@ class Absence:
     why = "the environment was not pickled with its episode"
 
     def read(self) -> None:
-        """Is called when code takes the value, which it may only print."""
+        """Runs when code reads `episode.env`. That code may only print the value."""
 
     def use(self) -> NoReturn:
-        """Is called when code needs something of the object."""
+        """Runs when code uses the missing environment, as by reading one of its attributes."""
         raise RuntimeError(self.why)
 
 

@@ -95,7 +95,7 @@ class _Argument(Column):
     def _float(self, value: float) -> float:
         return value  # NaN stands for a missing value only in a table
 
-    def _stand_in(self, value: Any) -> Any:
+    def _stand_in(self, value: object) -> Any:
         # Objects have always got a path as a text, and their code may join it with `+`.
         return NotImplemented if isinstance(value, os.PathLike) else super()._stand_in(value)
 

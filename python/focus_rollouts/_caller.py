@@ -13,16 +13,16 @@ import contextvars
 import functools
 import math
 import os
-import select
 import socket
 import sys
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
-from ._guests import Connection
+from ._guests import HEADER_DIGITS, Connection
 from ._keys import Keys
+from ._polling import PausedLoop, readable_among
 from ._shared_loop import SharedLoop, in_object, outside_of_loop
 from ._signals import Handlers
 from ._wire import JobError
@@ -32,9 +32,12 @@ Chore = Callable[[float], bool | None]
 
 _TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
 _GLANCE = 0.005  # the same, where the end of the wait wakes no poll
-_MOST_REPEATS = 3
-HEADER_DIGITS = 16  # python/wire.md describes them
+_MAX_REPEATS = 3
 _RANK_DIGITS = 4
+
+
+class _HasFileno(Protocol):
+    def fileno(self) -> int: ...
 
 
 class Link:
@@ -129,7 +132,7 @@ class Link:
         ]
 
     def give_loops(self) -> None:
-        """Gives them the loop of whoever waits for this job."""
+        """Gives each connection whose coroutines wait for an event loop the loop of whoever waits for this job."""
         if self._blocked:  # the caller's loop may stand, so focus must make the calls there again
             for connection in list(self.shared):
                 connection.drop()
@@ -146,7 +149,7 @@ class Link:
     def _may_repeat(self) -> bool:
         """Counts a blocked loop during a wait. A task that an object has started could block it in each new try."""
         self._repeats += 1
-        return self._repeats <= _MOST_REPEATS
+        return self._repeats <= _MAX_REPEATS
 
     def shared_with(self, loop: asyncio.AbstractEventLoop) -> list[SharedLoop]:
         return [shared for shared in list(self.shared.values()) if shared.loop is loop]
@@ -170,7 +173,7 @@ class Link:
                 shared.look()
 
     def interrupt(self, error: BaseException) -> None:
-        """Is `_Server.interrupt` for the connections in the caller's loop."""
+        """Drops the connections in the caller's loop, so that focus repeats their calls, and has the error raised there."""
         for connection in list(self.shared):
             connection.drop()
         if self.awaited_in:
@@ -189,19 +192,6 @@ def _raise(error: BaseException) -> None:
     raise error
 
 
-class _Loop(asyncio.SelectorEventLoop):
-    """Its clock stands while nobody waits. Otherwise a step of the trainer would use up the timeout of an async tool."""
-
-    stood = 0.0
-
-    def time(self) -> float:
-        return super().time() - self.stood
-
-    def default_exception_handler(self, context: dict[str, Any]) -> None:
-        if not isinstance(context.get("exception"), KeyboardInterrupt):  # the caller has got it
-            super().default_exception_handler(context)
-
-
 class _Server:
     def __init__(self) -> None:
         self.links: list[Link] = []
@@ -218,12 +208,12 @@ class _Server:
         self._watch = contextlib.ExitStack()
 
     @functools.cached_property
-    def loop(self) -> _Loop:
+    def loop(self) -> PausedLoop:
         """The one loop of all blocking calls, because a client or a semaphore belongs to the loop in which it was first used."""
-        return _Loop()
+        return PausedLoop()
 
     def connections(self) -> list[Connection]:
-        """Returns those that are not in a loop of the caller."""
+        """Returns the connections that do not run in an event loop of the caller."""
         return [one for link in list(self.links) for one in list(link.connections) if one not in link.shared]
 
     def workers(self) -> list[Any]:
@@ -354,7 +344,7 @@ class _Server:
         if any(worker.waiting for worker in self.workers()):
             self._run_loop(fds, seconds)
             seconds = 0
-        ready = _readable(fds, seconds)
+        ready = readable_among(fds, seconds)
         for fd in ready:
             self.check()
             if fd in links:
@@ -431,19 +421,19 @@ def has_chores() -> bool:
     return bool(_server.chores) and not is_in_object()
 
 
-def wait(readable: Any, timeout: float | None = None) -> bool:
+def wait(readable: int | _HasFileno, timeout: float | None = None) -> bool:
     """Runs objects until a file or socket can be read. Returns False if the timeout came first."""
     wake = [readable if isinstance(readable, int) else readable.fileno()]
     end = math.inf if timeout is None else time.monotonic() + timeout
-    _serve_until(lambda: bool(_readable(wake, 0)) or time.monotonic() >= end, wake, _TURN)
-    return bool(_readable(wake, 0))
+    _serve_until(lambda: bool(readable_among(wake, 0)) or time.monotonic() >= end, wake, _TURN)
+    return bool(readable_among(wake, 0))
 
 
-def wait_without_loop(link: Link, readable: Any, _: float | None = None) -> bool:
-    """Is `wait`, but returns False as soon as a coroutine of the link would have to run."""
+def wait_without_loop(link: Link, readable: _HasFileno, _: float | None = None) -> bool:
+    """Runs objects until a socket can be read. Returns False as soon as a coroutine of the link would have to run."""
     wake = [readable.fileno()]
-    _serve_until(lambda: bool(_readable(wake, 0) or link.without_loop()), wake, _TURN)
-    return bool(_readable(wake, 0))
+    _serve_until(lambda: bool(readable_among(wake, 0) or link.without_loop()), wake, _TURN)
+    return bool(readable_among(wake, 0))
 
 
 def wait_until(done: Callable[[], bool]) -> None:
@@ -451,7 +441,7 @@ def wait_until(done: Callable[[], bool]) -> None:
     _serve_until(done, [], _GLANCE)
 
 
-def wait_for(futures: Collection[concurrent.futures.Future[Any]]) -> None:
+def wait_for(futures: Collection[concurrent.futures.Future[T]]) -> None:
     """Runs objects until other threads have done their work. Start those within `waiting`."""
     wait_until(lambda: all(future.done() for future in futures))
 
@@ -496,16 +486,4 @@ def _serve_until(done: Callable[[], bool], wake: list[int], seconds: float) -> N
     with _server.waiting():
         while not done():
             if not _server.serve(turns):
-                _readable(wake, _GLANCE)
-
-
-def can_read(readable: socket.socket) -> bool:
-    """Says whether a read would return at once."""
-    return bool(_readable([readable.fileno()], 0))
-
-
-def _readable(fds: list[int], seconds: float) -> list[int]:
-    poll = select.poll()  # select fails with more than 1,024 open files
-    for fd in fds:
-        poll.register(fd, select.POLLIN)
-    return [fd for fd, _ in poll.poll(seconds * 1000)]
+                readable_among(wake, _GLANCE)

@@ -1,4 +1,4 @@
-"""Decides whether the logprobs of a trainer are those of the sampler. bench/trl/drift.py measures the limits."""
+"""Decides whether the logprobs of a trainer agree with the sampler's. bench/trl/drift.py measures the limits."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class Drift(NamedTuple):
 
 
 def measured(differences: NDArray[Any], sampling: Parameters, entropies: NDArray[Any] | None = None) -> Drift:
-    """differences: the trainer's logprobs less the sampler's. entropies: those of the trainer, at the same tokens."""
+    """differences: the trainer's logprobs less the sampler's. entropies: the trainer's entropies at the same tokens."""
     # The sampler divides by the probability that it has kept, so a right difference lies between its logarithm and 0.
     lowest = np.log(sampling["top_p"]) + _least_kept(sampling["cutoff"], entropies)
     excused = np.clip(differences, lowest, 0)

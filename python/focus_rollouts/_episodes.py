@@ -40,7 +40,7 @@ def from_outline(kind: type[Built], outline: Json, messages: list[Json], sampled
 
 
 def messages_in(outline: Json, messages_of: Callable[[int], list[Json]]) -> list[Json]:
-    """Returns the messages that the pieces of an outline stand for. messages_of returns those of a row."""
+    """Returns the messages that the pieces of an outline stand for. messages_of returns the messages of one row."""
     messages = []
     for piece in outline["messages"]:
         if "message" in piece:
@@ -133,8 +133,8 @@ def _parts(content: bytes, pictures: list[Json]) -> list[Json]:
     return [part for part in parts if part.get("text") != ""]
 
 
-def asked_by(function: Any, *, by_name: bool = True) -> Literal["one", "group", ""]:
-    """Says whether the first parameter of a function asks for an episode, or for those of a group.
+def asked_by(function: Callable[..., object], *, by_name: bool = True) -> Literal["one", "group", ""]:
+    """Says whether the first parameter of a function asks for an episode, or for the episodes of a group.
 
     Its type says so. A lambda has no types, so by_name lets an only parameter `episode` or `episodes` say it.
     """

@@ -1,8 +1,7 @@
-"""Says what to write for the wrong arguments that users try first. The program does that for those of a job file."""
+"""Says what to write for the wrong arguments that users try first. The program itself gives advice for wrong keys in a job file."""
 
 import os
 from collections.abc import Mapping
-from typing import Any
 
 from ._wire import JobError
 
@@ -18,7 +17,7 @@ _KEYWORDS = {
 }
 
 
-def check_keywords(keys: Mapping[str, Any]) -> None:
+def check_keywords(keys: Mapping[str, object]) -> None:
     """Refuses the top-level keys for which the advice differs in Python."""
     for key, advice in _KEYWORDS.items():
         if key in keys:

@@ -17,6 +17,8 @@ from typing import Any
 
 from ._signals import Witness
 
+HEADER_DIGITS = 16  # the length of the header that announces a connection; python/wire.md describes it
+
 _numbers = itertools.count(1)
 
 
@@ -76,7 +78,7 @@ class Connection:
         if self.closed:
             return
         try:
-            if hasattr(self.worker, "settle"):  # that of an older build has no other loop
+            if hasattr(self.worker, "settle"):  # the worker of an older build has no other loop
                 self.worker.settle(loop)
             if self.worker:
                 self.worker.close_all()
@@ -141,5 +143,6 @@ class _Package:
     def create_module(self, spec: ModuleSpec) -> None:
         return None
 
-    def exec_module(self, module: Any) -> None:
+    def exec_module(self, module: types.ModuleType) -> None:
+        assert module.__spec__
         exec(self.build.code(module.__spec__.origin), vars(module))  # noqa: S102 (the text is part of the program)

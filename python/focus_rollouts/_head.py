@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import torch
+
+if TYPE_CHECKING:
+    from transformers import PreTrainedModel
 
 # A test compares each of these model types with its own forward pass.
 PLAIN = (
@@ -33,7 +37,7 @@ FIRST = 8  # the tokens whose logits the model still computes itself
 KNOWN_PACKAGES = ("transformers", "peft", "accelerate", "torch")
 
 
-def separable(model: Any, inner: Any, packages: tuple[str, ...] = KNOWN_PACKAGES) -> bool:
+def separable(model: torch.nn.Module, inner: PreTrainedModel, packages: tuple[str, ...] = KNOWN_PACKAGES) -> bool:
     """Says whether the output layer may run outside the forward pass of `model`, which is `inner` or wraps it."""
     if model is not inner and not isinstance(model, torch.nn.parallel.DistributedDataParallel):
         return False
@@ -57,7 +61,7 @@ def separable(model: Any, inner: Any, packages: tuple[str, ...] = KNOWN_PACKAGES
     )
 
 
-def _known(forward: Any, packages: tuple[str, ...]) -> bool:
+def _known(forward: Callable[..., object], packages: tuple[str, ...]) -> bool:
     """Says whether a function and all that it wraps come from these packages."""
     code = getattr(forward, "func", forward)  # with a device_map, it is a partial
     # functools.wraps copies __module__, so only the globals tell where a function comes from.
@@ -72,7 +76,7 @@ class Head:
 
     hidden: torch.Tensor
 
-    def __init__(self, model: Any, keep: torch.Tensor) -> None:
+    def __init__(self, model: PreTrainedModel, keep: torch.Tensor) -> None:
         self._layer, self._config, self._keep = model.get_output_embeddings(), model.config, keep
 
     def __enter__(self) -> None:
@@ -81,7 +85,7 @@ class Head:
     def __exit__(self, *_: object) -> None:
         self._hook.remove()
 
-    def _intercept(self, _: Any, args: tuple[torch.Tensor]) -> torch.Tensor:
+    def _intercept(self, _: torch.nn.Module, args: tuple[torch.Tensor]) -> torch.Tensor:
         self.hidden = args[0].squeeze(0)
         if len(self.hidden) != len(self._keep):  # some models ignore logits_to_keep
             self.hidden = self.hidden[self._keep]

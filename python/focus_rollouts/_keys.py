@@ -53,7 +53,9 @@ class Tools:
 class Keys:
     """A job as `file` and `settings`, which name each of the `objects` by its path."""
 
-    def __init__(self, job: Any = None, keywords: Mapping[str, Any] | None = None, settings: Settings = ()) -> None:
+    def __init__(
+        self, job: object = None, keywords: Mapping[str, object] | None = None, settings: Settings = ()
+    ) -> None:
         self.file = os.devnull
         self.settings: list[str] = []
         self.objects: dict[str, object] = {}
@@ -97,7 +99,7 @@ class Keys:
         """Says whether a section such as `reward` has an object, in the job or in one of its sources."""
         return any(_place_of(key).removeprefix("mix.") == section for key in self._paths)
 
-    def _members(self, prefix: str, values: Mapping[str, Any]) -> dict[str, Any]:
+    def _members(self, prefix: str, values: Mapping[str, object]) -> dict[str, Any]:
         """Converts some keys. It takes `args` last, because the path beside them says whether an object gets them."""
         keys = {name: re.sub(r"\[(\d+)\]", r".\1", f"{prefix}{name}") for name in values}
         args = {name: _ARGS.fullmatch(key) for name, key in keys.items() if not _ARGS.fullmatch(prefix[:-1])}
@@ -116,7 +118,7 @@ class Keys:
             return self._plain(key[0], value)
         return self.arguments.keep(path, names, value)
 
-    def _plain(self, key: str, value: Any) -> Any:
+    def _plain(self, key: str, value: object) -> Any:
         place = _place_of(key)
         if (tasks := _TASKS.fullmatch(place)) and _tasks.are_rows(value):
             table = _tasks.Table()
@@ -175,14 +177,14 @@ def _is_object(value: object) -> bool:
     return value is not None and not isinstance(value, (str, bytes, int, float, Mapping, list, tuple, os.PathLike))
 
 
-def _name_of(value: Any) -> str:
+def _name_of(value: object) -> str:
     if isinstance(value, Tools):
         return "tools" if value.make is None else _name_of(value.make)
     name = getattr(value, "__name__", None) or getattr(getattr(value, "func", None), "__name__", type(value).__name__)
     return re.sub(r"\W+", "_", str(name).strip("<>"))
 
 
-def _with_tools(keys: Mapping[str, Any]) -> dict[str, Any]:
+def _with_tools(keys: Mapping[str, object]) -> dict[str, Any]:
     """Moves the key `tools` of a job or a source into its `env`."""
     rest = {key: value for key, value in keys.items() if key != "tools"}
     if not keys.get("tools"):

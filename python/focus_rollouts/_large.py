@@ -6,11 +6,8 @@ import copy
 import functools
 import json
 import pathlib
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple, Self
-
-if TYPE_CHECKING:
-    from .row import Row
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple, Self
 
 Json = dict[str, Any]
 Resolver = Callable[[Json], Json]
@@ -71,7 +68,7 @@ def from_opened_run(stored: Json) -> Json:
 
 
 class Tasks:
-    """Reads the tasks of rows. Those of a group stand together, so it parses each task once, and keeps only the last."""
+    """Reads the tasks of rows. The rows of a group stand together, so it parses each task once, and keeps only the last."""
 
     def __init__(self, resolve: Resolver = from_opened_run) -> None:
         self._resolve = resolve
@@ -130,7 +127,7 @@ def whole_task(text: str) -> Json:
     return copy.deepcopy(task.read())
 
 
-def stored_info(row: Row) -> Json:
-    """Is `info`, but leaves the references of the task. It reads no file."""
+def stored_info(row: Mapping[str, Any]) -> Json:
+    """Parses the column `info` of a training sequence. Large columns of its task stay references, so it reads no file."""
     found: Json = json.loads(row["info"])
     return found

@@ -11,13 +11,10 @@ import pickle
 import socket
 import threading
 from collections.abc import Mapping
-from typing import Any
 
-from . import _caller
-from ._keys import Keys
-from ._tasks import Table
+from ._guests import HEADER_DIGITS
 
-_VALUES = b"v"  # begins the header of a pickle, whose size follows
+VALUES = b"v"  # begins the header of a pickle, whose size follows
 
 
 class Line:
@@ -54,51 +51,10 @@ class Line:
         # If it were closed, focus would open the next one at once, and the calls would use up their tries.
         self._undelivered.append(fd)
 
-    def pass_values(self, tables: Mapping[str, Mapping[int, Any]]) -> None:
+    def pass_values(self, tables: Mapping[str, Mapping[int, object]]) -> None:
         """Sends `Table.own` of some tables, by their names. Call it before focus gets their rows."""
         content = pickle.dumps(tables)
-        header = _VALUES + str(len(content)).zfill(_caller.HEADER_DIGITS - len(_VALUES)).encode()
+        header = VALUES + str(len(content)).zfill(HEADER_DIGITS - len(VALUES)).encode()
         if self._socket:
             with contextlib.suppress(OSError), self._sending:
                 self._socket.sendall(header + content)
-
-
-class FarLink(_caller.Link):
-    """Gets the connections of all jobs of another process, whose `Line` has the socket `fd`."""
-
-    def __init__(self, keys: Keys) -> None:
-        super().__init__(keys)
-        self.socket.setblocking(True)  # the script may have set a default timeout
-        self.uses_our_loop = True  # no call of this process waits for these jobs, so none can lend its loop
-        self._passed: list[str] = []
-
-    def accept(self) -> None:
-        while not self.dropped and _caller.can_read(self.socket):
-            super().accept()
-
-    def forget_values(self) -> None:
-        """Frees those of the calls that have ended."""
-        while self._passed:
-            del self.tables[self._passed.pop()]
-
-    def _take(self, header: bytes, fds: list[int]) -> None:
-        if not header.startswith(_VALUES):
-            super()._take(header, fds)
-            return
-        size = int(header.removeprefix(_VALUES))
-        content = bytearray()
-        while len(content) < size:
-            chunk = self.socket.recv(size - len(content))
-            if not chunk:
-                self.drop()
-                return
-            content += chunk
-        for name, own in pickle.loads(content).items():
-            table = Table()
-            table.own = own
-            self.tables[name] = table
-            self._passed.append(name)
-
-    def _values_at(self, origin: str) -> Mapping[str, Any]:
-        self.accept()  # the values were sent before this frame, but over another socket
-        return super()._values_at(origin)

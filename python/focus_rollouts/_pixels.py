@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
 from ._pictures import Entries, decoded
 from .row import Row
+
+if TYPE_CHECKING:
+    from transformers import ProcessorMixin
 
 FOR_EACH_TOKEN = ("mm_token_type_ids", "token_type_ids")
 # Another tensor may depend on the text around a picture, which the processor does not get here.
@@ -38,7 +41,9 @@ def shown(row: Row) -> Shown:
     return Shown(row["token_ids"], row.get("pictures") or ())
 
 
-def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] | None = None) -> dict[str, Any]:
+def tensors(
+    processor: ProcessorMixin | None, rows: Sequence[Shown], settings: Mapping[str, object] | None = None
+) -> dict[str, Any]:
     """Returns what the processor makes of the pictures of all rows, in their order. It is empty if there are none.
 
     A key of FOR_EACH_TOKEN has a list with one tensor for each row.
@@ -47,7 +52,7 @@ def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] |
     with_pictures = [row for row in rows if row.pictures]
     if not with_pictures:
         return {}
-    if not hasattr(processor, "image_processor") or not getattr(processor, "image_token", None):
+    if processor is None or not hasattr(processor, "image_processor") or not getattr(processor, "image_token", None):
         given = (
             "there is no processor" if processor is None else f"a {type(processor).__name__} cannot make their pixels"
         )
@@ -85,12 +90,16 @@ def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] |
     return made | types
 
 
-def pixels(processor: Any, row: Shown, settings: Mapping[str, Any] | None = None) -> dict[str, Any]:
-    """Returns the tensors of one row without those of FOR_EACH_TOKEN, for a trainer that computes these itself."""
+def pixels(
+    processor: ProcessorMixin | None, row: Shown, settings: Mapping[str, object] | None = None
+) -> dict[str, Any]:
+    """Returns the tensors of one row without the keys in FOR_EACH_TOKEN, for a trainer that computes them itself."""
     return {name: tensor for name, tensor in tensors(processor, [row], settings).items() if name not in FOR_EACH_TOKEN}
 
 
-def for_skyrl(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] | None = None) -> dict[str, list[Any]]:
+def for_skyrl(
+    processor: ProcessorMixin | None, rows: Sequence[Shown], settings: Mapping[str, object] | None = None
+) -> dict[str, list[Any]]:
     """Returns columns of SkyRL's `GeneratorOutput`, or none if no row has a picture."""
     if not any(row.pictures for row in rows):
         return {}
@@ -107,7 +116,7 @@ def for_skyrl(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any]
     return {name: [one[name] for one in made] for name in made[0]}
 
 
-def for_slime(processor: Any, row: Shown) -> dict[str, Any]:
+def for_slime(processor: ProcessorMixin | None, row: Shown) -> dict[str, Any]:
     """Returns a field of slime's `Sample`, or none if the row has no picture."""
     return {"multimodal_train_inputs": pixels(processor, row)} if row.pictures else {}
 
@@ -129,7 +138,9 @@ def _place(own: list[int], row: Shown, entry: Mapping[str, Any]) -> int | None:
     return int(entry["start"]) + inner[0]
 
 
-def _mismatch(processor: Any, settings: Mapping[str, Any], own: list[int], row: Shown, entry: Mapping[str, Any]) -> str:
+def _mismatch(
+    processor: ProcessorMixin, settings: Mapping[str, object], own: list[int], row: Shown, entry: Mapping[str, Any]
+) -> str:
     known = processor.image_processor.to_dict()
     has = {name: known[name] for name in _SIZE_SETTINGS if known.get(name) is not None} | dict(settings)
     token = _picture_token(processor)
@@ -142,11 +153,11 @@ def _mismatch(processor: Any, settings: Mapping[str, Any], own: list[int], row: 
     )
 
 
-def _picture_token(processor: Any) -> int:
+def _picture_token(processor: ProcessorMixin) -> int:
     return int(processor.tokenizer.convert_tokens_to_ids(str(processor.image_token)))
 
 
-def _refuse_stray_tokens(processor: Any, row: Shown) -> None:
+def _refuse_stray_tokens(processor: ProcessorMixin, row: Shown) -> None:
     """A model fills the picture tokens of a batch in order, so one too many would move all later pixels."""
     stray = np.asarray(row.ids) == _picture_token(processor)
     for entry in row.pictures:

@@ -19,7 +19,7 @@ from ._wire import JobError, request
 
 
 def find(program: str | os.PathLike[str] | None) -> str:
-    """Returns the program that was asked for, that of $FOCUS, the one beside this Python, or the one on PATH."""
+    """Returns the path of the program. Its name is the argument, $FOCUS or `focus`. It lies beside this Python, or on PATH."""
     name = os.fspath(program or os.environ.get("FOCUS") or "focus")
     found = shutil.which(name, path=sysconfig.get_path("scripts")) or shutil.which(name)
     if not found:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from types import ModuleType
 from typing import Any
 
 from ._episodes import Json
@@ -11,7 +12,7 @@ from .scoring import Episode, _text_of
 _EXACT_IN_FLOAT = 2**53
 
 
-def frame_of(pandas: Any, rollouts: Iterable[tuple[Episode, list[Json]]]) -> Any:
+def frame_of(pandas: ModuleType, rollouts: Iterable[tuple[Episode, list[Json]]]) -> Any:
     """A column of the tasks has the same name in all lines. It gets `row/` before it until that name is free."""
     lines, tasks = [], []
     for episode, rows in rollouts:
@@ -31,7 +32,7 @@ def _columns_of(lines: list[Json]) -> dict[str, list[Any]]:
     return {name: [line.get(name) for line in lines] for name in names}
 
 
-def _series(pandas: Any, values: list[Any]) -> Any:
+def _series(pandas: ModuleType, values: list[object]) -> Any:
     """Keeps the values as objects if the type that pandas chooses cannot hold them."""
     try:
         series = pandas.Series(values)

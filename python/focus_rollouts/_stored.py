@@ -57,7 +57,7 @@ class _Group:
         outline = volatile.get("outline") or outline_of(rows, messages_of)
         self.columns = outline.get("row", self.columns)
         self._add_nodes(last["branch"], info)
-        # With scores for agents, the column `reward` and the values of the parts are those of the row's agent.
+        # With scores for agents, the column `reward` and the values of the parts belong to the row's agent.
         has_agents = "agent_rewards" in info
         reward = info.get("rollout_reward") if has_agents else last["reward"]
         parts = info.get("rewards", ())

@@ -1,7 +1,7 @@
 """Reads tasks that are Python objects: into a file for `tasks.path`, or into the rows of one call.
 
 The file is named by its content, and is in a temporary folder that only this user can read. A process holds a shared
-lock on its files until it ends. Files without a lock are deleted, so those of a killed process do not pile up.
+lock on its files until it ends. Files without a lock are deleted, so the files of a killed process do not pile up.
 """
 
 from __future__ import annotations
@@ -19,12 +19,15 @@ import stat
 import sys
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sized
-from typing import IO, Any
+from typing import IO, TYPE_CHECKING, Any
 
 import pyarrow as pa
 
 from ._values import SCALARS, Column
 from ._wire import JobError
+
+if TYPE_CHECKING:
+    from datasets import Dataset
 
 _DATA_ENDING = r"\.(jsonl?|ndjson|csv|tsv|parquet|arrow)(\.gz|\.zst)?"
 
@@ -32,7 +35,7 @@ _held: dict[pathlib.Path, IO[bytes]] = {}
 
 
 class BadRows(JobError, TypeError):
-    """Rows cannot be read. Callers of `Job.play` catch a TypeError, and those of `Job` a JobError."""
+    """Rows cannot be read. Callers of `Job.play` catch a TypeError, and callers of `Job` catch a JobError."""
 
 
 class Table:
@@ -55,7 +58,7 @@ class Table:
                     row[name] = self._convert(index, str(name), value)
             yield row
 
-    def _convert(self, index: int, name: str, value: Any) -> Any:
+    def _convert(self, index: int, name: str, value: object) -> Any:
         if name not in self._columns:
             self._columns[name] = Column(name)
         column = self._columns[name]
@@ -120,7 +123,7 @@ def are_rows(value: object) -> bool:
     return isinstance(value, Iterable) or isinstance(value, Sized) and hasattr(value, "__getitem__")
 
 
-def store(rows: Any, table: Table | None = None) -> str:
+def store(rows: object, table: Table | None = None) -> str:
     """Returns the path of a file with the rows, which exists until this process ends. The same rows give the same path."""
     import fcntl
 
@@ -164,7 +167,7 @@ def by_position(message: str) -> str:
 
 
 def _is(value: object, module: str, *classes: str) -> bool:
-    """Is `isinstance` without an import: whoever has such a value has imported its module."""
+    """Says whether a value has one of these classes, without importing their module: whoever has such a value has imported its module."""
     return any(isinstance(value, getattr(sys.modules.get(module), name, ())) for name in classes)
 
 
@@ -223,8 +226,8 @@ def _of_table(rows: Any) -> Iterator[Any]:
         yield from (rows[i] for i in range(len(rows)))
 
 
-def _undecoded(dataset: Any) -> Any:
-    """Returns a Dataset whose pictures keep their bytes, so that its tasks are those of its Parquet file."""
+def _undecoded(dataset: Dataset) -> Any:
+    """Returns a Dataset whose pictures keep their bytes, so that it gives the same tasks as its Parquet file."""
     if dataset.format["type"] == "custom":  # a transform expects decoded pictures
         return dataset
     copy = dataset.with_format(None)
@@ -242,7 +245,7 @@ def _undecoded(dataset: Any) -> Any:
     return copy
 
 
-def _write(records: Iterable[Any], path: pathlib.Path) -> str:
+def _write(records: Iterable[object], path: pathlib.Path) -> str:
     """Writes JSONL, and returns its hash."""
     digest = hashlib.sha256()
     with path.open("wb") as file:

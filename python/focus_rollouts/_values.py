@@ -14,7 +14,7 @@ import os
 import re
 import uuid
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ._wire import plain
@@ -69,7 +69,7 @@ class Column:
             self._keep("infinity")
         return value
 
-    def _dict(self, value: dict[Any, Any]) -> tuple[Any, Any]:
+    def _dict(self, value: dict[object, object]) -> tuple[Any, Any]:
         if type(value) is not dict:
             self._keep(type(value).__name__)
         sent, own = {}, copy.copy(value)
@@ -80,7 +80,7 @@ class Column:
             sent[name], own[key] = self.split(inner)
         return sent, own
 
-    def _sequence(self, value: Any) -> tuple[Any, Any]:
+    def _sequence(self, value: Sequence[object]) -> tuple[Any, Any]:
         if SCALARS.issuperset(map(type, value)):
             sent = own = list(value)
         else:
@@ -116,7 +116,7 @@ class Column:
             _, own = self.split(value.astype(str(value.dtype).replace("ns", "us")).tolist())
         return sent, own
 
-    def _stand_in(self, value: Any) -> Any:
+    def _stand_in(self, value: object) -> Any:
         """Returns the JSON of a value that objects get whole, or NotImplemented. It is the same in each process."""
         if isinstance(value, (str, int, float)):
             return value
@@ -142,10 +142,10 @@ class Column:
             return self._json(value.model_dump())
         return self._json(dict(value)) if isinstance(value, Mapping) else NotImplemented
 
-    def _json(self, value: Any) -> Any:
+    def _json(self, value: object) -> Any:
         return Column(self.name).split(value)[0]
 
-    def _text(self, key: Any) -> str:
+    def _text(self, key: object) -> str:
         sent = self._json(key)
         return sent if isinstance(sent, str) else json.dumps(sent)
 

@@ -15,9 +15,12 @@ import socket
 import sys
 import urllib.parse
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
+
+if TYPE_CHECKING:
+    from PIL.Image import Image
 
 _PICTURE_HEADS = {
     "png": rb"\x89PNG",
@@ -83,7 +86,7 @@ def _data_url(content: bytes | bytearray) -> str:
     )
 
 
-def _png(image: Any) -> bytes:
+def _png(image: Image) -> bytes:
     """Keeps transparency, which the job puts on white as it does for a file."""
     from PIL import ImageOps
 
@@ -101,7 +104,7 @@ def request(
     route: str,
     body: object = None,
     timeout: float | None = None,
-    wait: Callable[[Any, float | None], bool] | None = None,
+    wait: Callable[[socket.socket, float | None], bool] | None = None,
 ) -> pa.Buffer:
     """Sends a request such as `POST /v1/batch`. The job ends a call whose connection is closed.
 

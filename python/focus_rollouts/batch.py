@@ -73,7 +73,7 @@ class Batch(Sequence[list[Row]]):
         return resolve
 
     def _find_pictures(self, file_of: Callable[[str], File]) -> None:
-        """Gives each picture its file now, so that a pickle has also those of groups that nobody has read."""
+        """Gives each picture its file now, so that a pickle also has the pictures of groups that nobody has read."""
         if "pictures" in self._table.column_names:
             hashes = {
                 name for chunk in self._table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()

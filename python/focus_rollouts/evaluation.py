@@ -25,7 +25,7 @@ class Evaluation(dict[str, Any]):
 
     @classmethod
     def _of(cls, report: Mapping[str, Any]) -> Evaluation:
-        # The constructor stays that of dict, because code that walks nested values calls type(value)(items).
+        # This class keeps the constructor of dict, because code that walks nested values calls type(value)(items).
         result = cls(report["results"][0])
         result.metrics = result.pop("metrics", {})
         result._folder = report.get("run")
@@ -36,7 +36,7 @@ class Evaluation(dict[str, Any]):
     def __copy__(self) -> dict[str, Any]:
         return dict(self)
 
-    def __deepcopy__(self, memo: dict[int, Any]) -> dict[str, Any]:
+    def __deepcopy__(self, memo: dict[int, object]) -> dict[str, Any]:
         return copy.deepcopy(dict(self), memo)
 
     def __reduce__(self) -> tuple[Any, ...]:

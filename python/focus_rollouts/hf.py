@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import torch
@@ -12,6 +12,9 @@ from . import _attention, _head, _pixels
 from .named import joined
 from .packing import Pack
 from .row import Row
+
+if TYPE_CHECKING:
+    from transformers import PreTrainedConfig, PreTrainedModel, ProcessorMixin
 
 MODELS = (
     "gemma2",
@@ -37,7 +40,7 @@ _WRAPPER_MODELS = ("idefics3",)
 _CHUNK = 256  # the tokens whose logits `logprobs` holds at a time
 
 
-def unpackable(model: Any) -> str:
+def unpackable(model: torch.nn.Module) -> str:
     """Returns the reason why `model` cannot be given a pack with branches, or "" if it can."""
     whole = _unwrapped(model).config
     config = whole.get_text_config()
@@ -49,7 +52,7 @@ def unpackable(model: Any) -> str:
     return _rope_problem(config)
 
 
-def _rope_problem(config: Any) -> str:
+def _rope_problem(config: PreTrainedConfig) -> str:
     rope = getattr(config, "rope_scaling", None) or {}  # Gemma 3 has one for each kind of layer
     if any(isinstance(one, dict) and one.get("rope_type") in ("dynamic", "longrope") for one in (rope, *rope.values())):
         return "the model's rotary embedding depends on the length of the input"
@@ -71,7 +74,7 @@ def inputs(processor: Any, row: Row | Pack) -> dict[str, torch.Tensor]:
 
 
 def distributions(
-    model: Any, packed: Pack, temperature: float | None = None, processor: Any = None
+    model: torch.nn.Module, packed: Pack, temperature: float | None = None, processor: Any = None
 ) -> tuple[torch.Tensor, torch.Tensor]:
     """Returns `table` and `at`. `table[at[i]]` has the logprobs of the whole vocabulary for term i of the pack, in float32.
 
@@ -88,7 +91,9 @@ def distributions(
     return _table(logits, _temperatures(packed, temperature)), at
 
 
-def logprobs(model: Any, packed: Pack, temperature: float | None = None, processor: Any = None) -> torch.Tensor:
+def logprobs(
+    model: torch.nn.Module, packed: Pack, temperature: float | None = None, processor: Any = None
+) -> torch.Tensor:
     """Returns the logprob of each term of the pack, with gradients. A term with a sampling mask is normalised within that mask.
 
     It computes the output layer in chunks where the model allows it, so it needs less memory than `distributions`.
@@ -120,7 +125,7 @@ def picked(packs: list[Pack], table: torch.Tensor, at: torch.Tensor) -> torch.Te
     return _picked(table, at, *_targets(packs, at.device))
 
 
-def _logits(model: Any, packed: Pack, processor: Any, keep: torch.Tensor) -> Any:
+def _logits(model: torch.nn.Module, packed: Pack, processor: ProcessorMixin | None, keep: torch.Tensor) -> Any:
     inner = _unwrapped(model)
     masks = _masks(inner, packed)
     given = {name: tensor.to(inner.device) for name, tensor in _positioned(inner, packed, processor).items()}
@@ -184,12 +189,12 @@ def _picked(table: torch.Tensor, at: torch.Tensor, targets: torch.Tensor, sets: 
     return torch.where(has_set, found - kept.logsumexp(-1), found)
 
 
-def _unwrapped(model: Any) -> Any:
+def _unwrapped(model: torch.nn.Module) -> Any:
     """Returns the model inside a wrapper such as DistributedDataParallel, which hides its attributes."""
     return getattr(model, "module", model)
 
 
-def _setting(config: Any, key: str) -> Any:
+def _setting(config: PreTrainedConfig, key: str) -> Any:
     """Returns None for a key that the architecture ignores. A config keeps every key of its file."""
     return getattr(config, key) if hasattr(type(config)(), key) else None
 
@@ -198,7 +203,7 @@ def _has_branches(packed: Pack) -> bool:
     return bool(np.any(packed.ends != len(packed.ids)))
 
 
-def _positioned(model: Any, packed: Pack, processor: Any) -> dict[str, torch.Tensor]:
+def _positioned(model: PreTrainedModel, packed: Pack, processor: ProcessorMixin | None) -> dict[str, torch.Tensor]:
     """Returns the ids, pixels and positions of a pack."""
     flat = {"position_ids": torch.as_tensor(packed.positions)[None]}
     if not packed.pictures:
@@ -215,7 +220,7 @@ def _positioned(model: Any, packed: Pack, processor: Any) -> dict[str, torch.Ten
     return given | flat
 
 
-def _mrope_positions(model: Any, packed: Pack, given: dict[str, torch.Tensor]) -> torch.Tensor:
+def _mrope_positions(model: PreTrainedModel, packed: Pack, given: dict[str, torch.Tensor]) -> torch.Tensor:
     """Asks the model for the positions of each path from a root to a leaf. The result has the shape [3, 1, N]."""
     rope_index = next(module.get_rope_index for module in model.modules() if hasattr(module, "get_rope_index"))
     index = np.arange(len(packed.ids))
@@ -228,7 +233,7 @@ def _mrope_positions(model: Any, packed: Pack, given: dict[str, torch.Tensor]) -
     return positions
 
 
-def _masks(model: Any, packed: Pack) -> Any:
+def _masks(model: PreTrainedModel, packed: Pack) -> Any:
     if not _has_branches(packed):
         return None
     if reason := unpackable(model):
@@ -242,7 +247,7 @@ def _masks(model: Any, packed: Pack) -> Any:
     return _mask(model, packed, window)
 
 
-def _mask(model: Any, packed: Pack, window: int | None) -> Any:
+def _mask(model: PreTrainedModel, packed: Pack, window: int | None) -> Any:
     if _attention.of(model.config.get_text_config()) == "flex_attention":
         return packed.block_mask(model.device, window)
     # Eager attention adds the mask to its scores, so booleans would hide nothing.

@@ -48,7 +48,7 @@ class Rollout:
 
     def end(
         self,
-        reward: Any = None,
+        reward: object = None,
         *,
         agents: Mapping[str, float | None] | None = None,
         output: object = None,
@@ -124,7 +124,7 @@ def _traceback(error: BaseException, seen: set[int]) -> str:
     return text.encode(errors="replace").decode()
 
 
-def _as_reward(value: Any) -> float | None:
+def _as_reward(value: object) -> float | None:
     """Returns the reward that a value stands for, if any."""
     if isinstance(value, str | bytes):
         try:
@@ -149,7 +149,7 @@ def _as_output(value: object) -> str:
     return "" if value is None else text[-(1 << 20) :].encode(errors="replace").decode()  # focus keeps less
 
 
-def _as_plain(value: Any) -> Any:
+def _as_plain(value: object) -> Any:
     """Returns what JSON can have in the place of a value, as focus does for the value of a function."""
     if isinstance(value, enum.Enum):
         return _as_plain(value.value)

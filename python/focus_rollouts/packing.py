@@ -132,7 +132,7 @@ def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
 
 
 def _path(number: int, row: Row, known: dict[tuple[str, bytes], int]) -> _Path:
-    """known has the keys of the pictures of earlier rows, and gets those of this one."""
+    """known has the keys of the pictures of earlier rows. The keys of this row's pictures are added to it."""
     trained = np.flatnonzero(row["loss_mask"])
     if trained[0] == 0:
         raise ValueError(
@@ -206,7 +206,7 @@ def _tree(part: list[tuple[_Path, int]]) -> Pack:
 
 
 def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:
-    """Returns the entries of the terms, or those of the input tokens for an array that covers the prompt."""
+    """Returns an array's entry for each term of the pack, or for each input token if the array covers the prompt."""
     found = [path.arrays for path, _ in part]
     out = {}
     for name in dict.fromkeys(name for of_row in found for name in of_row):

@@ -18,10 +18,7 @@ import json
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from . import search
+from typing import Any, Protocol
 
 __all__ = ["Call", "Episode", "Node", "Rollout", "Score", "Segment", "TooLongError", "TreeNode", "Turn", "score"]
 
@@ -198,7 +195,9 @@ class Episode:
     def _repr_html_(self) -> str:
         from ._episode_html import as_html  # a worker does not have it
 
-        return as_html(self)
+        facts = [("rollout", self.rollout_id), ("stop reason", self.stop_reason), ("reward", self.reward)]
+        facts += [(f"reward/{name}", value) for name, value in self.rewards.items()]
+        return as_html(facts, self.messages, self.notes, _text_of)
 
 
 @dataclass(eq=False)
@@ -229,13 +228,21 @@ class TooLongError(ValueError):
     """The prompt and the reply of `score` do not fit the context length."""
 
 
+class _SearchNode(Protocol):
+    """A `search.Node`. That module needs the types of this one."""
+
+    id: int
+    text: str
+    logprobs: list[float]
+
+
 # The worker sets it for each call of a method.
 _SCORER: ContextVar[Callable[..., Coroutine[Any, Any, Score]] | None] = ContextVar("scorer", default=None)
 
 
 def score(
     messages: Sequence[Mapping[str, Any]] | None,
-    reply: str | Turn | Segment | Node | search.Node,
+    reply: str | Turn | Segment | Node | _SearchNode,
     top: int = 0,
     *,
     begin: str = "",

@@ -12,7 +12,7 @@ OTHER_PARAMETERS = ("sampling_params", "state_renderer")  # that are no keys
 
 
 def is_built_in(manager: object) -> bool:
-    """Says whether the program itself runs a manager, or those of a class."""
+    """Says whether a context manager, or its class, is one that the program itself runs."""
     kind = manager if isinstance(manager, type) else type(manager)
     has_own_tools = issubclass(kind, ContextTools) and "operation" in added_names(kind)
     return issubclass(kind, BuiltIn) and not has_own_tools

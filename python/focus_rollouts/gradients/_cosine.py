@@ -28,7 +28,7 @@ class Sums:
     square: Array  # the squared length of the gradient
     tokens: Array  # generated
     useful: Array  # groups whose gradient is not 0
-    drift: Array  # of those groups: the mean distance between the logprobs of the model and those of the run
+    drift: Array  # for each of those groups, the mean distance between the model's logprobs and the run's
 
     def mean(self) -> Array:
         return _totals(self.gradient / self.groups[:, None])

@@ -34,7 +34,7 @@ class Player:
     settings: Sequence[str]
 
     def play(self, search: str, credit: str, draws: int, reuse: Run | None = None) -> Run:
-        """Plays each task `draws` times. The credit `default` is that of the job, or else that of the strategy."""
+        """Plays each task `draws` times. The credit `default` stands for the job's credit, or else for the strategy's default."""
         keys = [
             *self.settings,
             f"tasks.epochs={draws}",
@@ -78,7 +78,7 @@ class Player:
 
 
 def generated(run: Run) -> collections.Counter[str]:
-    """Returns the sampled tokens of each tree, with those of probes and of branches that were given up."""
+    """Returns the sampled tokens of each tree, including the tokens of probes and of branches that were given up."""
     tokens: collections.Counter[str] = collections.Counter()
     for batch in run.batches("nodes", ["tree", "tokens"]):
         for node in batch.to_pylist():

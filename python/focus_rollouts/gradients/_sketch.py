@@ -93,7 +93,7 @@ class Sketcher:
     def gradients(self, versions: Sequence[list[Row]], temperature: float) -> tuple[Array, list[float]]:
         """Returns a sketch of Σ weight · advantage · ∇log π for each version of a group. They share the forward pass.
 
-        The second result says for each token how far the model's logprob is from that of the run.
+        The second result says for each token how far the model's logprob is from the run's logprob.
         """
         useful = [(i, row) for i, rows in enumerate(versions) for row in rows if trainable(row) and any(weighted(row))]
         version = np.array([i for i, _ in useful])

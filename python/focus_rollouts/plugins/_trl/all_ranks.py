@@ -10,8 +10,9 @@ from typing import Any
 from accelerate.utils import gather_object
 
 from ... import _caller
+from ..._far_link import FarLink
 from ..._keys import Keys
-from ..._lines import FarLink, Line
+from ..._lines import Line
 from .peers import Peers
 from .sampler import has_several_machines
 from .script import Script
