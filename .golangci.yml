@@ -24,7 +24,7 @@ linters:
           failOn: all # otherwise, rules that do not load are skipped
   exclusions:
     # The files of release 0.1.0 are exempt. Any other file is checked, so a new one needs no entry.
-    # After a commit that moves or removes one of them, run `.ci/run lint --update`.
+    # After a commit that moves or removes one of them, run `.ci/generate`.
     paths:
       - ^agent/(agent|agent_test|anchor|apply|branch|branch_test|compact|compact_test|config|doc|env_test)\.go$
       - ^agent/(player|replay|replies_test|reward|setup|template_test)\.go$

@@ -58,7 +58,7 @@ def main(action: str, commit: str = "") -> None:
         kept = {name for name in exempt | gone if pathlib.Path(name).exists()}
         SETTINGS.write_text(settings + HEADING + entries_for(kept))
     elif gone:
-        sys.exit(f"{SETTINGS} exempts files that are gone; run `.ci/run lint --update`: {' '.join(sorted(gone))}")
+        sys.exit(f"{SETTINGS} exempts files that are gone; run `.ci/generate`: {' '.join(sorted(gone))}")
 
 
 main(*sys.argv[1:])

@@ -1,6 +1,6 @@
 """Prints docs/reference/python.md, from the signatures and docstrings of the Python packages.
 
-`.ci/run site --update` writes the page. griffe reads the source without importing it, so no trainer is needed.
+`.ci/generate` writes the page. griffe reads the source without importing it, so no trainer is needed.
 
 A line of a docstring that begins with names and a colon, as in "url, key: The address…", becomes an item of a list.
 It is an error if a public name or field has no docstring, or if a docstring does not name a parameter. That also holds
@@ -26,7 +26,7 @@ The wheel has two packages. `focus_rollouts` runs jobs, and reads their results.
 - `Row` is the type of a training sequence. An attribute `row`, as in `Episode.row`, is a row of your dataset.
 - `help()` also explains what only a trainer calls, such as [the plug-ins](../guides/trainers.md#plug-ins) for verl and slime.
 
-<!-- Made from the docstrings: .ci/run site --update -->"""
+<!-- Made from the docstrings: .ci/generate -->"""
 KEYS = "[Job keys](keys.md) explains each key, with its type and default."
 
 # The names of `from focus_rollouts import …`. The names of MODULES come under their module.
@@ -54,7 +54,7 @@ MODULES = [
     f"focus_rollouts.{name}"
     for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")
 ] + ["focus_sandbox"]
-TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method", "plugins._workers.Workers"]
+TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method", "scoring._SearchNode", "plugins._workers.Workers"]
 # Only a trainer calls these, or they repeat a method of the class that they extend or wrap.
 LEFT_TO_HELP = {
     "AnyOf.fires",

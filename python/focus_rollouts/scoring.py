@@ -228,12 +228,16 @@ class TooLongError(ValueError):
     """The prompt and the reply of `score` do not fit the context length."""
 
 
+# The module `search` needs the types of this one, so this one cannot import it.
 class _SearchNode(Protocol):
-    """A `search.Node`. That module needs the types of this one."""
+    """A `search.Node`."""
 
     id: int
+    """The number of the node."""
     text: str
+    """What the policy has sampled since the parent of the node."""
     logprobs: list[float]
+    """The logprob of each token of `text`."""
 
 
 # The worker sets it for each call of a method.

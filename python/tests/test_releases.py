@@ -72,6 +72,16 @@ class ReleasesTest(unittest.TestCase):
             ):
                 self.assertIn(f"{library.name}=={major}.{minor}.", (REPOSITORY / file).read_text())
 
+    def test_each_folder_of_the_package_is_installed(self):
+        root = REPOSITORY / "python"
+        folders = [".".join(path.parent.relative_to(root).parts) for path in root.glob("focus_rollouts/**/__init__.py")]
+        settings = tomllib.loads((root / "pyproject.toml").read_text())
+        self.assertCountEqual(settings["tool"]["setuptools"]["packages"], folders)
+
+    def test_the_released_folder_has_the_same_settings(self):
+        copy = (REPOSITORY / "dataset/python/pyproject.toml").read_text()
+        self.assertEqual(copy, (REPOSITORY / "python/pyproject.toml").read_text(), "run .ci/generate")
+
     def test_each_import_is_declared(self):
         imported = set()
         for path in (REPOSITORY / "python/focus_rollouts").rglob("*.py"):

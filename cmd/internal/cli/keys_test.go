@@ -34,7 +34,7 @@ func current(t *testing.T, name string, want []byte) {
 	}
 	got, err := os.ReadFile(name)
 	require.NoError(t, err)
-	require.Truef(t, bytes.Equal(want, got), "%s is not current, run: go test ./cmd/internal/cli -run TestKeys -update", name)
+	require.Truef(t, bytes.Equal(want, got), "%s is not current, run: .ci/generate", name)
 }
 
 // The description of a key is the doc comment of its field. The program, docs/reference/keys.md and

@@ -128,7 +128,7 @@ For example, ` + "`agent.max_tokens` is `agent={\"max_tokens\": 64}` in `play` a
 - Few jobs need a key or kind that is marked *Advanced*.
 - [The glossary](glossary.md) explains the terms.
 
-<!-- Made from the doc comments of the keys: go test ./cmd/internal/cli -run TestKeys -update -->
+<!-- Made from the doc comments of the keys: .ci/generate -->
 
 ## The keys of an ordinary job
 `

@@ -12,7 +12,7 @@ import (
 )
 
 // keysJSON holds the description of each key. A test makes it from the comments in the
-// source: go test ./cmd/internal/cli -run TestKeys -update
+// source: .ci/generate
 //
 //go:embed keys.json
 var keysJSON []byte

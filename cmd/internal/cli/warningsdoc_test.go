@@ -28,7 +28,7 @@ func TestKeysOfWarningsAreInTheManual(t *testing.T) {
 	for _, e := range notice.Catalogue() {
 		fmt.Fprintf(&list, "\n### `%s`\n\n**Cause:** %s\n\n**Fix:** %s\n", e.Code, e.Cause, e.Cure)
 	}
-	endsWith(t, repository+"/docs/reference/warnings.md", "-update -->\n", list.String())
+	endsWith(t, repository+"/docs/reference/warnings.md", ".ci/generate -->\n", list.String())
 }
 
 func TestHelpExplainsEachCode(t *testing.T) {

@@ -65,7 +65,7 @@ func TestGoldenModels(t *testing.T) {
 		require.NoError(t, os.WriteFile(problemsFile, []byte(problems(reports)), 0o644))
 		return
 	}
-	require.Equal(t, want, table, "update it with: go test ./cmd/internal/doctor -run GoldenModels -update")
+	require.Equal(t, want, table, "update it with: .ci/generate")
 	pinned, err := os.ReadFile(rewritesFile)
 	require.NoError(t, err)
 	require.Equal(t, string(pinned), rewrites(reports))

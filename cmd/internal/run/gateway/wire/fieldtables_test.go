@@ -234,5 +234,5 @@ func TestTheDocsListTheFields(t *testing.T) {
 		require.NoError(t, os.WriteFile(page, []byte(before+docsTable()+"\n\n"+after), 0o644))
 		return
 	}
-	require.Equal(t, docsTable(), head+rows, "run: go test ./cmd/internal/run/gateway/wire -run TestTheDocs -update")
+	require.Equal(t, docsTable(), head+rows, "run: .ci/generate")
 }
