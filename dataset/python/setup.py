@@ -5,7 +5,9 @@ import sys
 
 from setuptools import setup
 
-folders = [folder for folder in (".", "../../python") if os.path.isdir(f"{folder}/focus_rollouts")]
-if not folders:
+if os.path.isdir("focus_rollouts"):
+    setup()
+elif os.path.isdir("../../python/focus_rollouts"):
+    setup(package_dir={"": "../../python"})
+else:
     sys.exit("dataset/python only links to the package. Copy the folder python instead, or copy this one with `cp -rL`")
-setup(package_dir={"": folders[0]})
