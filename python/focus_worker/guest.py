@@ -1,6 +1,7 @@
 """Runs the worker inside the Python process that has started focus, for the objects of its job.
 
-focus_rollouts imports this package anew for each connection. It owns the thread, the event loop and the signals.
+That process is called the caller, and such a worker a guest. focus_rollouts imports this package anew for each
+connection. The thread, the event loop and the signals belong to focus_rollouts.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Coroutine, Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from . import own_values
 from .boundary.results import to_json
@@ -28,11 +29,16 @@ from .runtime.blame import FATAL, fatal, is_library, owner_of
 from .runtime.calls import FRAME, Call, numpy_random
 from .runtime.current import RESTORE
 from .runtime.files import short
-from .wire import UNWINDING, Wire
+from .wire import UNWIND_SECONDS, Wire
 
-MT19937_BYTES = 4 * 625  # its words and its position
-MOST_DELAY = 0.002  # the seconds for which quick answers are collected
-# These can block for long, and a finished answer must not wait for them.
+if TYPE_CHECKING:
+    from types import ModuleType
+
+    from .runtime.frames import Frame
+
+MT19937_BYTES = 4 * 625  # the size of the state of NumPy's default generator: 624 words and a position
+MAX_DELAY_SECONDS = 0.002  # quick answers are collected for so long, and then sent together
+# These operations can block for long, so the collected answers are sent before one of them starts.
 SLOW_OPERATIONS = frozenset(("open", "step", "outcome", "score", "fork"))
 NO_ALARM = "Wait for the job in the main thread, or put the code into a file"
 
@@ -40,8 +46,10 @@ NO_ALARM = "Wait for the job in the main thread, or put the code into a file"
 class Guest(Wire):
     """Answers the frames of one connection.
 
-    It calls interrupt with an exception that is meant for the caller. It calls check before each answer, which may silence it.
-    The package can be of another release than the worker, so new abilities are attributes and not parameters.
+    It calls `interrupt` with each exception that is meant for the caller, such as KeyboardInterrupt. It calls `check`
+    before it sends answers, and `check` may call `silence`.
+
+    focus_rollouts can be of another release than the worker, so each new ability is an attribute and not a parameter.
     """
 
     def __init__(
@@ -59,14 +67,14 @@ class Guest(Wire):
         Call.guard = self.guard
         self.values_at: Callable[[str], Mapping[str, Any]] = lambda _: {}  # see own_values.restore
         self.arguments: own_values.Arguments | None = None
-        self.knows_loop = True  # if the package clears it, async code is held until `settle`
-        self.gets_end = False  # the package sets it if it calls `end`
+        self.knows_loop = True  # if focus_rollouts clears this, async code waits until `settle` names its event loop
+        self.gets_end = False  # focus_rollouts sets this if it calls `end` after each wait for the job
         self.unsent: list[str] = []
         self.unsent_since = 0.0
         self.held: list[Callable[[], None]] = []
         objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
 
-    def handle(self, frame: dict[str, Any]) -> None:
+    def handle(self, frame: Frame) -> None:
         if not self.knows_loop and (self.held or frame.get("timed") or "later" in frame):
             self.held.append(functools.partial(self.handle, frame))
         elif not Call.ending:
@@ -78,7 +86,7 @@ class Guest(Wire):
                 self.flush()
             super().handle(frame)
 
-    def go_on(self, answer: Coroutine[Any, Any, None], operation: str) -> None:
+    def go_on(self, answer: Coroutine[asyncio.Task[None] | None, None, None], operation: str) -> None:
         if self.knows_loop:
             super().go_on(answer, operation)
         else:
@@ -92,7 +100,7 @@ class Guest(Wire):
             self.held.pop(0)()
 
     def open_calls(self) -> list[tuple[float, str]]:
-        """Returns the seconds and the name of each call that waits."""
+        """Returns, for each call that is waiting, the seconds that it has waited and the name of the user's function."""
         return [(call.spent() - began, name_of(call)) for call, began in list(Call.waiting.items())]
 
     def feed(self, chunk: bytes) -> None:
@@ -100,14 +108,14 @@ class Guest(Wire):
         self.flush()
 
     def write(self, answer: str) -> None:
-        """Lets quick answers leave together, because `check` costs more than such a call."""
+        """Collects quick answers and sends them together, because the `check` before each sending costs more than a quick call."""
         now = time.monotonic()
         if not self.unsent:
             self.unsent_since = now
             if loop := asyncio._get_running_loop():
                 loop.call_soon(self.flush)
         self.unsent.append(answer)
-        if now - self.unsent_since > MOST_DELAY:
+        if now - self.unsent_since > MAX_DELAY_SECONDS:
             self.flush()
 
     def flush(self) -> None:
@@ -122,27 +130,27 @@ class Guest(Wire):
             self.silence()
 
     def begin(self) -> None:
-        """Accepts what the caller has changed in its methods since the last wait, as for a schedule."""
-        for adapter in self.of_methods("ADAPTERS").values():
+        """Accepts the changes that the caller has made to its method objects between two waits, such as a scheduled value."""
+        for adapter in self.method_table("ADAPTERS").values():
             adapter.unshared.renew()
 
     def end(self) -> None:
-        """Looks for what the methods have changed in this wait, before the caller can change them."""
-        for adapter in self.of_methods("ADAPTERS").values():
+        """Checks whether the methods have changed their own objects during this wait, before the caller's code runs again."""
+        for adapter in self.method_table("ADAPTERS").values():
             adapter.unshared.catch_up()
 
-    def of_methods(self, name: str) -> dict[str, Any]:
-        """Returns a table of the module `methods.loading`, which most jobs never import."""
+    def method_table(self, name: str) -> dict[str, Any]:
+        """Returns a copy of a dict of the module `methods.loading`. It is empty if the job has not imported that module."""
         return dict(getattr(sys.modules.get(f"{__package__}.methods.loading"), name, {}))
 
     def excuse(self, seconds: float) -> None:
-        """Keeps the time in which the caller did its own work out of the time of the open calls."""
+        """Does not count the seconds of the caller's own work towards the time limits of the open calls."""
         Call.busy += seconds
         self.report_hold(seconds, 0)
 
     def report_hold(self, seconds: float, frame_id: int) -> None:
-        """Tells focus what other calls have waited for. The id 0 stands for the caller's own work."""
-        if seconds > MOST_DELAY:
+        """Tells focus how long a frame has blocked all other calls. The id 0 stands for the caller's own work."""
+        if seconds > MAX_DELAY_SECONDS:
             self.write(to_json({"held": seconds, "by": frame_id}))
             self.flush()
 
@@ -161,14 +169,14 @@ class Guest(Wire):
         RESTORE.clear()
 
     def closing(self) -> Iterator[tuple[list[asyncio.Task[None]], float | None]]:
-        """Also ends programs and methods, because the event loop lives on."""
+        """Closes all sessions as Wire does. It also cancels programs and methods, because the caller's event loop lives on."""
         self.silence()
         for name in list(PLAYING):
-            self.start({"op": "cancel", "id": 0, "s": name})
-        for name in self.of_methods("DIALOGUES"):
-            self.start({"op": "drop", "id": 0, "s": name})
+            self.start_own("cancel", name, {})
+        for name in self.method_table("DIALOGUES"):
+            self.start_own("drop", name, {})
         yield from super().closing()
-        yield self.tasks_of(*OPERATIONS), UNWINDING
+        yield self.tasks_of(*OPERATIONS), UNWIND_SECONDS
 
 
 def name_of(call: Call) -> str:
@@ -186,11 +194,12 @@ def name_of(call: Call) -> str:
 
 
 class Guard:
-    """Sees each piece of the user's code begin, and what it raises."""
+    """Protects the caller's random generators from the user's code that a guest runs, and passes on Ctrl-C to the caller."""
 
     def __init__(self, guest: Guest, interrupt: Callable[[BaseException], None]) -> None:
         self.guest = guest
-        # In the caller's loop, its own tasks run between the pieces. So the package puts this around each one.
+        # In the caller's event loop, the caller's own tasks run whenever a call awaits. focus_rollouts then sets
+        # `around`, a context manager that is entered for each piece of a call between two awaits.
         self.around: Callable[[], contextlib.AbstractContextManager[None]] | None = None
         self.entered = contextlib.ExitStack()
         self.interrupt = interrupt
@@ -199,10 +208,10 @@ class Guard:
         self.numpy_state: Any = None
 
     def enter(self) -> None:
-        """Puts the caller's random generators aside until `Guest.leave`. That takes longer than a quick call, so many calls share it."""
+        """Saves the state of the caller's random generators until `Guest.leave`. Saving is slow, so it is done once for many calls."""
         if self.around:
             self.entered.enter_context(self.around())
-            if FRAME.get({}).get("op") == "begin":
+            if (frame := FRAME.get(None)) and frame["op"] == "begin":
                 self.guest.begin()
         if threading.current_thread() is not threading.main_thread():
             # The main thread goes on meanwhile, and must not draw from a generator that a call has seeded.
@@ -215,7 +224,7 @@ class Guard:
         if "numpy" not in RESTORE and (numpy := numpy_random()):
             RESTORE["numpy"] = functools.partial(numpy.set_state, self.state_of(numpy))
 
-    def state_of(self, numpy: Any) -> Any:
+    def state_of(self, numpy: ModuleType) -> Any:
         """Returns the state of NumPy's generator. That is slow, so it is read again only if its memory has changed."""
         generator = numpy.get_bit_generator() if hasattr(numpy, "get_bit_generator") else None
         is_usual = type(generator) is numpy.MT19937
@@ -243,7 +252,7 @@ class Guard:
         self.guest.write(to_json({"waits": name_of(call)}))
 
     def raised(self, error: object) -> None:
-        """Passes on what the keyboard or another event loop has caused. The model reads a tool's other exceptions."""
+        """Interrupts the caller after Ctrl-C or a quit in the debugger. Stops the job after an error about another event loop."""
         if not isinstance(error, BaseException) or not error.__traceback__:
             return
         if not FATAL and not Legacy.other_loop_is_tool_error and (why := other_loop.complaint(error)):

@@ -1,17 +1,19 @@
-"""The frames of wire.md."""
+"""Has one function for each `op` of a frame in wire.md. Each returns the `ok` of the frame's answer."""
+
+from __future__ import annotations
 
 import copy
 import os
 import sys
 from contextlib import nullcontext, suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .boundary.columns import open_picture
 from .boundary.provided import offer
 from .environments.common_seed import SeedWatch
 from .environments.loading import load_environment
 from .environments.outside import Watch
-from .environments.sessions import Frame, Session
+from .environments.sessions import Session
 from .environments.shared import Globals
 from .programs import cancel, load_program, play, used
 from .rewards.episodes import EnvNeeded
@@ -24,11 +26,29 @@ from .runtime.calls import Call, Limit, Randomness
 from .runtime.files import files_of_job
 from .runtime.objects import GIVEN, Object
 
-LOADED: dict[str, Any] = {}  # rewards and environments, by the name that the caller gave
-SESSIONS: dict[str, Session] = {}  # open sessions, and those that rewards can still read
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping
+
+    from .runtime.frames import Frame
+    from .runtime.messages import (
+        FormAnswer,
+        GPUAnswer,
+        LoadedEnvironment,
+        LoadedFiles,
+        LoadedTools,
+        MachineAnswer,
+        ProbeAnswer,
+        Sample,
+        ScoreAnswer,
+        StepAnswer,
+        TasksAnswer,
+    )
+
+LOADED: dict[str, Any] = {}  # the loaded rewards and environments, by the `fn` of their `load`
+SESSIONS: dict[str, Session] = {}  # by their `s`: the open sessions, and the ended ones that a reward can still read
 
 
-async def load(frame: Frame) -> Frame:
+async def load(frame: Frame) -> Mapping[str, object]:
     follow(frame.get("legacy", {}))
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:
@@ -40,25 +60,21 @@ async def load(frame: Frame) -> Frame:
 
         prepare()
     given = frame["object"] = Object(frame) if frame["path"] in GIVEN else None
-    if not given:  # the caller has the whole package
+    if not given:  # an object runs in the user's own process, where focus_rollouts is installed
         offer(frame.get("modules", {}))
     loaded = await load_code(frame)
-    unknown = unknown_types(frame.get("listed_types", ()))
-    return {
-        **loaded,
-        "unknown_types": unknown,
-        "untyped": frame.get("untyped", []),
-        "files": given.digests if given else files_of_job(),
-        "versions": versions.DIGESTS,
-    }
+    unknown: LoadedFiles = {"unknown_types": unknown_types(frame.get("listed_types", ()))}
+    tools: LoadedTools = {"untyped": frame.get("untyped", [])}
+    files: LoadedFiles = {"files": given.digests if given else files_of_job(), "versions": versions.DIGESTS}
+    return {**loaded, **unknown, **tools, **files}
 
 
-async def load_code(frame: Frame) -> Frame:
+async def load_code(frame: Frame) -> Mapping[str, object]:
     call = Call(frame["limit"], Randomness(0))
     if frame["kind"] == "program":
         return await load_program(call, frame)
     if frame["kind"] == "method":
-        from .methods import loading  # most jobs have none
+        from .methods import loading  # most jobs have no method, and so save this import
 
         OPERATIONS.update(loading.OPERATIONS)
         return await loading.load(call, frame)
@@ -71,7 +87,7 @@ async def load_code(frame: Frame) -> Frame:
             e.watch, watch.globals = watch, Globals(e.kind)
             watch.why = watch.why or watch.globals.handle()
         LOADED[frame["fn"]] = e
-        return {
+        environment: LoadedEnvironment = {
             "convention": e.convention,
             "name": name,
             "replies": e.replies,
@@ -91,6 +107,7 @@ async def load_code(frame: Frame) -> Frame:
             "closes": hasattr(e.kind, "close") and "close" not in e.methods,
             **e.guesses.news(),
         }
+        return environment
     reward = await load_reward(call, frame)
     LOADED[frame["fn"]] = reward
     about = reward.about()
@@ -99,22 +116,22 @@ async def load_code(frame: Frame) -> Frame:
 
 
 def declared_branching(kind: type) -> str:
-    """Returns what a class says of its branches: "copy", "replay" or nothing."""
+    """Returns how the class of an environment wants its branches to be made: "copy", "replay", or "" if it does not say."""
     declared = getattr(kind, "branching", None)
     if isinstance(declared, str) and declared in ("copy", "replay"):
         return declared
-    # That of a library knows nothing of the class.
+    # A __deepcopy__ of the user counts as "copy". One inherited from a library knows nothing of the user's class.
     code = getattr(getattr(kind, "__deepcopy__", None), "__code__", None)
     return "copy" if code and "-packages" not in code.co_filename else ""
 
 
-async def machine(frame: Frame) -> Frame:
+async def machine(frame: Frame) -> MachineAnswer:
     from .runtime import owner
 
     return owner.machine()
 
 
-async def gpu(frame: Frame) -> Frame:
+async def gpu(frame: Frame) -> GPUAnswer:
     """Says whether the user's code has started CUDA. It does not import torch."""
     try:
         return {"used": sys.modules["torch"].cuda.is_initialized() is True}
@@ -122,8 +139,10 @@ async def gpu(frame: Frame) -> Frame:
         return {"used": False}
 
 
-async def score(frame: Frame) -> Frame:
-    samples = [{"ids": [], "prompt_ids": [], **s, "completion": s["completion"] or []} for s in frame["samples"]]
+async def score(frame: Frame) -> ScoreAnswer | FormAnswer:
+    samples: list[Sample] = [
+        {"ids": [], "prompt_ids": [], **s, "completion": s["completion"] or []} for s in frame["samples"]
+    ]
     for sample in samples:
         if "pictures" in sample:
             sample["pictures"] = [open_picture(frame["files"][name]) for name in sample["pictures"]]
@@ -145,18 +164,18 @@ async def score(frame: Frame) -> Frame:
     return {"scores": scores, **reward.guesses.news()}
 
 
-async def tasks(frame: Frame) -> Frame:
+async def tasks(frame: Frame) -> TasksAnswer:
     environment, offset = LOADED[frame["fn"]], frame["offset"]
     end = min(offset + frame["count"], environment.count)
     call = Call(frame["limit"], Randomness(0))
     return {"tasks": [await call.run(environment.task, index) for index in range(offset, end)]}
 
 
-async def probe(frame: Frame) -> Frame:
+async def probe(frame: Frame) -> ProbeAnswer:
     """Opens a session, and tries to copy it. It calls no tool."""
     session = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
     other = Session(session.environment, Randomness(frame["seed"]))
-    answer: Frame = {}
+    answer: ProbeAnswer = {}
     seed_watch = SeedWatch(session.environment)
     variables = Globals(session.environment.kind) if frame.get("whole") and not GIVEN else None
     held = variables.held() if variables else []
@@ -172,7 +191,7 @@ async def probe(frame: Frame) -> Frame:
             raise
     finally:
         for one in (other, session):
-            with suppress(Exception, Limit):  # the first rollout reports it
+            with suppress(Exception, Limit):  # the first real rollout reports an error of `close`
                 await one.close(frame)
     if frame.get("elsewhere"):  # also if the class has caught the error
         return {"elsewhere": True}
@@ -181,7 +200,7 @@ async def probe(frame: Frame) -> Frame:
     return {**answer, "draws_from": drawn} if drawn else answer
 
 
-async def open_session(frame: Frame) -> Frame:
+async def open_session(frame: Frame) -> StepAnswer:
     Watch.logs_are_read |= frame.get("keep", False)
     session = SESSIONS[frame["s"]] = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
     session.settings = {key: frame[key] for key in ("limit", "threads") if key in frame}
@@ -189,32 +208,32 @@ async def open_session(frame: Frame) -> Frame:
     return answer if "replay" in answer else {**answer, **session.environment.guesses.news()}
 
 
-async def step(frame: Frame) -> Frame:
+async def step(frame: Frame) -> StepAnswer:
     session = SESSIONS[frame["s"]]
     return await session.watched(
         lambda: session.environment.step(session.call(frame), session.state, frame.get("text") or "", frame.get("call"))
     )
 
 
-async def outcome(frame: Frame) -> Frame:
+async def outcome(frame: Frame) -> StepAnswer:
     session = SESSIONS[frame["s"]]
     return await session.watched(lambda: session.environment.outcome(session.call(frame), session.state))
 
 
-async def fork(frame: Frame) -> Frame:
+async def fork(frame: Frame) -> StepAnswer:
     session = SESSIONS[frame["s"]]
     other = SESSIONS[frame["to"]] = Session(session.environment, copy.copy(session.randomness))
     other.settings = session.settings
     return await session.watched(lambda: session.copy_to(other, frame))
 
 
-async def close(frame: Frame) -> Frame:
+async def close(frame: Frame) -> Mapping[str, object]:
     if not frame.get("keep") and frame["s"] in SESSIONS:
         await SESSIONS.pop(frame["s"]).close(frame)
     return {}
 
 
-async def retire(frame: Frame) -> Frame:
+async def retire(frame: Frame) -> Mapping[str, object]:
     """Closes all sessions and ends the process."""
     try:
         while SESSIONS:
@@ -229,7 +248,7 @@ async def retire(frame: Frame) -> Frame:
         os._exit(1)
 
 
-OPERATIONS = {
+OPERATIONS: dict[str, Callable[[Frame], Awaitable[Mapping[str, object]]]] = {
     f.__name__: f
     for f in (load, machine, gpu, score, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)
 }

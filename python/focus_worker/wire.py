@@ -1,13 +1,15 @@
-"""Reads frames, writes answers, runs async code."""
+"""Reads the frames that focus sends, runs their operations, and writes the answers."""
+
+from __future__ import annotations
 
 import functools
 import json
 import os
 import signal
 import sys
-from collections.abc import Coroutine, Iterator
+from collections.abc import Coroutine, Iterator, Mapping
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, cast
 
 from .boundary.results import describe, to_json
 from .operations import OPERATIONS, SESSIONS
@@ -19,8 +21,11 @@ from .runtime.versions import guard_imports
 if TYPE_CHECKING:
     import asyncio
 
-ALIVE = '{"id": 0, "ok": {}}'
-UNWINDING = 1.0  # the seconds that interrupted tools get for their `finally`, before their objects are closed
+    from .runtime.frames import Frame
+    from .runtime.messages import AnswerLine
+
+ALIVE = '{"id": 0, "ok": {}}'  # tells focus that the worker is not stuck
+UNWIND_SECONDS = 1.0  # the seconds that interrupted tools get for their `finally`, before their objects are closed
 
 
 class Wire:
@@ -35,11 +40,13 @@ class Wire:
     def __init__(self, sink: int) -> None:
         self.sink = sink
         self.unread = bytearray()
-        self.waiting: dict[asyncio.Task[None], str] = {}  # with the operations that they answer
+        self.waiting: dict[
+            asyncio.Task[None], str
+        ] = {}  # each running task, with the `op` of the frame that it answers
 
     @functools.cached_property
-    def loop(self) -> "asyncio.AbstractEventLoop":
-        import asyncio  # half of the time of a start, and most rewards do not need it
+    def loop(self) -> asyncio.AbstractEventLoop:
+        import asyncio  # this import takes half of a worker's start, and most rewards do not need it
 
         return asyncio.new_event_loop()
 
@@ -53,21 +60,25 @@ class Wire:
             if not Call.ending:
                 self.handle(json.loads(line.decode("utf-8", "surrogatepass")))
 
-    def handle(self, frame: dict[str, Any]) -> None:
+    def handle(self, frame: Frame) -> None:
         if frame["op"] == "stop":
             if frame["id"] in STOPS:
                 STOPS[frame["id"]].cancel()
             return
-        if "later" in frame:  # it is answered now, and under another id when it has ended
+        if "later" in frame:  # a `play` is acknowledged now, and its result is sent later under this second id
             self.write(to_json({"id": frame["id"], "ok": {}}))
             frame["id"], frame["loop"] = frame["later"], self.loop
         self.start(frame)
 
-    def start(self, frame: dict[str, Any]) -> None:
+    def start(self, frame: Frame) -> None:
         self.proceed(self.answer(frame), frame["op"])
 
-    def proceed(self, answer: Coroutine[Any, Any, None], operation: str) -> None:
-        """Runs an answer to its end, or to where it waits for async code."""
+    def start_own(self, operation: str, session: str, settings: Mapping[str, object]) -> None:
+        """Starts an operation on a session that focus has not asked for. The frame has only the keys that it needs."""
+        self.start(cast("Frame", {"op": operation, "id": 0, "s": session, **settings}))
+
+    def proceed(self, answer: Coroutine[asyncio.Task[None] | None, None, None], operation: str) -> None:
+        """Runs the coroutine that answers a frame, until it ends or first waits for async code."""
         try:
             task = answer.send(None)
         except StopIteration:
@@ -75,26 +86,28 @@ class Wire:
         if task is None:
             self.go_on(answer, operation)
             return
-        # It awaits `first_round_of`. The loop runs its callbacks in order, so the task comes first.
+        # The coroutine awaits `first_round_of(task)`. The loop runs callbacks in order, so the task runs before it resumes.
         self.waiting[task] = operation
         self.loop.call_soon(self.after_first_round, task, answer)
 
-    def after_first_round(self, task: "asyncio.Task[None]", answer: Coroutine[Any, Any, None]) -> None:
+    def after_first_round(
+        self, task: asyncio.Task[None], answer: Coroutine[asyncio.Task[None] | None, None, None]
+    ) -> None:
         self.proceed(answer, self.waiting.pop(task))
 
-    def go_on(self, answer: Coroutine[Any, Any, None], operation: str) -> None:
-        """Continues an answer in the event loop."""
+    def go_on(self, answer: Coroutine[asyncio.Task[None] | None, None, None], operation: str) -> None:
+        """Continues the coroutine that answers a frame as a task of the event loop."""
         import asyncio
 
         task = asyncio.Task(answer, loop=self.loop)  # a task factory of the caller could start it outside of the loop
         self.waiting[task] = operation
         task.add_done_callback(self.waiting.pop)
 
-    def tasks_of(self, *operations: str) -> "list[asyncio.Task[None]]":
-        """Returns the tasks of some operations, without those that a guest has left behind in another loop."""
+    def tasks_of(self, *operations: str) -> list[asyncio.Task[None]]:
+        """Returns the tasks that answer frames with these values of `op`. Tasks of an earlier event loop are left out."""
         return [task for task, one in self.waiting.items() if one in operations and task.get_loop() is self.loop]
 
-    def closing(self) -> "Iterator[tuple[list[asyncio.Task[None]], float | None]]":
+    def closing(self) -> Iterator[tuple[list[asyncio.Task[None]], float | None]]:
         """Interrupts all calls, and closes every object whose `reset` has begun.
 
         Between its steps it yields tasks to wait for, with the most seconds to wait.
@@ -103,9 +116,9 @@ class Wire:
         for awaited in list(Call.awaited):
             if not awaited.get_loop().is_closed():
                 awaited.cancel()
-        yield self.tasks_of("step", "outcome", "fork"), UNWINDING
+        yield self.tasks_of("step", "outcome", "fork"), UNWIND_SECONDS
         for name, session in list(SESSIONS.items()):
-            self.start({"op": "close", "id": 0, "s": name, **session.settings})
+            self.start_own("close", name, session.settings)
         yield self.tasks_of("open", "probe", "close"), None  # each call has its time limit
 
     def close_all(self) -> None:
@@ -119,7 +132,7 @@ class Wire:
                 while not waited.done():  # SIGTERM can have left a stop behind
                     self.loop.run_forever()
 
-    async def answer(self, frame: dict[str, Any]) -> None:
+    async def answer(self, frame: Frame) -> None:
         FRAME.set(frame)
         UNANSWERED[id(frame)] = frame
         frame["blocked"] = 0.0
@@ -127,9 +140,8 @@ class Wire:
             frame["loop"] = self.loop
             STOPS[frame["id"]] = self.loop.create_future()
         try:
-            answer = to_json(
-                {"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
-            )
+            line: AnswerLine = {"ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
+            answer = to_json({"id": frame["id"], **line})
         except BaseException as error:  # noqa: BLE001 - also SystemExit, and Limit
             answer = to_json({"id": frame["id"], "err": describe(error)})
         if frame.get("starved"):
@@ -139,7 +151,7 @@ class Wire:
         self.write(answer)
 
     def write(self, answer: str) -> None:
-        # The interruption may have changed the answer, so focus must not take it for a result.
+        # A shutdown interrupts the user's code, which can change its answer. focus must not take that for a result.
         if Call.ending and answer != ALIVE:
             return
         line = memoryview(answer.encode() + b"\n")
@@ -172,7 +184,7 @@ class Process(Wire):
             self.feed(chunk)
 
     def run_until_input(self) -> None:
-        """Runs the event loop. It keeps watching the input afterwards, because to begin that costs as much as a quick call."""
+        """Runs the event loop until input arrives. The reader stays registered, because adding it costs as much as a quick call."""
         if not self.is_polled:
             self.loop.add_reader(self.polled, self.on_input)
         self.is_polled = self.awaits_input = True
@@ -186,7 +198,7 @@ class Process(Wire):
             self.loop.remove_reader(self.polled)
             self.is_polled = False
 
-    def handle(self, frame: dict[str, Any]) -> None:
+    def handle(self, frame: Frame) -> None:
         if frame.get("kind") == "environment":
             self.close_at_sigterm()
         super().handle(frame)
@@ -201,7 +213,7 @@ class Process(Wire):
         if signal.getsignal(signal.SIGTERM) == self.on_sigterm:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
-    def on_sigterm(self, _: int, at: "FrameType | None") -> None:
+    def on_sigterm(self, _: int, at: FrameType | None) -> None:
         """Interrupts the running call, and ends the input."""
         if Call.ending:
             return
@@ -213,7 +225,7 @@ class Process(Wire):
         if Call.running and not is_bookkeeping(at):
             Call.running.check_end()
 
-    def on_signal(self, _: int, at: "FrameType | None") -> None:
+    def on_signal(self, _: int, at: FrameType | None) -> None:
         """Ends the running call if its time is over. Otherwise it tells focus that the worker is not stuck."""
         if is_bookkeeping(at):
             return
@@ -224,7 +236,7 @@ class Process(Wire):
             self.loop.call_soon_threadsafe(self.write, ALIVE)
 
 
-def is_bookkeeping(at: "FrameType | None") -> bool:
+def is_bookkeeping(at: FrameType | None) -> bool:
     """Says whether a signal has come while a call is entered or left, where no exception may be raised."""
     return at is not None and at.f_code in (Call.__enter__.__code__, Call.__exit__.__code__)
 

@@ -39,8 +39,12 @@ func workerStub() stub {
 			host + "frame.Row":     jsonObject,
 			host + "frame.Trainer": jsonObject,
 			host + "sample.Row":    jsonObject,
+			host + "frame.Files":   "dict[str, str]",
+			host + "frame.Parts":   "dict[str, list[ContentPart]]",
+			// focus sends the hashes of the images, and operations.score puts the images in their place.
+			host + "sample.Pictures": "list[Any]",
 		},
-		neverNil: []string{host + "sample.Prompt", host + "sample.Notes", host + "sample.Pictures"},
+		neverNil: []string{host + "sample.Prompt", host + "sample.Completion", host + "sample.Notes"},
 	}
 }
 

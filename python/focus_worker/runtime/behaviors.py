@@ -1,8 +1,11 @@
-"""Says which behaviours of earlier releases the run keeps. A resumed run keeps those that it began with."""
+"""Says which behaviours of earlier releases the run keeps. A resumed run behaves like the release that began it."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .messages import Behaviors
 
 
 class Legacy:
@@ -36,7 +39,7 @@ class Legacy:
 NAMES = [name for name in vars(Legacy) if not name.startswith("_")]
 
 
-def follow(behaviors: Mapping[str, bool]) -> None:
-    """Takes those of the frame `load`, before any code of the user runs. A worker serves only one run."""
+def follow(behaviors: Behaviors) -> None:
+    """Sets Legacy from the frame `load`, before any code of the user runs. A worker serves only one run."""
     for name in NAMES:
         setattr(Legacy, name, behaviors.get(name, False))

@@ -1,4 +1,4 @@
-"""Collects the evidence of an error. The table in internal/blame decides who caused it."""
+"""Collects the facts about an exception from which the Go package internal/blame decides who caused it."""
 
 from __future__ import annotations
 
@@ -13,12 +13,16 @@ import traceback
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from types import CodeType, FrameType, TracebackType
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
+
+if TYPE_CHECKING:
+    from .messages import Evidence
 
 NAMED: set[str] = set()  # the types that the job lists under `outages`
-OBJECT_CODE: set[CodeType] = set()  # of the caller's objects, which can have no file, like code of the model
-LONGEST_CHAIN = 32  # errors; a group can have thousands
-LONGEST_MESSAGE = 4096  # characters
+# The code of the objects that the user has passed to Job. It may have no file, and must not pass for the model's code.
+OBJECT_CODE: set[CodeType] = set()
+LONGEST_CHAIN = 32  # the most causes of one error that are described; an ExceptionGroup can have thousands
+LONGEST_MESSAGE = 4096  # the most characters of an error's message that focus gets
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 
 
@@ -45,12 +49,12 @@ def kind_of_error(error: BaseException) -> str:
     return "raised"
 
 
-def evidence(error: BaseException) -> list[dict[str, object]]:
-    """Returns what is known of an error and of its causes, as blame.Evidence has it."""
+def evidence(error: BaseException) -> list[Evidence]:
+    """Returns the facts about an error and about each of its causes."""
     return [evidence_of(cause) for cause in itertools.islice(causes(error, set()), LONGEST_CHAIN)]
 
 
-def evidence_of(error: BaseException) -> dict[str, object]:
+def evidence_of(error: BaseException) -> Evidence:
     frames = [
         frame
         for frame, _ in traceback.walk_tb(error.__traceback__)
@@ -58,24 +62,24 @@ def evidence_of(error: BaseException) -> dict[str, object]:
     ]
     anything: Any = error
     status = read(int, lambda: anything.response.status_code) or read(int, lambda: anything.status)
-    found = {
+    found: Evidence = {
         "types": names_of(error),
         "text": read(str, lambda: str(error)[:LONGEST_MESSAGE]),
-        "status": status if status in range(100, 600) else None,
-        "errno": isinstance(error, OSError) and read(str, lambda: errno.errorcode[anything.errno]),
+        "status": status if status in range(100, 600) else 0,
+        "errno": read(str, lambda: errno.errorcode[anything.errno]) if isinstance(error, OSError) else "",
         "url": read(str, lambda: str(anything.request.url)),
         "stack": [owner for owner, _ in itertools.groupby(map(owner_of, frames, [None, *frames]))],
         "raised": last_operation(error) == "RAISE_VARARGS",
         "in_network": is_in_network(error, frames),
         "import_race": is_import_race(error),
         "missing_package": isinstance(error, ImportError) and imported_by_job(error),
-        "missing_program": isinstance(error, FileNotFoundError) and started_by_job(error, frames),
+        "missing_program": started_by_job(error, frames) if isinstance(error, FileNotFoundError) else "",
     }
-    return {key: value for key, value in found.items() if value}
+    return cast("Evidence", {key: value for key, value in found.items() if value})
 
 
 def read(kind: type, attribute: Callable[[], object]) -> Any:
-    """Returns an attribute of an error if it has this type. It can be missing, or be a property that raises."""
+    """Returns an attribute of an error if it has the given type. Returns None if it has another type, is missing or raises."""
     with suppress(Exception):
         value = attribute()
         if isinstance(value, kind):
@@ -84,7 +88,7 @@ def read(kind: type, attribute: Callable[[], object]) -> Any:
 
 
 def names_of(error: BaseException) -> list[str]:
-    """Returns its class and the bases as a traceback would print them, and the other names that the job has for them."""
+    """Returns the names of an error's class and its bases, and each name under the job's `outages` that matches the error."""
     kinds = type(error).__mro__[:-1]
     printed = [
         kind.__name__ if kind.__module__ in ("builtins", "__main__") else f"{kind.__module__}.{kind.__name__}"
@@ -94,7 +98,7 @@ def names_of(error: BaseException) -> list[str]:
 
 
 def owner_of(frame: FrameType, caller: FrameType | None) -> str:
-    """Says whose code a frame runs. Only code without a file can be the model's, unless a library has made it."""
+    """Says whose code a stack frame runs. Code without a file counts as the model's, unless a library has generated it."""
     file = frame.f_code.co_filename
     if is_library(file):
         return "library"
@@ -110,7 +114,7 @@ def is_library(file: str) -> bool:
 
 def is_in_network(error: BaseException, frames: Iterable[FrameType]) -> bool:
     modules = [str(frame.f_globals.get("__name__")) for frame in frames]
-    # From a pool of processes.
+    # A pool of processes sends the traceback of its child as the text of the cause.
     modules += re.findall(r'File ".*/(socket|ssl|aiohttp)[./]', read(str, lambda: str(error.__cause__)) or "")
     return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
 
@@ -157,7 +161,7 @@ def causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
 
 
 def raised_by_handler(error: BaseException, handled: BaseException) -> bool:
-    """Says whether an error comes from a raise statement in the function that caught another one."""
+    """Says whether an error comes from a raise statement in the function that has caught the handled error."""
     at, caught = error.__traceback__, handled.__traceback__
     while at and at.tb_next:
         at = at.tb_next
@@ -243,7 +247,7 @@ def commands(frame: FrameType) -> Iterator[str]:
 
 
 def unknown_types(names: Iterable[str]) -> dict[str, str]:
-    """Notes the types that the job lists, and says what is wrong with each that is no type of exception here."""
+    """Remembers the type names under the job's `outages`. Returns what is wrong with each name that names no exception."""
     unknown = {}
     for name in names:
         NAMED.add(name)

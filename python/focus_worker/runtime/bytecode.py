@@ -1,4 +1,4 @@
-"""Reads the instructions of a function in the same way under each Python from 3.11 on. Older ones give no positions."""
+"""Reads the bytecode of a function in the same form under each Python from 3.11 on. Older ones give no source positions."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import types
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-# What other versions call an instruction, or a special case of it.
+# Maps the names that only some versions of Python have for an instruction to one common name.
 USUAL_NAMES = {
     "BINARY_SLICE": "BINARY_SUBSCR",
     "LOAD_CLASSDEREF": "LOAD_DEREF",
@@ -70,15 +70,19 @@ def split(one: dis.Instruction) -> Iterator[Step]:
 
 
 def start_of_container(steps: list[Step], i: int) -> Position:
-    """Returns the lost position of the variable that step i loads, if an attribute or a subscript of it follows."""
+    """Returns the source position of the variable that step i loads, for which Python has kept none.
+
+    The position is known only if an attribute or a subscript of the variable follows. Otherwise it is NOWHERE.
+    """
     before, variable, after = steps[i - 1], steps[i], steps[i + 1]
     if after.opname == "LOAD_ATTR":
         return after.start
     key_start = after.start
     for step in itertools.islice(steps, i + 2, None):
         if step.opname in SUBSCRIPTS and step.start < after.start < step.end:
-            # In `cache[key] = value`, the step before `cache` is outside of the subscript, and the name stands
-            # before all steps of the key. The first is not so for `b` in `x[a + b]`, nor the second in `f(a, b, x[0])`.
+            # The variable is the container, as `cache` is in `cache[key] = value`, if two things hold. The step before
+            # it lies outside of the subscript, which rules out `b` in `x[a + b]`. And its name fits between the start
+            # of the subscript and the key, which rules out `b` in `f(a, b, x[0])`.
             line, column = step.start
             is_first = not step.start <= before.start < step.end
             fits = (line, column + len(variable.argval)) < key_start

@@ -1,4 +1,4 @@
-"""Time limit and random numbers while code of the user runs."""
+"""Runs the user's code with a time limit and with random numbers of its own."""
 
 from __future__ import annotations
 
@@ -15,23 +15,23 @@ from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 from . import clock
 from .blame import FATAL, fatal
 
-if TYPE_CHECKING:  # they take long to import
+if TYPE_CHECKING:  # asyncio and the modules that use it take long to import
     from asyncio import Future
 
+    from .frames import Frame
     from .session_task import SessionTask
     from .threads import Lane
 
-FRAME: contextvars.ContextVar[dict[str, Any]] = contextvars.ContextVar("frame")  # that is being answered
-UNANSWERED: dict[int, dict[str, Any]] = {}  # the frames that have no answer yet, by their id()
-STOPS: dict[
-    int, Future[None]
-] = {}  # by the id of a frame that focus times: a future that is done when its time is over
-LONG_WAIT = 60.0  # the seconds after which the guard hears of a call
-PLAIN = (tuple, str, list, float, type(None))  # usual results, for which the slow test of awaitables is not needed
+FRAME: contextvars.ContextVar[Frame] = contextvars.ContextVar("frame")  # the frame that the running code answers
+UNANSWERED: dict[int, Frame] = {}  # the frames that have no answer yet, by their id()
+# Each frame with `timed` has a future here, under the frame's id. The future is cancelled when focus sends `stop`.
+STOPS: dict[int, Future[None]] = {}
+LONG_WAIT = 60.0  # the seconds of waiting after which a call is reported to the Guard
+PLAIN = (tuple, str, list, float, type(None))  # common types of results, which skip the slow inspect.isawaitable
 
 
 class Unsupported(Exception):
-    """Something cannot be used. The message says what to do."""
+    """The user's file, function or arguments cannot be used. The message says what to do."""
 
 
 class Limit(BaseException):
@@ -39,14 +39,15 @@ class Limit(BaseException):
 
 
 class Elsewhere(Limit):
-    """The code needs a sandbox, and this process belongs to the owner of a run, whose workers make them."""
+    """The user's code needs a sandbox, but this process belongs to a coordinator, and only its workers make sandboxes."""
 
 
 @contextmanager
 def excused() -> Iterator[None]:
-    """Keeps a wait for a sandbox out of the time of a call. The sandbox has its own limit, which load does not change."""
+    """Does not count a wait for a sandbox towards the time limit of a call. The sandbox has a time limit of its own."""
     wait = [clock.now()]
-    FRAME.get({}).setdefault("waits", []).append(wait)
+    if (frame := FRAME.get(None)) is not None:
+        frame.setdefault("waits", []).append(wait)
     try:
         yield
     finally:
@@ -54,39 +55,39 @@ def excused() -> Iterator[None]:
 
 
 def host_is_short(error: OSError) -> OSError:
-    """Marks the error of a sandbox, and lets the present call end with it even if the user's code catches it."""
+    """Marks an error as a lack of resources for a sandbox. The running call ends with it, even if the user's code catches it."""
     error.__dict__["host_is_short"] = True
-    frame = FRAME.get({})
-    # A thread of the user, as in a ThreadPoolExecutor, has no frame or an old one. Any open call may be the one that it works for.
-    for hit in [frame] if id(frame) in UNANSWERED else list(UNANSWERED.values()):
+    frame = FRAME.get(None)
+    # A thread that the user has started has no frame or an old one. It may work for any open call, so all of them end.
+    for hit in [frame] if frame is not None and id(frame) in UNANSWERED else list(UNANSWERED.values()):
         hit["short"] = error
     return error
 
 
 class Guard(Protocol):
-    """Protects the caller's process while the worker is a guest in it."""
+    """Protects the user's own Python process while a worker runs inside it. A piece is code that runs between two awaits."""
 
     def enter(self) -> None:
         """Runs before each piece of the user's code."""
 
     def exit(self) -> None:
-        """Runs after each piece."""
+        """Runs after each piece of the user's code."""
 
     def hears_of_pauses(self) -> bool:
         """Says whether the worker is told each time before the caller's own code runs."""
 
     def has_held(self, call: Call, seconds: float) -> None:
-        """Gets the time for which a piece has kept the thread from other calls."""
+        """Receives the time for which a piece of the user's code has blocked all other calls."""
 
     def waits_long(self, call: Call) -> None:
-        """Gets a call that has waited for LONG_WAIT."""
+        """Receives a call that has waited for LONG_WAIT seconds or more."""
 
     def raised(self, error: object) -> None:
-        """Gets what such a piece has raised."""
+        """Receives an exception that a piece of the user's code has raised."""
 
 
 class Scope:
-    """What the calls of one session share, as they would in one function: context variables and a task."""
+    """The context variables and the asyncio task that all calls of one session share, as if they were one function."""
 
     def __init__(self) -> None:
         self.inherited = contextvars.copy_context()
@@ -101,7 +102,7 @@ class Scope:
             if variable is not FRAME and (variable not in self.inherited or self.inherited[variable] is not value)
         }
 
-    def submit(self, work: Awaitable[Any]) -> Future[Any]:
+    def submit(self, work: Awaitable[object]) -> Future[Any]:
         if not self.task or not self.task.is_usable():
             from .session_task import SessionTask
 
@@ -119,28 +120,28 @@ class Call:
     """Runs code of the user for one frame, with a time limit and its own random numbers."""
 
     running: Call | None = None  # the call whose code runs in the main thread now; the signal handler reads it
-    ending = False  # the process ends, so only code that releases something may run
-    awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end interrupts
-    waiting: ClassVar[dict[Call, float]] = {}  # with `spent` at the start of their waits, oldest first
-    guard: ClassVar[Guard | None] = None  # only in the process of the caller
-    busy = 0.0  # the seconds in which code of all calls ran there
+    ending = False  # the worker is shutting down, so only code that closes an environment may still run
+    awaited: ClassVar[set[Future[Any]]] = set()  # the waits for async code and threads that a shutdown cancels
+    waiting: ClassVar[dict[Call, float]] = {}  # each waiting call with its spent() when the wait began, oldest first
+    guard: ClassVar[Guard | None] = None  # is set only if the worker runs inside the user's own process
+    busy = 0.0  # the total seconds for which the code of all calls has occupied the thread
 
     def __init__(self, limit: float, randomness: Randomness, scope: Scope | None = None) -> None:
         self.limit = limit
         self.scope = scope
-        self.function: object = None  # of the user, and what it has returned to be awaited
-        self.awaitable: object = None
+        self.function: object = None  # the user's function that this call runs
+        self.awaitable: object = None  # the coroutine or other awaitable that the function has returned
         self.randomness = randomness
         self.frame = FRAME.get()
         self.used, self.began = 0.0, clock.now()
         self.interrupted: Limit | None = None
-        self.releases = False  # it runs `close`, which the end of the process waits for
-        self.has_one_task = False  # so none of its code runs after the coroutine of `steps` has ended
-        self.is_over = False  # so nothing will draw from its random generators again
+        self.releases = False  # the call runs `close`, so a shutdown waits for it and does not interrupt it
+        self.has_one_task = False  # the call has started no further task, so it is over when its coroutine ends
+        self.is_over = False  # the call's code has ended, so the state of its random generators need not be saved
         self.made: Any = None  # the object of an environment that this call has made
 
     def waited(self) -> float:
-        """Returns the excused seconds since this call began. Waits that overlap count once."""
+        """Returns the seconds for which this call has waited for sandboxes. Waits that overlap count once."""
         total, until = 0.0, self.began
         for wait in list(self.frame.get("waits", ())):
             end = max(until, wait[1] if len(wait) > 1 else clock.now())
@@ -168,11 +169,11 @@ class Call:
             Call.guard.has_held(self, took)
         if Call.guard and error is not None:
             Call.guard.raised(error)
-        if self.interrupted:  # also if the user's code has caught it
+        if self.interrupted:  # the call ends even if the user's code has caught the Limit
             raise self.interrupted
 
-    async def run(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-        """Returns what the function returns; if that is awaitable, what it leads to."""
+    async def run(self, function: Callable[..., object], /, *args: object, **kwargs: object) -> Any:
+        """Calls a function of the user and returns its result. If the result is awaitable, it is awaited first."""
         self.check_end()
         self.function, self.awaitable = function, None
         try:
@@ -193,14 +194,14 @@ class Call:
                 # With `except Exception: return 0`, a full host would become a reward.
                 raise self.frame["short"]
 
-    def in_scope(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+    def in_scope(self, function: Callable[..., object], /, *args: object, **kwargs: object) -> Any:
         """Calls a function with the context variables of the session."""
         if not self.scope:
             return function(*args, **kwargs)
         self.scope.context.run(FRAME.set, self.frame)
         return self.scope.context.run(function, *args, **kwargs)
 
-    async def result_of(self, awaitable: Awaitable[Any]) -> Any:
+    async def result_of(self, awaitable: Awaitable[object]) -> Any:
         async def begin() -> Any:
             # The event loop runs each task that is ready before it stops, so Ctrl-C would wait for 100 slow rewards.
             self.check_end()
@@ -214,7 +215,7 @@ class Call:
                 close_unstarted(steps)
                 close_unstarted(awaitable)
 
-    async def in_thread(self, function: Callable[[], Any]) -> Any:
+    async def in_thread(self, function: Callable[[], object]) -> Any:
         import asyncio
 
         from .threads import LOCAL, Lane
@@ -224,7 +225,7 @@ class Call:
         is_over = False
 
         def run() -> Any:
-            if is_over and not self.releases:  # its time has run out before its turn
+            if is_over and not self.releases:  # the time limit has passed before the thread got to this call
                 return None
             LOCAL.refuse = lambda why: fatal(f"{why}. Remove `threads`, and raise python.workers")
             own.put()
@@ -242,7 +243,7 @@ class Call:
         except Limit:
             is_over = True
             own.lane = None
-            if self.scope:  # the thread may still be in that context, and only one can be
+            if self.scope:  # the old thread may still use the context, and two threads cannot share one
                 self.scope.context = self.scope.context.copy()
             # The thread may never come back from a blocking call, and the `close` of its rollout can wait behind that.
             lane.hand_over()
@@ -253,8 +254,8 @@ class Call:
         """Returns seconds since some fixed moment. The time in which code of other calls runs does not count."""
         return clock.now() - Call.busy + self.used - self.waited()
 
-    async def wait(self, outcome: Awaitable[tuple[Any, BaseException | None]], scope: Scope | None = None) -> Any:
-        """Waits for a coroutine that returns a value and an error. With a scope, it runs in the task of that."""
+    async def wait(self, outcome: Awaitable[tuple[object, BaseException | None]], scope: Scope | None = None) -> Any:
+        """Awaits a pair of a value and an error within the time limit. With a scope, the session's task awaits it."""
         import asyncio
 
         await asyncio.sleep(0)  # Wire.start continues from here in the event loop
@@ -270,7 +271,9 @@ class Call:
                 if Call.guard and seconds >= LONG_WAIT:
                     Call.guard.waits_long(self)
                 await asyncio.wait({task}, timeout=min(self.limit - seconds, LONG_WAIT / 10))
-            if not task.done() and self.frame["id"] in STOPS:  # focus sees whether it waits in a queue
+            if (
+                not task.done() and self.frame["id"] in STOPS
+            ):  # only focus knows whether the call waits behind other workers' calls
                 either: set[Future[Any]] = {task, STOPS[self.frame["id"]]}
                 await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -285,19 +288,19 @@ class Call:
         return value
 
     def check_end(self) -> None:
-        """Ends the call if the process ends."""
+        """Raises Limit if the worker is shutting down, unless this call closes an environment."""
         if Call.ending and not self.releases:
             self.interrupted = Limit("the job has ended")
             raise self.interrupted
 
     def check_time(self) -> None:
-        """Ends the running call if its time is over."""
+        """Raises Limit if the running call has used up its time."""
         if self.used + clock.now() - self.entered - self.waited() >= self.limit:
             self.interrupted = Limit(f"the call took longer than {self.limit:g} s (python.limit)")
             raise self.interrupted
 
-    async def in_steps(self, awaitable: Awaitable[Any]) -> Any:
-        self.awaitable = self.awaitable or awaitable  # the later ones are tasks that it has started
+    async def in_steps(self, awaitable: Awaitable[object]) -> Any:
+        self.awaitable = self.awaitable or awaitable  # later awaitables belong to tasks that the function has started
 
         async def result() -> Any:
             return await awaitable
@@ -305,8 +308,8 @@ class Call:
         return await self.steps(result())
 
     @types.coroutine
-    def steps(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, Any, Any]:
-        """Runs a coroutine, and enters this call only while its code runs, not while it waits."""
+    def steps(self, coroutine: Coroutine[object, Any, object]) -> Generator[Any, Any, Any]:
+        """Runs a coroutine. The call's clock and random numbers apply only while the coroutine runs, not while it waits."""
         resume: Callable[[Any], Any] = coroutine.send
         value = None
         while True:
@@ -325,7 +328,7 @@ class Call:
 
 
 def is_async_def(function: object) -> bool:
-    """Says whether a call only makes a coroutine. inspect.iscoroutinefunction is also true for some wrappers."""
+    """Says whether calling a function runs none of its code. inspect.iscoroutinefunction also accepts some plain wrappers."""
     while type(function) is functools.partial:
         function = function.func
     plain = function.__func__ if isinstance(function, types.MethodType) else function
@@ -333,19 +336,19 @@ def is_async_def(function: object) -> bool:
 
 
 @types.coroutine
-def first_round_of(task: Future[Any]) -> Generator[Any, None, None]:
-    """Lets a new task run once. Only an answer that is in no task yet may await it; see Wire.proceed."""
+def first_round_of(task: Future[tuple[object, BaseException | None]]) -> Generator[Any, None, None]:
+    """Lets a new task run up to its first wait. Await this only outside of any task, where Wire.proceed drives the code."""
     yield task
 
 
-def close_unstarted(awaitable: Awaitable[Any]) -> None:
+def close_unstarted(awaitable: Awaitable[object]) -> None:
     """Keeps Python from warning that nobody has awaited a coroutine."""
     if inspect.iscoroutine(awaitable) and inspect.getcoroutinestate(awaitable) == inspect.CORO_CREATED:
         awaitable.close()
 
 
-async def value_or_error(awaitable: Awaitable[Any]) -> tuple[Any, BaseException | None]:
-    """Returns the value and no error, or the error: SystemExit must not end the event loop."""
+async def value_or_error(awaitable: Awaitable[object]) -> tuple[Any, BaseException | None]:
+    """Returns (value, None) or (None, error). Nothing is raised, because SystemExit would end the event loop."""
     try:
         return await awaitable, None
     except BaseException as error:  # noqa: BLE001 (it is passed on)
@@ -357,7 +360,7 @@ def numpy_random() -> types.ModuleType | None:
     return module if module and hasattr(module, "set_state") else None  # another thread may be importing it
 
 
-def usual_generator(numpy: Any) -> Any:
+def usual_generator(numpy: types.ModuleType) -> Any:
     """Returns the generator of numpy.random or of a RandomState, if it is the default kind and all threads share it."""
     # With `threads`, randint is a function that chooses the generator of its thread.
     generator = getattr(getattr(numpy.randint, "__self__", None), "_bit_generator", None)
@@ -370,22 +373,22 @@ def spare_generator(numpy: types.ModuleType) -> Any:
     return numpy.RandomState()
 
 
-def next_word(numpy: Any) -> int:
-    """Takes exactly one word from the generator of numpy."""
+def next_word(numpy: types.ModuleType) -> int:
+    """Draws exactly one 32-bit number from the generator of numpy.random or of a RandomState."""
     if generator := usual_generator(numpy):
-        return int(generator.random_raw())  # the same word, but faster
+        return int(generator.random_raw())  # gives the same number as randint, but faster
     return int(numpy.randint(2**32, dtype="uint32"))
 
 
 class Randomness:
     """The state of the global random generators for one session or one call of a reward."""
 
-    lane: Lane | None = None  # with `threads`, the thread that has these generators
+    lane: Lane | None = None  # the thread that holds these generators, if the job sets `threads`
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
-        self.first: int | None = None  # the first word of a generator with this seed, once it is needed
-        self.python: Any = None  # None until the code has used the generator
+        self.first: int | None = None  # the first 32-bit number that this seed gives; computed when first needed
+        self.python: Any = None  # the state of the module random; None until the user's code has drawn a number
         self.numpy: Any = None
         self.first_of_numpy: int | None = None
         self.has_seeded_numpy = False
@@ -403,7 +406,7 @@ class Randomness:
             random.setstate(self.python)
         numpy = numpy_random()
         if numpy and self.numpy is None:
-            # The spare generator of `save_numpy` can stand in only for a usual one.
+            # save_numpy predicts the first number with a spare generator, which works only for NumPy's default kind.
             if self.first_of_numpy is None and not usual_generator(numpy):
                 numpy.seed(self.seed % 2**32)
                 self.first_of_numpy = next_word(numpy)
@@ -413,14 +416,15 @@ class Randomness:
             numpy.set_state(self.numpy)
 
     def save(self) -> None:
-        # A state takes 25 KB, and most code draws nothing. Then the next number is still the first.
+        # A saved state takes 25 KB, so it is saved only if the code has drawn a number. If the code has drawn
+        # none, the next number is still the first one of the seed.
         if self.first is None:
             self.first = random.Random(self.seed).getrandbits(32)
         if self.python is not None:
             self.python = random.getstate()
         elif random.getrandbits(32) != self.first:
             version, (*words, position), gauss = random.getstate()
-            self.python = version, (*words, position - 1), gauss  # puts that number back
+            self.python = version, (*words, position - 1), gauss  # undoes the draw of the test above
         if numpy := numpy_random():
             self.save_numpy(numpy)
 

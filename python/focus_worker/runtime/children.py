@@ -7,7 +7,7 @@ from typing import Any
 
 from . import versions
 
-FILES: dict[str, str] = {}  # of the modules that were loaded by path, by their names
+FILES: dict[str, str] = {}  # the file of each module that was loaded by its path, by the module's name
 
 FINDER = """
 import importlib.util, sys
@@ -22,14 +22,14 @@ sys.meta_path.insert(0, Finder())
 
 
 class InstallFinder:
-    """Runs FINDER in the process that unpickles it. A child has no other way to get code: the worker has no files."""
+    """Runs FINDER in the process that unpickles it. A child cannot import that code, because the worker has no files."""
 
     def __reduce__(self) -> tuple[Any, ...]:
         return exec, (FINDER, {"files": FILES})
 
 
 def prepare_children() -> None:
-    """Adds to what multiprocessing sends to a new process before the function that it runs."""
+    """Makes multiprocessing send an InstallFinder to each new process, before the function that the process runs."""
     usual = spawn.get_preparation_data
 
     def preparation(name: str) -> dict[str, Any]:

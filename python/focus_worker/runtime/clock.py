@@ -8,12 +8,14 @@ try:
 except OSError:  # only Linux has it
     STATISTICS = -1
 
-GRAIN = 0.001  # seconds for which an answer of the system is used again; to ask costs more than a quick call
-asked = waited = cpu = 0.0  # when it was last asked, and the seconds that it named
+# The kernel's statistics are read at most once in so many seconds, because reading them costs more than a quick call.
+GRAIN = 0.001
+# The time of the last reading, the seconds spent waiting for a core until then, and the CPU seconds until then.
+asked = waited = cpu = 0.0
 
 
 def now() -> float:
-    """Returns seconds since some fixed moment, exact to GRAIN. A busy machine does not make them pass faster."""
+    """Returns seconds since some fixed moment, exact to GRAIN. Time spent waiting for a free core does not count."""
     global asked, waited, cpu
     at = time.monotonic()
     if at - asked > GRAIN:

@@ -1,4 +1,4 @@
-"""Looks into large plain data without running a line of Python for each item."""
+"""Detects changes in large nested lists and dicts. It uses only built-in iterators, because a loop in Python is too slow."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Contents:
         return chain.from_iterable(chain(self.containers, map(methodcaller("values"), self.dicts)))
 
     def has_same_length(self) -> bool:
-        """Looks only at the value itself."""
+        """Says whether the outermost container still has its length. The containers within it are not checked."""
         return not self.containers or len(self.containers[0]) == self.sizes[0]
 
     def is_intact(self) -> bool:
@@ -37,6 +37,6 @@ class Contents:
         return list(map(len, self.containers)) == self.sizes and all(map(is_, self.present_items(), self.items))
 
 
-def containers_among(values: list[Any]) -> list[Any]:
+def containers_among(values: list[object]) -> list[Any]:
     kinds = {kind for kind in set(map(type, values)) if issubclass(kind, CONTAINERS)}
     return list(compress(values, map(kinds.__contains__, map(type, values)))) if kinds else []

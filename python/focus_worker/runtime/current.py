@@ -1,4 +1,4 @@
-"""Has what all workers of one process share."""
+"""Has the variables that all workers share when several of them run inside the user's own process."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import contextvars
 from collections.abc import Callable
 from typing import Any
 
-RESTORE: dict[str, Callable[[], object]] = {}  # each puts a random generator of the caller back
-# The Dialogue that a task belongs to. An event loop has only one task factory, which reads it.
+RESTORE: dict[str, Callable[[], object]] = {}  # each function gives a global random generator the user's state back
+# The Dialogue that the running asyncio task belongs to. All workers share it, because their event loop has only one
+# task factory, which reads it.
 CURRENT: contextvars.ContextVar[Any] = contextvars.ContextVar("dialogue", default=None)

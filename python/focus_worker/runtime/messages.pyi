@@ -299,7 +299,7 @@ class ProbeAnswer(TypedDict):
 # env/python.sample, which Go writes.
 class Sample(TypedDict):
     prompt: list[Message]
-    completion: list[Message] | None
+    completion: list[Message]
     text: str
     episode: NotRequired[Episode]
     around: NotRequired[list[str]]
@@ -310,7 +310,7 @@ class Sample(TypedDict):
     tools: NotRequired[bool]
     output: NotRequired[str]
     agents: NotRequired[dict[str, list[Message] | None]]
-    pictures: NotRequired[list[str]]
+    pictures: NotRequired[list[Any]]
     row_pictures: NotRequired[str]
     single: NotRequired[bool]
     multi_turn: NotRequired[bool]
@@ -392,8 +392,8 @@ class SentFrame(TypedDict):
     seed: int
     text: NotRequired[str]
     call: NotRequired[StepCall]
-    parts: NotRequired[dict[str, list[ContentPart] | None]]
-    files: NotRequired[dict[str, str | None]]
+    parts: NotRequired[dict[str, list[ContentPart]]]
+    files: NotRequired[dict[str, str]]
 
 # env/python.stepped, which Go reads.
 class StepAnswer(TypedDict):

@@ -1,4 +1,4 @@
-"""Lets an object of the caller stand where a file does."""
+"""Loads a Python object that the user has passed to Job, in place of a file."""
 
 from __future__ import annotations
 
@@ -6,19 +6,23 @@ import collections
 import inspect
 import sys
 import types
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .blame import OBJECT_CODE
 from .calls import Unsupported
 from .reach import Reach
 
-GIVEN: collections.ChainMap[str, object] = collections.ChainMap()  # by path; it is empty in a process of focus
+if TYPE_CHECKING:
+    from .messages import SentFrame
+
+# The user's objects, by paths such as "object:score". It is empty in a worker that focus has started as a process.
+GIVEN: collections.ChainMap[str, object] = collections.ChainMap()
 
 
 class Object:
-    """What the frame `load` names. Its module stands for a file that defines it."""
+    """A user's object that a `load` names. It gets a module of its own, as if a file had defined it."""
 
-    def __init__(self, frame: dict[str, Any]) -> None:
+    def __init__(self, frame: SentFrame) -> None:
         path = frame["path"]
         if frame.get("name"):
             raise Unsupported(
@@ -46,7 +50,10 @@ class Object:
 
 
 def trigger_beside(manager: Any) -> object:
-    """Returns the variable `trigger` of the place that defines a manager. Without it, `from mine import compact` would compact in every turn."""
+    """Returns the variable `trigger` of the module that defines a context manager, or None.
+
+    Without that trigger, a manager from `from mine import compact` would compact in every turn.
+    """
     from focus_rollouts.context import Trigger
 
     defined = inspect.unwrap(getattr(manager, "func", manager))

@@ -1,4 +1,4 @@
-"""Recognises the errors of a client that belongs to another event loop. No reply of the model is their cause."""
+"""Recognises errors from a client or lock that belongs to another event loop. The model is never their cause."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""On a worker of a cluster, stops code that misses a file, module or program which the owner of the run has.
+"""On a worker of a cluster, stops code that misses a file, module or program which the coordinator of the run has.
 
 Rewards often turn every error into 0, so an exception would not be enough.
 """
@@ -15,23 +15,28 @@ import sys
 from collections.abc import Sequence
 from shutil import which as find_program
 from types import FrameType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from . import versions
 from .blame import fatal
 
+if TYPE_CHECKING:
+    from _typeshed import FileDescriptorOrPath
+
+    from .messages import MachineAnswer, Owner
+
 STANDARD = (os.path.dirname(os.__file__) + os.sep, "<frozen ", "<focus>")
-# They list the folders of sys.path.
+# These modules list the folders of sys.path for an import, which does not show that the user's code needs their files.
 IMPORTERS = ("importlib", "_frozen_importlib", "pkgutil", "pkg_resources", "focus_worker")
 
 
 class Guard:
-    """Watches imports and the use of paths."""
+    """Watches imports, paths and started programs. It stops the job if one is missing here and exists on the coordinator."""
 
-    def __init__(self, owner: dict[str, Any]) -> None:
+    def __init__(self, owner: Owner) -> None:
         self.mirror = os.path.realpath(owner["mirror"])
         self.modules = set(owner["modules"] or ())
-        self.programs = set(owner["programs"] or ()) - {"cd", "kill", "time"}  # shells have their own
+        self.programs = set(owner["programs"] or ()) - {"cd", "kill", "time"}  # a shell has these commands built in
         self.paths = set(owner["paths"] or ())
         self.folders: dict[str, list[str]] = {path[:-1]: [] for path in self.paths if path.endswith("/")}
         for path in sorted(self.paths):
@@ -41,11 +46,11 @@ class Guard:
     def at_owner(self, path: str) -> str:
         return path[len(self.mirror) :] if path.startswith(self.mirror + "/") else path
 
-    def need(self, path: str, reads: bool = True) -> None:
-        """Checks an absolute path. The copy of a folder is made when it is first needed."""
+    def require_path(self, path: str, reads: bool = True) -> None:
+        """Stops the job if only the coordinator has the file at an absolute path. A missing mirrored folder is created."""
         if os.access(path, os.F_OK):
             return
-        self.need(os.path.dirname(path))
+        self.require_path(os.path.dirname(path))
         theirs = self.at_owner(path)
         if theirs == path:
             if reads and (path in self.paths or self.folders.get(path)) and asked_by_user():
@@ -59,57 +64,57 @@ class Guard:
                 f"the code looks for {theirs}, which the coordinator of the run has not sent: add it or its folder to run.files"
             )
 
-    def need_folder(self, path: str, pattern: str = "*") -> None:
-        self.need(path)
+    def require_folder(self, path: str, pattern: str = "*") -> None:
+        self.require_path(path)
         for name in self.folders.get(self.at_owner(path), ()):
             if not name.startswith(".") and (
                 fnmatch.fnmatch(name, pattern) or f"{self.at_owner(path)}/{name}" in self.folders
             ):
-                self.need(os.path.join(path, name))
+                self.require_path(os.path.join(path, name))
 
     def audit(self, event: str, args: tuple[Any, ...]) -> None:
         if event == "open":
-            self.need(absolute(args[0]), reads=not args[2] & os.O_CREAT)
+            self.require_path(absolute(args[0]), reads=not args[2] & os.O_CREAT)
         elif event in ("sqlite3.connect", "os.chdir"):
-            self.need(absolute(args[0]))
+            self.require_path(absolute(args[0]))
         elif event in ("os.listdir", "os.scandir") and not isinstance(args[0], int):
             caller, pattern = listing(sys._getframe(1))
             if not caller.startswith(IMPORTERS):
-                self.need_folder(absolute(args[0] or "."), pattern)
+                self.require_folder(absolute(args[0] or "."), pattern)
         elif event == "subprocess.Popen":
-            self.need_arguments([os.fsdecode(word) for word in args[1]], absolute(args[2] or "."))
+            self.require_arguments([os.fsdecode(word) for word in args[1]], absolute(args[2] or "."))
         elif event == "os.system":
-            self.need_arguments(["sh", os.fsdecode(args[0])], absolute("."))
+            self.require_arguments(["sh", os.fsdecode(args[0])], absolute("."))
 
-    def need_program(self, name: str) -> None:
+    def require_program(self, name: str) -> None:
         if name in self.programs and not find_program(name) and asked_by_user():
             raise fatal(
                 f"the coordinator of the run has the program {name}, and this worker does not: install it, or add its folder to PATH"
             )
 
-    def need_arguments(self, words: list[str], folder: str) -> None:
+    def require_arguments(self, words: list[str], folder: str) -> None:
         programs = words[:1]
         if os.path.basename(words[0]) in ("sh", "bash"):
             programs += re.findall(r"(?:^|[;&|])\s*([^\s;&|]+)", words[-1])
             words = [word.strip("'\";<") for word in " ".join(words).split()]
         for name in programs:
-            self.need_program(name)
-        self.need(folder)
+            self.require_program(name)
+        self.require_path(folder)
         for word in words:
             if word.strip("./"):
-                self.need_folder(absolute(os.path.join(folder, word)))
+                self.require_folder(absolute(os.path.join(folder, word)))
 
     def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> None:
-        """Is asked for the modules that no other finder has."""
+        """Stops the job if only the coordinator has a module. Python calls this for modules that no other finder has."""
         if not asked_by_user() or any(f.find_spec(name, path) for f in sys.meta_path[sys.meta_path.index(self) + 1 :]):
             return
         for folder in path or sys.path:
             start = absolute(os.path.join(folder, name.rpartition(".")[2]))
-            self.need(start + ".py")
-            self.need_folder(start, "*.py")
-        self.need_module(name)
+            self.require_path(start + ".py")
+            self.require_folder(start, "*.py")
+        self.require_module(name)
 
-    def need_module(self, name: str) -> None:
+    def require_module(self, name: str) -> None:
         if name in self.modules:
             raise fatal(
                 f"the coordinator of the run has the module {name}, and {sys.executable} does not: install it, or set python.interpreter"
@@ -117,14 +122,14 @@ class Guard:
 
 
 def need_module(name: str) -> None:
-    """Checks a module that this machine lacks, if the guard has started."""
+    """Stops the job if the coordinator has a module that this machine lacks. It does nothing outside of a cluster."""
     for finder in sys.meta_path:
         if isinstance(finder, Guard):
-            finder.need_module(name)
+            finder.require_module(name)
 
 
 def absolute(path: Any) -> str:
-    """Returns the root for what is no path, such as a file descriptor."""
+    """Returns the absolute form of a path. Returns "/" for a value that is no usable path, such as a file descriptor."""
     try:
         text = os.path.abspath(os.fsdecode(path))
         return "/" if b"\0" in os.fsencode(text) or text.count("/") > 100 else text
@@ -147,7 +152,7 @@ def listing(frame: FrameType) -> tuple[str, str]:
 
 
 def asked_by_user() -> bool:
-    """Says whether the caller is the job's or the model's code. Libraries look for much that they do not need."""
+    """Says whether the job's or the model's code has asked for a file. Libraries look for many files that they do not need."""
     frame: FrameType | None = sys._getframe()
     while frame:
         file = frame.f_code.co_filename
@@ -161,8 +166,8 @@ def asked_by_user() -> bool:
     return False
 
 
-def machine() -> dict[str, list[str]]:
-    """Returns the names of what code can find here."""
+def machine() -> MachineAnswer:
+    """Returns the names of the modules, programs and environment variables of this machine."""
     modules = {module.name for module in pkgutil.iter_modules()} | {
         name for name, module in list(sys.modules.items()) if module and "." not in name
     }
@@ -176,22 +181,22 @@ def machine() -> dict[str, list[str]]:
     }
 
 
-def watch(owner: dict[str, Any]) -> None:
-    """Starts the guard, once."""
+def watch(owner: Owner) -> None:
+    """Starts to watch for what only the coordinator has. A second call does nothing."""
     if any(isinstance(finder, Guard) for finder in sys.meta_path):
         return
     guard, usual = Guard(owner), os.stat
 
-    def stat(path: Any, **options: Any) -> os.stat_result:  # it has no audit event
+    def stat(path: FileDescriptorOrPath, **options: Any) -> os.stat_result:  # os.stat has no audit event
         try:
             return usual(path, **options)
         except FileNotFoundError:
             if options.get("dir_fd") is None:
-                guard.need(absolute(path))
+                guard.require_path(absolute(path))
         return usual(path, **options)
 
     def look_up(cmd: Any, *args: Any, **options: Any) -> Any:
-        guard.need_program(os.fsdecode(cmd))
+        guard.require_program(os.fsdecode(cmd))
         return find_program(cmd, *args, **options)
 
     for functions in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):

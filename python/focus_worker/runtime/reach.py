@@ -18,8 +18,8 @@ from .bytecode import NOWHERE, steps_of
 SCALARS = (type(None), bool, int, float, complex, str, bytes)
 CODE = (types.FunctionType, types.MethodType, functools.partial, type)
 CONTAINERS = (tuple, list, dict, set, frozenset)
-MOST_ITEMS = 64  # of one container that are searched for code
-MOST_VALUES = 20_000  # that are followed in all, or compared in one container
+MAX_ITEMS = 64  # the most items of one container that are searched for code
+MAX_VALUES = 20_000  # the most values that are followed from one object, or hashed in one container
 CHANGES = {
     "STORE_SUBSCR",
     "DELETE_SUBSCR",
@@ -35,24 +35,22 @@ CHANGES = {
 }
 VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME")
 
-Named = Iterable[tuple[str, Any]]
-
 
 class Reach:
-    """Follows names from an object through the user's code. Of a library, it reads only the module of the object itself."""
+    """The user's code and values that one object uses. A library is read only if it is the module that defines the object."""
 
-    def __init__(self, root: Any, trigger: object) -> None:
+    def __init__(self, root: object, trigger: object) -> None:
         self.home = getattr(root.func if isinstance(root, functools.partial) else root, "__module__", None)
         self.codes: list[types.CodeType] = []
-        self.packages: set[str] = set()  # that it names
-        self.named: set[int] = set()  # the values that it reaches through a global variable
-        self.defining: set[object] = set()  # the modules of the other functions: the object itself, and what it wraps
+        self.packages: set[str] = set()  # the packages that the code imports or uses
+        self.named: set[int] = set()  # the id() of each value that the code reaches through a global variable
+        self.defining: set[object] = set()  # the modules that define the object itself and the functions that it wraps
         self.modules: dict[types.CodeType, object] = {}
-        self.written: list[str] = []  # what belongs to the code beside its instructions, such as defaults
+        self.written: list[str] = []  # the texts of default and partial arguments, which count as part of the code
         self.variables: list[tuple[str, Any]] = []
         found = [("", root), ("trigger", trigger)]
         seen = set()
-        for name, value in itertools.islice(found, MOST_VALUES):
+        for name, value in itertools.islice(found, MAX_VALUES):
             if type(value) in (*SCALARS, *CONTAINERS, re.Pattern):
                 self.variables.append((name, value))
             if type(value) not in SCALARS and id(value) not in seen:
@@ -70,8 +68,8 @@ class Reach:
         file = attributes(sys.modules.get(str(module))).get("__file__") or ""
         return package not in ("focus_rollouts", *sys.builtin_module_names) and not is_library(file)
 
-    def parts(self, name: str, value: Any) -> Named:
-        kind = type(value)  # isinstance would wake lazy objects
+    def parts(self, name: str, value: Any) -> Iterable[tuple[str, Any]]:
+        kind = type(value)  # isinstance would make a lazy proxy load its target
         if kind is types.FunctionType:
             return self.parts_of_function(value)
         if kind is types.MethodType:
@@ -84,9 +82,9 @@ class Reach:
             self.written.append(text_of([value.args, value.keywords]))
             return [(name, part) for part in (value.func, *value.args, *value.keywords.values())]
         if kind is tuple:
-            return [(name, item) for item in value[:MOST_ITEMS]]
+            return [(name, item) for item in value[:MAX_ITEMS]]
         if kind in (list, dict):  # the code may have collected their items, so only the class of such an item counts
-            items = itertools.islice(value.values() if kind is dict else value, MOST_ITEMS)
+            items = itertools.islice(value.values() if kind is dict else value, MAX_ITEMS)
             return [(name, item if issubclass(type(item), (*CODE, list, dict)) else type(item)) for item in items]
         if issubclass(kind, type):
             members = [item for base in value.__mro__ if self.is_own(base.__module__) for item in vars(base).items()]
@@ -99,7 +97,7 @@ class Reach:
             return [(name, kind), *attributes(value).items()]
         return [item for item in attributes(value).items() if item[0] == "__wrapped__"]
 
-    def parts_of_function(self, function: types.FunctionType) -> Named:
+    def parts_of_function(self, function: types.FunctionType) -> Iterable[tuple[str, Any]]:
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
             with contextlib.suppress(ValueError):  # it has no value yet
                 yield name, cell.cell_contents
@@ -134,7 +132,7 @@ class Reach:
         return digest(sorted(map(text_of_code, self.codes)) + sorted(self.written))
 
     def variables_digest(self) -> str:
-        """Returns a SHA-256 of the plain values that the code reads. It leaves out those that the code changes itself, such as a counter."""
+        """Returns a SHA-256 of the plain values that the code reads. Values that the code changes, such as a counter, are left out."""
         assigned: set[str] = set()
         filled = filled_by(self.codes)
         for code in self.codes:
@@ -159,7 +157,8 @@ class Reach:
     def source(self) -> str:
         """Returns a line of Python for each name or text that the code reads, such as `sample.label` or `m['content']`.
 
-        As for a file, imported helpers do not count. The `['content']` of a judge's client does not show that a reward reads messages.
+        Imported helpers are left out, as they are for a reward in a file. For example, `['content']` in the client of a
+        judge does not show that the reward reads messages.
         """
         return "\n".join(
             line for code in self.codes if self.modules[code] in self.defining for line in expressions(code)
@@ -179,7 +178,10 @@ def defaults_of(function: types.FunctionType) -> dict[str, Any]:
 
 
 def filled_by(codes: list[types.CodeType]) -> set[object]:
-    """Returns the names of the containers that some code changes. In `self.log.append(x)`, they begin where the change does."""
+    """Returns the names of the containers that some code changes, such as `log` in `self.log.append(x)`.
+
+    It finds each name whose expression starts at the same place in the source as the expression of a change.
+    """
     steps = [step for code in codes for step in steps_of(code) if step.start != NOWHERE]
     starts = {
         step.start for step in steps if step.opname in CHANGES or step.opname == "LOAD_ATTR" and step.argval in CHANGES
@@ -225,11 +227,11 @@ def text_of_code(code: types.CodeType) -> str:
 
 
 def text_of(value: Any, depth: int = 3) -> str:
-    """Returns a text that is the same in each process, so it has no address and no order of a set."""
+    """Returns a text for a value that is the same in each process. It has no memory address, and sets are sorted."""
     kind = type(value)
     if kind in SCALARS:
         return hex(value) if kind is int else repr(value)
-    if kind is slice:  # since Python 3.14, that of `text[:80]` is one constant
+    if kind is slice:  # since Python 3.14, the slice in `text[:80]` is one constant
         return text_of((value.start, value.stop, value.step))
     if kind is re.Pattern:
         return repr((value.pattern, value.flags))
@@ -237,7 +239,7 @@ def text_of(value: Any, depth: int = 3) -> str:
         return kind.__name__
     if kind in (set, frozenset):
         return str(sorted(text_of(item, depth - 1) for item in value))
-    items = value if kind is tuple else itertools.islice(value.items() if kind is dict else value, MOST_VALUES)
+    items = value if kind is tuple else itertools.islice(value.items() if kind is dict else value, MAX_VALUES)
     return f"{len(value)}({', '.join(text_of(item, depth - 1) for item in items)})"
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Coroutine
 from typing import Any
 
 
@@ -13,7 +13,7 @@ class Result(asyncio.Future[Any]):
 
     runs_in: asyncio.Task[Any] | None = None
 
-    def cancel(self, msg: Any = None) -> bool:
+    def cancel(self, msg: object = None) -> bool:
         if self.runs_in and not self.done():
             return self.runs_in.cancel(msg)
         return super().cancel(msg)
@@ -34,8 +34,8 @@ class SessionTask:
         """Says whether the task is alive in the loop that runs now."""
         return not self.task.done() and self.task.get_loop() is asyncio.get_running_loop()
 
-    def submit(self, work: Awaitable[Any]) -> asyncio.Future[Any]:
-        """Starts a coroutine that raises nothing."""
+    def submit(self, work: Awaitable[object]) -> asyncio.Future[Any]:
+        """Runs a coroutine in the session's task, and returns its future. The coroutine must not raise."""
         if self.call:
             # The last call has ignored its cancellation, and must not use up the time of this one.
             return asyncio.ensure_future(work)
@@ -58,7 +58,7 @@ class SessionTask:
                 await self.run(*self.call)
                 self.call = None
 
-    async def run(self, work: Any, result: Result) -> None:
+    async def run(self, work: Coroutine[object, object, object], result: Result) -> None:
         if result.cancelled():
             work.close()
             return

@@ -1,4 +1,4 @@
-"""Runs code that blocks in threads, if the job sets `threads`."""
+"""Runs the user's blocking code in threads, if the job sets `threads`."""
 
 from __future__ import annotations
 
@@ -12,10 +12,14 @@ import threading
 import weakref
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from signal import _HANDLER
 
 GENERATORS = {"random": "Random", "numpy.random": "RandomState"}
-# A thread with its own random numbers has `generators`, and `refuse`, which returns an error that stops its job.
+# A thread that runs the user's code has two attributes here. `generators` has its own random generators, and
+# `refuse(why)` returns an error that stops its job.
 LOCAL = threading.local()
 
 
@@ -28,8 +32,8 @@ class Lane:
         self.thread.start()
         weakref.finalize(self, self.work.put, None)
 
-    def submit(self, function: Callable[[], Any]) -> Future[tuple[Any, BaseException | None]]:
-        """Returns the future value of a function and no error, or its error."""
+    def submit(self, function: Callable[[], object]) -> Future[tuple[Any, BaseException | None]]:
+        """Runs a function in the thread. The future gets (value, None) or (None, error)."""
         future: Future[tuple[Any, BaseException | None]] = Future()
         future.set_running_or_notify_cancel()
 
@@ -48,7 +52,7 @@ class Lane:
         ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self.thread.ident or 0), ctypes.py_object(error))
 
     def hand_over(self) -> None:
-        """Moves the work that waits here to a new thread, which ends after it."""
+        """Moves the functions that wait for this thread to a new thread, which ends when it has run them."""
         waiting = []
         with contextlib.suppress(queue.Empty):
             while True:
@@ -63,11 +67,11 @@ def serve(work: queue.SimpleQueue[Callable[[], None] | None]) -> None:
     LOCAL.generators = {}
     while run := work.get():
         run()
-        del run  # it refers to the lane, whose end ends this thread
+        del run  # it would keep the Lane alive, and this thread ends only when the Lane is collected
 
 
 def prepare() -> None:
-    """Makes the loaded modules ready for lanes. Call it before the user's code imports names from them."""
+    """Patches random, numpy.random and signal for use in threads. Call it before the user's code imports names from them."""
     refuse_alarms()
     for name in GENERATORS:
         if hasattr(sys.modules.get(name), "seed"):
@@ -76,12 +80,12 @@ def prepare() -> None:
 
 @functools.cache
 def separate_random_numbers(module: str) -> None:
-    """Lets the functions of a module use one generator for each lane, so that results do not depend on the order of threads."""
+    """Lets the functions of a module use one generator for each thread, so that results do not depend on the order of threads."""
     values = vars(sys.modules[module])
     kind = values[GENERATORS[module]]
 
-    def separate(name: str, shared: Callable[..., Any]) -> Callable[..., Any]:
-        def draw(*args: Any, **kwargs: Any) -> Any:
+    def separate(name: str, shared: Callable[..., object]) -> Callable[..., object]:
+        def draw(*args: object, **kwargs: object) -> object:
             generators = getattr(LOCAL, "generators", None)
             if generators is None:
                 return shared(*args, **kwargs)
@@ -89,7 +93,7 @@ def separate_random_numbers(module: str) -> None:
                 generators[kind] = kind()
             return getattr(generators[kind], name)(*args, **kwargs)
 
-        draw.__module__, draw.__qualname__ = module, name  # for pickle
+        draw.__module__, draw.__qualname__ = module, name  # pickle finds a function by these names
         return draw
 
     values.update({name: separate(name, values[name]) for name in values["__all__"] if hasattr(kind, name)})
@@ -97,10 +101,10 @@ def separate_random_numbers(module: str) -> None:
 
 @functools.cache
 def refuse_alarms() -> None:
-    """Stops the job if a lane sets an alarm. Python raises ValueError there, which many graders turn into the score 0."""
+    """Stops the job if code in a thread sets an alarm. Python raises ValueError there, which many graders turn into the score 0."""
     install = signal.signal
 
-    def checked(number: int, handler: Any) -> Any:
+    def checked(number: int, handler: _HANDLER) -> _HANDLER:
         if number == signal.SIGALRM and hasattr(LOCAL, "generators"):
             raise LOCAL.refuse("this code sets an alarm signal, which only the main thread can do")
         return install(number, handler)

@@ -14,7 +14,7 @@ from types import CodeType
 
 from .blame import fatal
 
-MOST_FILES = 500  # that are read in one search, although nothing has imported them yet
+MAX_FILES = 500  # the most files that one scan hashes before anything has imported them
 DIGESTS: dict[str, str] = {}  # the SHA-256 of each file when it was first seen, by its absolute path
 USED: set[str] = set()  # the files that are imported, or that an import statement names
 
@@ -50,7 +50,7 @@ def guard_imports() -> None:
 def record(file: str, root: str) -> None:
     """Notes the version of a file, and of the files below root that it can import later."""
     files = [file]
-    for path in itertools.islice(files, MOST_FILES):
+    for path in itertools.islice(files, MAX_FILES):
         if path not in USED:
             USED.add(path)
             DIGESTS.setdefault(path, digest(path))
@@ -58,9 +58,9 @@ def record(file: str, root: str) -> None:
 
 
 def record_folder(folder: str) -> None:
-    """Notes the files in a folder and in its subfolders, for imports by a name that is computed."""
+    """Notes the versions of the files in a folder and its subfolders, because code can import them by a name that it computes."""
     for pattern in ("*.py", "*/*.py"):
-        for file in itertools.islice(glob.iglob(os.path.join(glob.escape(folder), pattern)), MOST_FILES):
+        for file in itertools.islice(glob.iglob(os.path.join(glob.escape(folder), pattern)), MAX_FILES):
             if file not in DIGESTS and os.path.isfile(file):
                 DIGESTS[file] = digest(file)
 
