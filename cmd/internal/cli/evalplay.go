@@ -58,12 +58,12 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, show *progr
 	if err != nil {
 		return nil, &exit{ExitBroke, err}
 	}
-	result := evaluate.New(cmp.Or(e.model, live.Can.Description.Model, e.plan.Config.Policy.Kind), tasks)
+	result := evaluate.New(cmp.Or(e.model, live.Model.Can.Description.Model, e.plan.Config.Policy.Kind), tasks)
 	result.Failed, result.Unscored, result.Cut = sum.Failed, sum.WithoutScore(), sum.Cut
 	result.SolvedTasks = sum.SolvedTasks
 	result.LeftOut, result.Hinted = sum.LeftOut(), sum.Hinted
 	result.Metrics = rows.Metrics(&sum.Tally)
-	result.SearchReadRewards = mayReadRewards(live.Strategy)
+	result.SearchReadRewards = mayReadRewards(live.Algorithm.Strategy)
 	if o.resume {
 		e.stored = sum.Notices
 	}
@@ -146,11 +146,11 @@ type listedTask struct {
 
 // listTasks returns the tasks that can be read. The run reports the others. by is the flag --by.
 func listTasks(l *job.Live, by string) (all []listedTask) {
-	for t, err := range l.Tasks() {
+	for t, err := range l.Schedule.Tasks() {
 		if err != nil {
 			continue
 		}
-		from := l.SourceOf(t)
+		from := l.Sources.Of(t)
 		one := evaluate.Task{ID: string(t.ID), Source: t.Source, Problem: problemOf(t, from.Single), Difficulty: columnOf(t, cmp.Or(by, "difficulty"))}
 		if difficulty := from.Env.Abilities().Difficulty; difficulty != nil && by == "" {
 			one.Difficulty = difficulty(t)

@@ -74,13 +74,13 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 	}
 	rollouts := fmt.Sprint("rollouts of each: ", o.rollouts)
 	if o.keepSearch {
-		rollouts = "search: " + live.Strategy.Name
+		rollouts = "search: " + live.Algorithm.Strategy.Name
 	}
-	if live.Strategy.Rewinds() {
+	if live.Algorithm.Strategy.Rewinds() {
 		rollouts += " (only the last lines count its branches)"
 	}
 	// The tables leave out the branches of a rewind. A pilot or until_spread would add a pass to its two.
-	s := live.Strategy
+	s := live.Algorithm.Strategy
 	plainRewind := s.Rewinds() && len(s.Passes) == 2
 	if (s.Inner() || s.OutcomeAdaptive()) && !plainRewind {
 		e.warnf(notice.EvalBiased, "the search chooses the rollouts, so the tables can be biased: compare the last lines. "+
@@ -113,10 +113,10 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		e.warnf(notice.EvalTasks, "the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)
 	}
 	if sum.Stopped {
-		e.warnOfModel(notice.EvalBiased, "the evaluation was stopped after %d of %d tasks; --resume continues it only if it was started with --out", sum.Groups, live.Planned)
+		e.warnOfModel(notice.EvalBiased, "the evaluation was stopped after %d of %d tasks; --resume continues it only if it was started with --out", sum.Groups, live.Schedule.Planned)
 	}
 	if sum.Skipped > 0 {
-		e.warnOfModel(notice.TaskSkipped, "%d of %d tasks were skipped and are not counted; with --out, skipped.jsonl lists them", sum.Skipped, live.Planned)
+		e.warnOfModel(notice.TaskSkipped, "%d of %d tasks were skipped and are not counted; with --out, skipped.jsonl lists them", sum.Skipped, live.Schedule.Planned)
 	}
 	if r.Failed > 0 {
 		e.warnOfModel(notice.RolloutFailed, "%d rollouts failed and are not counted: %s%s", r.Failed, causes(sum.Failures), firstError(sum.First.Failure))

@@ -51,7 +51,7 @@ ROLLOUT is the id of a rollout, or its first characters. The command focus inspe
 			}
 			end, err := live.Replay(c.Context(), rows[0])
 			if err == nil {
-				text := func(ids []rollout.TokenID) string { t, _ := live.Can.Decode(ids); return t }
+				text := func(ids []rollout.TokenID) string { t, _ := live.Model.Can.Decode(ids); return t }
 				err = writeReplay(c.OutOrStdout(), end, text)
 			}
 			if cerr := live.Close(); err == nil {

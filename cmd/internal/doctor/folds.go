@@ -13,12 +13,12 @@ import (
 // So the rewards of the report stay those of the real job.
 func (r *Rehearsal) examineFolds(ctx context.Context, l *job.Live, sum job.Summary, dir string, o RehearsalOptions) {
 	// In a list, one manager may have masked results, while the one that writes notes has not acted.
-	hasSeenAll := hasAskedForNotes(sum) || sum.Folds.Count > 0 && l.Compactors() <= 1
+	hasSeenAll := hasAskedForNotes(sum) || sum.Folds.Count > 0 && l.Sources.Compactors() <= 1
 	if hasSeenAll {
 		r.Findings = append(r.Findings, foldFinding(l, sum))
 		return
 	}
-	if l.Compactors() == 0 || anyFailed(r.Findings) {
+	if l.Sources.Compactors() == 0 || anyFailed(r.Findings) {
 		return
 	}
 	o.Step("running a task with a forced fold")
@@ -56,11 +56,11 @@ func playForcedFold(ctx context.Context, dir string, o RehearsalOptions) (sum jo
 	adapt(plan)
 	plan.ForcesFolds = true
 	opened := func(l *job.Live) error {
-		can = l.Can
+		can = l.Model.Can
 		if o.Checkpoint == "" {
 			return nil
 		}
-		return o.LoadWeights(ctx, l.Policy, o.weights(), func(string) {}) // a local engine has not kept them
+		return o.LoadWeights(ctx, l.Model.Policy, o.weights(), func(string) {}) // a local engine has not kept them
 	}
 	sum, err = plan.Run(ctx, job.Options{Out: dir, Report: o.Report, MaxTasks: len(plan.Sources()), Opened: opened})
 	return sum, can, err
@@ -72,7 +72,7 @@ func foldFinding(l *job.Live, sum job.Summary) Finding {
 	switch notes := sum.Notes; {
 	case notes.Bad() > 0:
 		f.Value = notes.BadText()
-		f.Advice = l.FoldAdvice()
+		f.Advice = l.Sources.FoldAdvice()
 		// A job may train the model to write notes, and then begins with bad ones on purpose.
 		f.Failed = 2*notes.Bad() > notes.Count && !l.Plan.Config.Warnings.Ignores(notice.FoldBad)
 		f.Unproven = !f.Failed

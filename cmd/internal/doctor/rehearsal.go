@@ -84,7 +84,7 @@ func Rehearse(ctx context.Context, plan *job.Plan, o RehearsalOptions) (Rehearsa
 		r.Refused = true
 		r.fail("job", err.Error(), "")
 	case err == nil:
-		r.describeRollouts(ctx, sum, live.Can)
+		r.describeRollouts(ctx, sum, live.Model.Can)
 		r.examineFolds(ctx, live, sum, filepath.Join(dir, "fold"), o)
 	case !errors.Is(err, errSkipTasks):
 		r.fail("rollouts", err.Error(), "")
@@ -114,7 +114,7 @@ func (r *Rehearsal) fail(name, value, cure string) {
 
 // examinePolicy does all that needs idle servers. The checkpoint comes first, so that the rest tests its result.
 func (r *Rehearsal) examinePolicy(ctx context.Context, l *job.Live, o RehearsalOptions) error {
-	if p, ok := l.Policy.(*server.Policy); ok {
+	if p, ok := l.Model.Policy.(*server.Policy); ok {
 		var probed ServerReport
 		probed.describe(p.Capabilities())
 		r.Findings = probed.Findings
@@ -123,7 +123,7 @@ func (r *Rehearsal) examinePolicy(ctx context.Context, l *job.Live, o RehearsalO
 	if anyFailed(r.Findings) {
 		return errSkipTasks // servers may have stayed paused
 	}
-	r.checkReplicas(l.Can)
+	r.checkReplicas(l.Model.Can)
 	r.trySamplers(ctx, l, o.Step)
 	if anyFailed(r.Findings) || ctx.Err() != nil {
 		return errSkipTasks
@@ -134,14 +134,14 @@ func (r *Rehearsal) examinePolicy(ctx context.Context, l *job.Live, o RehearsalO
 
 func (r *Rehearsal) tryUpdate(ctx context.Context, l *job.Live, o RehearsalOptions) {
 	if o.Checkpoint == "" {
-		if l.Can.LoadWeights != nil {
+		if l.Model.Can.LoadWeights != nil {
 			r.add("update", "not tried", "add --checkpoint FOLDER, with weights that your trainer has saved")
 		}
 		return
 	}
 	o.Step("loading the checkpoint")
 	began := time.Now()
-	if err := o.LoadWeights(ctx, l.Policy, o.weights(), func(line string) { r.add("update", line, "") }); err != nil {
+	if err := o.LoadWeights(ctx, l.Model.Policy, o.weights(), func(line string) { r.add("update", line, "") }); err != nil {
 		r.fail("update", err.Error(), "")
 		return
 	}
@@ -179,7 +179,7 @@ func (r *Rehearsal) checkReplicas(can policy.Abilities) {
 }
 
 func (r *Rehearsal) trySamplers(ctx context.Context, l *job.Live, step func(string)) {
-	servers := samplersOf(ctx, l.Policy)
+	servers := samplersOf(ctx, l.Model.Policy)
 	if len(servers) == 0 {
 		r.add("sampler", "not tested, because the policy gives no probabilities", "")
 		return

@@ -82,7 +82,7 @@ func TestFoldedRolloutsSucceed(t *testing.T) {
 
 // played plays each task of a job once and returns the last states.
 func played(t *testing.T, live *job.Live) []rollout.State {
-	ends := make([]rollout.State, live.Planned)
+	ends := make([]rollout.State, live.Schedule.Planned)
 	group, ctx := errgroup.WithContext(t.Context())
 	for i, task := range tasksOf(t, live) {
 		group.Go(func() error {
@@ -96,7 +96,7 @@ func played(t *testing.T, live *job.Live) []rollout.State {
 }
 
 func tasksOf(t *testing.T, l *job.Live) (all []rollout.Task) {
-	for task, err := range l.Tasks() {
+	for task, err := range l.Schedule.Tasks() {
 		require.NoError(t, err)
 		all = append(all, task)
 	}

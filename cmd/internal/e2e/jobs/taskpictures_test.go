@@ -249,7 +249,7 @@ func TestAJobThatBorrowsAPolicyLeavesItsContextAlone(t *testing.T) {
 	var binds atomic.Int64
 	borrower, err := job.Load(g.registry(), file, nil)
 	require.NoError(t, err)
-	borrower.Policy = boundPolicy{live.Policy, &binds}
+	borrower.Policy = boundPolicy{live.Model.Policy, &binds}
 	_, err = borrower.Run(t.Context(), job.Options{Out: newDir(t)})
 	require.NoError(t, err)
 	require.Zero(t, binds.Load())

@@ -248,7 +248,7 @@ func TestTokensHaveTheVersionOfTheirWeights(t *testing.T) {
 	assert.True(t, must(o.answer(ctx, status{Member: "cut off", State: stateLeft})).Void)
 
 	evaluation := plan(nil, "seed=9")
-	evaluation.Policy, evaluation.Workers = o.job.Policy, o.Beside()
+	evaluation.Policy, evaluation.Workers = o.job.Model.Policy, o.Beside()
 	assert.Equal(t, 24, must(evaluation.Run(ctx, job.Options{Out: t.TempDir()})).Scored)
 
 	run.stop()

@@ -56,11 +56,11 @@ func (o *Owner) enrol(h hello) (w *welcome) {
 		w.Member = h.Member
 		w.Before = withoutRewards(o.play.Count.Tally())
 		w.Orders = o.orders
-		w.Orders.Version = o.job.Policy.Version()
+		w.Orders.Version = o.job.Model.Policy.Version()
 		if w.Orders.Trained != nil {
 			// A server may have got the weights since the last update was announced.
-			w.Orders.Trained = cmp.Or(trainedOf(o.job.Can), w.Orders.Trained)
-		} else if lineage := o.job.Can.Lineage; lineage != nil {
+			w.Orders.Trained = cmp.Or(trainedOf(o.job.Model.Can), w.Orders.Trained)
+		} else if lineage := o.job.Model.Can.Lineage; lineage != nil {
 			w.Lineage = new(lineage())
 		}
 	})

@@ -120,8 +120,8 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 		return errors.Join(err, o.disconnect())
 	}
 	if o.main == nil {
-		l.Policy = ownerPolicy{l.Policy, o}
-		l.Can = l.Policy.Abilities()
+		l.Model.Policy = ownerPolicy{l.Model.Policy, o}
+		l.Model.Can = l.Model.Policy.Abilities()
 	}
 	if o.queue.Exposed {
 		o.warn(notice.Unencrypted, exposedWarning)

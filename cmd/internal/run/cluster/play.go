@@ -110,7 +110,7 @@ func (p *ownerRun) begin(ctx context.Context) error {
 	}
 	var errFiles, errModel error
 	w.Files, errFiles = p.store.put("/", p.files)
-	w.Model, errModel = p.store.putModel(p.job.Model())
+	w.Model, errModel = p.store.putModel(p.job.Model.Files)
 	w.TeacherFiles = map[string][]file{}
 	for key, m := range p.job.TeacherModels() {
 		files, err := p.store.putModel(m)
@@ -155,7 +155,7 @@ func (p *ownerRun) borrowWorkers() (err error) {
 			p.orders.Version = all.Version
 			p.orders.Checkpoint = all.Checkpoint
 			p.orders.Trained = all.Trained
-			p.welcome.Model, err = p.store.putModel(main.job.Model())
+			p.welcome.Model, err = p.store.putModel(main.job.Model.Files)
 			if err == nil {
 				p.welcome.Queue = p.name
 				main.ahead = append(main.ahead, p.Owner)

@@ -168,7 +168,7 @@ func (s *session) checkRows(ctx context.Context, j *workerJob, id string, tasks 
 	}
 	// The check runs outside of the engine, so it can wait for a short host, but cannot hold rollouts back.
 	var lane throttle.Lane
-	if err := lane.Do(throttle.With(ctx, nil), func(context.Context) error { return j.Scorable(tasks) }); err != nil {
+	if err := lane.Do(throttle.With(ctx, nil), func(context.Context) error { return j.Sources.Scorable(tasks) }); err != nil {
 		v.Refusal = secret.Of(ctx).Scrub(err.Error())
 		v.Outage = blame.Of(err) == blame.Outage || blame.Of(err) == blame.Gone || blame.ShortageIn(err) != nil
 	}

@@ -18,18 +18,18 @@ func (c *Config) arrays() []string {
 }
 
 // checkArrays refuses a policy that cannot give the arrays of the job.
-func (l *Live) checkArrays(ctx context.Context) error {
-	sp := l.Plan.Config.Sampling.params()
-	sp.Arrays = l.Plan.Config.arrays()
+func (m *OpenModel) checkArrays(ctx context.Context, c *Config) error {
+	sp := c.Sampling.params()
+	sp.Arrays = c.arrays()
 	switch {
-	case len(sp.Arrays) == 0 && l.Can.CheckArrays == nil:
+	case len(sp.Arrays) == 0 && m.Can.CheckArrays == nil:
 		return nil
 	case len(sp.Arrays) == 0:
-		return l.Plan.Config.Policy.Under(l.Can.CheckArrays(ctx, sp)) // a server that returns arrays may not take all parameters
-	case l.Can.CheckArrays == nil:
-		return fmt.Errorf("arrays: the policy %s gives none: remove the key, or use policy: {kind: server}", l.Can.Description.Kind)
+		return c.Policy.Under(m.Can.CheckArrays(ctx, sp)) // a server that returns arrays may not take all parameters
+	case m.Can.CheckArrays == nil:
+		return fmt.Errorf("arrays: the policy %s gives none: remove the key, or use policy: {kind: server}", m.Can.Description.Kind)
 	}
-	if err := l.Can.CheckArrays(ctx, sp); err != nil {
+	if err := m.Can.CheckArrays(ctx, sp); err != nil {
 		return fmt.Errorf("arrays: %w", err)
 	}
 	return nil

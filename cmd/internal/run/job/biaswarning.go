@@ -10,12 +10,12 @@ import (
 
 // biasWarning names the first reason why the advantages of the job can reverse the sign of a gradient, and the unbiased
 // way. risks are those of the groups so far. It is empty if there is no reason.
-func (l *Live) biasWarning(risks map[tally.Risk]int) string {
+func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 	var cause, cure string
-	switch s := l.Strategy; {
-	case l.Estimate.distill.Only:
+	switch s := a.algorithm.Strategy; {
+	case a.algorithm.Estimate.distill.Only:
 		return "" // no advantage comes from a reward
-	case l.hasHindsight:
+	case a.hasHindsight:
 		cause = fmt.Sprintf("search %q chooses its forks by what was sampled after them", s.Name)
 		cure = "use `search: pairs`, or plain groups with `credit: rloo`"
 	case s.OffAnchor():
@@ -30,7 +30,7 @@ func (l *Live) biasWarning(risks map[tally.Risk]int) string {
 	case risks[tally.RiskHindsight] > 0:
 		cause = "the search has read a reward or a value, and then forked a rollout that had gone on already"
 		cure = "choose each fork before sampling past it, as `search: pairs` does. Otherwise pass apart=True, which keeps the signs"
-	case risks[tally.RiskUneven] > 0 && l.Estimate.countsRollouts():
+	case risks[tally.RiskUneven] > 0 && a.algorithm.Estimate.countsRollouts():
 		cause = "the advantage estimator counts the rollouts after a turn, and their number depends on that turn"
 		cure = "use `credit: pairs` or `credit: td`, with the default of credit.value"
 	case risks[tally.RiskMasked] > 0:
@@ -50,8 +50,8 @@ func (l *Live) biasWarning(risks map[tally.Risk]int) string {
 
 // choosesWithHindsight reports whether that trait of the strategy matters. With one reply in a rollout, a tree of a
 // fixed size is a plain group.
-func (l *Live) choosesWithHindsight() bool {
-	return l.Strategy.Hindsight() && (l.Strategy.Rollouts == 0 || !l.allForkOnlyAtRoot())
+func (a *advisor) choosesWithHindsight() bool {
+	return a.algorithm.Strategy.Hindsight() && (a.algorithm.Strategy.Rollouts == 0 || !a.algorithm.allForkOnlyAtRoot(a.sources))
 }
 
 // countsRollouts reports whether an edge is known to count more, in a weight or a baseline, if more rollouts follow it.
@@ -71,12 +71,12 @@ func (e Estimator) countsRollouts() bool {
 
 // unusedGamma says why credit.gamma discounts no turn. It is empty if it does, or is not set.
 // trees are those so far, if they are enough to tell.
-func (l *Live) unusedGamma(trees tally.Shapes) string {
-	if l.Estimate.Options == nil || l.Estimate.Options.Gamma == 1 {
+func (a *advisor) unusedGamma(trees tally.Shapes) string {
+	if a.algorithm.Estimate.Options == nil || a.algorithm.Estimate.Options.Gamma == 1 {
 		return ""
 	}
 	const cure = ". To prefer short rollouts, subtract a penalty for each turn from the reward"
-	discounts := hasTerm(l.Estimate.Method, func(m credit.Method) bool {
+	discounts := hasTerm(a.algorithm.Estimate.Method, func(m credit.Method) bool {
 		switch m.(type) {
 		case credit.TD, credit.GAE, credit.Shrunk:
 			return true
@@ -86,7 +86,7 @@ func (l *Live) unusedGamma(trees tally.Shapes) string {
 	if !discounts {
 		return "credit.gamma changes no advantage, because only the estimators td, gae and shrunk discount" + cure
 	}
-	if trees.Forks == 0 && (trees.Trees > 0 || l.allForkOnlyAtRoot()) {
+	if trees.Forks == 0 && (trees.Trees > 0 || a.algorithm.allForkOnlyAtRoot(a.sources)) {
 		return "credit.gamma discounts once for each fork, and not for each turn. The rollouts that this job compares " +
 			"all part at the same node, so it treats long and short ones alike" + cure
 	}

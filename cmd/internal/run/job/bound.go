@@ -70,9 +70,9 @@ func (l *Live) Parts(servers []policy.Server) tally.Parts {
 		Replay:      tally.Change("branch less often, or compare `replay` and `copy` as", "env.branching", ""),
 		Methods:     methods,
 		Rewards:     scorers,
-		Remote:      l.Can.Servers != nil,
+		Remote:      l.Model.Can.Servers != nil,
 		Embedded:    model.Embedded,
-		Fixed:       l.fixedBy(),
+		Fixed:       l.Sources.fixedBy(l.Plan),
 		SetsCache:   cmp.Or(l.Plan.Config.Policy.Text("cache_tokens"), "0") != "0",
 		Recomputed:  tally.Recomputed(servers),
 	}

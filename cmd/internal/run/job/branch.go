@@ -32,8 +32,8 @@ func fits(s search.Strategy, environment env.Env, m contexts.Manager, values boo
 }
 
 // affords refuses a budget that is too small for a single expansion.
-func (l *Live) affords(from *Source) error {
-	s, err := search.New(search.NewTree("", rollout.Task{}), l.Strategy, search.Config{Bound: from.Bound})
+func (ck sourceChecker) affords(from *Source) error {
+	s, err := search.New(search.NewTree("", rollout.Task{}), ck.algorithm.Strategy, search.Config{Bound: from.Bound})
 	if err != nil {
 		return err
 	}

@@ -45,13 +45,13 @@ func (p *Plan) compareModel(ctx context.Context, dir string) (obstacle string, e
 	}
 	l, d := p.newLive(ctx)
 	defer func() { err = errors.Join(err, l.Close()) }()
-	l.Policy, err = p.registry.Policies.Build(d, p.Config.Policy)
+	l.Model.Policy, err = p.registry.Policies.Build(d, p.Config.Policy)
 	if err != nil {
 		return "the policy cannot be opened: " + err.Error(), nil
 	}
-	can := l.Policy.Abilities()
-	l.closeAtEnd(&p.registry.Policies, p.Config.Policy, can.Close)
-	defer l.bind(ctx)()
+	can := l.Model.Policy.Abilities()
+	l.closers.addUnlessBorrowed(&p.registry.Policies, p.Config.Policy, can.Close)
+	defer l.Model.bind(ctx)()
 	if can.Probe != nil {
 		err = can.Probe(ctx)
 	}
@@ -61,9 +61,9 @@ func (p *Plan) compareModel(ctx context.Context, dir string) (obstacle string, e
 	if err != nil {
 		return "", &RefusedError{p.Config.Policy.Under(err)} // as from a server that now has a model of another name
 	}
-	differences := header.Differences(engine.HeaderOf(l.Policy))
-	otherWeights := old.Policy.Weights.Changed(l.Policy.Abilities().Description.Weights)
-	if l.hasLastWeights(dir) {
+	differences := header.Differences(engine.HeaderOf(l.Model.Policy))
+	otherWeights := old.Policy.Weights.Changed(l.Model.Policy.Abilities().Description.Weights)
+	if l.Model.hasLastWeights(dir) {
 		// Both describe the start of the run, and `focus weights` has given it the present weights since.
 		differences = slices.DeleteFunc(differences, func(d replies.Difference) bool { return d.Part == "weights" })
 		otherWeights = ""

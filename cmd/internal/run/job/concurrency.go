@@ -8,27 +8,18 @@ import (
 )
 
 // fixedBy returns why the concurrency does not grow with the servers, or "".
-func (l *Live) fixedBy() tally.Fixed {
+func (ss Sources) fixedBy(p *Plan) tally.Fixed {
 	timed := func(s *Source) bool { return !s.Plan.singleReply() && s.Plan.Config.Agent.GenerateTimeout > 0 }
 	switch {
-	case l.Plan.setsConcurrency:
+	case p.setsConcurrency:
 		return tally.FixedByKey
-	case slices.ContainsFunc(l.Sources, (*Source).usesService):
+	case slices.ContainsFunc(ss, (*Source).usesService):
 		return tally.FixedByService
-	case slices.ContainsFunc(l.Sources, timed):
+	case slices.ContainsFunc(ss, timed):
 		// That time includes the wait for room in a cache, which gets longer with more rollouts.
 		return tally.FixedByTimeout
 	}
 	return ""
-}
-
-// mostRollouts returns the number of rollouts of the whole job. It is 0 if a search, a trainer or another
-// machine decides that.
-func (l *Live) mostRollouts() int {
-	if _, isBatch := l.Plan.Mode.(Batch); !isBatch {
-		return 0
-	}
-	return l.Planned * l.Strategy.Rollouts
 }
 
 // usesService reports whether the sessions of the source may lie on another machine, whose load and price
@@ -58,7 +49,7 @@ func (s *Source) weight() engine.Weight {
 
 // growth says how the concurrency grows. It is nil if the concurrency is fixed, or the policy reports on no servers.
 func (l *Live) growth() *engine.Growth {
-	if l.Can.Servers == nil || l.fixedBy() != "" {
+	if l.Model.Can.Servers == nil || l.Sources.fixedBy(l.Plan) != "" {
 		return nil
 	}
 	g := &engine.Growth{Meter: l.newMeter()}

@@ -27,7 +27,7 @@ func TestEveryDamageOfALogIsResumed(t *testing.T) {
 	require.NoError(t, err)
 
 	l := open(t, guess, job, set...)
-	l.disk = new(fullDisk)
+	l.store.disk = new(fullDisk)
 	dir := filepath.Join(t.TempDir(), "run")
 	asked := func(log []byte, what string, at int) int64 {
 		// The process died before the first manifest, so the whole run depends on the log.
@@ -35,7 +35,7 @@ func TestEveryDamageOfALogIsResumed(t *testing.T) {
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, rundir.RepliesName), 0o755))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, rundir.RunName), about, 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, rundir.RepliesName, "000000.log"), log, 0o600))
-		l.disk.(*fullDisk).left.Store(math.MaxInt64)
+		l.store.disk.(*fullDisk).left.Store(math.MaxInt64)
 		l.Plan.Warnings = notice.New(l.Plan.Config.Warnings) // or each run would store those of all before it
 		got, err := l.Run(t.Context(), Options{Out: dir, Resume: true})
 		require.NoError(t, err, "%s %d", what, at)

@@ -3,6 +3,21 @@
 //
 // A [Mode] says where the tasks come from, and [Workers] where they are played.
 //
+// A [Plan] is a job file whose keys are valid. [Plan.Open] makes a [Live] of it, which opens these parts,
+// connects them to the engine, and closes them. No part refers back to the Live.
+//
+//   - [Algorithm] has the search strategy, the advantage estimator and the value model.
+//   - [Sources] are the sources of the mixture, each with its tasks, environment, rewards and player.
+//   - [Schedule] decides how many tasks are played, and in which order.
+//   - [OpenModel] is the policy. It loads the weights of a run.
+//   - teachers opens the teachers, and mistakeJudge the model that names the turns of mistakes.
+//   - gatewayOnDemand starts the gateway for agent programs.
+//   - sourceChecker refuses a source that does not work with the policy or the Algorithm.
+//   - advisor warns if the Algorithm would teach a trainer little, or the wrong thing.
+//   - runStore opens the log of replies and the rows, and refuses the run of another model or of other code.
+//   - keptWarnings keeps the warnings of a run across a resume.
+//   - closers closes what the other parts have opened, the last one first.
+//
 // Invariants:
 //
 //  1. A job with a mistake is refused before anything starts. The error names all

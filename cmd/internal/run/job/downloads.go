@@ -39,7 +39,7 @@ type downloaded struct {
 // read returns the task of a pick. A source that downloads pictures reads its next tasks at the same time,
 // because each of them mostly waits.
 func (f *feed) read(ctx context.Context, p order.Pick) (rollout.Task, error) {
-	s := f.live.Sources[p.Source]
+	s := f.sources[p.Source]
 	if !s.Plan.Config.Tasks.DownloadPictures {
 		return s.task(p.Row, p.Epoch)
 	}
@@ -50,7 +50,7 @@ func (f *feed) read(ctx context.Context, p order.Pick) (rollout.Task, error) {
 		}
 	}
 	defer context.AfterFunc(ctx, s.downloads.end)()
-	picks := f.live.Order().From(p, downloadsAtOnce)
+	picks := f.schedule.Order().From(p, downloadsAtOnce)
 	all := make([]downloaded, len(picks))
 	var group sync.WaitGroup
 	for i, pick := range picks {

@@ -21,7 +21,6 @@ import (
 	"focus/internal/config"
 	"focus/internal/notice"
 	"focus/internal/sandbox"
-	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -81,7 +80,7 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 		Live:      l,
 		Dir:       r.Out,
 		Metadata:  r.metadata,
-		TasksHash: rollout.DeriveID(l.fingerprint(), l.Order().Hash()),
+		TasksHash: rollout.DeriveID(l.Sources.fingerprint(), l.Schedule.Order().Hash()),
 		CountRest: func() { r.rested.Add(1) },
 		feed:      f,
 	}
@@ -119,24 +118,11 @@ func (d Driven) Forget(key rollout.TaskID) { d.feed.log.Forget(key) }
 // LoadWeights loads a checkpoint into the policy. It does not end with ctx, because that would leave
 // some servers updated and others paused.
 func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.PolicyVersion) error {
-	load := func() error { return d.Can.LoadWeights(context.WithoutCancel(ctx), path, version) }
-	if d.Can.Servers == nil {
+	load := func() error { return d.Model.Can.LoadWeights(context.WithoutCancel(ctx), path, version) }
+	if d.Model.Can.Servers == nil {
 		return load()
 	}
 	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Dir, load)
-}
-
-// finishUpdate repeats an update during which the last process was killed. Until then, the servers may
-// be paused and fail their probe.
-func (l *Live) finishUpdate(ctx context.Context) {
-	load := l.Policy.Abilities().LoadWeights
-	if l.Plan.resumed == "" || load == nil {
-		return
-	}
-	err := rundir.FinishLoading(l.Plan.resumed, func(w rundir.Weights) error { return load(ctx, w.Checkpoint, w.Version) })
-	if err != nil {
-		l.Plan.Warnings.Warn(notice.WeightsUpdate, secret.Of(ctx).Scrub(fmt.Sprintf("the last update of the weights did not end, and cannot be repeated: %v. If the servers are still paused, give them weights with focus weights", err)))
-	}
 }
 
 // rowsFile names the file with the rows of a trainer's call. The Python package numbers a call if it must
@@ -235,7 +221,7 @@ func distinctRows(rows []json.RawMessage) (distinct []json.RawMessage, place map
 func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error {
 	s.Tasks = rows
 	s.first = rows[0]
-	if err := d.fit(s); err != nil {
+	if err := d.checker.checkStrategy(s); err != nil {
 		return err
 	}
 	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Sandboxes: &d.sandboxes, Context: ctx, Notice: d.Plan.Warnings.Beside(nil)})
@@ -285,17 +271,3 @@ func (s *Source) read(ctx context.Context, path string, origins []string) (tasks
 // freeWhenDriven matches the keys that a driven job may change when it is started again: where its weights
 // come from, and how long it goes on.
 var freeWhenDriven = regexp.MustCompile(`^policy\.(model|version|tokenizer)$|\btasks\.epochs$`)
-
-// continuesDriven refuses another tokenizer or template than those of the run, and deletes the replies of
-// earlier weights.
-func (l *Live) continuesDriven(dir string, old rundir.File) error {
-	now := &l.Can.Description
-	if now.TokenizerHash != old.Policy.TokenizerHash || now.TemplateHash != old.Policy.TemplateHash {
-		return otherModel(dir, "it has another tokenizer or chat template")
-	}
-	if err := rundir.ForgetLoading(dir); err != nil {
-		return err
-	}
-	now.Model = old.Policy.Model // all files of a run name the model that it began with
-	return os.RemoveAll(filepath.Join(dir, rundir.RepliesName))
-}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 
 	"focus/cmd/internal/run/order"
 	"focus/cmd/internal/run/rundir"
@@ -14,24 +13,12 @@ import (
 	"focus/rollout"
 )
 
-// Tasks returns the tasks of the job in their order. A row that cannot be read has an error.
-func (l *Live) Tasks() iter.Seq2[rollout.Task, error] {
-	return func(yield func(rollout.Task, error) bool) {
-		o := l.Order()
-		for range l.Planned {
-			p := o.Next()
-			if !yield(l.Sources[p.Source].task(p.Row, p.Epoch)) {
-				return
-			}
-		}
-	}
-}
-
 // feed gives the engine the tasks of the job that are not written yet.
 type feed struct {
-	live  *Live
-	order *order.Order
-	left  int
+	sources  Sources
+	schedule *Schedule
+	order    *order.Order
+	left     int
 	// written are the trees from before the run was resumed.
 	written map[rollout.TreeID]bool
 	log     *replies.Log
@@ -55,7 +42,7 @@ func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
 
 // end returns the error after the last task.
 func (f *feed) end() error {
-	if n, first := f.skipped.Count(); n == f.live.Planned {
+	if n, first := f.skipped.Count(); n == f.schedule.Planned {
 		return fmt.Errorf("every task was skipped; the first: %s", first)
 	}
 	return io.EOF
@@ -63,7 +50,7 @@ func (f *feed) end() error {
 
 // task returns a task after its checks. It is not playable if it is written or skipped.
 func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
-	s := f.live.Sources[p.Source]
+	s := f.sources[p.Source]
 	t, written := f.writtenWithPictures(p)
 	if !written {
 		t, err = f.read(ctx, p)

@@ -33,10 +33,10 @@ func TestAFailingDiskIsNoBadRow(t *testing.T) {
 
 func TestAStopEndsTheWalkOverWrittenTasks(t *testing.T) {
 	l := opened(t, withReward(answering, new(calls).length), questions(t, "tested"))
-	log, err := l.openLog(t.TempDir())
+	log, err := l.store.openLog(t.TempDir())
 	require.NoError(t, err)
-	f := &feed{live: l, order: l.Order(), left: l.Planned, log: log, written: map[rollout.TreeID]bool{}}
-	for task := range l.Tasks() {
+	f := &feed{sources: l.Sources, schedule: l.Schedule, order: l.Schedule.Order(), left: l.Schedule.Planned, log: log, written: map[rollout.TreeID]bool{}}
+	for task := range l.Schedule.Tasks() {
 		f.written[l.Plan.seed().Tree(task)] = true
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -37,13 +37,13 @@ func (p *Plan) wantsFinalTurn() bool {
 }
 
 // addsFinalTurns reports whether the job asks for final answers where an older run has dropped them.
-func (l *Live) addsFinalTurns(run rundir.File) bool {
-	old, err := Parse(l.Plan.registry, rundir.RunName, AsYAML(run.Config), nil)
+func (ss Sources) addsFinalTurns(r *Registry, run rundir.File) bool {
+	old, err := Parse(r, rundir.RunName, AsYAML(run.Config), nil)
 	if err != nil {
 		return false // then it differs in other keys too
 	}
 	old.Rules = run.Rules
-	return slices.ContainsFunc(l.Sources, func(s *Source) bool {
+	return slices.ContainsFunc(ss, func(s *Source) bool {
 		dropped := func(p *Plan) bool { return p.Source == s.Plan.Source && !p.wantsFinalTurn() }
 		return s.ignoresFinalTurn() && s.Plan.wantsFinalTurn() && slices.ContainsFunc(old.Sources(), dropped)
 	})

@@ -14,7 +14,7 @@ const badFoldShare = 10
 
 // badFoldWarning gives the share of bad notes and an example. It is empty if there are only a few, and none
 // of them was discarded.
-func (l *Live) badFoldWarning(p rundir.Progress) string {
+func (ss Sources) badFoldWarning(p rundir.Progress) string {
 	bad, ended := p.Notes.Bad(), p.Stops[rollout.StopFoldFailed]
 	areMany := bad*badFoldShare > p.Notes.Count || min(bad, ended)*badFoldShare > p.Finished
 	tooEarly := p.Notes.Count < enoughEnds && p.InFlight > 0
@@ -31,16 +31,16 @@ func (l *Live) badFoldWarning(p rundir.Progress) string {
 	if ended > 0 {
 		text += ". To go on unfolded while the context has room, raise agent.max_fold_failures"
 	}
-	return text + ". " + l.FoldAdvice() + example("The first, ", p.First.Notes)
+	return text + ". " + ss.FoldAdvice() + example("The first, ", p.First.Notes)
 }
 
 // FoldAdvice says what to do about bad notes.
-func (l *Live) FoldAdvice() string {
+func (ss Sources) FoldAdvice() string {
 	hasManager := func(s *Source) bool { return contexts.Manages(s.agent.Context) }
 	switch {
-	case slices.ContainsFunc(l.Sources, (*Source).lacksGuidedFold):
+	case slices.ContainsFunc(ss, (*Source).lacksGuidedFold):
 		return "If the model was not trained to write these notes, use `context: {kind: summarize, guided: true}`"
-	case slices.ContainsFunc(l.Sources, hasManager):
+	case slices.ContainsFunc(ss, hasManager):
 		return "Use a larger model, or a context manager without notes, such as mask_observations"
 	}
 	return "Change how the program asks for its summary"

@@ -55,6 +55,6 @@ func TestAFewBadFoldsGiveNoWarning(t *testing.T) {
 		if c.running {
 			p.InFlight = 1
 		}
-		require.Equal(t, c.warns, new(Live).badFoldWarning(p) != "", name)
+		require.Equal(t, c.warns, Sources{}.badFoldWarning(p) != "", name)
 	}
 }

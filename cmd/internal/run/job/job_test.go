@@ -386,7 +386,7 @@ func TestEnvironmentWithTooFewTasksIsRefused(t *testing.T) {
 		e, err := calculator.New(c)
 		return listing{e}, err
 	})
-	require.Equal(t, 2, opened(t, r, job, "tasks={offset: 1}").Planned)
+	require.Equal(t, 2, opened(t, r, job, "tasks={offset: 1}").Schedule.Planned)
 	p, err := Parse(r, "job.yaml", []byte(job), nil)
 	require.NoError(t, err)
 	_, err = p.Open(t.Context())

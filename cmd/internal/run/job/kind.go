@@ -154,7 +154,7 @@ func (p *Plan) envNeeds(ctx context.Context) (Needs, error) {
 		return Needs{}, errors.Join(err, l.Close())
 	}
 	can := e.Abilities()
-	l.closeAtEnd(&p.registry.Envs, p.Config.Env, can.Close)
+	l.closers.addUnlessBorrowed(&p.registry.Envs, p.Config.Env, can.Close)
 	return needsOfEnv(can), l.Close()
 }
 
@@ -169,6 +169,6 @@ func (p *Plan) rewardNeeds(ctx context.Context, section config.Section) (Needs, 
 	if err != nil {
 		return Needs{}, errors.Join(err, l.Close())
 	}
-	l.closers = append(l.closers, r.Close)
+	l.closers.add(r.Close)
 	return needsOfReward(r.Reward), l.Close()
 }

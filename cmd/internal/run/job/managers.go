@@ -38,8 +38,8 @@ func (c Config) ContextKinds() string {
 }
 
 // Compactors returns the most context managers of one source that fold at a trigger.
-func (l *Live) Compactors() (most int) {
-	for _, s := range l.Sources {
+func (ss Sources) Compactors() (most int) {
+	for _, s := range ss {
 		n := 0
 		for _, member := range contexts.Members(s.agent.Context) {
 			if contexts.Compacts(member.Manager) {

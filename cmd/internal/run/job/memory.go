@@ -85,7 +85,7 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 		if last != nil && last.TreeID != s.TreeID {
 			r.memory.complete(last)
 		}
-		r.memory.before[s.TreeID] = withRow(r.memory.before[s.TreeID], s, r.live.startOf(s.Info.Task.Source))
+		r.memory.before[s.TreeID] = withRow(r.memory.before[s.TreeID], s, r.live.Sources.startOf(s.Info.Task.Source))
 		last = s
 	}
 	return r.memory, nil
@@ -94,7 +94,7 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 // complete says that a stored group has no row after this one.
 func (m *memoryFeed) complete(last *dataset.Sample) {
 	o := m.before[last.TreeID]
-	o.Start = o.Start.Complete(m.live.startOf(last.Info.Task.Source))
+	o.Start = o.Start.Complete(m.sources.startOf(last.Info.Task.Source))
 	m.before[last.TreeID] = o
 }
 
@@ -117,8 +117,8 @@ func (o Outcome) Learn(v starts.Visit) order.Outcome {
 }
 
 // OutcomeOf reads the rows of a group.
-func (l *Live) OutcomeOf(g engine.Group) (o Outcome) {
-	start := l.startOf(g.Task.Source)
+func (ss Sources) OutcomeOf(g engine.Group) (o Outcome) {
+	start := ss.startOf(g.Task.Source)
 	for _, s := range g.Rows.Samples {
 		o = withRow(o, s, start)
 	}
@@ -190,7 +190,7 @@ func (m *memoryFeed) begin(ctx context.Context, p order.Pick) (t rollout.Task, p
 	t, playable, err = m.task(ctx, p)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	plan := m.live.Sources[p.Source].Plan
+	plan := m.sources[p.Source].Plan
 	v := visit{p, m.starts.Begin(&t, plan.Config.Tasks.Start)}
 	switch {
 	case !playable:
@@ -236,7 +236,7 @@ func (m *memoryFeed) creditState(t rollout.Task) string {
 // wrote learns from a group before it is durable. Groups become durable in the order in which they are
 // written, so none survives a crash without those that it depends on.
 func (m *memoryFeed) wrote(g engine.Group) {
-	m.finish(g.Task.Key(), func(p visit) { m.learn(p, m.live.OutcomeOf(g)) })
+	m.finish(g.Task.Key(), func(p visit) { m.learn(p, m.sources.OutcomeOf(g)) })
 }
 
 func (m *memoryFeed) Done(key rollout.TaskID, err error) {
@@ -258,21 +258,4 @@ func (m *memoryFeed) finish(key rollout.TaskID, note func(visit)) {
 		default:
 		}
 	}
-}
-
-// idleMemory warns of a memory that cannot let any task rest. It is empty if it can, or if there is none.
-func (l *Live) idleMemory() string {
-	o := l.Order()
-	if !o.Remembers() {
-		return ""
-	}
-	if l.Strategy.Rollouts == 1 {
-		return "tasks.max_rest has no effect, because a single rollout always has zero variance: set search.size to 2 or more"
-	}
-	for i, n := range o.Shares(l.Planned) {
-		if s := l.Sources[i]; s.Plan.Config.Tasks.MaxRest > 0 && n > s.Tasks.Len() {
-			return ""
-		}
-	}
-	return "tasks.max_rest has no effect, because no task of the job comes twice: set tasks.epochs"
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"unicode"
 
-	"focus/cmd/internal/run/order"
 	"focus/internal/config"
 )
 
@@ -102,65 +101,4 @@ func checkMix(mix []Mixed) error {
 
 func (p *Plan) hasEpochs() bool {
 	return slices.ContainsFunc(p.Sources(), func(s *Plan) bool { return s.Config.Tasks.epochs() > 1 })
-}
-
-// Order returns the order of the tasks, at its beginning.
-func (l *Live) Order() *order.Order {
-	sources := make([]order.Source, len(l.Sources))
-	for i, s := range l.Sources {
-		t := s.Plan.Config.Tasks
-		sources[i] = order.Source{Name: s.Plan.Source, Rows: s.Tasks.Len(), Epochs: t.epochs(), Shuffle: t.Shuffle, MaxRest: t.MaxRest, Starts: t.Start.On()}
-		sources[i].Credits = l.CreditKeepsState()
-		if mix := l.Plan.Config.Mix; len(mix) > 0 && mix[i].Weight != nil {
-			sources[i].Weight = *mix[i].Weight
-		}
-		if l.inTurns {
-			sources[i].Weight = 1
-		}
-	}
-	return order.New(string(l.Plan.seed()), sources)
-}
-
-// planned returns the number of tasks that the job plays.
-func (l *Live) planned() (int, error) {
-	n := 0
-	for _, s := range l.Sources {
-		n += s.Tasks.Len() * s.Plan.Config.Tasks.epochs()
-	}
-	if c := l.Plan.Config; len(c.Mix) > 0 && c.Tasks.Count != 0 {
-		if c.Tasks.Count < 0 || c.Tasks.Count > maxTasks {
-			return 0, fmt.Errorf("tasks.count: %d must be from 1 to %d", c.Tasks.Count, maxTasks)
-		}
-		return c.Tasks.Count, nil
-	}
-	if n > maxTasks {
-		return 0, fmt.Errorf("tasks: all sources and epochs have %d tasks, which is more than %d: split the job", n, maxTasks)
-	}
-	return l.Order().Len(), nil
-}
-
-// leftOver warns of the tasks that a mixture does not reach. It is empty if there are none.
-func (l *Live) leftOver() string {
-	if c := l.Plan.Config; len(c.Mix) == 0 || c.Tasks.Count > 0 {
-		return ""
-	}
-	var short []string
-	for i, n := range l.Order().Shares(l.Planned) {
-		if s := l.Sources[i]; n < s.Tasks.Len() {
-			short = append(short, fmt.Sprintf("%d of the %d tasks of %s", n, s.Tasks.Len(), s.Plan.Source))
-		}
-	}
-	if short == nil {
-		return ""
-	}
-	return "the mixture ends when its first source has no task left, so it runs " + strings.Join(short, " and ") + ". For more, set tasks.count of the job, or tasks.epochs of the smaller sources"
-}
-
-// fingerprint returns a hash of the tasks of all sources.
-func (l *Live) fingerprint() string {
-	var all []string
-	for _, s := range l.Sources {
-		all = append(all, s.Tasks.Fingerprint())
-	}
-	return strings.Join(all, " ")
 }

@@ -55,5 +55,5 @@ func (Batch) play(ctx context.Context, r *running, f *feed, c engine.Config) (co
 	skipped, _ := f.skipped.Count()
 	// A group that was handed back is in none of these counts, so its run stays open for --resume.
 	handled := len(r.files.Rows.Trees()) + skipped + int(r.rested.Load())
-	return handled >= r.live.Planned, err
+	return handled >= r.live.Schedule.Planned, err
 }

@@ -38,7 +38,7 @@ func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMe
 	if err != nil {
 		return nil, err
 	}
-	l.closers = append(l.closers, model.Close)
+	l.closers.add(model.Close)
 	s.agent.Policy = model
 	a, err := newLoop(s.agent)
 	if err != nil {

@@ -242,7 +242,7 @@ func TestEachReplyIsUsedOrCounted(t *testing.T) {
 				log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), replies.Header{})
 				require.NoError(t, err)
 				defer log.Close()
-				for task := range l.Tasks() {
+				for task := range l.Schedule.Tasks() {
 					log.Finish(task.ID)
 				}
 				require.Equal(t, log.Counts().Unused, sum.Turns+sum.Replies.Unused, "all replies in the log")

@@ -57,13 +57,13 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 
 // Part describes the job for its workers, without Machine and the copies.
 func (l *Live) Part() (a Part, err error) {
-	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Policy)}
-	a.RootWeights = l.rootWeights()
+	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Model.Policy)}
+	a.RootWeights = l.Sources.rootWeights(l.Plan.rootWeights)
 	a.Unchecked = l.sandboxes.Unchecked()
 	for _, s := range l.Sources {
 		a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}
 	}
-	a.Teachers, err = json.Marshal(l.teachers)
+	a.Teachers, err = json.Marshal(l.teachers.described)
 	if err != nil {
 		return a, err
 	}
@@ -75,7 +75,7 @@ func (l *Live) Part() (a Part, err error) {
 	if err != nil {
 		return a, err
 	}
-	a.Absent, err = json.Marshal(l.Can.Description)
+	a.Absent, err = json.Marshal(l.Model.Can.Description)
 	return a, err
 }
 
@@ -91,7 +91,7 @@ func (a Part) runID(*Plan) rollout.RunID { return a.RunID }
 
 func (a Part) prepare(l *Live) {
 	l.Plan.rootWeights = a.RootWeights
-	l.model.Folder = a.ModelDir
+	l.Model.Files.Folder = a.ModelDir
 	l.python.StandIn(a.Machine, a.Mirror)
 }
 
@@ -118,7 +118,7 @@ func (a Part) probe(ctx context.Context, l *Live) error {
 	var run rundir.File
 	err := json.Unmarshal(a.Absent, &run.Policy)
 	old := &reused{dir: "the reused run", run: run, header: a.Header, expansions: func() (Expansions, error) { return a.Expansions, nil }}
-	l.Policy = old.withoutServer(l.Policy)
+	l.Model.Policy = old.withoutServer(l.Model.Policy)
 	return err
 }
 
@@ -130,12 +130,12 @@ func (a Part) Same(l *Live) error {
 			return fmt.Errorf("%s is not the file that the coordinator has loaded: install the same version here, or start the coordinator again", name)
 		}
 	}
-	now := engine.HeaderOf(l.Policy)
+	now := engine.HeaderOf(l.Model.Policy)
 	now.Weights = a.Header.Weights // they can change during a run
 	if changed := describe(a.Header.Differences(now)); changed != "" {
 		return fmt.Errorf("the model is not that of the coordinator: %s", changed)
 	}
-	return l.sameTeachers(a.teachers())
+	return l.teachers.same(a.teachers())
 }
 
 func (a Part) teachers() (all map[string]rundir.Teacher) {
@@ -145,7 +145,7 @@ func (a Part) teachers() (all map[string]rundir.Teacher) {
 
 // Begin opens the logs of a worker in dir, and returns how its engine plays. before has the counts of the run so far.
 func (a Part) Begin(ctx context.Context, l *Live, dir string, limit rundir.SizeLimit, before tally.Tally) (c engine.Config, _ error) {
-	if err := l.keepSessions(ctx, dir); err != nil {
+	if err := l.Sources.keepSessions(ctx, dir); err != nil {
 		return c, err
 	}
 	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), a.Header)
@@ -156,7 +156,7 @@ func (a Part) Begin(ctx context.Context, l *Live, dir string, limit rundir.SizeL
 	log.Exported = true
 	printed := secret.Log(ctx, rundir.Printed(filepath.Dir(dir), limit))
 	l.python.LogTo(printed)
-	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
-	l.closers = append(l.closers, log.Close)
+	l.closers.addForLast(printed.Close)
+	l.closers.add(log.Close)
 	return l.engine(log, tally.TotalsFrom(before)), nil
 }

@@ -19,26 +19,26 @@ import (
 
 // checkPictures refuses a job whose first tasks have pictures that a part of it cannot see. A picture that comes later
 // stops the job when it reaches that part.
-func (l *Live) checkPictures(ctx context.Context, s *Source) error {
+func (ck sourceChecker) checkPictures(ctx context.Context, s *Source) error {
 	c := s.Plan.Config
 	task := s.firstWithPictures()
 	pictures := content.Pictures(task.Messages)
 	if pictures == nil {
 		return nil
 	}
-	if l.Can.CheckPictures == nil {
+	if ck.model.Can.CheckPictures == nil {
 		return c.Policy.Under(fmt.Errorf("the task at %s has an image, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", task.Origin, policy.ErrNoPictures))
 	}
-	if err := l.Can.CheckPictures(ctx); err != nil {
+	if err := ck.model.Can.CheckPictures(ctx); err != nil {
 		return c.Policy.Under(err)
 	}
-	if l.Values.exists() && !l.Values.ReadsPictures {
+	if ck.algorithm.Values.exists() && !ck.algorithm.Values.ReadsPictures {
 		return c.Value.Under(engine.ErrBlindValues)
 	}
 	if s.Teacher == nil {
 		return nil
 	}
-	p, err := l.Policy.Prepare([]rollout.Message{rollout.User("").WithPicture(pictures[0])}, nil)
+	p, err := ck.model.Policy.Prepare([]rollout.Message{rollout.User("").WithPicture(pictures[0])}, nil)
 	if err != nil {
 		return nil // the fault can be that of one row, which the job reports or skips
 	}
@@ -54,16 +54,6 @@ func (s *Source) offerPictures(ctx context.Context, can policy.Abilities) error 
 	var check picturecheck.Check
 	ask := func(ctx context.Context) error { return check.Ask(ctx, &can) }
 	return s.Plan.Config.Env.Under(use(ctx, ask))
-}
-
-// bind is [policy.Abilities].Bind for a job that has opened its policy. An evaluation only borrows it, and its end
-// must not cancel the prompts of the job that goes on.
-func (l *Live) bind(ctx context.Context) (release func()) {
-	bind := l.Policy.Abilities().Bind
-	if bind == nil || l.Plan.Policy != nil {
-		return func() {}
-	}
-	return bind(ctx)
 }
 
 // Expansions has the ids of a picture by its width and height.

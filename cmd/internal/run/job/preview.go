@@ -173,7 +173,7 @@ func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error)
 	if err != nil {
 		return err
 	}
-	l.closers = append(l.closers, e.Abilities().Close)
+	l.closers.add(e.Abilities().Close)
 	if probe := e.Abilities().Probe; probe != nil {
 		if err := probe(ctx); err != nil {
 			return p.Config.Env.Under(err)

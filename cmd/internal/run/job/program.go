@@ -152,8 +152,8 @@ func (p *Plan) checkProgramEnv(keys programKeys) (errs []error) {
 }
 
 // fitsProgram refuses a strategy that the program of a source cannot play.
-func (l *Live) fitsProgram(source *Source) error {
-	s := l.Strategy
+func (ck sourceChecker) fitsProgram(source *Source) error {
+	s := ck.algorithm.Strategy
 	stopsOnTheWay := s.Segments() || s.Values()
 	switch {
 	case !source.Plan.hasProgram(), !s.Inner() && !stopsOnTheWay:
@@ -162,7 +162,7 @@ func (l *Live) fitsProgram(source *Source) error {
 		return fmt.Errorf("the search %s branches within rollouts. A program does that only in the sandbox of `env: terminal`, "+
 			"where a replay has no effect outside and its files can be compared: use search: group", s.Name)
 	case !s.PlaysToEnd || stopsOnTheWay:
-		others := strings.Join(l.Plan.registry.strategiesThatPlayToEnd(), ", ")
+		others := strings.Join(ck.plan.registry.strategiesThatPlayToEnd(), ", ")
 		return fmt.Errorf("a program runs each branch to its end, and the search %s stops on the way: use group, %s", s.Name, others)
 	}
 	return nil
@@ -211,7 +211,7 @@ func (l *Live) playerDeps(s *Source) *PlayerDeps {
 		Tasks:          s.readableTasks,
 		WithPictures:   s.firstWithPictures,
 		Plan:           l.Plan,
-		Gateway:        l.openGateway,
+		Gateway:        l.gateway.open,
 	}
 }
 
@@ -224,15 +224,22 @@ func (s *Source) readableTasks(yield func(rollout.Task) bool) {
 	}
 }
 
-func (l *Live) openGateway() (*gateway.Gateway, error) {
-	if l.gateway != nil {
-		return l.gateway, nil
+// gatewayOnDemand starts the gateway when the first agent program needs it. All sources share that gateway.
+type gatewayOnDemand struct {
+	closers *closers
+	server  *gateway.Gateway
+}
+
+// open returns the gateway. The first call starts it, and the end of the job closes it.
+func (o *gatewayOnDemand) open() (*gateway.Gateway, error) {
+	if o.server != nil {
+		return o.server, nil
 	}
 	g, err := gateway.Listen()
 	if err != nil {
 		return nil, err
 	}
-	l.gateway = g
-	l.closers = append(l.closers, g.Close)
+	o.server = g
+	o.closers.add(g.Close)
 	return g, nil
 }

@@ -6,13 +6,12 @@ import (
 
 	"focus/cmd/internal/run/method"
 	"focus/internal/giventext"
-	"focus/rollout"
 	"focus/search"
 )
 
 // fitSearchToRewards settles whether a search that is one function gets rewards, if one of them may need its whole group.
-func (l *Live) fitSearchToRewards(from *Source) error {
-	own, inPython := method.OwnSearchOf(l.Strategy), method.SearchOf(l.Strategy)
+func (ck sourceChecker) fitSearchToRewards(from *Source) error {
+	own, inPython := method.OwnSearchOf(ck.algorithm.Strategy), method.SearchOf(ck.algorithm.Strategy)
 	reading, declaration := "it has ReadsRewards", "remove that field"
 	if inPython != nil {
 		reading, declaration = "it reads node.reward", "write `reads_rewards = False` beside it"
@@ -38,31 +37,22 @@ func (l *Live) fitSearchToRewards(from *Source) error {
 }
 
 // checkOwnSearch refuses a search that is one function, if it does not fit the budget, or fails its rehearsal.
-func (l *Live) checkOwnSearch(ctx context.Context, from *Source) error {
-	own := method.OwnSearchOf(l.Strategy)
+func (ck sourceChecker) checkOwnSearch(ctx context.Context, from *Source) error {
+	own := method.OwnSearchOf(ck.algorithm.Strategy)
 	if own == nil {
 		return nil
 	}
-	s, err := search.New(search.NewTree("", from.first), l.Strategy, search.Config{Bound: from.Bound})
+	s, err := search.New(search.NewTree("", from.first), ck.algorithm.Strategy, search.Config{Bound: from.Bound})
 	if err != nil {
 		return err
 	}
-	if err := own.Rehearse(ctx, from.Player, s, l.madeUpStart(from)); err != nil {
+	if err := own.Rehearse(ctx, from.Player, s, ck.algorithm.madeUpStart(from)); err != nil {
 		return err
 	}
 	for n := range s.Tree().Nodes() {
-		if h := n.Expansion.Hint; h != nil && h.Begin != "" && !l.Can.ExactTokens {
+		if h := n.Expansion.Hint; h != nil && h.Begin != "" && !ck.model.Can.ExactTokens {
 			return fmt.Errorf("t.expand: begin: %w", giventext.ErrNoTokenIDs)
 		}
 	}
 	return checkNotStarved(s)
-}
-
-// madeUpStart returns the checkpoint from which the check at the start grows its trees.
-func (l *Live) madeUpStart(from *Source) search.Checkpoint {
-	start := search.Checkpoint{State: rollout.NewState(from.first, []rollout.Message{rollout.User("This is a made-up task.")}, nil, nil)}
-	if l.Values.exists() {
-		start.Estimate = new(0.5)
-	}
-	return start
 }

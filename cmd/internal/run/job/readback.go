@@ -10,12 +10,13 @@ import (
 	"focus/internal/notice"
 	"focus/internal/template"
 	"focus/parser"
+	"focus/policy"
 	"focus/rollout"
 )
 
 // readBack warns if the parser of a source misreads a plain answer of the model. It refuses a new run in which every
 // such answer would get 0.
-func (l *Live) readBack(s *Source) error {
+func (ck sourceChecker) readBack(s *Source) error {
 	m, ok := s.replyReader()
 	if !ok {
 		return nil
@@ -32,12 +33,12 @@ func (l *Live) readBack(s *Source) error {
 	whole := slices.IndexFunc(s.Rewards, func(r Reward) bool { return r.ComparesWhole && r.Weight != 0 })
 	// Another player may read the replies in its own way.
 	isCertain := builtIn && whole >= 0 && (s.Plan.Config.usesLoop() || s.Plan.hasProgram())
-	if isCertain && l.Plan.startsRun && !l.Plan.Config.Warnings.Ignores(notice.AnswerMisread) {
+	if isCertain && ck.plan.startsRun && !ck.plan.Config.Warnings.Ignores(notice.AnswerMisread) {
 		return fmt.Errorf("parser: %s, so the reward %s would give a right answer 0. %s. If your model does not write these markers, set warnings.%s to ignore",
 			bad, s.Rewards[whole].Name, m.Advice(bad), notice.AnswerMisread)
 	}
 	text := fmt.Sprintf("the parser does not fit the chat template: %s, so a right answer may get 0. %s", bad, m.Advice(bad))
-	l.Plan.Warnings.WarnAbout(notice.AnswerMisread, bad.Got, text)
+	ck.plan.Warnings.WarnAbout(notice.AnswerMisread, bad.Got, text)
 	return nil
 }
 
@@ -71,8 +72,8 @@ func (c Config) hasBuiltInParser() bool {
 }
 
 // unusedResponseTemplate returns a warning if the job supplies a response template that none of its sources reads.
-func (l *Live) unusedResponseTemplate() string {
-	declares, ok := l.Can.Template.(template.Declares)
+func (ss Sources) unusedResponseTemplate(can policy.Abilities) string {
+	declares, ok := can.Template.(template.Declares)
 	if !ok {
 		return ""
 	}
@@ -81,7 +82,7 @@ func (l *Live) unusedResponseTemplate() string {
 		// The loop joins chunks, and reads them with the parser that fits.
 		return parser.Unnamed(s.agent.Parser) || slices.Contains(s.agent.Parser.Abilities().Kinds, rollout.ActionTokenChunk)
 	}
-	if !supplied || slices.ContainsFunc(l.Sources, reads) {
+	if !supplied || slices.ContainsFunc(ss, reads) {
 		return ""
 	}
 	return "policy.response_template has no effect, because the job names a parser: remove one of the two"

@@ -49,7 +49,7 @@ func PlanReplay(r *Registry, dir string, set ...string) (*Plan, error) {
 // Replay plays a task of the run again and returns the end of one of its rollouts. It writes nothing
 // to the run.
 func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.State, err error) {
-	task, err := l.taskOf(row)
+	task, err := l.Schedule.taskOf(row)
 	if err != nil {
 		return end, err
 	}
@@ -58,7 +58,7 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 		return end, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	log, err := l.openLog(dir)
+	log, err := l.store.openLog(dir)
 	if err != nil {
 		return end, err
 	}
@@ -78,21 +78,21 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 }
 
 // taskOf returns the task of a row, with the start that it had in the run.
-func (l *Live) taskOf(row *dataset.Sample) (rollout.Task, error) {
-	picks := l.Order()
-	for range l.Planned {
+func (sc *Schedule) taskOf(row *dataset.Sample) (rollout.Task, error) {
+	picks := sc.Order()
+	for range sc.Planned {
 		p := picks.Next()
-		s := l.Sources[p.Source]
-		if key, ok := s.keyOnly(p.Row, p.Epoch); ok && l.Plan.seed().Tree(key) != row.TreeID {
+		s := sc.sources[p.Source]
+		if key, ok := s.keyOnly(p.Row, p.Epoch); ok && sc.plan.seed().Tree(key) != row.TreeID {
 			continue
 		}
 		t, err := s.task(p.Row, p.Epoch)
-		if err != nil || l.Plan.seed().Tree(t) != row.TreeID {
+		if err != nil || sc.plan.seed().Tree(t) != row.TreeID {
 			continue
 		}
 		// The start of a task moves with the rewards of its earlier groups, so only the row knows it.
 		if row.GivenTurns > 0 && t.Solved == nil && s.Plan.Config.Tasks.Start.Own {
-			t.Solved, err = l.ownStart(row.TreeID)
+			t.Solved, err = sc.ownStart(row.TreeID)
 			if err != nil {
 				return t, err
 			}
@@ -109,8 +109,8 @@ func (l *Live) taskOf(row *dataset.Sample) (rollout.Task, error) {
 
 // ownStart returns a conversation with the turns that a group got from the task's own success. Each rollout of
 // the group begins with them.
-func (l *Live) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
-	run, err := dataset.Read(l.Plan.reused.dir)
+func (sc *Schedule) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
+	run, err := dataset.Read(sc.plan.reused.dir)
 	if err != nil {
 		return nil, err
 	}

@@ -11,14 +11,12 @@ import (
 	"iter"
 	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/dataset/taskfile"
 	"focus/internal/config"
-	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/rollout"
 )
@@ -140,19 +138,19 @@ func (l *Live) continues(dir string, old rundir.File) error {
 			return err
 		}
 	}
-	if err := l.sameCode(dir, old); err != nil {
+	if err := l.store.sameCode(dir, old, l.Code()); err != nil {
 		return err
 	}
 	if old.Driven {
-		return l.continuesDriven(dir, old)
+		return l.store.continuesDriven(dir, old)
 	}
-	if old.SolvedHash != l.solvedHash() {
+	if old.SolvedHash != l.Sources.solvedHash() {
 		return fmt.Errorf("resume %s: tasks.start.from has other conversations than when the run was started. Restore them", dir)
 	}
-	if err := l.sameTeachers(old.Teachers); err != nil {
+	if err := l.teachers.same(old.Teachers); err != nil {
 		return fmt.Errorf("resume %s: %w", dir, err)
 	}
-	if changed := old.Policy.Weights.Changed(l.Can.Description.Weights); changed != "" && !l.hasLastWeights(dir) {
+	if changed := old.Policy.Weights.Changed(l.Model.Can.Description.Weights); changed != "" && !l.Model.hasLastWeights(dir) {
 		return otherModel(dir, changed)
 	}
 	return nil
@@ -164,31 +162,11 @@ func (l *Live) hasPlayed(ctx context.Context, dir string) error {
 	if err := l.describeRun(ctx, dir); err != nil {
 		return err
 	}
-	log, err := l.openLog(dir)
+	log, err := l.store.openLog(dir)
 	if err != nil {
 		return err
 	}
 	return log.Close()
-}
-
-// sameCode refuses other code than that of the run in dir.
-func (l *Live) sameCode(dir string, old rundir.File) error {
-	now := l.Code()
-	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
-		if sum, loaded := now[name]; !loaded || sum == old.Code[name] {
-			continue
-		}
-		// A script may change its variables at any time, as it does for a schedule, so by default they refuse nothing.
-		object, isOfVariables := strings.CutSuffix(name, " (variables)")
-		if !isOfVariables {
-			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
-		}
-		if l.Plan.fixedVariables {
-			return fmt.Errorf("resume %s: a variable that %s reads %w", dir, object, ErrOtherCode)
-		}
-		l.Plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rollouts that it has already keep their rewards", object, dir))
-	}
-	return nil
 }
 
 // compareCode opens the job only to refuse other code than that of the complete run in dir.
@@ -206,7 +184,7 @@ func (p *Plan) compareCode(ctx context.Context, dir string, stop <-chan struct{}
 	if err != nil {
 		return err
 	}
-	if err := l.sameCode(dir, old); err != nil {
+	if err := l.store.sameCode(dir, old, l.Code()); err != nil {
 		return &OutputError{errors.Join(err, l.Close())}
 	}
 	return l.Close()

@@ -136,7 +136,7 @@ func TestResumeWithOtherWeightsIsRefused(t *testing.T) {
 	_, err := life(t, search.Group{Size: 4}.Strategy(), dir, 10)
 	require.NoError(t, err)
 	l := resumed(t, registry(clumsy), job, dir, lifeKeys...)
-	l.Policy = renamed{l.Policy}
+	l.Model.Policy = renamed{l.Model.Policy}
 	_, err = l.Run(t.Context(), Options{Out: dir, Resume: true})
 	require.ErrorContains(t, err, "weights trained-2 instead of ")
 }
@@ -303,7 +303,7 @@ func everyWriteFails(t *testing.T, broken error, want Summary) {
 		l := open(t, guess, job, "output.batch_rows=2")
 		disk := &fullDisk{err: broken}
 		disk.left.Store(n)
-		l.disk = disk
+		l.store.disk = disk
 		_, err := l.Run(t.Context(), Options{Out: dir})
 		if err == nil {
 			require.Greater(t, n, int64(20))
@@ -554,10 +554,10 @@ func TestResumeWithADataSetThatMoved(t *testing.T) {
 func TestResumeWithAnotherCheckpointIsRefused(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "run")
 	l := open(t, guess, job)
-	l.Can.Description.Weights.Root = "step-1"
+	l.Model.Can.Description.Weights.Root = "step-1"
 	begun(t, l, dir)
 	l = resumed(t, registry(guess), job, dir)
-	l.Can.Description.Weights.Root = "step-2"
+	l.Model.Can.Description.Weights.Root = "step-2"
 	_, err := l.Run(t.Context(), Options{Out: dir, Resume: true})
 	require.ErrorContains(t, err, "the model is not that of the run: the server has loaded step-2 instead of step-1")
 }

@@ -91,15 +91,15 @@ var afterReplies = regexp.MustCompile(`^(name|credit|policy\.tokenizer|(mix\[\d+
 
 // compare finds out why the job can need new replies.
 func (r *reused) compare(l *Live) error {
-	adaptive := l.Strategy.OutcomeAdaptive()
+	adaptive := l.Algorithm.Strategy.OutcomeAdaptive()
 	free := func(key string) bool {
 		return afterReplies.MatchString(key) || l.Plan.MayChange(key)
 	}
-	r.news = l.Plan.changesSince(r.run.Config, l.sourcePlans(), free)
+	r.news = l.Plan.changesSince(r.run.Config, l.Sources.plans(), free)
 	if adaptive && slices.ContainsFunc(l.Sources, func(s *Source) bool { return len(s.Rewards) > 0 }) {
 		r.news = append(r.news, "the search strategy reads rewards")
 	}
-	if l.Order().Remembers() && !r.replay {
+	if l.Schedule.Order().Remembers() && !r.replay {
 		r.news = append(r.news, "the memory of tasks reads rewards")
 	}
 	if slices.ContainsFunc(l.Sources, func(s *Source) bool { return s.Plan.Config.Tasks.Start.On() }) {
@@ -111,8 +111,8 @@ func (r *reused) compare(l *Live) error {
 	for _, file := range l.methods.ChangedSince(r.run.Code) {
 		r.news = append(r.news, file+" has changed")
 	}
-	if l.judge != nil {
-		r.news = append(r.news, "the judge of the "+strings.TrimSuffix(l.judgeKey, ".judge")+" is asked again")
+	if l.judge.client != nil {
+		r.news = append(r.news, "the judge of the "+strings.TrimSuffix(l.judge.key, ".judge")+" is asked again")
 	}
 	if !slices.EqualFunc(l.Sources, strings.Fields(r.run.TasksSHA256), func(s *Source, sum string) bool { return hasHash(s.Tasks, sum) }) {
 		r.news = append(r.news, "the tasks are different")
@@ -129,7 +129,7 @@ func (r *reused) compare(l *Live) error {
 	if err == nil && all.Failed > 0 {
 		r.news = append(r.news, fmt.Sprintf("%d rollouts of the old run failed", all.Failed))
 	}
-	if all.Stops[rollout.StopMaxSteps] > 0 && l.addsFinalTurns(r.run) {
+	if all.Stops[rollout.StopMaxSteps] > 0 && l.Sources.addsFinalTurns(l.Plan.registry, r.run) {
 		r.news = append(r.news, "the old run has no final answers")
 	}
 	return err
@@ -139,18 +139,18 @@ func (r *reused) compare(l *Live) error {
 // replies, the job starts without it. It refuses another model than that of the old run.
 func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 	if r != nil && r.replay {
-		l.Policy = r.withoutServer(l.Policy)
-		l.Values.Try = nil // the log also has the values
+		l.Model.Policy = r.withoutServer(l.Model.Policy)
+		l.Algorithm.Values.Try = nil // the log also has the values
 		return r.same(l)
 	}
-	l.finishUpdate(ctx)
-	release := l.bind(ctx) // the checks of the tasks make prompts before the engine runs
-	l.closers = append(l.closers, func() error {
+	l.Model.finishUpdate(ctx, l.Plan.resumed, l.Plan.Warnings)
+	release := l.Model.bind(ctx) // the checks of the tasks make prompts before the engine runs
+	l.closers.add(func() error {
 		release() // a borrowed policy outlives the job
 		return nil
 	})
 	var missing error
-	if probe := l.Policy.Abilities().Probe; probe != nil {
+	if probe := l.Model.Policy.Abilities().Probe; probe != nil {
 		missing = probe(ctx)
 	}
 	if r == nil {
@@ -166,7 +166,7 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 		if len(r.news) > 0 {
 			return fmt.Errorf("%w. The replies in %s may not be enough: %s", missing, r.dir, strings.Join(r.news, "; "))
 		}
-		l.Policy = r.withoutServer(l.Policy)
+		l.Model.Policy = r.withoutServer(l.Model.Policy)
 	}
 	if err := r.same(l); err != nil || notice == nil {
 		return err
@@ -186,8 +186,8 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 
 // same refuses another model than that of the old run.
 func (r *reused) same(l *Live) error {
-	changed := describe(r.header.Differences(engine.HeaderOf(l.Policy)))
-	if changed = cmp.Or(changed, r.run.Policy.Weights.Changed(l.Policy.Abilities().Description.Weights)); changed != "" {
+	changed := describe(r.header.Differences(engine.HeaderOf(l.Model.Policy)))
+	if changed = cmp.Or(changed, r.run.Policy.Weights.Changed(l.Model.Policy.Abilities().Description.Weights)); changed != "" {
 		return fmt.Errorf("the model is not that of %s: %s. Its replies can only be used with the same one", r.dir, changed)
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 func ReusedTokenizer(d Deps, asked error) (folder string, err error) {
 	// The model of a teacher is built with other Deps, and is not the one that the run names.
 	l := d.live
-	if l == nil || d.Model != &l.model || l.Plan.reused == nil || !errors.Is(asked, policy.ErrNoServer) {
+	if l == nil || d.Model != &l.Model.Files || l.Plan.reused == nil || !errors.Is(asked, policy.ErrNoServer) {
 		return "", asked
 	}
 	old := l.Plan.reused.run.Policy

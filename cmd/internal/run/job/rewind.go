@@ -17,20 +17,33 @@ func (d Deps) UseJudge(c rewind.JudgeConfig) error { return d.useJudge("search.j
 // UseCreditJudge is [Deps.UseJudge] for the judge of the credit.
 func UseCreditJudge(d Deps, c rewind.JudgeConfig) error { return d.useJudge("credit.judge", c) }
 
-func (d Deps) useJudge(key string, c rewind.JudgeConfig) (err error) {
-	l := d.live
-	if l == nil {
+func (d Deps) useJudge(key string, c rewind.JudgeConfig) error {
+	if d.live == nil {
 		return nil
 	}
-	if l.judge != nil {
-		return fmt.Errorf("judge: the job has one in %s, which names the mistakes for both: remove one of them", l.judgeKey)
+	return d.live.judge.use(key, c)
+}
+
+// mistakeJudge holds the model that names the turn of a mistake in a failed rollout. A job has at most one.
+type mistakeJudge struct {
+	closers *closers
+	// client is nil if the job has no judge.
+	client *rewind.Judge
+	// key is search.judge or credit.judge, whichever of them the job has.
+	key string
+}
+
+// use builds the judge that the job has under a key. It refuses a second judge.
+func (j *mistakeJudge) use(key string, c rewind.JudgeConfig) (err error) {
+	if j.client != nil {
+		return fmt.Errorf("judge: the job has one in %s, which names the mistakes for both: remove one of them", j.key)
 	}
-	l.judge, err = rewind.NewJudge(c)
+	j.client, err = rewind.NewJudge(c)
 	if err != nil {
 		return fmt.Errorf("judge: %w", err)
 	}
-	l.judgeKey = key
-	l.closers = append(l.closers, l.judge.Close)
+	j.key = key
+	j.closers.add(j.client.Close)
 	return nil
 }
 
@@ -47,34 +60,34 @@ func (e Estimator) readsMistakes() bool {
 	})
 }
 
-// openMistakes probes the judge, or refuses a job that needs the turns of mistakes if nothing can name one.
-func (l *Live) openMistakes(ctx context.Context) error {
-	c := l.Plan.Config
+// open probes the judge, or refuses a job that needs the turns of mistakes if nothing can name one.
+func (j *mistakeJudge) open(ctx context.Context, p *Plan, sources Sources, algorithm *Algorithm) error {
+	c := p.Config
 	switch {
-	case l.judge != nil:
-		return l.openJudge(ctx)
-	case slices.ContainsFunc(l.Sources, (*Source).mayNameTurns):
+	case j.client != nil:
+		return j.probe(ctx, p, sources)
+	case slices.ContainsFunc(sources, (*Source).mayNameTurns):
 		return nil
-	case l.Strategy.Rewinds():
+	case algorithm.Strategy.Rewinds():
 		return c.Search.Under(errors.New("rewind needs the turn of a mistake, and nothing in this job can name one. " + nameTheTurn("search")))
-	case l.Estimate.readsMistakes():
+	case algorithm.Estimate.readsMistakes():
 		return c.Credit.Under(errors.New("it needs the turn of a mistake, and nothing in this job can name one. " + nameTheTurn("credit")))
 	}
 	return nil
 }
 
-func (l *Live) openJudge(ctx context.Context) error {
-	for _, s := range l.Sources {
+func (j *mistakeJudge) probe(ctx context.Context, p *Plan, sources Sources) error {
+	for _, s := range sources {
 		s.Solution = s.Env.Abilities().Solution
 	}
-	if r := l.Plan.reused; r != nil && r.replay {
+	if r := p.reused; r != nil && r.replay {
 		return nil // the log has its answers
 	}
-	section := l.Plan.Config.Search
-	if l.judgeKey != "search.judge" {
-		section = l.Plan.Config.Credit
+	section := p.Config.Search
+	if j.key != "search.judge" {
+		section = p.Config.Credit
 	}
-	if err := l.judge.Probe(ctx); err != nil {
+	if err := j.client.Probe(ctx); err != nil {
 		return section.Under(fmt.Errorf("judge: %w", err))
 	}
 	return nil

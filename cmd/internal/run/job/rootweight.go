@@ -16,35 +16,35 @@ import (
 
 // rootWeight returns the weight of all trees of a source. Any constant gives an unbiased gradient.
 // The planned size is the one with which the mean weight of a rollout is 1, as in a group.
-func (l *Live) rootWeight(ctx context.Context, from *Source) engine.RootWeight {
-	if fixed, ok := l.Plan.rootWeights[from.Plan.Source]; ok {
+func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[string]rundir.RootWeight) engine.RootWeight {
+	if fixed, ok := stored[from.Plan.Source]; ok {
 		return engine.RootWeight(fixed)
 	}
-	if planned := l.knownSize(from); planned != 0 {
+	if planned := a.knownSize(from); planned != 0 {
 		return engine.RootWeight{Planned: planned}
 	}
 	tree := search.NewTree("", from.first)
 	// The code of a search may need real texts. Then the tree so far counts, and a warning tells if its size is wrong.
-	if s, err := search.New(tree, l.Strategy, search.Config{Bound: from.Bound}); err == nil {
-		method.GrowInFull(ctx, from.Player, s, l.madeUpStart(from))
+	if s, err := search.New(tree, a.Strategy, search.Config{Bound: from.Bound}); err == nil {
+		method.GrowInFull(ctx, from.Player, s, a.madeUpStart(from))
 	}
-	return engine.RootWeightOf(tree, method.ComparesHints(l.Estimate.Method))
+	return engine.RootWeightOf(tree, method.ComparesHints(a.Estimate.Method))
 }
 
 // knownSize returns the [credit.Tree].Planned that follows from the strategy, or 0.
-func (l *Live) knownSize(from *Source) int {
-	switch s := l.Strategy; {
+func (a *Algorithm) knownSize(from *Source) int {
+	switch s := a.Strategy; {
 	case method.OwnSearchOf(s) != nil && s.PlannedRollouts > 0:
 		return s.PlannedRollouts
-	case l.forksOnlyAtRoot(from):
+	case a.forksOnlyAtRoot(from):
 		return credit.FirstRollouts
 	}
-	return group.RootWeight(l.Strategy)
+	return group.RootWeight(a.Strategy)
 }
 
 // forksOnlyAtRoot reports whether the rollouts of a source that are compared with each other never share a turn.
-func (l *Live) forksOnlyAtRoot(from *Source) bool {
-	if !l.Strategy.Inner() || l.Strategy.Rewinds() {
+func (a *Algorithm) forksOnlyAtRoot(from *Source) bool {
+	if !a.Strategy.Inner() || a.Strategy.Rewinds() {
 		return true
 	}
 	// Segments and folds give even a single reply places to branch.
@@ -54,9 +54,9 @@ func (l *Live) forksOnlyAtRoot(from *Source) bool {
 	return from.hasOneReply()
 }
 
-// allForkOnlyAtRoot is [Live.forksOnlyAtRoot] for the whole job.
-func (l *Live) allForkOnlyAtRoot() bool {
-	return !slices.ContainsFunc(l.Sources, func(s *Source) bool { return !l.forksOnlyAtRoot(s) })
+// allForkOnlyAtRoot is [Algorithm.forksOnlyAtRoot] for the whole job.
+func (a *Algorithm) allForkOnlyAtRoot(sources Sources) bool {
+	return !slices.ContainsFunc(sources, func(s *Source) bool { return !a.forksOnlyAtRoot(s) })
 }
 
 // hasOneReply reports whether each rollout of the source is known to end with its first reply.
@@ -80,14 +80,14 @@ func trainsOnlyRoots(s search.Strategy) bool {
 }
 
 // rootWeights returns the weights that are fixed so far. A source that gets its rows from a trainer has none before them.
-func (l *Live) rootWeights() map[string]rundir.RootWeight {
+func (ss Sources) rootWeights(stored map[string]rundir.RootWeight) map[string]rundir.RootWeight {
 	all := map[string]rundir.RootWeight{}
-	for _, s := range l.Sources {
+	for _, s := range ss {
 		if s.RootWeight.Planned != 0 {
 			all[s.Plan.Source] = rundir.RootWeight(s.RootWeight)
 		}
 	}
-	maps.Copy(all, l.Plan.rootWeights)
+	maps.Copy(all, stored)
 	return all
 }
 

@@ -153,15 +153,14 @@ func (p *Plan) openUnless(ctx context.Context, stop <-chan struct{}) (*Live, err
 func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	ctx = l.Plan.Hiding(ctx)
 	// The context of Open may have ended, and the first rows of a trainer become prompts before the engine runs.
-	defer l.bind(ctx)()
+	defer l.Model.bind(ctx)()
 	o.Out = l.Plan.Out(o.Out)
-	l.choosePredecessors(o.Out)
+	l.store.choosePredecessors(o.Out, l.Sources)
 	if !o.Evaluates {
 		l.warnOfJob()
 	}
 	if o.MaxTasks > 0 {
-		l.Planned = min(l.Planned, o.MaxTasks)
-		l.inTurns = true
+		l.Schedule.limit(o.MaxTasks)
 	}
 	if err := l.Plan.Warnings.Err(); err != nil {
 		return sum, &RefusedError{err}
@@ -186,7 +185,7 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err != nil {
 		return sum, &OutputError{errors.Join(err, workers.Close(false))}
 	}
-	unfollow := l.followWeights(ctx, o.Out)
+	unfollow := l.Model.followWeights(ctx, o.Out)
 	sum, err = r.play(ctx)
 	err = cmp.Or(err, unfollow(), workers.Close(!sum.Stopped))
 	if r.writeErr != nil {

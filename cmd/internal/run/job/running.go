@@ -76,7 +76,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	reporter.Go(func() error { return r.reporter(ctx, stop, done) })
-	tasks := &feed{live: l, order: l.Order(), left: l.Planned, log: r.log, skipped: r.files.Skipped, dir: r.Out}
+	tasks := &feed{sources: l.Sources, schedule: l.Schedule, order: l.Schedule.Order(), left: l.Schedule.Planned, log: r.log, skipped: r.files.Skipped, dir: r.Out}
 	complete, err := l.Plan.Mode.play(ctx, r, tasks, c)
 	close(done)
 	r.writeErr = cmp.Or(reporter.Wait(), r.log.Close())
@@ -97,7 +97,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 		Stopped:   state != dataset.StateComplete || r.writeErr != nil,
 		RunID:     string(l.Plan.RunID()),
 		Dir:       r.Out,
-		Distills:  l.Estimate.distill.Weight != 0,
+		Distills:  l.Algorithm.Estimate.distill.Weight != 0,
 		Parser:    l.Parser,
 		HasEpochs: l.Plan.hasEpochs(),
 	}
@@ -123,14 +123,14 @@ func (r *running) progress() rundir.Progress {
 	skipped, _ := r.files.Skipped.Count()
 	rested := int(r.rested.Load())
 	p := rundir.Progress{
-		Elapsed: r.elapsed(), Tasks: r.live.Planned, Rollouts: r.live.Strategy.Rollouts * (r.live.Planned - skipped - rested), Skipped: skipped, Rested: rested,
+		Elapsed: r.elapsed(), Tasks: r.live.Schedule.Planned, Rollouts: r.live.Algorithm.Strategy.Rollouts * (r.live.Schedule.Planned - skipped - rested), Skipped: skipped, Rested: rested,
 		Tally: r.count.Tally(), InFlight: r.count.InFlight.Load(), Dropped: r.count.Dropped.Load(),
 		Replies: r.log.Counts(),
 	}
 	r.live.AddServers(&p, r.outageWait)
 	r.live.Plan.Workers.Progress(&p)
 	p.Bound = r.load.bound(r.live.Parts(p.Servers), p.Seconds)
-	if sampled := r.live.Can.Sampled; sampled != nil && len(p.Workers) == 0 {
+	if sampled := r.live.Model.Can.Sampled; sampled != nil && len(p.Workers) == 0 {
 		p.Sampled = sampled()
 	}
 	return p
@@ -142,15 +142,15 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 		p.Waiting = n
 		p.Waited = time.Since(longest.Since).Seconds()
 	}
-	if l.Can.Servers != nil {
-		p.Servers = l.Can.Servers()
+	if l.Model.Can.Servers != nil {
+		p.Servers = l.Model.Can.Servers()
 	}
-	if l.Can.Rewrites != nil {
-		p.Rewrites = l.Can.Rewrites()
+	if l.Model.Can.Rewrites != nil {
+		p.Rewrites = l.Model.Can.Rewrites()
 	}
-	p.Downloads = l.downloadCounts()
-	if l.Values.Failures != nil {
-		p.Add(&tally.Tally{ValueFailures: l.Values.Failures()})
+	p.Downloads = l.Sources.downloadCounts()
+	if l.Algorithm.Values.Failures != nil {
+		p.Add(&tally.Tally{ValueFailures: l.Algorithm.Values.Failures()})
 	}
 }
 
@@ -177,10 +177,10 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 		r.warn(p)
 		if last {
 			r.constant.WarnAtEnd(r.live.Plan.Warnings)
-			r.live.warnOfUnbranched(p, 1)
+			r.live.advisor.warnOfUnbranched(p, 1)
 		}
 		if last && !r.Evaluates {
-			r.live.warnOfShapes(p, 1)
+			r.live.advisor.warnOfShapes(p, 1)
 		}
 		if err := r.live.StoreWarnings(ctx, r.Out); err != nil {
 			return err

@@ -18,11 +18,18 @@ type keptWarnings struct {
 	written []notice.Warning
 }
 
-// Warnings returns the warnings of the run, also those from before a resume, without secrets.
-func (l *Live) Warnings(ctx context.Context) []notice.Warning {
-	l.Gather()
-	all := l.Plan.notIgnored(l.kept.earlier)
-	for _, w := range notice.Scrubbed(l.Plan.Warnings.All(), secret.Of(l.Plan.Hiding(ctx)).Scrub) {
+// read takes the warnings that earlier processes have stored with the run in dir.
+func (k *keptWarnings) read(dir string, run rundir.File) (err error) {
+	k.earlier, err = rundir.ReadWarnings(dir, run)
+	k.written = k.earlier
+	return err
+}
+
+// merge returns the earlier warnings that the job does not ignore, followed by the warnings that this process
+// has given. Secrets are masked.
+func (k *keptWarnings) merge(ctx context.Context, p *Plan) []notice.Warning {
+	all := p.notIgnored(k.earlier)
+	for _, w := range notice.Scrubbed(p.Warnings.All(), secret.Of(p.Hiding(ctx)).Scrub) {
 		// A warning that comes again after a resume has newer counts, and one of an earlier release gets its code.
 		if at := slices.IndexFunc(all, w.Repeats); at >= 0 {
 			all[at] = w
@@ -33,6 +40,24 @@ func (l *Live) Warnings(ctx context.Context) []notice.Warning {
 	return all
 }
 
+// write stores the warnings with the run in dir, unless it has exactly these already.
+func (k *keptWarnings) write(dir string, all []notice.Warning) error {
+	if slices.Equal(all, k.written) {
+		return nil
+	}
+	if err := rundir.WriteWarnings(dir, all); err != nil {
+		return fmt.Errorf("write the warnings: %w", err)
+	}
+	k.written = all
+	return nil
+}
+
+// Warnings returns the warnings of the run, also those from before a resume, without secrets.
+func (l *Live) Warnings(ctx context.Context) []notice.Warning {
+	l.Gather()
+	return l.kept.merge(ctx, l.Plan)
+}
+
 // firstWarnings returns the texts for run.json, which must not depend on the cache of this machine.
 func (l *Live) firstWarnings(ctx context.Context) []string {
 	return notice.Texts(slices.DeleteFunc(l.Warnings(ctx), func(w notice.Warning) bool { return w.Code == notice.CacheUnchecked }))
@@ -40,15 +65,7 @@ func (l *Live) firstWarnings(ctx context.Context) []string {
 
 // StoreWarnings writes [Live.Warnings] to the folder of the run, if they have changed. One goroutine calls it.
 func (l *Live) StoreWarnings(ctx context.Context, dir string) error {
-	all := l.Warnings(ctx)
-	if slices.Equal(all, l.kept.written) {
-		return nil
-	}
-	if err := rundir.WriteWarnings(dir, all); err != nil {
-		return fmt.Errorf("write the warnings: %w", err)
-	}
-	l.kept.written = all
-	return nil
+	return l.kept.write(dir, l.Warnings(ctx))
 }
 
 // storeLastWarnings adds the warnings of closing the job, such as a rented sandbox that is left, to the run and

@@ -61,3 +61,17 @@ func TestAFewRewardsMakeNoFixedHorizon(t *testing.T) {
 	limits.Rewarded++
 	require.True(t, s.hasFixedHorizon(limits))
 }
+
+func TestKeptWarningsSurviveAResumeWithTheirNewerCounts(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, new(keptWarnings).write(dir, []notice.Warning{
+		{Code: notice.ReplyCut, Text: "2 replies are cut"},
+		{Code: notice.SandboxLeft, Text: "box 7 is left"},
+		{Code: notice.NoLocks, Text: "no locks"},
+	}))
+	var kept keptWarnings
+	require.NoError(t, kept.read(dir, rundir.File{}))
+	p := parsed(t, "warnings.sandbox-left=ignore")
+	p.Warnings.Warn(notice.ReplyCut, "5 replies are cut")
+	require.Equal(t, []string{"5 replies are cut", "no locks"}, notice.Texts(kept.merge(t.Context(), p)))
+}

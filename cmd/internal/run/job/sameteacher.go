@@ -20,20 +20,20 @@ import (
 // have changed the teacher on purpose. A server that only rounds differently is asked again, which costs only time.
 const maxDrift = 1e-3
 
-// teacherName returns the name under which the answers of a teacher are logged.
-func (l *Live) teacherName(key string, now rundir.Teacher) string {
-	if owners, ok := l.partOf().teachers()[key]; ok {
+// logName returns the name under which the answers of a teacher are logged.
+func (ts *teachers) logName(key string, now rundir.Teacher) string {
+	if owners, ok := ts.workerPart().teachers()[key]; ok {
 		return owners.Name // Part.Same compares them
 	}
 	// The logprobs in the name can differ in their last digits after a restart of the server. A resumed run
 	// keeps the old name, or it would find none of the logged answers.
-	if l.Plan.resumed != "" {
-		run, _ := rundir.Read(l.Plan.resumed) // Resume has read it
+	if ts.plan.resumed != "" {
+		run, _ := rundir.Read(ts.plan.resumed) // Resume has read it
 		if old, ok := run.Teachers[key]; ok && otherTeacher(old, now) == "" {
 			return old.Name
 		}
 	}
-	if r := l.Plan.reused; r != nil {
+	if r := ts.plan.reused; r != nil {
 		old, ok := r.run.Teachers[key]
 		sameLogprobs := drift(old.Policy.Weights.Logprobs, now.Policy.Weights.Logprobs) <= maxDrift
 		if ok && otherTeacher(old, now) == "" && sameLogprobs {
@@ -68,10 +68,10 @@ func otherTeacher(old, now rundir.Teacher) string {
 	return old.Policy.Weights.Changed(now.Policy.Weights)
 }
 
-// sameTeachers refuses other teachers than those of a run. The policy is compared elsewhere, also as its own teacher.
-func (l *Live) sameTeachers(old map[string]rundir.Teacher) error {
-	for _, key := range slices.Sorted(maps.Keys(l.teacherModels)) {
-		now, opened := l.teachers[key]
+// same refuses other teachers than those of a run. The policy is compared elsewhere, also as its own teacher.
+func (ts *teachers) same(old map[string]rundir.Teacher) error {
+	for _, key := range slices.Sorted(maps.Keys(ts.files)) {
+		now, opened := ts.described[key]
 		if changed := otherTeacher(old[key], now); opened && changed != "" {
 			return fmt.Errorf("%s is not that of the run: %s. Use the same one", key, changed)
 		}
@@ -80,29 +80,29 @@ func (l *Live) sameTeachers(old map[string]rundir.Teacher) error {
 }
 
 // reusesAnswers reports whether the job should need no new answers from a teacher, because it reuses a run that has them.
-func (l *Live) reusesAnswers(key string) bool {
-	r := l.Plan.reused
+func (ts *teachers) reusesAnswers(key string) bool {
+	r := ts.plan.reused
 	if r == nil {
-		return l.partOf().teachers()[key].Absent
+		return ts.workerPart().teachers()[key].Absent
 	}
 	// Only its server can show that the teacher at another address is the same.
-	changed := l.Plan.changesSince(r.run.Config, l.sourcePlans(), func(k string) bool {
-		return !strings.Contains(k, "teacher") || l.Plan.MayChange(k) && !strings.Contains(k, "teacher.url")
+	changed := ts.plan.changesSince(r.run.Config, ts.sources.plans(), func(k string) bool {
+		return !strings.Contains(k, "teacher") || ts.plan.MayChange(k) && !strings.Contains(k, "teacher.url")
 	})
 	return len(r.news) == 0 && len(changed) == 0 && r.run.Teachers[key].Name != ""
 }
 
-// absentTeacher returns a teacher without a server, which has only the answers of the reused run.
-func (l *Live) absentTeacher(t *teacher.Teacher, key string) (*teacher.Teacher, error) {
-	if !l.reusesAnswers(key) {
+// withoutServer returns a teacher without a server, which has only the answers of the reused run.
+func (ts *teachers) withoutServer(t *teacher.Teacher, key string) (*teacher.Teacher, error) {
+	if !ts.reusesAnswers(key) {
 		return nil, errors.New("the reused run does not have its answers, and no server answers: start it")
 	}
-	old := l.partOf().teachers()[key]
-	if r := l.Plan.reused; r != nil {
+	old := ts.workerPart().teachers()[key]
+	if r := ts.plan.reused; r != nil {
 		old = r.run.Teachers[key]
 	}
 	old.Absent = true
-	l.teachers[key] = old
+	ts.described[key] = old
 	t.Name = old.Name
 	t.Window = old.Policy.Window
 	t.Version = func() rollout.PolicyVersion { return old.Version }

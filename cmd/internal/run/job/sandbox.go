@@ -134,9 +134,9 @@ func (s Sandbox) downloads() bool {
 }
 
 // downloadCounts returns what the sandboxes of this process have asked for.
-func (l *Live) downloadCounts() (counts downloads.Counts) {
+func (ss Sources) downloadCounts() (counts downloads.Counts) {
 	seen := map[any]bool{} // sources can share an environment
-	for _, s := range l.Sources {
+	for _, s := range ss {
 		if opener, ok := s.Env.Abilities().Terminal.(*sandbox.TaskOpener); ok && !seen[opener.Env] {
 			seen[opener.Env] = true
 			counts.Add(opener.Downloads())
@@ -146,9 +146,9 @@ func (l *Live) downloadCounts() (counts downloads.Counts) {
 }
 
 // warnOfUnusedDownloads warns of the key in a job without terminal tasks.
-func (l *Live) warnOfUnusedDownloads() {
+func (ss Sources) warnOfUnusedDownloads(p *Plan) {
 	hasTerminal := func(s *Source) bool { return s.Env.Abilities().Terminal != nil }
-	if l.Plan.Config.Sandbox.downloads() && !slices.ContainsFunc(l.Sources, hasTerminal) {
-		l.Plan.Warnings.WarnEach(notice.KeyUnused, "sandbox.downloads applies only to `env: terminal`, so nothing in this job can download")
+	if p.Config.Sandbox.downloads() && !slices.ContainsFunc(ss, hasTerminal) {
+		p.Warnings.WarnEach(notice.KeyUnused, "sandbox.downloads applies only to `env: terminal`, so nothing in this job can download")
 	}
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // warnOfShapes warns of the trees of each source, once enough of them have ended.
-func (l *Live) warnOfShapes(p rundir.Progress, enough int) {
+func (a *advisor) warnOfShapes(p rundir.Progress, enough int) {
 	sources := p.Sources
 	if len(sources) == 0 {
 		sources = map[string]*tally.Tally{"": &p.Tally}
@@ -35,20 +35,20 @@ func (l *Live) warnOfShapes(p rundir.Progress, enough int) {
 		if name != "" {
 			trees += " of " + name
 		}
-		l.Plan.Warnings.Warn(notice.TreeWasteful, l.wasteWarning(trees, s))
-		l.Plan.Warnings.Warn(notice.TreeSize, l.sizeWarning(trees, s))
-		l.Plan.Warnings.WarnAbout(notice.KeyUnused, "gamma", l.unusedGamma(p.Shapes))
+		a.plan.Warnings.Warn(notice.TreeWasteful, a.wasteWarning(trees, s))
+		a.plan.Warnings.Warn(notice.TreeSize, a.sizeWarning(trees, s))
+		a.plan.Warnings.WarnAbout(notice.KeyUnused, "gamma", a.unusedGamma(p.Shapes))
 	}
 }
 
 // wasteWarning is empty unless much of the sampling teaches little or nothing.
-func (l *Live) wasteWarning(trees string, s tally.Shapes) string {
+func (a *advisor) wasteWarning(trees string, s tally.Shapes) string {
 	var causes []string
 	if s.Effective < leastEffective*float64(s.Rollouts) {
 		causes = append(causes, "Each fork divides a weight, so the branches after many forks hardly count")
 	}
 	// A teacher, or a baseline from earlier groups, also trains a turn that has no rival in its tree.
-	needsRivals := l.Estimate.distill.Weight == 0 && !l.CreditKeepsState()
+	needsRivals := a.algorithm.Estimate.distill.Weight == 0 && !a.algorithm.CreditKeepsState()
 	if needsRivals && s.UncomparedShare() > mostUncompared {
 		causes = append(causes, "The only trunk of a tree learns nothing, and neither does a path that is unfinished or pruned")
 	}
@@ -63,21 +63,21 @@ func (l *Live) wasteWarning(trees string, s tally.Shapes) string {
 const oversized = 3
 
 // sizeWarning is empty if a tree has had the size of the root's weight, or if a user has declared that size for a function.
-func (l *Live) sizeWarning(trees string, s tally.Shapes) string {
+func (a *advisor) sizeWarning(trees string, s tally.Shapes) string {
 	if s.AsPlanned > 0 {
 		return ""
 	}
 	size := float64(s.RootRollouts) / float64(s.Trees)
 	factor := float64(s.RootWeight) / float64(s.RootRollouts)
-	isCounted := l.Strategy.PlannedRollouts == 0
-	inPython := method.SearchOf(l.Strategy) != nil
+	isCounted := a.algorithm.Strategy.PlannedRollouts == 0
+	inPython := method.SearchOf(a.algorithm.Strategy) != nil
 	var cure string
 	switch {
 	case isCounted && inPython:
 		cure = fmt.Sprintf("Declare the size beside the search, as in `planned_rollouts = %.0f`", math.Round(size))
 	case isCounted:
 		cure = fmt.Sprintf("Set PlannedRollouts of the strategy to %.0f", math.Round(size))
-	case method.OwnSearchOf(l.Strategy) == nil && factor >= oversized:
+	case method.OwnSearchOf(a.algorithm.Strategy) == nil && factor >= oversized:
 		cure = "Give the search only as many forks as the rollouts reach"
 	default:
 		return ""

@@ -15,9 +15,7 @@ import (
 	"focus/cmd/internal/run/teacher"
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/opening"
 	"focus/internal/throttle"
-	"focus/policy"
 	"focus/rollout"
 )
 
@@ -69,10 +67,10 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	s.Env, errEnv = r.Envs.Build(d, c.Env)
 	if errEnv == nil {
 		can := s.Env.Abilities()
-		l.closeAtEnd(&r.Envs, c.Env, can.Close)
+		l.closers.addUnlessBorrowed(&r.Envs, c.Env, can.Close)
 		s.needs = needsOfEnv(can)
 	}
-	points, errPoints := p.branchPoints(l.Strategy, manager)
+	points, errPoints := p.branchPoints(l.Algorithm.Strategy, manager)
 	s.agent = agent.Config{
 		Env: s.Env, Context: manager, Sampling: c.Sampling.params(), Arrays: c.arrays(), Seed: c.Seed,
 		MaxReplyTokens: c.Agent.MaxReplyTokens, MaxRepeatedTokens: c.Agent.MaxRepeatedTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,
@@ -120,7 +118,7 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	if file, ok := s.Tasks.(io.Closer); ok {
-		l.closers = append(l.closers, file.Close)
+		l.closers.add(file.Close)
 	}
 	return nil
 }
@@ -138,13 +136,7 @@ func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
 		return s.Plan.asUnchecked(err)
 	}
 	s.foreseeUnusedReward(s.first)
-	return s.Plan.asUnchecked(l.fit(s))
-}
-
-// fit refuses a strategy that does not work with a source. Some environments know how they can branch
-// only after they have seen a task.
-func (l *Live) fit(s *Source) error {
-	return s.Plan.Config.Search.Under(fits(l.Strategy, s.Env, s.agent.Context, l.Values.exists()))
+	return s.Plan.asUnchecked(l.checker.checkStrategy(s))
 }
 
 // openRewards opens the rewards of the job, and refuses a job that would have none.
@@ -169,7 +161,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		if r.Called != "" && d.Notice != nil {
 			_, _ = fmt.Fprintln(d.Notice, "reward", r.Called) // a job needs no reader
 		}
-		l.closers = append(l.closers, r.Close)
+		l.closers.add(r.Close)
 		if r.Text != "" && r.TakesEpisode {
 			return s.Under(fmt.Errorf("text: the reward %s takes an Episode, which has all texts; remove the key", r.Name))
 		}
@@ -179,7 +171,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		if slices.ContainsFunc(from.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
 			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
 		}
-		r.Uncounted = l.isUncounted(from, s)
+		r.Uncounted = from.isUncounted(s)
 		from.Rewards = append(from.Rewards, r)
 		from.needs = from.needs.and(p.asNeeded(s, needsOfReward(r.Reward)))
 	}
@@ -204,19 +196,19 @@ func (p *Plan) missingReward() error {
 // openPlayer makes the player of a source, after the policy was probed.
 func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	c := s.Plan.Config
-	if l.Can.Text == nil && len(s.Rewards) > 0 {
+	if l.Model.Can.Text == nil && len(s.Rewards) > 0 {
 		return c.Policy.Under(errors.New("this policy cannot be used with rewards: its abilities have no function Text"))
 	}
-	if err := l.checkPictures(ctx, s); err != nil {
+	if err := l.checker.checkPictures(ctx, s); err != nil {
 		return err
 	}
-	s.agent.Policy = l.Policy
+	s.agent.Policy = l.Model.Policy
 	s.agent.RowTools = s.Env.Abilities().RowTools && s.Tasks.HasTools()
 	s.fallBackToText()
-	if err := s.offerPictures(ctx, l.Can); err != nil {
+	if err := s.offerPictures(ctx, l.Model.Can); err != nil {
 		return err
 	}
-	if err := l.fitsProgram(s); err != nil {
+	if err := l.checker.fitsProgram(s); err != nil {
 		return c.Player.Under(err)
 	}
 	d.Agent = &s.agent
@@ -230,70 +222,21 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	l.Parser = cmp.Or(l.Parser, s.Player.Abilities().Parser)
-	if err := l.readBack(s); err != nil {
+	if err := l.checker.readBack(s); err != nil {
 		return err
 	}
-	if err := l.checkGivenTurns(s); err != nil {
+	if err := l.checker.checkGivenTurns(s); err != nil {
 		return err
 	}
-	if err := l.affords(s); err != nil {
+	if err := l.checker.affords(s); err != nil {
 		return c.Search.Under(err)
 	}
-	if err := l.checkOwnSearch(ctx, s); err != nil {
+	if err := l.checker.checkOwnSearch(ctx, s); err != nil {
 		return c.Search.Under(err)
 	}
-	s.RootWeight = l.rootWeight(ctx, s)
-	if err := l.rehearseCredit(ctx, s); err != nil {
+	s.RootWeight = l.Algorithm.rootWeight(ctx, s, l.Plan.rootWeights)
+	if err := l.checker.rehearseCredit(ctx, s); err != nil {
 		return err
 	}
-	return s.Plan.asUnchecked(l.rehearse(ctx, s))
-}
-
-// rehearse renders the first prompt and the prompt of a fold, and asks the value model for one
-// value. This finds a chat template or a server that does not work before the job starts. If the
-// environment fails here, that is no error, because the job tries again.
-func (l *Live) rehearse(ctx context.Context, from *Source) error {
-	c := from.Plan.Config
-	can := from.Player.Abilities()
-	if can.Start == nil || can.Next == nil {
-		if l.Values.python != nil {
-			return c.Value.Under(l.Values.python.Rehearse(ctx, from.first.Messages))
-		}
-		if c.Value.Given() && !l.Values.valuesEveryNode() {
-			return c.Value.Under(errors.New("the player cannot say what its next prompt is, so no value model can read it"))
-		}
-		return nil
-	}
-	if from.oversized(from.first, l.Can.Window) {
-		return nil // its rollouts say so, without tokenizing all of it
-	}
-	s, err := can.Start(ctx, from.first, "rehearsal")
-	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
-		return c.underContext(bad)
-	}
-	if errors.Is(err, opening.ErrEmpty) {
-		return err
-	}
-	if err != nil {
-		return nil
-	}
-	defer agent.Release(s)
-	if _, err := can.Next(s); err != nil && (!c.Tasks.SkipBadRows || errors.Is(err, policy.ErrNoPictures)) {
-		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
-	}
-	a, isAgent := from.Player.(loop)
-	if m, ok := from.agent.Context.(contexts.Rehearser); ok && isAgent {
-		own, err := a.ForTask(&s.Task)
-		if err != nil {
-			return err
-		}
-		if err := m.Rehearse(ctx, s, own); err != nil {
-			return c.underContext(err)
-		}
-		from.Plan.warnOfLostTexts(from.agent.Context, s.Workspace, own.Tools())
-	}
-	if l.Values.Try != nil {
-		return c.Value.Under(l.Values.Try(ctx, s))
-	}
-	return nil
+	return s.Plan.asUnchecked(l.checker.rehearse(ctx, s))
 }

@@ -39,7 +39,7 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 	c := s.Plan.Config.Tasks.Start
 	s.SolvedAbove = c.Above()
 	s.agent.IgnoreInGiven = c.Ignored()
-	if err := l.checkOwnThreshold(c); err != nil {
+	if err := l.checker.checkOwnThreshold(c); err != nil {
 		return err
 	}
 	if _, worker := s.Plan.Mode.(Part); worker || !c.On() || !c.Brings() {
@@ -77,18 +77,13 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 
 // checkOwnThreshold refuses two meanings of success. A search would stop at a rollout that the task does not keep, or
 // go on after one that it keeps. Plain groups with the default only count by theirs, so each source can have its own.
-func (l *Live) checkOwnThreshold(c starts.Config) error {
-	ofSearch := l.Strategy.SolvedAbove()
-	searchUsesIt := l.Strategy.Rewinds() || ofSearch != search.Strategy{}.SolvedAbove()
+func (ck sourceChecker) checkOwnThreshold(c starts.Config) error {
+	ofSearch := ck.algorithm.Strategy.SolvedAbove()
+	searchUsesIt := ck.algorithm.Strategy.Rewinds() || ofSearch != search.Strategy{}.SolvedAbove()
 	if !c.Own || !c.On() || !searchUsesIt || c.Above() == ofSearch {
 		return nil
 	}
 	return fmt.Errorf("tasks.start.own: takes rewards above %g for a success, and search.solved_above is %g: set tasks.start.solved_above: %[2]g, or give both another value", c.Above(), ofSearch)
-}
-
-// startOf returns tasks.start of the source with this name.
-func (l *Live) startOf(source string) starts.Config {
-	return l.SourceOf(rollout.Task{Source: source}).Plan.Config.Tasks.Start
 }
 
 // withSolved returns a task with the conversation that it may start from.
@@ -102,31 +97,21 @@ func (s *Source) withSolved(t rollout.Task) (_ rollout.Task, err error) {
 }
 
 // checkGivenTurns refuses a player or a policy with which turns cannot be given.
-func (l *Live) checkGivenTurns(s *Source) error {
+func (ck sourceChecker) checkGivenTurns(s *Source) error {
 	why := ""
 	switch {
 	case !s.Plan.Config.Tasks.Start.On():
 		return nil
 	case s.Player.Abilities().Follow == nil:
 		why = "this player cannot replay a given conversation: remove `player`"
-	case !l.Can.ExactTokens:
-		why = fmt.Sprintf("the policy %s takes no token ids, so focus cannot know the context of a given reply: use policy: {kind: server}", l.Can.Description.Kind)
-	case l.Can.Template == nil || l.Can.Encode == nil:
+	case !ck.model.Can.ExactTokens:
+		why = fmt.Sprintf("the policy %s takes no token ids, so focus cannot know the context of a given reply: use policy: {kind: server}", ck.model.Can.Description.Kind)
+	case ck.model.Can.Template == nil || ck.model.Can.Encode == nil:
 		why = "focus needs the model's chat template to write the given replies: name the model's folder in policy.tokenizer"
 	default:
 		return nil
 	}
 	return errors.New("tasks.start: " + why)
-}
-
-// solvedHash names the conversations that come from earlier runs. It is empty without any.
-func (l *Live) solvedHash() (hash string) {
-	for _, s := range l.Sources {
-		if s.earlier != nil {
-			hash = rollout.DeriveID(hash, s.earlier.Hash())
-		}
-	}
-	return hash
 }
 
 // maxNamed is how many tasks warnings name. The file has all.
@@ -146,7 +131,7 @@ func (r *running) nameUnreproduced(g engine.Group) error {
 	}
 	r.unreproduced[key] = true
 	if len(r.unreproduced) <= maxNamed {
-		r.live.Plan.Warnings.WarnAbout(notice.StartAtRoot, string(key), r.live.SourceOf(g.Task).Plan.named(errors.New(text)).Error())
+		r.live.Plan.Warnings.WarnAbout(notice.StartAtRoot, string(key), r.live.Sources.Of(g.Task).Plan.named(errors.New(text)).Error())
 	}
 	return r.files.Unreproduced(g.Task, why)
 }

@@ -51,7 +51,7 @@ func (s *Source) keyOnly(row, draw int) (t rollout.Task, ok bool) {
 
 // writtenWithPictures finds a task that is written already, without the time for its pictures.
 func (f *feed) writtenWithPictures(p order.Pick) (t rollout.Task, written bool) {
-	s := f.live.Sources[p.Source]
+	s := f.sources[p.Source]
 	// The memory of starts needs the solved conversation, also of a written task.
 	if len(f.written) == 0 || s.Plan.Config.Tasks.Start.On() {
 		return t, false
@@ -63,11 +63,11 @@ func (f *feed) writtenWithPictures(p order.Pick) (t rollout.Task, written bool) 
 // keepsPictures refuses a task whose file or address has other bytes than earlier in the run. The hash of the
 // rows cannot show that, because they have only the name.
 func (f *feed) keepsPictures(p order.Pick, t rollout.Task) error {
-	set, ok := f.live.Sources[p.Source].Tasks.(*taskfile.Set)
+	set, ok := f.sources[p.Source].Tasks.(*taskfile.Set)
 	if !ok || !set.HasOutsidePictures() {
 		return nil
 	}
-	same, err := rundir.SamePictures(f.dir, p.Row*len(f.live.Sources)+p.Source, t.Messages)
+	same, err := rundir.SamePictures(f.dir, p.Row*len(f.sources)+p.Source, t.Messages)
 	if err != nil {
 		return fmt.Errorf("keep the hash of the images of %s: %w", t.Origin, err)
 	}

@@ -121,8 +121,6 @@ type taskModel struct {
 	can    *policy.Abilities
 }
 
-func (l *Live) taskModel() *taskModel { return &taskModel{l.Policy, &l.Can} }
-
 // prepare renders a conversation of a task.
 func (m *taskModel) prepare(t rollout.Task, messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
 	p, err := m.of(t)

@@ -8,8 +8,8 @@ import (
 	"focus/rollout"
 )
 
-// warnOfTeacher warns of rollouts that were too long for the teacher of a source, and of a teacher with other weights.
-func (l *Live) warnOfTeacher(s *Source) {
+// warn warns of rollouts that were too long for the teacher of a source, and of a teacher with other weights.
+func (ts *teachers) warn(s *Source) {
 	t, section := s.Teacher, s.Plan.Config.Teacher
 	if t == nil {
 		return
@@ -20,18 +20,18 @@ func (l *Live) warnOfTeacher(s *Source) {
 		advice = "it is the policy's, so lower the limits in `agent` until a rollout leaves room for the hint"
 	}
 	if t.LeftOut() {
-		l.Plan.Warnings.WarnEach(notice.TeacherWindow, fmt.Sprintf("rollouts that do not fit into the teacher's window of %d tokens are not trained: %s", t.Window, advice))
+		ts.plan.Warnings.WarnEach(notice.TeacherWindow, fmt.Sprintf("rollouts that do not fit into the teacher's window of %d tokens are not trained: %s", t.Window, advice))
 	}
-	if first := l.teachers[section.Path()].Version; !self && t.Version() != first {
-		l.Plan.Warnings.WarnEach(notice.TeacherWeights, fmt.Sprintf("%s no longer has the weights %s. The training sequences do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
+	if first := ts.described[section.Path()].Version; !self && t.Version() != first {
+		ts.plan.Warnings.WarnEach(notice.TeacherWeights, fmt.Sprintf("%s no longer has the weights %s. The training sequences do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
 	}
 }
 
-// distillsTempered warns if the credit distill compares logprobs of two temperatures. It is empty if it does not.
-func (l *Live) distillsTempered() string {
-	c := l.Plan.Config
-	raw := l.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask)
-	if temperature := c.Sampling.params().Temperature; l.Estimate.distill.Weight != 0 && temperature != 1 && !raw {
+// temperatureWarning warns if the credit distill compares logprobs of two temperatures. It is empty if it does not.
+func (ts *teachers) temperatureWarning() string {
+	c := ts.plan.Config
+	raw := ts.student.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask)
+	if temperature := c.Sampling.params().Temperature; ts.distill.Weight != 0 && temperature != 1 && !raw {
 		return fmt.Sprintf("`credit: distill` compares the teacher's logprobs at temperature 1 with the policy's at %v, so even a teacher with the same weights would change the policy. Set sampling.temperature to 1", temperature)
 	}
 	return ""

@@ -11,11 +11,11 @@ import (
 )
 
 // warnOfUnbranched warns of each source in which no tree has had a place to branch, once enough trees have ended.
-func (l *Live) warnOfUnbranched(p rundir.Progress, enough int) {
-	if l.Strategy.Rewinds() {
+func (a *advisor) warnOfUnbranched(p rundir.Progress, enough int) {
+	if a.algorithm.Strategy.Rewinds() {
 		return // it goes back to the start of a reply, and the root is one
 	}
-	for _, s := range l.Sources {
+	for _, s := range a.sources {
 		t, of := &p.Tally, ""
 		if name := s.Plan.Source; name != "" {
 			t = p.Sources[name]
@@ -24,22 +24,22 @@ func (l *Live) warnOfUnbranched(p rundir.Progress, enough int) {
 		if t == nil || t.Trees.Branchable > 0 || t.Trees.Unbranchable < enough {
 			continue
 		}
-		l.Plan.Warnings.WarnAbout(notice.TreeUnbranched, s.Plan.Source, fmt.Sprintf(
+		a.plan.Warnings.WarnAbout(notice.TreeUnbranched, s.Plan.Source, fmt.Sprintf(
 			"no tree%s had a place to branch, so search %q has generated only independent rollouts. %s; see `focus help search`",
-			of, l.Strategy.Name, l.branchAdvice(s)))
+			of, a.algorithm.Strategy.Name, a.branchAdvice(s)))
 	}
 }
 
 // branchAdvice says how the rollouts of a source get places to branch.
-func (l *Live) branchAdvice(s *Source) string {
+func (a *advisor) branchAdvice(s *Source) string {
 	_, everywhere := s.agent.BranchPoints.(rollout.EveryDecision)
 	_, sparse := s.agent.BranchPoints.(rollout.SparseCheckpoints)
 	_, segments := contexts.SegmentationOf(s.agent.Context)
-	levels, _ := l.Strategy.Passes[0].Allocator.(search.Levels)
+	levels, _ := a.algorithm.Strategy.Passes[0].Allocator.(search.Levels)
 	switch {
 	case s.Plan.hasProgram():
 		return "A program branches only between the requests of its main agent, where search.branch_points allows it, and cannot use `segments`"
-	case levels.Segment > 1 && everywhere && !l.forksOnlyAtRoot(s):
+	case levels.Segment > 1 && everywhere && !a.algorithm.forksOnlyAtRoot(s):
 		return "Lower search.steps of pairs, or search.segment of spo-tree, to about half of the replies or segments of a rollout"
 	case sparse, !everywhere && !segments:
 		return "Set search.branch_points to every_decision, and add `segments` to `context` to branch inside a reply"

@@ -38,17 +38,17 @@ func (s *Source) scorableAnywhere(ctx context.Context, tasks ...rollout.Task) er
 }
 
 // Scorable refuses tasks of one source that its rewards cannot score. A worker calls it for its owner.
-func (l *Live) Scorable(tasks []rollout.Task) error { return l.SourceOf(tasks[0]).scorable(tasks...) }
+func (ss Sources) Scorable(tasks []rollout.Task) error { return ss.Of(tasks[0]).scorable(tasks...) }
 
 // checkFirstRowsOnWorkers completes the check of the first rows, before a task is played.
-func (l *Live) checkFirstRowsOnWorkers(ctx context.Context) error {
-	for _, s := range l.Sources {
+func (ss Sources) checkFirstRowsOnWorkers(ctx context.Context) error {
+	for _, s := range ss {
 		if !s.firstUnchecked {
 			continue
 		}
 		err := s.checkFirstRows(ctx, func(tasks ...rollout.Task) error { return s.scorableAnywhere(ctx, tasks...) })
 		if err != nil {
-			return Refused(fmt.Errorf("%s: %w", l.Plan.file, s.Plan.named(err)))
+			return Refused(fmt.Errorf("%s: %w", s.Plan.file, s.Plan.named(err)))
 		}
 	}
 	return nil
@@ -59,7 +59,7 @@ func (d Driven) CheckOnWorkers(ctx context.Context, tasks []rollout.Task) error 
 	if !d.Plan.hasWorkers() {
 		return nil
 	}
-	return d.SourceOf(tasks[0]).scorableAnywhere(ctx, tasks...)
+	return d.Sources.Of(tasks[0]).scorableAnywhere(ctx, tasks...)
 }
 
 // UncheckedError is the refusal of a worker in a check that the owner has left to it. Other machines would most

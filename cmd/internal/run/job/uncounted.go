@@ -24,8 +24,8 @@ func (p *Plan) shapesRollouts(reward config.Section) bool {
 }
 
 // isUncounted reports whether a reward of s stays out of the scores. A new run scores reused replies by the present rules.
-func (l *Live) isUncounted(s *Source, reward config.Section) bool {
-	return !s.Plan.hasWeight(reward) && !l.Plan.Legacy().ObserversCount && s.isScoredWithoutObservers()
+func (s *Source) isUncounted(reward config.Section) bool {
+	return !s.Plan.hasWeight(reward) && !s.Plan.Legacy().ObserversCount && s.isScoredWithoutObservers()
 }
 
 // isScoredWithoutObservers reports whether anything would score a rollout if the observers were removed. If nothing

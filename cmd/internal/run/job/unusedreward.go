@@ -39,8 +39,8 @@ func (s *Source) foreseeUnusedReward(task rollout.Task) {
 }
 
 // warnOfUnusedRewards warns of each source in which a rollout has lost a reward other than 0.
-func (l *Live) warnOfUnusedRewards(all *tally.Tally) {
-	for _, s := range l.Sources {
+func (ss Sources) warnOfUnusedRewards(all *tally.Tally) {
+	for _, s := range ss {
 		counts := all
 		if s.Plan.Source != "" {
 			counts = all.Sources[s.Plan.Source]

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset/taskfile"
@@ -18,7 +17,6 @@ import (
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
-	"focus/search/credit"
 )
 
 const (
@@ -42,7 +40,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 	missing := p.WithoutScore() - p.RewardBroke // these have a warning of their own
 	ended := p.WithScore() + missing
 	// With a teacher, a job learns without rewards. If it has none at all, that is on purpose.
-	if d := r.live.Estimate.distill; d.Only || d.Weight != 0 && p.Scored == 0 {
+	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && p.Scored == 0 {
 		return ""
 	}
 	tooEarly := ended < enoughEnds && p.InFlight > 0
@@ -69,33 +67,32 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 // warnOfJob warns of what a trainer should know before the run starts.
 func (l *Live) warnOfJob() {
 	to := l.Plan.Warnings
-	if s := l.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
+	if s := l.Algorithm.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
 		to.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
 		to.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help trainers`", sp.TopP, sp.TopK, sp.MinP))
 	}
-	to.Warn(notice.MixShares, l.leftOver())
-	to.Warn(notice.KeyUnused, l.idleMemory())
-	to.WarnAbout(notice.KeyUnused, "response_template", l.unusedResponseTemplate())
-	to.WarnAbout(notice.KeyUnused, "value", l.unusedValues())
-	to.WarnAbout(notice.KeyUnused, "gamma", l.unusedGamma(tally.Shapes{}))
-	l.hasHindsight = l.choosesWithHindsight()
-	to.Warn(notice.GradientBiased, l.biasWarning(nil))
-	to.Warn(notice.TeacherTemperature, l.distillsTempered())
+	to.Warn(notice.MixShares, l.Schedule.leftOver())
+	to.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
+	to.WarnAbout(notice.KeyUnused, "response_template", l.Sources.unusedResponseTemplate(l.Model.Can))
+	to.WarnAbout(notice.KeyUnused, "value", l.advisor.unusedValues())
+	to.WarnAbout(notice.KeyUnused, "gamma", l.advisor.unusedGamma(tally.Shapes{}))
+	to.Warn(notice.GradientBiased, l.advisor.firstBiasWarning())
+	to.Warn(notice.TeacherTemperature, l.teachers.temperatureWarning())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
 		to.Warn(notice.SecretMasked, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
 	}
-	to.Warn(notice.NoAdvantage, l.cannotTeach())
+	to.Warn(notice.NoAdvantage, l.advisor.cannotTeach())
 }
 
 // warn gives the warnings for which the counts of the run give a reason.
 func (r *running) warn(p rundir.Progress) {
 	to := r.live.Plan.Warnings
 	r.live.Gather()
-	to.Warn(notice.FoldBad, r.live.badFoldWarning(p))
+	to.Warn(notice.FoldBad, r.live.Sources.badFoldWarning(p))
 	r.constant.Warn(to)
-	r.live.warnOfUnusedRewards(&p.Tally)
+	r.live.Sources.warnOfUnusedRewards(&p.Tally)
 	to.Warn(notice.ServerGone, GoneWarning(r.outageWait))
 	if r.Evaluates {
 		r.warnOfLimits(p)
@@ -114,9 +111,9 @@ func (r *running) warn(p rundir.Progress) {
 	to.Warn(notice.NoReward, r.unscoredWarning(p))
 	to.Warn(notice.TimeLimit, lateWarning(p))
 	to.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
-	r.live.warnOfUnbranched(p, enoughEnds)
-	r.live.warnOfShapes(p, enoughEnds)
-	to.Warn(notice.GradientBiased, r.live.biasWarning(p.Risks))
+	r.live.advisor.warnOfUnbranched(p, enoughEnds)
+	r.live.advisor.warnOfShapes(p, enoughEnds)
+	to.Warn(notice.GradientBiased, r.live.advisor.biasWarning(p.Risks))
 	to.Warn(notice.FoldCut, foldWarning(p))
 	if p.Finished >= enoughEnds || p.InFlight == 0 {
 		to.Warn(notice.RowsRepeat, p.RowTokens.Warning())
@@ -127,42 +124,6 @@ func (r *running) warn(p rundir.Progress) {
 	to.WarnAbout(notice.MistakeUnknown, "no branch", firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch))
 	to.WarnAbout(notice.MistakeUnknown, "no credit", firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake))
 	to.WarnAbout(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
-}
-
-// cannotTeach says why a trainer cannot learn anything from this job. It is empty if a trainer
-// can.
-func (l *Live) cannotTeach() string {
-	if l.Estimate.distill.Weight != 0 || method.HasCredit(l.Estimate.Method) {
-		return ""
-	}
-	size := l.Strategy.Rollouts
-	if size != 1 && !l.Strategy.OffAnchor() && !l.Estimate.readsMistakes() {
-		const same = ", so all rollouts of a task are the same and their advantages are 0: a trainer learns nothing from this run. "
-		switch sampling := l.Plan.Config.Sampling.params(); {
-		case sampling.Temperature == 0:
-			return "sampling.temperature is 0" + same + "Use temperature 1"
-		case sampling.TopK == 1:
-			return "sampling.top_k is 1" + same + "Remove it"
-		}
-	}
-	if size == 1 && l.comparesRollouts() {
-		return fmt.Sprintf("each task has one rollout, and the advantage estimator %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw", l.Plan.Config.Credit.Kind)
-	}
-	return ""
-}
-
-// comparesRollouts reports whether the advantage is always 0 if a task has only one rollout.
-func (l *Live) comparesRollouts() bool {
-	if l.Estimate.Fold != nil || l.Estimate.readsMistakes() {
-		return false // turns have rewards of their own
-	}
-	reward := 1.0
-	c, err := l.Estimate.Estimate(credit.Tree{Nodes: []credit.Node{{Parent: credit.NoParent}, {Turns: 1, Reward: &reward}}})
-	if err != nil || len(c.Nodes) != 2 {
-		return false
-	}
-	advantage := c.Nodes[1].Advantage
-	return advantage == nil || *advantage == 0
 }
 
 // unreadWarning says what to do if many calls cannot be read. It is empty if nearly all can.
@@ -216,8 +177,8 @@ func (r *running) skipWarning() string {
 func (l *Live) Gather() {
 	to := l.Plan.Warnings
 	// The texts come second, so only those without a code are new.
-	to.Add(l.Can.Notices...)
-	to.WarnEach(notice.PolicyOwn, l.Can.Warnings...)
+	to.Add(l.Model.Can.Notices...)
+	to.WarnEach(notice.PolicyOwn, l.Model.Can.Warnings...)
 	for _, s := range l.Sources {
 		if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
 			gatherFromTasks(set, to)
@@ -225,7 +186,7 @@ func (l *Live) Gather() {
 		if s.Env != nil {
 			gatherFrom(s.Env.Abilities(), to)
 		}
-		l.warnOfTeacher(s)
+		l.teachers.warn(s)
 	}
 }
 

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/tidwall/gjson"
@@ -19,7 +18,7 @@ type Workers interface {
 	Open(ctx context.Context, l *Live, dir string) error
 	// Play does what [engine.Run] does. Groups from other machines have no tree.
 	Play(context.Context, Shared) error
-	// CheckRows lets a worker call [Live.Scorable] with tasks of one source. It waits for one that has joined.
+	// CheckRows lets a worker call [Sources.Scorable] with tasks of one source. It waits for one that has joined.
 	CheckRows(context.Context, []rollout.Task) error
 	// Progress adds the workers and their counts.
 	Progress(*rundir.Progress)
@@ -41,7 +40,7 @@ type Shared struct {
 
 func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
 	s = recyclingSink{s}
-	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.checkFirstRowsOnWorkers})
+	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
 }
 
 // thisProcess plays the tasks without other machines.
@@ -58,24 +57,8 @@ func (thisProcess) Play(ctx context.Context, s Shared) error {
 	return engine.Run(ctx, s.Config, s.Feed, s.Sink)
 }
 
-// Model is the folder that a policy reads its tokenizer from, and perhaps its weights.
-type Model struct {
-	Folder  string
-	Weights bool
-}
-
-// Model returns the folder that the policy of the job has opened.
-func (l *Live) Model() Model { return l.model }
-
-// Known returns the copy of the folder that a worker has got, or "". m may be nil.
-func (m *Model) Known() string { return cmp.Or(m, &Model{}).Folder }
-
-// Found notes what the policy has opened. m may be nil.
-func (m *Model) Found(opened Model) {
-	if m != nil {
-		*m = opened
-	}
-}
+// TeacherModels returns the folders that the teachers have opened, by their keys.
+func (l *Live) TeacherModels() map[string]Model { return l.teachers.files }
 
 // Python returns the host of the user's Python code.
 func (l *Live) Python() *python.Host { return l.python }

@@ -189,7 +189,7 @@ func (s *Session) warnOfCost(groups []*group) {
 
 // tooFew returns the error for a batch of n groups of which only some can be filled. The next place is that of source.
 func (s *Session) tooFew(some, n, source int) error {
-	text := fmt.Sprintf("%d of %d, for a batch of %d groups. ", some, s.run.Planned, n)
+	text := fmt.Sprintf("%d of %d, for a batch of %d groups. ", some, s.run.Schedule.Planned, n)
 	if some < s.schedule.undelivered() {
 		text += fmt.Sprintf("The source %s has no task left for its share. ", s.schedule.order.Sources()[source].Name)
 	}

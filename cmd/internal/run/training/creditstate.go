@@ -149,7 +149,7 @@ func (s *Session) isGivenUp(g *group) bool {
 
 // awaitCreditState waits for the earlier group of a task. If both began with one state, the change of one would be lost.
 func (s *Session) awaitCreditState(ctx context.Context, g *group, task *rollout.Task) error {
-	if !s.run.CreditKeepsState() {
+	if !s.run.Algorithm.CreditKeepsState() {
 		return nil
 	}
 	return s.await(ctx, func() bool {

@@ -47,7 +47,7 @@ func (s *Session) Next(ctx context.Context) (rollout.Task, error) {
 		task.Draw = draw
 		s.change(func() {
 			if playable {
-				g.start = s.schedule.starts.Begin(&task, s.run.SourceOf(task).Plan.Config.Tasks.Start)
+				g.start = s.schedule.starts.Begin(&task, s.run.Sources.Of(task).Plan.Config.Tasks.Start)
 				s.playing[task.Key()] = g
 			} else {
 				s.schedule.remove(g)
@@ -92,7 +92,7 @@ func (s *Session) admit() (g *group, draw int) {
 
 // Took implements [job.Driver].
 func (s *Session) Took(finished engine.Group) error {
-	r, err := resultOf(finished, s.run.OutcomeOf(finished))
+	r, err := resultOf(finished, s.run.Sources.OutcomeOf(finished))
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func (s *Session) newSchedule() *schedule {
 	if c := s.run.Plan.Config; len(c.Mix) > 0 && c.Tasks.Count == 0 {
 		ends = afterEpochs
 	}
-	at := &schedule{maxStaleness: s.cfg.MaxStaleness, starts: starts.Known{}.Clone(), supply: newSupply(s.run.Order(), s.run.Planned, ends)}
+	at := &schedule{maxStaleness: s.cfg.MaxStaleness, starts: starts.Known{}.Clone(), supply: newSupply(s.run.Schedule.Order(), s.run.Schedule.Planned, ends)}
 	at.credits = newCreditStates()
 	if at.order.Remembers() {
 		at.memory = &memory{known: at.order.Memory(), count: s.run.CountRest}

@@ -18,15 +18,15 @@ func (s *Session) batchMetrics(groups []*group) metrics {
 		m.source(source.Name, groups, s.schedule.updates, s.dropped)
 	}
 	m.starts(sources, groups, s.dropped)
-	if s.run.Strategy.OutcomeAdaptive() {
+	if s.run.Algorithm.Strategy.OutcomeAdaptive() {
 		m.adaptive(groups, s.dropped)
 	}
-	if s.run.Strategy.Rewinds() {
+	if s.run.Algorithm.Strategy.Rewinds() {
 		m.rewind(groups, s.dropped)
 	}
 	m.mistakes(groups)
-	if s.run.Can.UpdateMetrics != nil {
-		maps.Copy(m, s.run.Can.UpdateMetrics())
+	if s.run.Model.Can.UpdateMetrics != nil {
+		maps.Copy(m, s.run.Model.Can.UpdateMetrics())
 	}
 	return m
 }

@@ -40,8 +40,8 @@ func (s *Session) addSeconds(step *rundir.Step, groups []*group, began time.Time
 	m["wait_s"] = waited
 
 	var servers []policy.Server
-	if s.run.Can.Servers != nil {
-		servers = s.run.Can.Servers()
+	if s.run.Model.Can.Servers != nil {
+		servers = s.run.Model.Can.Servers()
 	}
 	step.Bound = s.spent.Bound(s.run.Parts(servers), all.Seconds)
 	if handOver > all.Seconds.Slowest.Total() {

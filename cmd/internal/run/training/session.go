@@ -156,7 +156,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 		s.run = run
 		s.life = life
 		s.begun = true
-		s.playable = run.Planned > 0
+		s.playable = run.Schedule.Planned > 0
 		s.schedule = s.newSchedule()
 		s.weights = first
 	})
@@ -185,9 +185,9 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 	err = s.await(ctx, func() bool {
 		r, c := s.run, s.run.Plan.Config
 		d = Description{
-			Dir: r.Dir, Tasks: r.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version,
+			Dir: r.Dir, Tasks: r.Schedule.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version,
 			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.ContextKinds(),
-			Rollouts: r.Strategy.Rollouts, Branches: r.Strategy.Inner(), Policy: r.Can.Description, Objects: r.Plan.Caller != nil,
+			Rollouts: r.Algorithm.Strategy.Rollouts, Branches: r.Algorithm.Strategy.Inner(), Policy: r.Model.Can.Description, Objects: r.Plan.Caller != nil,
 		}
 		return true
 	})

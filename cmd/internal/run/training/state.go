@@ -211,7 +211,7 @@ type life struct {
 
 // nextLife counts the start of a process in the file of the run.
 func nextLife(run job.Driven) (life, error) {
-	l := life{Number: -1, First: run.Policy.Version()}
+	l := life{Number: -1, First: run.Model.Policy.Version()}
 	b, err := os.ReadFile(filepath.Join(run.Dir, rundir.TrainingName))
 	if err == nil {
 		err = json.Unmarshal(b, &l)

@@ -67,15 +67,15 @@ func (w *weights) waitError() error {
 func (s *Session) firstWeights(ctx context.Context, run job.Driven, l life) weights {
 	// Servers keep the updates of an earlier process of this training. A policy that runs in this process
 	// has loaded its first weights anew.
-	reloaded := run.Can.Reproducible && run.Policy.Version() == l.First
+	reloaded := run.Model.Can.Reproducible && run.Model.Policy.Version() == l.First
 	w := weights{original: !l.Moved || reloaded}
-	if run.Can.Train != nil {
-		if err := run.Can.Train(ctx, s.cfg.Version); err != nil {
+	if run.Model.Can.Train != nil {
+		if err := run.Model.Can.Train(ctx, s.cfg.Version); err != nil {
 			w.original = false
 			w.leftoverErr = fmt.Errorf("%w, so they are not called %q: load the trainer's weights with update_weights, or start the servers again. If they are the right ones, say so with paused(version=…)", err, s.cfg.Version)
 		}
-	} else if w.original && run.Can.SetVersion != nil && s.cfg.Version != "" {
-		run.Can.SetVersion(s.cfg.Version)
+	} else if w.original && run.Model.Can.SetVersion != nil && s.cfg.Version != "" {
+		run.Model.Can.SetVersion(s.cfg.Version)
 	}
 	if l.Moved {
 		w.leftoverErr = nil // this training has left them, and not an earlier one
@@ -83,7 +83,7 @@ func (s *Session) firstWeights(ctx context.Context, run job.Driven, l life) weig
 	// Other weights than the original ones must not get the first version, so nothing plays until the
 	// trainer loads or names its own.
 	w.known = w.original
-	w.Version = cmp.Or(s.cfg.Version, run.Policy.Version())
+	w.Version = cmp.Or(s.cfg.Version, run.Model.Policy.Version())
 	return w
 }
 
@@ -139,7 +139,7 @@ func (s *Session) WithPolicy(ctx context.Context, f func(policy.Policy) error) e
 		if !known {
 			return errUnknown // a move has failed in between
 		}
-		return f(s.run.Policy)
+		return f(s.run.Model.Policy)
 	})
 }
 
@@ -221,7 +221,7 @@ func (s *Session) UpdateWeights(ctx context.Context, path string, version rollou
 
 // load ends a move with the weights of a folder.
 func (s *Session) load(ctx context.Context, path string, version rollout.PolicyVersion) error {
-	if s.run.Can.LoadWeights == nil {
+	if s.run.Model.Can.LoadWeights == nil {
 		s.endMove(nil)
 		return errors.New("this policy cannot load weights: move them yourself while the job is paused")
 	}
@@ -290,13 +290,13 @@ func (s *Session) Resume(m Moved) error {
 	}
 	w.pause.Stop()
 	defer w.resume() // requests go on only after the weights have their new name
-	setVersion := s.run.Can.SetVersion
+	setVersion := s.run.Model.Can.SetVersion
 	switch {
 	case m.Version == "":
 		// The trainer has paused for another reason than new weights, so no group gets staler.
 		s.endMove(nil)
 	case m.Failed:
-		if s.run.Can.Train != nil {
+		if s.run.Model.Can.Train != nil {
 			setVersion(unknownVersion) // the servers no longer count as untouched
 		}
 		s.failMove()
@@ -319,32 +319,32 @@ func (s *Session) setAdapter(name string) error {
 	switch {
 	case name == "":
 		return nil
-	case s.run.Can.SetAdapter == nil:
+	case s.run.Model.Can.SetAdapter == nil:
 		return errors.New("this policy takes no adapter: use a vLLM server, or merge the adapter into the model")
 	}
-	return s.run.Can.SetAdapter(name)
+	return s.run.Model.Can.SetAdapter(name)
 }
 
 // adoptMoved names the weights that the trainer has sent. It returns an error if the job cannot go on with them.
 func (s *Session) adoptMoved(m Moved) error {
 	if err := s.setAdapter(m.Adapter); err != nil {
-		s.run.Can.SetVersion(unknownVersion)
+		s.run.Model.Can.SetVersion(unknownVersion)
 		return err
 	}
-	s.run.Can.SetVersion(m.Version)
-	if err := s.checkServers(); err != nil || s.run.Can.CheckUpdate == nil {
+	s.run.Model.Can.SetVersion(m.Version)
+	if err := s.checkServers(); err != nil || s.run.Model.Can.CheckUpdate == nil {
 		return err
 	}
-	return s.run.Can.CheckUpdate()
+	return s.run.Model.Can.CheckUpdate()
 }
 
 // checkServers returns an error if no server is known to have the new weights: each is stale, or has left.
 func (s *Session) checkServers() error {
-	if s.run.Can.Servers == nil {
+	if s.run.Model.Can.Servers == nil {
 		return nil
 	}
 	var stale []string
-	for _, server := range s.run.Can.Servers() {
+	for _, server := range s.run.Model.Can.Servers() {
 		if server.State == policy.ServerStale {
 			stale = append(stale, server.URL)
 		} else if server.State != policy.ServerLeft {

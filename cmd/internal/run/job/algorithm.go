@@ -1,0 +1,90 @@
+package job
+
+import (
+	"cmp"
+	"context"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/method"
+	"focus/internal/replies"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// Algorithm has the search strategy, the advantage estimator and the value model of a job. Together they decide
+// which rollouts a task gets, and what a trainer learns from them. All sources share them.
+type Algorithm struct {
+	Strategy search.Strategy
+	Estimate Estimator
+	Values   ValueModel
+
+	// valueID names the value model with its keys, in the log of replies.
+	valueID string
+}
+
+// build builds the sections search, credit and value, and returns the error of each. It notes in d whether the
+// search branches.
+func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
+	c, r := p.Config, p.registry
+	var errSearch, errCredit, errValue error
+	a.Strategy, errSearch = r.Strategies.Build(*d, c.Search)
+	if errSearch == nil {
+		a.Strategy, errSearch = methods.AdoptFunc(a.Strategy)
+	}
+	d.Branches = a.Strategy.Inner()
+	a.Estimate, errCredit = r.Estimators.Build(*d, c.Credit)
+	if c.Value.Given() {
+		a.Values, errValue = r.Values.Build(*d, c.Value)
+		keys, err := r.Values.JSON(c.Value)
+		a.valueID = c.Value.Kind + string(keys)
+		errValue = cmp.Or(errValue, err)
+	}
+	return []error{errSearch, errCredit, errValue}
+}
+
+// values returns the value model, or nil.
+func (a *Algorithm) values(log *replies.Log, sources Sources) *engine.Values {
+	switch {
+	case !a.Values.exists():
+		return nil
+	case a.Values.python != nil:
+		return &engine.Values{Ask: a.Values.python.Estimate, EveryNode: true}
+	case a.Values.function != nil:
+		ask := func(ctx context.Context, _ engine.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
+			return a.Values.function.Values(ctx, path)
+		}
+		return &engine.Values{Ask: ask, EveryNode: true, ReadsPictures: true}
+	}
+	logged := log.Values(a.valueID, sources.prompt, a.Values.Values)
+	ask := func(ctx context.Context, _ engine.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return logged(ctx, path), ctx.Err()
+	}
+	return &engine.Values{Ask: ask, ReadsPictures: a.Values.ReadsPictures}
+}
+
+// credit returns the estimator. One in Python also gets the texts of its group.
+func (a *Algorithm) credit(sources Sources) engine.Credit {
+	if !method.HasCredit(a.Estimate.Method) {
+		return engine.CreditOf(a.Estimate.Estimate)
+	}
+	return func(ctx context.Context, c *engine.CreditCall, agent string, numbers credit.Tree) (*credit.Credit, error) {
+		g := method.Group{Tree: c.Tree, Agent: agent, Shares: sources.Of(c.Tree.Task).Shares()}
+		return method.Estimate(ctx, credit.Estimator{Method: a.Estimate.Method, Options: *a.Estimate.Options}, c, g, numbers)
+	}
+}
+
+// CreditKeepsState reports whether the credit of a group depends on the earlier groups of its task.
+func (a *Algorithm) CreditKeepsState() bool { return method.KeepsState(a.Estimate.Method) }
+
+// madeUpStart returns the checkpoint from which the check at the start grows its trees.
+func (a *Algorithm) madeUpStart(from *Source) search.Checkpoint {
+	start := search.Checkpoint{State: rollout.NewState(from.first, []rollout.Message{rollout.User("This is a made-up task.")}, nil, nil)}
+	if a.Values.exists() {
+		start.Estimate = new(0.5)
+	}
+	return start
+}

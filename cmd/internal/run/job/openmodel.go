@@ -1,0 +1,65 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"focus/cmd/internal/run/engine"
+	"focus/internal/replies"
+	"focus/policy"
+)
+
+// OpenModel is the policy of an open job. It loads the weights of a run, and compares the policy with earlier runs.
+type OpenModel struct {
+	Policy policy.Policy
+	// Can has the abilities of the policy, after its server was probed.
+	Can policy.Abilities
+	// Files is the folder that the policy has opened.
+	Files Model
+
+	// borrowed says that the policy belongs to another job, as in an evaluation during a training.
+	borrowed bool
+	// driven says that the job serves a trainer.
+	driven bool
+}
+
+// bind is [policy.Abilities].Bind for a job that has opened its policy. An evaluation only borrows it, and its end
+// must not cancel the prompts of the job that goes on.
+func (m *OpenModel) bind(ctx context.Context) (release func()) {
+	bind := m.Policy.Abilities().Bind
+	if bind == nil || m.borrowed {
+		return func() {}
+	}
+	return bind(ctx)
+}
+
+func (m *OpenModel) taskModel() *taskModel { return &taskModel{m.Policy, &m.Can} }
+
+// differencesFromLog compares the policy with that of each file of another run's log. It writes nothing.
+func (m *OpenModel) differencesFromLog(dir string) ([]replies.Difference, error) {
+	if _, err := replies.HeaderIn(dir); err != nil {
+		return nil, errors.New("its log of replies is empty or damaged")
+	}
+	log, err := replies.Open(dir, engine.HeaderOf(m.Policy))
+	if err != nil {
+		return nil, err
+	}
+	return log.Differences(), log.Close()
+}
+
+// Model is the folder that a policy reads its tokenizer from, and perhaps its weights.
+type Model struct {
+	Folder  string
+	Weights bool
+}
+
+// Known returns the copy of the folder that a worker has got, or "". m may be nil.
+func (m *Model) Known() string { return cmp.Or(m, &Model{}).Folder }
+
+// Found notes what the policy has opened. m may be nil.
+func (m *Model) Found(opened Model) {
+	if m != nil {
+		*m = opened
+	}
+}

@@ -1,0 +1,76 @@
+package job
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/policy"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// scriptedModel returns an open scripted policy. Loading weights only sets its version.
+func scriptedModel() *OpenModel {
+	p := scripted.New(guess)
+	m := &OpenModel{Policy: p, Can: p.Abilities()}
+	m.Can.LoadWeights = func(_ context.Context, _ string, v rollout.PolicyVersion) error {
+		p.SetVersion(v)
+		return nil
+	}
+	return m
+}
+
+// countingBinds is a policy that counts the calls of its ability Bind.
+type countingBinds struct {
+	policy.Policy
+	calls int
+}
+
+func (p *countingBinds) Abilities() policy.Abilities {
+	return policy.Abilities{Bind: func(context.Context) func() {
+		p.calls++
+		return func() {}
+	}}
+}
+
+func TestABorrowedModelIsNotBound(t *testing.T) {
+	p := &countingBinds{}
+	(&OpenModel{Policy: p, borrowed: true}).bind(t.Context())()
+	require.Zero(t, p.calls)
+	(&OpenModel{Policy: p}).bind(t.Context())()
+	require.Equal(t, 1, p.calls)
+}
+
+func TestAModelRestoresTheLastWeightsOfARun(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, rundir.Weights{Version: "step-3", Checkpoint: "checkpoints/3"}.Write(dir))
+	m := scriptedModel()
+	require.False(t, m.hasLastWeights(dir))
+	require.NoError(t, m.restoreWeights(t.Context(), dir))
+	require.True(t, m.hasLastWeights(dir))
+}
+
+func TestAModelRecordsNewWeightsUnlessATrainerHasThem(t *testing.T) {
+	for _, driven := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			m := scriptedModel()
+			m.driven = driven
+			stop := m.followWeights(t.Context(), dir)
+			synctest.Wait()
+			require.NoError(t, m.Can.LoadWeights(t.Context(), "", "step-1"))
+			require.NoError(t, stop())
+			require.Equal(t, !driven, m.hasLastWeights(dir), "driven: %v", driven)
+		})
+	}
+}
+
+func TestAModelWithoutArraysRefusesAJobThatAsksForThem(t *testing.T) {
+	m := &OpenModel{}
+	require.NoError(t, m.checkArrays(t.Context(), &Config{}))
+	require.ErrorContains(t, m.checkArrays(t.Context(), &Config{Arrays: []string{"routed_experts"}}), "gives none")
+}

@@ -1,0 +1,99 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/internal/notice"
+	"focus/internal/replies"
+)
+
+// runStore opens the log of replies and the rows of a run. It refuses the run of another model or of other code, and
+// chooses the unfinished runs whose replies the job may use.
+type runStore struct {
+	plan  *Plan
+	model *OpenModel
+	// disk is the file system of the rows and the log. Nil means the file system of the operating system.
+	disk dataset.FS
+	// predecessors has the folders of the unfinished earlier runs whose replies fit the job.
+	predecessors []string
+}
+
+// openLog opens the log of replies. It refuses another model than the one in the log.
+func (st *runStore) openLog(dir string) (*replies.Log, error) {
+	var older []string
+	for _, run := range st.predecessors {
+		older = append(older, filepath.Join(run, rundir.RepliesName))
+	}
+	// If two logs answer a request, the later one wins. So the run that the user has named comes last.
+	if r := st.plan.reused; r != nil {
+		older = append(older, filepath.Join(r.dir, rundir.RepliesName))
+	}
+	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), engine.HeaderOf(st.model.Policy), older...)
+	if err != nil {
+		return nil, err
+	}
+	log.SameMethods = st.plan.reusesDecisions()
+	if st.plan.Driven() {
+		log.RotateBytes = st.plan.Config.Output.SizeLimit().Replies()
+	}
+	if st.disk != nil {
+		log.Create = func(path string) (io.WriteCloser, error) { return st.disk.Create(path) }
+	}
+	// The log names the weights of the start. If `focus weights` has given the run others since, those are no other model.
+	updated := func(d replies.Difference) bool { return d.Part == "weights" && st.model.hasLastWeights(dir) }
+	if changed := describe(slices.DeleteFunc(slices.Clone(log.Differences()), updated)); changed != "" {
+		return nil, errors.Join(otherModel(dir, changed), log.Close())
+	}
+	return log, nil
+}
+
+func (st *runStore) openFiles(dir string, md dataset.Metadata) (*rundir.Files, error) {
+	o := st.plan.Config.Output
+	return rundir.Open(dataset.Config{
+		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: st.disk,
+		Compression: o.Compression, LargeColumns: o.LargeColumns, ForgetTrees: st.plan.Driven(),
+	}, o.SizeLimit())
+}
+
+// continuesDriven refuses another tokenizer or template than those of the run, and deletes the replies of
+// earlier weights.
+func (st *runStore) continuesDriven(dir string, old rundir.File) error {
+	now := &st.model.Can.Description
+	if now.TokenizerHash != old.Policy.TokenizerHash || now.TemplateHash != old.Policy.TemplateHash {
+		return otherModel(dir, "it has another tokenizer or chat template")
+	}
+	if err := rundir.ForgetLoading(dir); err != nil {
+		return err
+	}
+	now.Model = old.Policy.Model // all files of a run name the model that it began with
+	return os.RemoveAll(filepath.Join(dir, rundir.RepliesName))
+}
+
+// sameCode refuses other code than that of the run in dir.
+func (st *runStore) sameCode(dir string, old rundir.File, now map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
+		if sum, loaded := now[name]; !loaded || sum == old.Code[name] {
+			continue
+		}
+		// A script may change its variables at any time, as it does for a schedule, so by default they refuse nothing.
+		object, isOfVariables := strings.CutSuffix(name, " (variables)")
+		if !isOfVariables {
+			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
+		}
+		if st.plan.fixedVariables {
+			return fmt.Errorf("resume %s: a variable that %s reads %w", dir, object, ErrOtherCode)
+		}
+		st.plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rollouts that it has already keep their rewards", object, dir))
+	}
+	return nil
+}
