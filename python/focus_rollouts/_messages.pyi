@@ -74,13 +74,13 @@ class JobAddress(TypedDict):
 
 # cmd/internal/run/job.Description, which Go writes.
 class JobDescription(TypedDict):
-    keys: dict[str, Any] | None
+    keys: dict[str, Any]
     tree: bool
     begins_with_group: bool
     policy_is_service: bool
     value_in_python: bool
     credit: CreditFacts
-    sources: list[SourceFacts] | None
+    sources: list[SourceFacts]
 
 # cmd/internal/cli.stdinFlags, which Go reads.
 class JobFlags(TypedDict):

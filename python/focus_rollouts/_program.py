@@ -10,12 +10,15 @@ import signal
 import subprocess
 import sys
 import sysconfig
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from . import _shield
 from ._caller import Link
 from ._wire import JobError, request
+
+if TYPE_CHECKING:
+    from ._messages import JobAddress, JobDescription, JobFlags
 
 
 def find(program: str | os.PathLike[str] | None) -> str:
@@ -29,10 +32,11 @@ def find(program: str | os.PathLike[str] | None) -> str:
     return found
 
 
-def describe(program: str | os.PathLike[str] | None, file: str, settings: Sequence[str]) -> dict[str, Any]:
+def describe(program: str | os.PathLike[str] | None, file: str, settings: Sequence[str]) -> JobDescription:
     """Returns what `focus job --describe` prints. For a build from before that flag, the usual program answers."""
     own = find(program)
-    unseen = json.dumps({"set": list(settings)}).encode()
+    flags: JobFlags = {"set": list(settings)}
+    unseen = json.dumps(flags).encode()
     for name in (own, None, "focus"):
         try:
             command = [find(name), "job", "--describe", "--stdin", "--", file]
@@ -40,7 +44,8 @@ def describe(program: str | os.PathLike[str] | None, file: str, settings: Sequen
             continue
         done = subprocess.run(command, input=unseen, capture_output=True, check=False)
         if done.returncode == 0:
-            return dict(json.loads(done.stdout))
+            description: JobDescription = json.loads(done.stdout)
+            return description
         message = done.stderr.decode(errors="replace").strip().removeprefix("focus: ")
         if "unknown flag: --describe" not in message:
             why = message or f"{command[0]} ended with the status {done.returncode}"
@@ -59,7 +64,7 @@ def refuse_in_worker() -> None:
 
 
 def start(
-    program: str, args: Sequence[str], unseen: Mapping[str, object], link: Link | None = None
+    program: str, args: Sequence[str], unseen: JobFlags, link: Link | None = None
 ) -> tuple[subprocess.Popen[bytes], int, str, str]:
     """Starts `focus job` and returns the child process, and the program's pid, address and key. The user's code runs in this Python.
 
@@ -95,10 +100,11 @@ def start(
         raise JobError(
             f"{program} ended with the status {process.wait()} before it served the job; its message is on stderr"
         )
-    address = json.loads(line)
-    if "error" in address:
+    answer = json.loads(line)
+    if "error" in answer:
         process.wait()
-        raise JobError(address["error"])
+        raise JobError(answer["error"])
+    address: JobAddress = answer
     return process, pid, address["url"], address["key"]
 
 

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 import warnings
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from ._wire import JobError, request
+
+if TYPE_CHECKING:
+    from ._messages import WarningReply, WarningRequest
 
 
 class _Job(Protocol):
@@ -32,8 +35,10 @@ def warn(
 
 def record(job: _Job, code: str, text: str) -> str:
     """Adds a warning to the run of a job, which does not print it. Returns the `action` for `warn`."""
+    body: WarningRequest = {"code": code, "text": text}
     try:
-        answer = request(job.url, job.key, "POST /v1/warnings", {"code": code, "text": text})
+        answer = request(job.url, job.key, "POST /v1/warnings", body)
     except JobError:  # the job is gone, or it is an older build without this route or code
         return "show"
-    return str(json.loads(answer.to_pybytes())["action"])
+    reply: WarningReply = json.loads(answer.to_pybytes())
+    return reply["action"]

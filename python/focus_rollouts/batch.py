@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import json
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, overload
+from typing import TYPE_CHECKING, Any, overload
 
 import pyarrow as pa
 
@@ -17,6 +17,9 @@ from .named import decoded
 from .row import Row
 from .run import _rows_of
 from .scoring import Episode
+
+if TYPE_CHECKING:
+    from ._messages import Step
 
 _TASK = b"focus.task."
 
@@ -34,7 +37,7 @@ class Batch(Sequence[list[Row]]):
 
     def __init__(self, stream: pa.Buffer) -> None:
         reader = pa.ipc.open_stream(stream)
-        step = json.loads(reader.schema.metadata[b"focus.step"])
+        step: Step = json.loads(reader.schema.metadata[b"focus.step"])
         keys = reader.schema.metadata
         # The job sends a task with large values once, and its rows have references.
         self._tasks = {int(key.removeprefix(_TASK)): keys.pop(key) for key in list(keys) if key.startswith(_TASK)}
@@ -43,8 +46,8 @@ class Batch(Sequence[list[Row]]):
         self._groups: dict[int, list[Row]] = {}
         self._files: dict[str, File] = {}
         self._table = pa.Table.from_batches(self._records, reader.schema.with_metadata(keys))
-        self.metrics: dict[str, float] = step["metrics"]
-        self.bound: dict[str, Any] = step.get("bound", {})
+        self.metrics: dict[str, float] = step["metrics"] or {}
+        self.bound: dict[str, Any] = dict(step.get("bound", {}))
         self.version: str = step["version"]
 
     @functools.cached_property

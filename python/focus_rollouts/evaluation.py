@@ -6,11 +6,14 @@ import collections
 import contextlib
 import copy
 import importlib
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
 
 from .run import Run, RunError
 from .scoring import Episode
+
+if TYPE_CHECKING:
+    from ._messages import EvaluateReply
 
 
 class Evaluation(dict[str, Any]):
@@ -24,8 +27,9 @@ class Evaluation(dict[str, Any]):
     _folder: str | None = None
 
     @classmethod
-    def _of(cls, report: Mapping[str, Any]) -> Evaluation:
+    def _of(cls, report: EvaluateReply) -> Evaluation:
         # This class keeps the constructor of dict, because code that walks nested values calls type(value)(items).
+        assert report["results"]
         result = cls(report["results"][0])
         result.metrics = result.pop("metrics", {})
         result._folder = report.get("run")

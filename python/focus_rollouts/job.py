@@ -16,7 +16,7 @@ import time
 import uuid
 import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Self, Unpack
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
 import pyarrow as pa
 
@@ -29,6 +29,9 @@ from .batch import Batch
 from .evaluation import Evaluation
 from .outside import Rollout
 from .run import Run
+
+if TYPE_CHECKING:
+    from . import _messages
 
 Path = str | os.PathLike[str]
 """The path of a file or folder."""
@@ -108,7 +111,7 @@ class Job:
         trainer = {"max_steps": int(max_steps)} if max_steps else dict(self._trainer())
         if self._keys.lines:
             trainer["ranks"] = 1 + len(self._keys.lines)
-        unseen = {"set": self._keys.settings, "queue": queue, "trainer": trainer}
+        unseen: _messages.JobFlags = {"set": self._keys.settings, "queue": queue, "trainer": trainer}
         self._link = _caller.Link(self._keys) if self._keys.objects else None
         self.pid: int | None = None
         self._run: Run | None = None
@@ -156,7 +159,7 @@ class Job:
             with self._getting_ready:
                 if self._is_ready:
                     return
-                described = json.loads(self._send("GET /v1/job", None, None).to_pybytes())
+                described: _messages.JobReply = json.loads(self._send("GET /v1/job", None, None).to_pybytes())
                 self._run = Run(os.path.normpath(os.path.join(self._folder, described["dir"])))
                 if self._first_state is not None:
                     self._send("PUT /v1/state", self._first_state, None)
@@ -218,8 +221,9 @@ class Job:
         groups: The number of groups.
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
+        body: _messages.BatchRequest = {"groups": groups}
         with self._receipt() as route:
-            return self._batch(route, {"groups": groups}, timeout)
+            return self._batch(route, body, timeout)
 
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
         """Generates a group for each of your dataset rows with the current weights, and returns the groups in the same order.
@@ -229,7 +233,8 @@ class Job:
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
         with self._rows(rows) as given:
-            return self._batch("POST /v1/play", {**given, "source": source}, timeout)
+            body: _messages.PlayRequest = {**given, "source": source}
+            return self._batch("POST /v1/play", body, timeout)
 
     def evaluate(
         self,
@@ -252,21 +257,17 @@ class Job:
         above: A rollout has solved its task if its reward is above this number. Default: `search.solved_above` of the job, or 0.5.
         set: Overrides keys of the job file for this evaluation. A change of `policy` raises `JobError`. Keys of `search`, `credit`, `value` and `teacher` have no effect and give a warning, except `search.solved_above`.
         """
-        body: dict[str, Any] = {
-            "count": count,
-            "rollouts": rollouts,
-            "above": above,
-            "set": self._keys.assignments(set) if self._link else _assignments(set),
-        }
+        settings = self._keys.assignments(set) if self._link else _assignments(set)
+        body: _messages.EvaluateRequest = {"count": count, "rollouts": rollouts, "above": above, "set": settings}
         if source:
             body["source"] = source
         if isinstance(tasks, (str, os.PathLike)):
-            body["set"] = _assignments({"tasks": tasks}) + body["set"]
+            body["set"] = _assignments({"tasks": tasks}) + settings
             tasks = None
         with contextlib.ExitStack() as held:
             if tasks is not None:
-                body |= held.enter_context(self._rows(tasks))
-            report = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
+                body = {**body, **held.enter_context(self._rows(tasks))}
+            report: _messages.EvaluateReply = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
         codes = {notice["text"]: notice["code"] for notice in report.get("notices") or ()}
         for text in report.get("warnings") or ():  # the evaluation is a run of its own, and has applied its rules
             code = codes.get(text, "")
@@ -292,7 +293,8 @@ class Job:
         version: The name of the new weights, such as the number of the step.
         """
         _guesses.check_checkpoint(path)
-        self._json("POST /v1/weights", {"path": os.path.abspath(path), "version": str(version)})
+        body: _messages.WeightsRequest = {"path": os.path.abspath(path), "version": str(version)}
+        self._json("POST /v1/weights", body)
 
     @contextlib.contextmanager
     def paused(self, version: int | str | None = None) -> Iterator[None]:
@@ -322,7 +324,8 @@ class Job:
         version: The name of the weights that the servers now have. None says that the weights are the same as before.
         failed: Says that moving the weights failed. The job then generates nothing until another move has succeeded.
         """
-        self._json("POST /v1/resume", {"version": "" if version is None else str(version), "failed": failed})
+        body: _messages.ResumeRequest = {"version": "" if version is None else str(version), "failed": failed}
+        self._json("POST /v1/resume", body)
 
     def state_dict(self) -> dict[str, Any]:
         """Returns which tasks were delivered, as plain values for the trainer's checkpoint. It also works after the job got SIGTERM."""
@@ -340,7 +343,7 @@ class Job:
         return {}
 
     @contextlib.contextmanager
-    def _rows(self, rows: Rows) -> Iterator[dict[str, Any]]:
+    def _rows(self, rows: Rows) -> Iterator[_messages.PlayRequest]:
         """Yields the fields of a request with these rows. Objects get their values until the block ends."""
         table = _tasks.Table()
         records = list(table.read(rows))

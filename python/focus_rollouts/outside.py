@@ -7,7 +7,10 @@ import enum
 import json
 import traceback
 from collections.abc import Callable, Mapping
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self, Unpack
+
+if TYPE_CHECKING:
+    from ._messages import EndRequest
 
 _MAX_REWARD = 1e30  # as rollout.MaxReward in Go
 
@@ -81,7 +84,7 @@ class Rollout:
                 )
         self._end(reward=number, agents=scores, output=text, error=error, retry=retry)
 
-    def _end(self, **fields: object) -> None:
+    def _end(self, **fields: Unpack[EndRequest]) -> None:
         self.ended = True
         self._send("POST /v1/rollouts/end", {"id": self.id, **fields})
 

@@ -79,6 +79,6 @@ func jobStub() stub {
 			"JobWarning":        {"internal/notice.Warning", goWrites},
 			"PolicyWeights":     {"policy.Weights", goWrites},
 		},
-		neverNil: []string{api + "warningsReply.Notices"},
+		neverNil: []string{api + "warningsReply.Notices", "cmd/internal/run/job.Description.Keys", "cmd/internal/run/job.Description.Sources"},
 	}
 }

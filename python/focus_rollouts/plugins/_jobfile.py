@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, Literal
 
 from .. import _program
 from .._keys import Keys
@@ -94,7 +94,9 @@ class JobFile:
         """Returns the keys that the job sets in a section, without defaults."""
         return _mapping(self._keys.get(name))
 
-    def _any_source(self, fact: str) -> bool:
+    def _any_source(
+        self, fact: Literal["compacts", "env_is_service", "hands_out", "own_sampling", "splits", "starts_processes"]
+    ) -> bool:
         return any(source[fact] for source in self._facts["sources"])
 
     def follow_unscaled(self, setting: str) -> dict[str, object]:
