@@ -58,10 +58,10 @@ func TestAWorkerFollowsTheAdapterOfItsOwner(t *testing.T) {
 	eachProver(t, func(t *testing.T, f *farm) {
 		owner := f.trained("a", "0")
 		worker := f.policy("a")
-		worker.inherit(owner.lineage())
+		worker.tracker.inherit(owner.lineage())
 		f.paused(worker, "", func() {
 			require.NoError(t, f.sendAdapter(owner, "a", "one", "1"))
-			worker.inherit(owner.lineage())
+			worker.tracker.inherit(owner.lineage())
 		})
 		require.Equal(t, "a:1+one=one", f.truth(worker))
 	})

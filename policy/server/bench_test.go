@@ -140,13 +140,13 @@ func BenchmarkCheckSamples(b *testing.B) {
 	cfg.EchoFirst, cfg.EchoEvery = 0, 0
 	p := newPolicy(b, cfg)
 	assume(p, Capabilities{Window: 1 << 20, NamesIDs: true})
-	r := p.all()[0]
+	r := p.fleet.all()[0]
 	var checking time.Duration
 	for b.Loop() {
 		reply, err := p.Generate(b.Context(), policy.Prompt{Tokens: o.Prompt}, o.Sampling)
 		require.NoError(b, err)
 		began := time.Now()
-		err = p.checkSamples(b.Context(), r, o, dialect.Piece{IDs: reply.Tokens, Logprobs: reply.Logprobs})
+		err = p.generator.retrier.attempter.checker.checkSamples(b.Context(), r, o, dialect.Piece{IDs: reply.Tokens, Logprobs: reply.Logprobs})
 		checking += time.Since(began)
 		require.NoError(b, err)
 	}

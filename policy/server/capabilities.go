@@ -50,10 +50,6 @@ type Capabilities struct {
 	Abort string
 }
 
-// Capabilities returns what the probe has found on the first server that works; before the probe, what the
-// configuration says.
-func (p *Policy) Capabilities() Capabilities { return *p.server.Load() }
-
 // description is what a run records. The probe refuses a server without the first three.
 func (s *Capabilities) description() map[string]any {
 	return map[string]any{
@@ -75,13 +71,13 @@ type Replica struct {
 	Capabilities
 }
 
-// Replicas returns the servers that are listed now.
-func (p *Policy) Replicas() (list []Replica) {
-	all := p.all()
-	p.mu.Lock()
-	defer p.mu.Unlock()
+// describeReplicas returns the servers that are listed now.
+func (f *fleet) describeReplicas() (list []Replica) {
+	all := f.all()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for _, r := range all {
-		_, err := p.state(r)
+		_, err := f.ledger.state(r)
 		s := r.probeResult.Load().Capabilities
 		s.Weights = r.observed.Name
 		list = append(list, Replica{r.conn.Name, explain(err), s})

@@ -40,3 +40,16 @@ func distance(a, b policy.Logprobs) (mean float64) {
 	}
 	return mean
 }
+
+// checkCompatible refuses a replica that is not like the others. Logprobs can only show that it has other weights
+// than those of the start: they never prove that it has the right ones.
+func (sv *servedModel) checkCompatible(o *probeResult) error {
+	s := *sv.common.Load()
+	w := sv.newest.Load()
+	stillFirst := w.first || w.training != nil && w.training.Everyone == byFirst+s.Weights
+	if !stillFirst {
+		// The logprobs are those of the first weights. After an update, a good replica has other ones.
+		s.Loaded.Logprobs = nil
+	}
+	return o.checkMatches(&s)
+}

@@ -79,8 +79,8 @@ func constant(logprobs []float32) bool {
 
 // checkConstant returns an error if the reply's logprobs are all equal and
 // cannot come from the model. See invariant 8 of the package.
-func (p *Policy) checkConstant(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
-	processed := p.modeFor(r, o.Sampling) != rollout.LogprobsRaw
+func (c *replyChecker) checkConstant(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
+	processed := c.served.modeFor(r, o.Sampling) != rollout.LogprobsRaw
 	greedy, scores := o.Sampling.Temperature == 0 || o.Sampling.TopK == 1, r.probeResult.Load().Score
 	if len(part.IDs) == 0 || !constant(o.Earlier) {
 		return nil // a reply that falls into a loop is certain for whole parts
@@ -102,10 +102,10 @@ func (p *Policy) checkConstant(ctx context.Context, r *replica, o *dialect.Reque
 	if run < scoreAfter {
 		return nil
 	}
-	p.stats.rescored.Add(1)
+	c.stats.rescored.Add(1)
 	// Scores are computed before temperature and truncation.
 	comparable := !processed || o.Sampling.Temperature == 1 && !o.Sampling.Truncates()
-	if err := p.confirm(ctx, r, o, part, comparable); err != nil {
+	if err := c.confirm(ctx, r, o, part, comparable); err != nil {
 		return err
 	}
 	r.repeats.reset()
@@ -114,18 +114,18 @@ func (p *Policy) checkConstant(ctx context.Context, r *replica, o *dialect.Reque
 }
 
 // confirm asks the rank that has sampled a reply with equal logprobs to score its ids.
-func (p *Policy) confirm(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece, comparable bool) error {
+func (c *replyChecker) confirm(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece, comparable bool) error {
 	prompt := o.Prompt
 	n := len(part.IDs)
-	if slices.Contains(p.pictures.reserved, part.IDs[n-1]) {
+	if slices.Contains(c.model.pictureIDs, part.IDs[n-1]) {
 		n-- // the server would look for its picture
 	}
-	if window := p.server.Load().Window; window > 0 {
+	if window := c.served.common.Load().Window; window > 0 {
 		n = min(n, window-1-prompt.Len()) // the server also samples one id
 	}
 	again := scoring(prompt.Append(part.IDs[:n]...))
 	again.Rank = o.Rank
-	scores, err := p.ask(ctx, r, r.probeResult.Load(), again)
+	scores, err := c.sender.ask(ctx, r, r.probeResult.Load(), again)
 	if err != nil {
 		return fmt.Errorf("score %d ids that all came with logprob %v: %w", len(part.IDs), part.Logprobs[0], err)
 	}

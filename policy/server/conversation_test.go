@@ -88,7 +88,7 @@ func TestAnOutageDoesNotChangeTheParts(t *testing.T) {
 		require.NoError(t, err)
 		c.kill("a")
 		time.Sleep(time.Minute)
-		require.Zero(t, p.pool.Len())
+		require.Zero(t, p.fleet.pool.Len())
 		time.AfterFunc(time.Second, func() { c.start("a", cfg) })
 		got, err := p.Generate(blame.WithOutageWait(t.Context(), &blame.OutageWait{Limit: time.Hour}), prompt(999), sampling(1500))
 		require.NoError(t, err)

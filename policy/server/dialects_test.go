@@ -97,7 +97,7 @@ func TestTheServerNamesTheTokenizer(t *testing.T) {
 	cfg.URL = s.URL
 	p, err := Open(t.Context(), cfg)
 	require.NoError(t, err)
-	require.EqualValues(t, 1152, p.vocabulary)
+	require.EqualValues(t, 1152, p.model.vocabulary)
 	require.NoError(t, p.Close())
 
 	s.models = `{"data":[{"id":"/on/another/machine"}]}`

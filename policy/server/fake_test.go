@@ -204,6 +204,6 @@ func probed(t testing.TB, s *server, change ...func(*Config)) *Policy {
 
 // assume gives a policy the result of a probe.
 func assume(p *Policy, s Capabilities) {
-	p.server.Store(&s)
-	p.all()[0].probeResult.Load().Capabilities = s
+	p.served.common.Store(&s)
+	p.fleet.all()[0].probeResult.Load().Capabilities = s
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
+	"focus/internal/blame"
 	"focus/internal/kvslot"
 	"focus/internal/repetition"
 	"focus/policy"
@@ -15,39 +17,49 @@ import (
 	"focus/rollout"
 )
 
-// Generate samples one reply. A long one, or one that a server ends early, takes several requests. While
+// generator turns the calls of a rollout into requests. It samples a reply in one or more parts, finds stop strings, and
+// scores ids.
+type generator struct {
+	fleet   *fleet
+	model   *localModel
+	served  *servedModel
+	retrier *retrier
+	stats   *counters
+}
+
+// generate samples one reply. A long one, or one that a server ends early, takes several requests. While
 // no server is up, it waits for as long as its job allows.
-func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+func (g *generator) generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	started := time.Now()
 	if err := policy.CheckSampling(sp); err != nil {
-		return rollout.Completion{}, p.refusal(err, "")
+		return rollout.Completion{}, g.fleet.refusal(err, "")
 	}
-	if err := p.checkSpans(prompt.Tokens); err != nil {
+	if err := g.checkSpans(prompt.Tokens); err != nil {
 		return rollout.Completion{}, err
 	}
-	sp.StopIDs = p.withPictureStops(sp.StopIDs)
+	sp.StopIDs = g.model.withPictureStops(sp.StopIDs)
 	o := &dialect.Request{Prompt: prompt.Tokens, Sampling: sp, Max: sp.MaxTokens}
-	if window := p.server.Load().Window; window > 0 {
+	if window := g.served.common.Load().Window; window > 0 {
 		o.Max = min(o.Max, window-o.Prompt.Len())
 		if o.Max < 1 {
-			return rollout.Completion{}, p.refusal(policy.ErrContextFull, fmt.Sprintf("%d ids in a window of %d", o.Prompt.Len(), window))
+			return rollout.Completion{}, g.fleet.refusal(policy.ErrContextFull, fmt.Sprintf("%d ids in a window of %d", o.Prompt.Len(), window))
 		}
 	}
-	conv := p.conversation(ctx)
+	conv := g.conversation(ctx)
 	defer kvslot.Keep(ctx, conv)
 	c := rollout.Completion{Exact: true}
 	for left := o.Max; ; {
 		o.Max = left
 		// Between two parts the pool can let a conversation wait or move. The length of a part depends only on the
 		// prompt, so the same seed gives the same ids under any load.
-		if p.inParts.Load() {
+		if g.fleet.inParts.Load() {
 			o.Max = min(left, pool.Part(o.Prompt.Len()))
-		} else if sp.MaxRepeated > 0 && p.continues.Load() {
+		} else if sp.MaxRepeated > 0 && g.fleet.continues.Load() {
 			// Loops are found between parts. vLLM's repetition_detection cannot do that: it counts copies and not
 			// ids, so four zeros would end a request. SGLang's way forces an id that the model has not sampled.
 			o.Max = min(left, max(sp.MaxRepeated, pool.Part(o.Prompt.Len())))
 		}
-		part, from, err := p.requestToStop(ctx, conv, o, c.Tokens)
+		part, from, err := g.requestToStop(ctx, conv, o, c.Tokens)
 		if len(c.Tokens) > 0 && errors.Is(err, policy.ErrContextFull) {
 			// The server's window is smaller than it says. The parts so far are a reply that was cut at its end.
 			break
@@ -57,16 +69,16 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		}
 		extend(&c, part)
 		c.Server = from.conn.Name
-		c.LogprobMode = p.modeFor(from, sp)
+		c.LogprobMode = g.served.modeFor(from, sp)
 		left -= len(part.IDs)
-		if part.Finish != rollout.FinishStop && p.hasStopString(c.Tokens, len(part.IDs), sp.StopStrings) {
+		if part.Finish != rollout.FinishStop && g.model.hasStopString(c.Tokens, len(part.IDs), sp.StopStrings) {
 			c.Finish = rollout.FinishStop
 		}
 		if c.Finish == rollout.FinishStop || left == 0 || repetition.InLast(c.Tokens, len(part.IDs), sp.MaxRepeated) {
 			break
 		}
 		if part.Finish == rollout.FinishAbort {
-			p.stats.continued.Add(1)
+			g.stats.continued.Add(1)
 		}
 		// The same seed would draw the same random numbers as the first part.
 		o.Sampling.Seed = rollout.DeriveSeed("vllm part", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
@@ -85,11 +97,6 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	}
 	c.Latency = time.Since(started)
 	return c, nil
-}
-
-// refusal returns the error for a request that is not sent.
-func (p *Policy) refusal(err error, detail string) error {
-	return &policy.Error{Kind: policy.KindRefused, Server: p.all()[0].conn.Name, Detail: detail, Err: err}
 }
 
 // extend appends a part to a reply.
@@ -116,31 +123,57 @@ func extend(c *rollout.Completion, part dialect.Piece) {
 	c.Arrays = append(c.Arrays, part.Arrays...)
 }
 
-// Score returns the logprob of each of ids, given prefix and the ids before it,
-// with the present weights at temperature 1 and without truncation. The server
-// computes the whole sequence again, without its prefix cache.
-func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
-	if len(ids) == 0 {
-		return nil, nil
+// checkSpans refuses a sequence whose ids do not fit its pictures. A server would answer most of them with 200.
+func (g *generator) checkSpans(ids rollout.Tokens) error {
+	reserved := g.model.pictureIDs
+	switch {
+	case ids.HasPictures() && g.model.pictureMark == nil:
+		_, _, err := g.model.chat().PictureMark()
+		return blame.Mark(blame.Job, g.fleet.refusal(err, ""))
+	case ids.CutsPicture():
+		return g.fleet.refusal(nil, "the prompt has only a part of a picture")
+	case len(reserved) == 0:
+		return nil
 	}
-	sequence := prefix.Append(ids...)
-	if err := p.checkSpans(sequence); err != nil {
-		return nil, err
+	lowest, highest := slices.Min(reserved), slices.Max(reserved)
+	spans := ids.Pictures(0)
+	at := 0
+	for part := range ids.Chunks() {
+		for i, id := range part {
+			if id < lowest || id > highest || !slices.Contains(reserved, id) {
+				continue
+			}
+			for len(spans) > 0 && spans[0].End <= at+i {
+				spans = spans[1:]
+			}
+			if len(spans) == 0 || spans[0].Start > at+i {
+				return g.fleet.refusal(nil, fmt.Sprintf("id %d at position %d of the prompt is an image token, but there is no image", id, at+i))
+			}
+		}
+		at += len(part)
 	}
-	// The server also samples one id after the prompt, which must fit too.
-	if window := p.server.Load().Window; window > 0 && sequence.Len() >= window {
-		return nil, p.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", sequence.Len(), window))
-	}
-	conv := p.conversation(ctx)
-	defer kvslot.Keep(ctx, conv)
-	part, _, err := p.request(ctx, conv, scoring(sequence))
-	if err != nil {
-		return nil, err
-	}
-	return part.Logprobs[prefix.Len():], nil
+	return nil
 }
 
-// scoring returns the request for the logprob of each id given those before it; NaN for the first.
-func scoring(ids rollout.Tokens) *dialect.Request {
-	return &dialect.Request{Prompt: ids, Sampling: rollout.DefaultSampling(), Score: true}
+type conversation = pool.Conversation[*rank]
+
+// conversation returns that of the rollout of ctx, or a new one. The caller gives it to [kvslot.Keep].
+func (g *generator) conversation(ctx context.Context) *conversation {
+	held := kvslot.Take(ctx)
+	if c, ok := held.(*conversation); ok && c.Of(g.fleet.pool) {
+		return c
+	}
+	if held != nil {
+		held.End()
+	}
+	return g.fleet.pool.BeginRow(taskAndRow(policy.OriginOf(ctx)))
+}
+
+// taskAndRow returns the name of a request's group, and the name that its task has in every epoch.
+func taskAndRow(o policy.Origin) (task, row string) {
+	// A teacher's request names only its group, and says nothing about the length of the task's rollouts.
+	if o.Key == "" {
+		return o.Session, ""
+	}
+	return o.Key, o.Session
 }

@@ -8,133 +8,144 @@ import (
 )
 
 // lineage implements [policy.Abilities.Lineage].
-func (p *Policy) lineage() policy.Lineage {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	first, w := p.server.Load(), p.weights.Load()
-	l := policy.Lineage{
+func (l *ledger) lineage() policy.Lineage {
+	first, w := l.served.common.Load(), l.served.newest.Load()
+	lineage := policy.Lineage{
 		First:  policy.Labelled{Label: first.Weights, Logprobs: first.Loaded.Logprobs},
 		Newest: policy.Labelled{Label: w.label},
 		Name:   w.name,
 		Missed: map[string]string{},
 	}
 	if w.first {
-		l.Newest = l.First
+		lineage.Newest = lineage.First
 	}
 	if w.training != nil {
-		l.Training = new(*w.training)
-		l.Training.Proofs = maps.Clone(w.training.Proofs)
-		l.Training.Adapter = p.namedAdapter()
+		lineage.Training = new(*w.training)
+		lineage.Training.Proofs = maps.Clone(w.training.Proofs)
+		lineage.Training.Adapter = l.served.namedAdapter()
 	}
-	for _, r := range p.replicas {
+	for _, r := range l.replicas {
 		if r.missedUpdate {
-			l.Missed[r.conn.Name] = r.observed.Name
+			lineage.Missed[r.conn.Name] = r.observed.Name
 		}
-		if l.Training != nil && r.pictureCache.stale() {
-			l.Training.KeepPictures = append(l.Training.KeepPictures, r.conn.Name)
+		if lineage.Training != nil && r.pictureCache.stale() {
+			lineage.Training.KeepPictures = append(lineage.Training.KeepPictures, r.conn.Name)
 		}
 	}
-	return l
+	return lineage
 }
 
-// inherit implements [policy.Abilities.Inherit]. It checks each replica like one that returns.
-func (p *Policy) inherit(l policy.Lineage) {
-	if l.Training != nil {
-		p.followOwner(l)
-		return
-	}
-	p.change(func() {
-		first := *p.server.Load()
-		w := p.newestAfter(l)
-		first.Weights = l.First.Label
-		first.Loaded.Logprobs = l.First.Logprobs
-		p.server.Store(&first)
-		p.labels = map[string]bool{l.First.Label: true, l.Newest.Label: true}
-		p.adopt(w)
-		for _, r := range p.replicas {
-			label, missed := l.Missed[r.conn.Name]
-			if r.down == nil {
-				r.down = p.checkCompatible(r.probeResult.Load())
-			} else if missed {
-				r.observed.Name = label // or its return would count as an update
-			}
-			r.missedUpdate = missed && r.observed.Name == label
+// inherit takes over what an earlier policy without a trainer has learned about the weights. It checks each replica
+// like one that returns after an outage.
+func (l *ledger) inherit(lineage policy.Lineage) {
+	first := *l.served.common.Load()
+	w := l.newestAfter(lineage)
+	first.Weights = lineage.First.Label
+	first.Loaded.Logprobs = lineage.First.Logprobs
+	l.served.common.Store(&first)
+	l.labels = map[string]bool{lineage.First.Label: true, lineage.Newest.Label: true}
+	l.adopt(w)
+	for _, r := range l.replicas {
+		label, missed := lineage.Missed[r.conn.Name]
+		if r.down == nil {
+			r.down = l.served.checkCompatible(r.probeResult.Load())
+		} else if missed {
+			r.observed.Name = label // or its return would count as an update
 		}
-	})
+		r.missedUpdate = missed && r.observed.Name == label
+	}
 }
 
-// newestAfter returns the newest weights of l, unless the probe knows better. The caller holds p.mu.
-func (p *Policy) newestAfter(l policy.Lineage) *weights {
-	probed := p.weights.Load().label
-	stillServed := slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.down == nil && r.observed.Name == l.Newest.Label })
-	restarted := probed == "" || probed == l.First.Label
+// newestAfter returns the newest weights of l, unless the probe knows better.
+func (l *ledger) newestAfter(lineage policy.Lineage) *weights {
+	probed := l.served.newest.Load().label
+	stillServed := slices.ContainsFunc(l.replicas, func(r *replica) bool { return r.down == nil && r.observed.Name == lineage.Newest.Label })
+	restarted := probed == "" || probed == lineage.First.Label
 	switch {
 	case stillServed:
 		// The lineage holds, and servers with other labels are stale.
-	case probed == l.Name:
+	case probed == lineage.Name:
 		// The servers have got the user's name as their label since.
-		return &weights{label: probed, name: l.Name}
-	case !restarted && !p.server.Load().NamesWeights:
+		return &weights{label: probed, name: lineage.Name}
+	case !restarted && !l.served.common.Load().NamesWeights:
 		// These servers show a label only in replies, so the earlier policy may not have seen that of its last update.
-		return &weights{label: probed, name: l.Name}
-	case l.Name == "", !restarted && !olderThan(probed, l.Newest.Label):
+		return &weights{label: probed, name: lineage.Name}
+	case lineage.Name == "", !restarted && !olderThan(probed, lineage.Newest.Label):
 		// The user has named no weights, or the servers have gone on from v2 to v3. Their own label is never a
 		// wrong version.
 		return &weights{label: probed}
 	}
 	// If no server has these weights, all have restarted or gone back. They stay stale, so that replies of old
 	// weights do not get the user's name for the new ones.
-	return &weights{label: l.Newest.Label, name: l.Name, first: len(l.Newest.Logprobs) > 0}
+	return &weights{label: lineage.Newest.Label, name: lineage.Name, first: len(lineage.Newest.Logprobs) > 0}
+}
+
+// addWorkerProofs adds to the owner's training t the proofs of the servers that only this worker lists, and notes which
+// replicas belong to the owner. name is the trainer's name for the present weights, states has the answers of the
+// replicas, and before are the weights that the worker knew until this call.
+func (l *ledger) addWorkerProofs(t *policy.Training, name string, states map[*replica]observedState, before *weights) {
+	ownersProofs := slices.Collect(maps.Values(t.Proofs))
+	joins := before.training == nil
+	for _, r := range l.replicas {
+		_, r.belongsToOwner = t.Proofs[r.conn.Name]
+		s, answered := states[r]
+		if r.belongsToOwner || !answered {
+			continue
+		}
+		pr := r.bestProof(s)
+		// Only one process has a mark. So this is a server of the owner under another address, such as localhost.
+		r.belongsToOwner = s.Mark != "" && slices.Contains(ownersProofs, string(pr))
+
+		// The trainer's name counts if it is not left from earlier: the server had another one at the last
+		// update, or this is the first look at it and no training has marked it.
+		nameIsNew := joins && !s.Trained || r.atUpdate != nil && r.atUpdate.Name != s.Name
+		named := s.Name != "" && s.Name == name && nameIsNew
+
+		// A worker that joins has not seen the past of its servers. It believes the trainer if the server can
+		// give no proof anyway, or if there was no update yet. It never does so if the owner has loaded the
+		// weights, because then only the owner's servers have them.
+		mayBelieve := joins && !t.Loaded && t.Everyone == ""
+		believed := mayBelieve && (pr.weak() || t.Update == "" && !fromEarlierTraining(s, name))
+
+		if r.belongsToOwner || named || believed {
+			l.recordProof(t, r, pr)
+		}
+	}
+}
+
+// inherit implements [policy.Abilities.Inherit]. It checks each replica like one that returns.
+func (u *updateTracker) inherit(lineage policy.Lineage) {
+	if lineage.Training != nil {
+		u.followOwner(lineage)
+		return
+	}
+	u.fleet.change(func(l *ledger) { l.inherit(lineage) })
 }
 
 // followOwner takes over what the owner of a training knows. A server that the owner does not list is
 // recognised by its mark, or else this policy has to find out by itself.
-func (p *Policy) followOwner(l policy.Lineage) {
-	if l.Training.Adapter != "" {
-		_ = p.switchAdapter(l.Training.Adapter) // a request that finds no server reports the cause
+func (u *updateTracker) followOwner(lineage policy.Lineage) {
+	if lineage.Training.Adapter != "" {
+		_ = u.switchAdapter(lineage.Training.Adapter) // a request that finds no server reports the cause
 	}
-	p.inheritPictureCaches(l.Training)
-	t := *l.Training
+	u.flusher.inheritPictureCaches(lineage.Training)
+	t := *lineage.Training
 	t.KeepPictures = nil // lineage reads them from the replicas
 	t.Proofs = map[string]string{}
-	maps.Copy(t.Proofs, l.Training.Proofs)
-	ownersProofs := slices.Collect(maps.Values(t.Proofs))
-	joins := p.weights.Load().training == nil
+	maps.Copy(t.Proofs, lineage.Training.Proofs)
+	before := u.served.newest.Load()
+	joins := before.training == nil
 	// If the trainer has sent the weights itself, it may also have sent them to servers that only this worker
 	// has. Those get their proofs in the same way as the owner's.
 	trainerUpdated := !joins && !t.Loaded && t.Update != ""
-	states := p.observeAll(p.life, p.all(), p.readState)
-	p.change(func() {
-		for _, r := range p.replicas {
-			_, r.belongsToOwner = t.Proofs[r.conn.Name]
-			s, answered := states[r]
-			if r.belongsToOwner || !answered {
-				continue
-			}
-			pr := r.bestProof(s)
-			// Only one process has a mark. So this is a server of the owner under another address, such as localhost.
-			r.belongsToOwner = s.Mark != "" && slices.Contains(ownersProofs, string(pr))
-
-			// The trainer's name counts if it is not left from earlier: the server had another one at the last
-			// update, or this is the first look at it and no training has marked it.
-			nameIsNew := joins && !s.Trained || r.atUpdate != nil && r.atUpdate.Name != s.Name
-			named := s.Name != "" && s.Name == l.Name && nameIsNew
-
-			// A worker that joins has not seen the past of its servers. It believes the trainer if the server can
-			// give no proof anyway, or if there was no update yet. It never does so if the owner has loaded the
-			// weights, because then only the owner's servers have them.
-			mayBelieve := joins && !t.Loaded && t.Everyone == ""
-			believed := mayBelieve && (pr.weak() || t.Update == "" && !fromEarlierTraining(s, l.Name))
-
-			if r.belongsToOwner || named || believed {
-				p.recordProof(&t, r, pr)
-			}
-		}
+	states := u.observer.observeAll(u.background.ctx, u.fleet.all(), u.observer.readState)
+	u.fleet.change(func(l *ledger) {
+		l.addWorkerProofs(&t, lineage.Name, states, before)
 		if !trainerUpdated {
-			p.adoptTrained(&weights{label: l.Newest.Label, name: l.Name, training: &t}, states)
+			l.adoptTrained(&weights{label: lineage.Newest.Label, name: lineage.Name, training: &t}, states)
 		}
 	})
 	if trainerUpdated {
-		p.adoptTrainerUpdate(l.Name, &t)
+		u.adoptTrainerUpdate(lineage.Name, &t)
 	}
 }

@@ -18,7 +18,7 @@ func TestALatePolicyGivesNoWorkToARestartedServer(t *testing.T) {
 			time.Sleep(20 * time.Second)
 			a = c.start("a", steady(), first)
 			late := c.policy("a")
-			late.inherit(owner.lineage())
+			late.tracker.inherit(owner.lineage())
 			time.Sleep(20 * time.Second)
 			require.Equal(t, "stale", late.Servers()[0].State)
 			a.SetWeights("v1")
@@ -37,7 +37,7 @@ func TestALatePolicyKnowsWeightsWithoutLabels(t *testing.T) {
 		owner.SetVersion("1")
 		c.start("b", steady())
 		late, l := c.policy("a b"), owner.lineage()
-		late.inherit(l)
+		late.tracker.inherit(l)
 		require.Equal(t, "a:1", play(t.Context(), t, late, 8))
 	})
 }
@@ -48,7 +48,7 @@ func TestALatePolicyTakesWeightsThatCameMeanwhile(t *testing.T) {
 		l := c.policy("a", func(c *Config) { c.Version = "mine" }).lineage()
 		a.SetWeights("v2")
 		late := c.policy("a", func(c *Config) { c.Version = "mine" })
-		late.inherit(l)
+		late.tracker.inherit(l)
 		require.Equal(t, "a:v2", play(t.Context(), t, late, 8))
 	})
 }
@@ -61,7 +61,7 @@ func TestALatePolicyKnowsWhoMissedAnUpdateThatKeptTheLabel(t *testing.T) {
 		c.kill("b")
 		owner.SetVersion("4")
 		late := c.policy("a b")
-		late.inherit(owner.lineage())
+		late.tracker.inherit(owner.lineage())
 		c.start("b", steady(), "3")
 		time.Sleep(20 * time.Second)
 		require.Equal(t, "a:4", play(t.Context(), t, late, 8))
@@ -74,7 +74,7 @@ func TestALatePolicyUsesAnOlderServerUnderItsOwnLabel(t *testing.T) {
 		c.start("b", steady(), "7")
 		for _, name := range []string{"", "7"} {
 			late := c.policy("b")
-			late.inherit(c.policy("a", func(c *Config) { c.Version = name }).lineage())
+			late.tracker.inherit(c.policy("a", func(c *Config) { c.Version = name }).lineage())
 			require.Equal(t, "b:7", play(t.Context(), t, late, 8))
 		}
 	})

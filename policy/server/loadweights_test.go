@@ -41,7 +41,7 @@ func TestARequestDuringAnUpdateCountsForTheNewWeights(t *testing.T) {
 		a := c.start("a", fake.Config{}, "v1")
 		p := c.policy("a", func(c *Config) { c.TrustWeights = true })
 		played := make(chan string, 1)
-		p.rt.(*http.Transport).RegisterProtocol("http", adminRoutes{
+		p.network.transport.(*http.Transport).RegisterProtocol("http", adminRoutes{
 			"/pause":          func() { go func() { played <- play(t.Context(), t, p, 1) }() },
 			"/collective_rpc": func() { time.Sleep(5 * time.Second); a.SetWeights("v2") },
 			"/resume":         func() { assert.Empty(t, played) },
@@ -56,10 +56,10 @@ func TestAnUpdateBringsBackAReplicaThatHadOtherWeights(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		a := c.start("a", fake.Config{}, "v1")
 		p := c.policy("a", func(c *Config) { c.TrustWeights = true })
-		p.rt.(*http.Transport).RegisterProtocol("http", adminRoutes{
+		p.network.transport.(*http.Transport).RegisterProtocol("http", adminRoutes{
 			"/pause":          func() {},
 			"/collective_rpc": func() { a.SetWeights("v2") },
-			"/resume":         func() { p.eject(p.all()[0], errors.New("has other weights")) },
+			"/resume":         func() { p.fleet.eject(p.fleet.all()[0], errors.New("has other weights")) },
 		})
 		require.NoError(t, p.LoadWeights(t.Context(), folder, "v2"))
 		require.Equal(t, "up", p.Servers()[0].State)

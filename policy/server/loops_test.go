@@ -27,8 +27,8 @@ func TestAReplyEndsWithThePartThatCompletesItsLoop(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, answerOK)
 			p := probed(t, s)
-			p.inParts.Store(c.inParts)
-			p.server.Load().Window = 0
+			p.fleet.inParts.Store(c.inParts)
+			p.served.common.Load().Window = 0
 			before := len(s.requests())
 			s.complete = func(w http.ResponseWriter, a *asked) { writeJSON(w, stoppingAnswer(a, text)) }
 			sp := sampling(2000)

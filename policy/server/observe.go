@@ -12,6 +12,17 @@ import (
 	update "focus/policy/internal/weights"
 )
 
+// observer asks replicas which weights they have, gives them labels, and passes their answers on to the fleet.
+type observer struct {
+	fleet      *fleet
+	served     *servedModel
+	sender     *sender
+	prober     *prober
+	background *background
+	// adminKeyEnv is [Config.AdminKeyEnv].
+	adminKeyEnv string
+}
+
 // weightsQuery lets all who want to know the weights of a replica at the same time share one request.
 type weightsQuery struct {
 	// sent counts the queries.
@@ -27,14 +38,10 @@ type weightsQuery struct {
 }
 
 // askWeights returns when r has answered a query about its weights that was sent after the call.
-func (p *Policy) askWeights(ctx context.Context, r *replica) (observedState, error) {
+func (ob *observer) askWeights(ctx context.Context, r *replica) (observedState, error) {
 	s := r.probeResult.Load()
 	q := &r.query
-	p.mu.Lock()
-	w := p.weights.Load()
-	last := r.observed
-	withStart := w.training != nil && w.proofFor(r).is(byStart)
-	p.mu.Unlock()
+	last, withStart := ob.fleet.lastObserved(r)
 	if !s.NamesWeights && !withStart {
 		// The server has no route that could show a change.
 		return last, nil
@@ -72,36 +79,15 @@ func (p *Policy) askWeights(ctx context.Context, r *replica) (observedState, err
 		q.err = err
 	}
 	if err == nil {
-		p.observeIfChanged(r, now)
+		ob.fleet.observeIfChanged(r, now)
 	}
 	return now, err
 }
 
-// readLabel asks r for its label. It returns that of last if r cannot be asked.
-func (r *replica) readLabel(ctx context.Context, last observedState) (observedState, error) {
-	s := r.probeResult.Load()
-	if !s.NamesWeights {
-		return observedState{Label: last.Label}, nil
-	}
-	text, err := s.id.Dialect.Weights(ctx, r.conn)
-	return observedState{Label: update.ParseLabel(text)}, err
-}
-
-// observeIfChanged observes a state. Nearly all are the same as the last, and do not disturb the pool.
-func (p *Policy) observeIfChanged(r *replica, s observedState) {
-	p.mu.Lock()
-	same := s == r.observed && r.observedUnder == p.weights.Load()
-	p.mu.Unlock()
-	r.observedAt.Store(time.Now().UnixNano())
-	if !same {
-		p.change(func() { p.observe(r, s) })
-	}
-}
-
 // readState returns all that r says about itself now. It samples nothing.
-func (p *Policy) readState(ctx context.Context, r *replica) (s observedState, err error) {
+func (ob *observer) readState(ctx context.Context, r *replica) (s observedState, err error) {
 	if old := r.probeResult.Load(); old.Engine == "" { // it has not passed a probe yet
-		b := p.newProbe(r)
+		b := ob.prober.newProbe(r)
 		if err := b.identify(ctx); err != nil {
 			return s, err
 		}
@@ -110,16 +96,14 @@ func (p *Policy) readState(ctx context.Context, r *replica) (s observedState, er
 		}
 		r.probeResult.CompareAndSwap(old, &b.probeResult)
 	}
-	p.mu.Lock()
-	b := p.newProbe(r)
-	last := r.observed
-	p.mu.Unlock()
-	err = p.retryBriefly(ctx, func() (err error) {
+	b := ob.prober.newProbe(r)
+	last, _ := ob.fleet.lastObserved(r)
+	err = ob.sender.retryBriefly(ctx, func() (err error) {
 		s, err = r.readLabel(ctx, last)
 		switch {
 		case b.NamesWeights:
 			return err
-		case p.namedAdapter() != "":
+		case ob.served.namedAdapter() != "":
 			// A server that lacks the present adapter can still take the next one.
 			return dialect.Ping(ctx, r.conn)
 		}
@@ -136,35 +120,35 @@ func (p *Policy) readState(ctx context.Context, r *replica) (s observedState, er
 
 // relabel gives the label l to r, which was just seen as s. It returns the state afterwards, and whether
 // r takes labels. A router would pass the label to only one of its workers.
-func (p *Policy) relabel(ctx context.Context, r *replica, s observedState, l update.Label) (now observedState, takes bool, err error) {
-	b := p.newProbe(r)
-	admin := r.conn.WithKey(os.Getenv(p.cfg.AdminKeyEnv))
+func (ob *observer) relabel(ctx context.Context, r *replica, s observedState, l update.Label) (now observedState, takes bool, err error) {
+	b := ob.prober.newProbe(r)
+	admin := r.conn.WithKey(os.Getenv(ob.adminKeyEnv))
 	if b.NamesWeights && !b.Router {
 		takes, err = b.tryRoute(ctx, func() error { return b.id.Dialect.Relabel(ctx, admin, l.String()) })
 	}
 	if !takes {
 		return s, false, err
 	}
-	now, err = p.readState(ctx, r)
+	now, err = ob.readState(ctx, r)
 	if err == nil && s.restarted(now) {
 		// The label may have reached the new process, where its mark would prove weights that it does not have.
-		return p.relabel(ctx, r, now, update.Label{})
+		return ob.relabel(ctx, r, now, update.Label{})
 	}
 	return now, true, err
 }
 
 // observeAll calls f for all these replicas at once, and returns the states of those for which it succeeds.
-func (p *Policy) observeAll(ctx context.Context, all []*replica, f func(context.Context, *replica) (observedState, error)) map[*replica]observedState {
+func (ob *observer) observeAll(ctx context.Context, all []*replica, f func(context.Context, *replica) (observedState, error)) map[*replica]observedState {
 	var group sync.WaitGroup
 	states := map[*replica]observedState{}
 	for _, r := range all {
 		group.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, p.answerLimit(r))
+			ctx, cancel := context.WithTimeout(ctx, ob.fleet.answerLimit(r))
 			defer cancel()
 			if s, err := f(ctx, r); err == nil {
-				p.change(func() {
-					states[r] = s
-					r.record(s, p.weights.Load())
+				ob.fleet.change(func(l *ledger) {
+					states[r] = s // the lock of the fleet also guards this map
+					l.record(r, s)
 				})
 			}
 		})
@@ -173,19 +157,16 @@ func (p *Policy) observeAll(ctx context.Context, all []*replica, f func(context.
 	return states
 }
 
-// answerLimit returns how long an update waits for an answer of r. It waits only briefly for one that is down.
-func (p *Policy) answerLimit(r *replica) time.Duration {
-	if p.isDown(r) {
-		return healthEvery
+// ejectIfSilent asks r for its label, or checks its health if it has none. It ejects r if that fails.
+func (ob *observer) ejectIfSilent(r *replica) {
+	ask := func() error {
+		_, err := ob.askWeights(ob.background.ctx, r)
+		return err
 	}
-	return answerTimeout
-}
-
-// record stores a state that r had under the weights w. The caller holds p.mu.
-func (r *replica) record(s observedState, w *weights) {
-	if r.observedUnder == nil && !s.Trained {
-		// This is the first look at it, and no training has marked it. A restart will probably give this name again.
-		r.firstName = s.Name
+	if !r.probeResult.Load().NamesWeights && ob.served.probed.Load() {
+		ask = func() error { return r.check(ob.background.ctx) }
 	}
-	r.observed, r.observedUnder = s, w
+	if err := ob.sender.retryBriefly(ob.background.ctx, ask); err != nil {
+		ob.fleet.eject(r, err)
+	}
 }

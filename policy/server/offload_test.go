@@ -64,7 +64,7 @@ func TestRoutedExpertsAreRefusedFromAnSGLangThatOffloads(t *testing.T) {
 			sp := sampling(2)
 			sp.TopK = 3
 			sp.Arrays = []string{c.array}
-			err = p.all()[0].probeResult.Load().checkGivesArrays(sp)
+			err = p.fleet.all()[0].probeResult.Load().checkGivesArrays(sp)
 			if c.refused {
 				require.ErrorContains(t, err, "wrong routed experts")
 			} else {

@@ -2,25 +2,45 @@ package server
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 	"time"
+
+	"focus/internal/ctxsync"
+	"focus/policy"
+	"focus/policy/internal/dialect"
 )
 
-// pauseForTrainer implements [policy.Abilities.Pause].
-func (p *Policy) pauseForTrainer(ctx context.Context) (func(), error) {
-	resume, err := p.pause(ctx)
-	if err != nil {
-		return nil, err
-	}
-	end := p.markForPause(context.WithoutCancel(ctx))
-	return func() {
-		end()
-		resume()
-	}, nil
+// pauser keeps requests, health checks and probes away from the servers while their weights change.
+type pauser struct {
+	fleet   *fleet
+	served  *servedModel
+	aborter *aborter
+
+	// sending is the gate for the requests of rollouts, and checking is the gate for health checks and probes.
+	// A pause shuts them in this order.
+	sending, checking ctxsync.Gate
+	// checks has the function that cancels each running check, by its context.
+	checks sync.Map
+	// pausing counts the pauses that are waiting for running requests to end.
+	pausing atomic.Int32
 }
+
+func newPauser(fleet *fleet, served *servedModel, aborter *aborter) *pauser {
+	return &pauser{fleet: fleet, served: served, aborter: aborter, sending: ctxsync.NewGate(), checking: ctxsync.NewGate()}
+}
+
+// outsidePause waits until there is no pause, and calls send. No pause is complete before send has returned.
+func (p *pauser) outsidePause(ctx context.Context, send func() error) error {
+	return p.sending.Pass(ctx, send)
+}
+
+// isBeginning reports whether a pause is waiting for running requests to end, and so is aborting them.
+func (p *pauser) isBeginning() bool { return p.pausing.Load() > 0 }
 
 // pause keeps all requests and checks away from the servers. It aborts the running requests, so that it need not wait
 // for the longest reply. A server without a route for that finishes them.
-func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
+func (p *pauser) pause(ctx context.Context) (resume func(), err error) {
 	p.pausing.Add(1)
 	shut := make(chan error)
 	go func() { shut <- p.sending.Shut(ctx) }()
@@ -38,11 +58,9 @@ func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
 				p.sending.Open()
 				return nil, err
 			}
-			for p.aborts.Load() > 0 { // each has a short time limit
-				_ = sleep(context.WithoutCancel(ctx), time.Millisecond)
-			}
+			p.aborter.awaitAll()
 			return func() {
-				p.pictures.updates.Add(1) // the weights may have changed, also if they keep their name
+				p.served.weightChanges.Add(1) // the weights may have changed, also if they keep their name
 				p.checking.Open()
 				p.sending.Open()
 			}, nil
@@ -50,44 +68,19 @@ func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
 	}
 }
 
-func (p *Policy) abortAll() {
-	for _, r := range p.all() {
+func (p *pauser) abortAll() {
+	for _, r := range p.fleet.all() {
 		var ids []string
 		for id := range r.running.Range {
 			ids = append(ids, id.(string))
 		}
-		p.abortEach(r, ids)
-	}
-}
-
-// abortsPerRank is how many aborts go at once to a server that has a process for each rank. A process then gets none of
-// them in about one round of fifty.
-const abortsPerRank = 4
-
-// abortEach tells r to stop these requests.
-func (p *Policy) abortEach(r *replica, ids []string) {
-	s := r.probeResult.Load()
-	list := s.id.Dialect.AbortListBody
-	switch {
-	case s.Abort == "", len(ids) == 0:
-		// With an empty list, vLLM would stop the requests of all its clients.
-	case s.ranks() == 1, list == nil:
-		for _, id := range ids {
-			p.abort(r, s, id)
-		}
-	default:
-		// vLLM starts an API process for each rank, and each knows only the requests that it has taken. The kernel
-		// chooses the process for a connection, so the whole list goes over several new ones.
-		body := list(ids)
-		for range abortsPerRank * s.ranks() {
-			p.sendAbort(r.conn.Fresh(), s.Abort, body)
-		}
+		p.aborter.abortEach(r, ids)
 	}
 }
 
 // stopChecks lets the running checks end, and cancels those of a server that hangs. It comes after the
 // last request, because only a check ends the requests to a dead machine.
-func (p *Policy) stopChecks(ctx context.Context) error {
+func (p *pauser) stopChecks(ctx context.Context) error {
 	cancelLate := time.AfterFunc(healthEvery, func() {
 		for _, cancel := range p.checks.Range {
 			cancel.(context.CancelFunc)()
@@ -99,7 +92,7 @@ func (p *Policy) stopChecks(ctx context.Context) error {
 
 // betweenPauses keeps a check away from servers that may sleep or have half of their weights.
 // It returns an error if the check was cancelled, so that its result says nothing about the server.
-func (p *Policy) betweenPauses(ctx context.Context, check func(context.Context)) error {
+func (p *pauser) betweenPauses(ctx context.Context, check func(context.Context)) error {
 	return p.checking.Pass(ctx, func() error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -108,4 +101,42 @@ func (p *Policy) betweenPauses(ctx context.Context, check func(context.Context))
 		check(ctx)
 		return ctx.Err()
 	})
+}
+
+// hold sends no new request until release is called. One that waited in a paused server would be sampled
+// with the new weights, but count for the old ones. Requests that cannot be aborted get a second to
+// reach their server, whose own pause ends them. After that, drain waits until their replies are checked.
+func (p *pauser) hold(ctx context.Context) (drain, release func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var resume func()
+	drained := make(chan struct{})
+	go func() {
+		defer close(drained)
+		resume, _ = p.pause(ctx) // it fails only if it is released first
+	}()
+	wait := func(most time.Duration) {
+		select {
+		case <-drained:
+		case <-time.After(most):
+		}
+	}
+	wait(time.Second)
+	return func() { wait(answerTimeout) }, func() {
+		for _, r := range p.fleet.all() {
+			r.aborted.Store(true) // it stays paused if its update has failed
+		}
+		cancel()
+		<-drained
+		if resume != nil {
+			resume()
+		}
+	}
+}
+
+// endedByPause reports whether err comes from the abort with which a pause begins.
+func (p *pauser) endedByPause(o *dialect.Request, err error) bool {
+	kind := kindOf(err)
+	// A request for scores that was aborted has too few of them, which looks like a bad reply.
+	aborted := kind == policy.KindAborted || o.Score && kind == policy.KindBadReply
+	return aborted && p.isBeginning()
 }

@@ -77,19 +77,19 @@ func TestACheckThatHasBegunSendsNothingDuringAPause(t *testing.T) {
 			inCluster(t, func(t *testing.T, c *cluster) {
 				c.start("a", fake.Config{}, "v1")
 				p, line := c.policy("a"), &slowLine{delay: tc.delay}
-				p.rt.(*http.Transport).RegisterProtocol("http", line)
+				p.network.transport.(*http.Transport).RegisterProtocol("http", line)
 				if tc.down {
-					p.eject(p.all()[0], refusedDial())
+					p.fleet.eject(p.fleet.all()[0], refusedDial())
 				}
 				time.Sleep(healthEvery + tick/2)
 				began := time.Now()
-				resume, err := p.pause(t.Context())
+				resume, err := p.pauser.pause(t.Context())
 				require.NoError(t, err)
 				assert.LessOrEqual(t, time.Since(began), healthEvery)
 				before := line.arrived.Load()
 				time.Sleep(time.Minute)
 				assert.Equal(t, before, line.arrived.Load())
-				assert.Equal(t, tc.down, p.isDown(p.all()[0]))
+				assert.Equal(t, tc.down, p.fleet.isDown(p.fleet.all()[0]))
 				resume()
 				time.Sleep(time.Minute)
 				require.Equal(t, "a:v1", play(t.Context(), t, p, 1))

@@ -47,7 +47,7 @@ func TestAPausedServerIsNotAFullOne(t *testing.T) {
 				c.start("a", steady(), "v1")
 				p := c.policy("a", func(c *Config) { c.Retries = 1000 })
 				before := p.Servers()[0]
-				p.rt.(*http.Transport).RegisterProtocol("http", turnsAway{tc.message, time.Now().Add(75 * time.Second)})
+				p.network.transport.(*http.Transport).RegisterProtocol("http", turnsAway{tc.message, time.Now().Add(75 * time.Second)})
 				played := make(chan string, 1)
 				go func() { played <- play(t.Context(), t, p, 8) }()
 				time.Sleep(time.Minute)
@@ -69,7 +69,7 @@ func TestAnotherReplicaTakesWhatAPausedOneTurnsAway(t *testing.T) {
 		c.start("a", steady(), "v1")
 		c.start("b", steady(), "v1")
 		p := c.policy("a b")
-		p.rt.(*http.Transport).RegisterProtocol("http", turnsAway{pausedMessage, time.Now().Add(time.Hour)})
+		p.network.transport.(*http.Transport).RegisterProtocol("http", turnsAway{pausedMessage, time.Now().Add(time.Hour)})
 		require.Equal(t, "b:v1", play(t.Context(), t, p, 8))
 		require.Positive(t, p.Servers()[0].Requests)
 		require.Zero(t, p.Servers()[0].Failed)

@@ -103,11 +103,11 @@ func TestAWorkerSendsNoPictureToAServerThatItsOwnerCouldNotFlush(t *testing.T) {
 		salted := func(c *Config) { c.CacheSalt = true }
 		owner, worker := c.policy("a", salted), c.policy("a", salted)
 		require.NoError(t, owner.train(t.Context(), "0"))
-		worker.inherit(owner.lineage())
+		worker.tracker.inherit(owner.lineage())
 		require.NoError(t, askWithPicture(t, worker))
 
 		owner.SetVersion("1")
-		worker.inherit(owner.lineage())
+		worker.tracker.inherit(owner.lineage())
 		require.ErrorContains(t, askWithPicture(t, worker), "refuses /flush_cache")
 	})
 }

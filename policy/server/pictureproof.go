@@ -20,17 +20,17 @@ type expander func(context.Context, rollout.Tokens) ([]rollout.TokenID, error)
 
 // checkPictures implements [policy.Abilities.CheckPictures]. It asks each replica that works. For one that joins
 // later, the prompt that it returns for each request is the proof.
-func (p *Policy) checkPictures(ctx context.Context) error {
-	if _, _, err := p.PictureMark(); err != nil {
+func (e *pictureExpander) checkPictures(ctx context.Context) error {
+	if _, _, err := e.model.chat().PictureMark(); err != nil {
 		return blame.Mark(blame.Job, err)
 	}
 	var first *replica
 	var want []rollout.TokenID
-	for _, r := range p.all() {
-		if !p.watching.Load() || !p.works(r) {
+	for _, r := range e.fleet.all() {
+		if !e.served.probed.Load() || !e.fleet.works(r) {
 			continue
 		}
-		got, err := p.prove(ctx, r.conn.Name, p.expanderOf(r))
+		got, err := e.prove(ctx, r.conn.Name, e.expanderOf(r))
 		switch {
 		case err != nil:
 			return err
@@ -41,21 +41,21 @@ func (p *Policy) checkPictures(ctx context.Context) error {
 		}
 	}
 	if first != nil {
-		p.pictures.proven.Store(true)
+		e.proven.Store(true)
 	}
-	return p.proveOnce(ctx)
+	return e.proveOnce(ctx)
 }
 
 // expanderOf asks one replica, outside the pool and between two pauses.
-func (p *Policy) expanderOf(r *replica) expander {
+func (e *pictureExpander) expanderOf(r *replica) expander {
 	return func(ctx context.Context, prompt rollout.Tokens) (ids []rollout.TokenID, err error) {
 		s := r.probeResult.Load()
-		if err := p.checkPictureRoute(r, s); err != nil {
+		if err := checkPictureRoute(r, s, e.dialectName); err != nil {
 			return nil, err
 		}
 		o := expanding(prompt)
-		err = p.sending.Pass(ctx, func() error {
-			part, err := p.ask(ctx, r, s, o)
+		err = e.pauser.outsidePause(ctx, func() error {
+			part, err := e.sender.ask(ctx, r, s, o)
 			ids = part.Prompt
 			return err
 		})
@@ -64,16 +64,16 @@ func (p *Policy) expanderOf(r *replica) expander {
 }
 
 // proveOnce makes the proof with any replica, unless there is one.
-func (p *Policy) proveOnce(ctx context.Context) error {
-	if !p.watching.Load() {
+func (e *pictureExpander) proveOnce(ctx context.Context) error {
+	if !e.served.probed.Load() {
 		return noPictures("only the server knows the tokens of an image, and it was not reached; start it, and run the job with it")
 	}
-	_, err, _ := p.pictures.asking.Do("proof", func() (any, error) {
-		if p.pictures.proven.Load() {
+	_, err, _ := e.asking.Do("proof", func() (any, error) {
+		if e.proven.Load() {
 			return nil, nil
 		}
-		_, err := p.prove(ctx, p.all()[0].conn.Name, p.askPool)
-		p.pictures.proven.Store(err == nil)
+		_, err := e.prove(ctx, e.fleet.all()[0].conn.Name, e.askPool)
+		e.proven.Store(err == nil)
 		return nil, err
 	})
 	return err
@@ -81,8 +81,8 @@ func (p *Policy) proveOnce(ctx context.Context) error {
 
 // prove checks that a server makes the same ids of a picture in every place, so that focus can put a prompt together.
 // It returns the expansions of its pictures.
-func (p *Policy) prove(ctx context.Context, server string, ask expander) ([]rollout.TokenID, error) {
-	all, err := p.splices(ctx, server, ask)
+func (e *pictureExpander) prove(ctx context.Context, server string, ask expander) ([]rollout.TokenID, error) {
+	all, err := e.splices(ctx, server, ask)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -98,9 +98,9 @@ func (p *Policy) prove(ctx context.Context, server string, ask expander) ([]roll
 // a lower limit of pixels shows.
 var proofSizes = [2][2]int{{96, 64}, {448, 336}}
 
-func (p *Policy) splices(ctx context.Context, server string, ask expander) (all []rollout.TokenID, _ error) {
-	mark := p.pictures.mark
-	newline := p.Encode("\n")
+func (e *pictureExpander) splices(ctx context.Context, server string, ask expander) (all []rollout.TokenID, _ error) {
+	mark := e.model.pictureMark
+	newline := e.model.chat().Encode("\n")
 	// sent has the marks, and want their expansions. Newlines show a family such as Gemma 3, whose
 	// expansion has newlines that merge with their neighbours.
 	sent, want := rollout.NewTokens(newline...), slices.Clone(newline)
@@ -109,7 +109,7 @@ func (p *Policy) splices(ctx context.Context, server string, ask expander) (all 
 		if err != nil {
 			return nil, err
 		}
-		ids, err := ask(ctx, p.expansionOf(plain))
+		ids, err := ask(ctx, e.model.expansionOf(plain))
 		if i > 0 && errors.Is(err, policy.ErrContextFull) {
 			break // no prompt of the job can have such a picture either
 		}
@@ -145,7 +145,7 @@ func plainPicture(width, height int) (rollout.Picture, error) {
 }
 
 // checkPictureRoute refuses a replica whose route cannot take pictures, or cannot prove that it did.
-func (p *Policy) checkPictureRoute(r *replica, s *probeResult) error {
+func checkPictureRoute(r *replica, s *probeResult, dialectName string) error {
 	d, name := s.id.Dialect, r.conn.Name
 	switch {
 	case d.TakesPictures() && s.Echo:
@@ -157,7 +157,7 @@ func (p *Policy) checkPictureRoute(r *replica, s *probeResult) error {
 		return noPictures("server %s does not return its prompt, which is the proof for an image; use a newer %s, and list the workers of a router in policy.urls", name, d.Engine)
 	case d.Engine != "vLLM":
 		return noPictures("server %s is a %s, which takes no images beside token ids; use vLLM or SGLang", name, d.Engine)
-	case p.cfg.Dialect != "":
+	case dialectName != "":
 		return noPictures("the route of dialect vllm ignores them; use kind: server without policy.dialect, and start vLLM with --enable-scale-out")
 	}
 	return noPictures("server %s lacks the route /inference/v1/generate; start vLLM with --enable-scale-out, and list the workers of a router in policy.urls", name)

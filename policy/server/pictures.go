@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/singleflight"
 
@@ -20,22 +20,30 @@ import (
 	"focus/rollout"
 )
 
-// pictures has what a policy knows about pictures.
-type pictures struct {
-	// mark is what the chat template writes for one, and reserved are the ids that may stand only in its
-	// span. Both are nil for a text model.
-	mark, reserved []rollout.TokenID
-	// updates counts the moments at which the weights can have changed.
-	updates atomic.Int64
-	// proven says that a server has passed the proof.
+// pictureExpander finds the ids that the servers put in place of an image, and remembers them for each size of image.
+type pictureExpander struct {
+	fleet      *fleet
+	model      *localModel
+	served     *servedModel
+	retrier    *retrier
+	sender     *sender
+	pauser     *pauser
+	flusher    *pictureFlusher
+	background *background
+	warnings   *notice.Channel
+	// dialectName is [Config.Dialect].
+	dialectName string
+
+	// proven says that a server has shown that it makes the same ids of an image in every place of a prompt.
 	proven atomic.Bool
-	// asking lets all who need the same answer share one request.
+	// asking lets all callers who need the same answer share one request.
 	asking singleflight.Group
 	// bound is the context of [policy.Abilities.Bind], or nil.
 	bound atomic.Pointer[context.Context]
 
+	// mu guards the rest. No other lock is taken under it.
 	mu sync.Mutex
-	// expansions has the ids of a picture by its width and height. kept is about the number of those ids.
+	// expansions has the ids of an image by its width and height. kept is about the number of those ids.
 	expansions map[[2]int][]rollout.TokenID
 	kept       int
 }
@@ -47,32 +55,20 @@ const (
 	idsPerEntry = 16
 )
 
-// findPictureMark lets the prompts of a vision-language model have pictures. It sends nothing.
-func (p *Policy) findPictureMark() {
-	mark, reserved, err := p.PictureMark()
-	if err != nil {
-		return // checkPictures and the first picture report it
-	}
-	p.pictures.mark = mark
-	// A text model can have the tokenizer of its larger family, and a server refuses a stop id that the model lacks.
-	p.pictures.reserved = slices.DeleteFunc(reserved, func(id rollout.TokenID) bool { return p.vocabulary > 0 && id >= p.vocabulary })
-	p.ExpandPicturesWith(p.expand)
-}
-
 // bind implements [policy.Abilities.Bind].
-func (p *Policy) bind(ctx context.Context) (release func()) {
-	before := p.pictures.bound.Swap(&ctx)
-	return func() { p.pictures.bound.CompareAndSwap(&ctx, before) }
+func (e *pictureExpander) bind(ctx context.Context) (release func()) {
+	before := e.bound.Swap(&ctx)
+	return func() { e.bound.CompareAndSwap(&ctx, before) }
 }
 
 // boundContext returns the context for the requests of Prepare. It also ends with Close.
-func (p *Policy) boundContext() (context.Context, func()) {
-	bound := p.pictures.bound.Load()
+func (e *pictureExpander) boundContext() (context.Context, func()) {
+	bound := e.bound.Load()
 	if bound == nil {
-		return p.life, func() {}
+		return e.background.ctx, func() {}
 	}
 	ctx, cancel := context.WithCancel(*bound)
-	stop := context.AfterFunc(p.life, cancel)
+	stop := context.AfterFunc(e.background.ctx, cancel)
 	return ctx, func() {
 		stop()
 		cancel()
@@ -80,14 +76,14 @@ func (p *Policy) boundContext() (context.Context, func()) {
 }
 
 // expand returns the ids that the servers put in place of the mark of a picture. It asks once for each size.
-func (p *Policy) expand(picture rollout.Picture) ([]rollout.TokenID, error) {
+func (e *pictureExpander) expand(picture rollout.Picture) ([]rollout.TokenID, error) {
 	size := [2]int{picture.Width, picture.Height}
 	for {
-		if ids := p.pictures.known(size); ids != nil {
+		if ids := e.known(size); ids != nil {
 			return ids, nil
 		}
-		asked, err, _ := p.pictures.asking.Do(fmt.Sprint(size), func() (any, error) {
-			return picture.SHA256, p.learn(size, picture)
+		asked, err, _ := e.asking.Do(fmt.Sprint(size), func() (any, error) {
+			return picture.SHA256, e.learn(size, picture)
 		})
 		// If the server has refused another picture of this size, the reason can be in the bytes of that one.
 		if err != nil && (asked == picture.SHA256 || blame.Of(err) != blame.Refused) {
@@ -97,58 +93,69 @@ func (p *Policy) expand(picture rollout.Picture) ([]rollout.TokenID, error) {
 }
 
 // learn asks a server for the expansion of a picture, unless its size is known.
-func (p *Policy) learn(size [2]int, picture rollout.Picture) error {
-	if p.pictures.known(size) != nil {
+func (e *pictureExpander) learn(size [2]int, picture rollout.Picture) error {
+	if e.known(size) != nil {
 		return nil
 	}
-	ctx, done := p.boundContext()
+	ctx, done := e.boundContext()
 	defer done()
-	if err := p.proveOnce(ctx); err != nil {
+	if err := e.proveOnce(ctx); err != nil {
 		return err
 	}
-	ids, err := p.askPool(ctx, p.expansionOf(picture))
+	ids, err := e.askPool(ctx, e.model.expansionOf(picture))
 	if errors.Is(err, policy.ErrContextFull) {
-		ids, err = p.fillWindow(picture)
+		ids, err = e.fillWindow(picture)
 	}
 	if err != nil {
 		return fmt.Errorf("picture %.12s of %d×%d pixels: %w", picture.SHA256, picture.Width, picture.Height, err)
 	}
-	p.pictures.remember(size, ids)
+	e.remember(size, ids)
 	return nil
 }
 
 // fillWindow returns ids for a picture that is too large for the server to expand. They fill the window, so a prompt
 // with them is never sent, and its rollout folds or ends as after a text that is too long.
-func (p *Policy) fillWindow(picture rollout.Picture) ([]rollout.TokenID, error) {
+func (e *pictureExpander) fillWindow(picture rollout.Picture) ([]rollout.TokenID, error) {
 	const advice = "alone fills the server's window; make it smaller, or lower the server's max_pixels"
-	window := p.server.Load().Window
+	window := e.served.common.Load().Window
 	if window == 0 {
-		return nil, p.refusal(nil, "it "+advice)
+		return nil, e.fleet.refusal(nil, "it "+advice)
 	}
-	p.warnings.Warn(notice.PictureSize, fmt.Sprintf("an image of %d×%d pixels %s. It counts as %d tokens", picture.Width, picture.Height, advice, window))
-	return slices.Repeat(p.pictures.mark[:1], window), nil
+	e.warnings.Warn(notice.PictureSize, fmt.Sprintf("an image of %d×%d pixels %s. It counts as %d tokens", picture.Width, picture.Height, advice, window))
+	return slices.Repeat(e.model.pictureMark[:1], window), nil
 }
 
-func (ps *pictures) known(size [2]int) []rollout.TokenID {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	return ps.expansions[size]
+func (e *pictureExpander) known(size [2]int) []rollout.TokenID {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.expansions[size]
 }
 
-func (ps *pictures) remember(size [2]int, ids []rollout.TokenID) {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	if ps.expansions == nil || ps.kept > maxKeptIDs {
-		ps.expansions = map[[2]int][]rollout.TokenID{}
-		ps.kept = 0
+func (e *pictureExpander) remember(size [2]int, ids []rollout.TokenID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.expansions == nil || e.kept > maxKeptIDs {
+		e.expansions = map[[2]int][]rollout.TokenID{}
+		e.kept = 0
 	}
-	ps.expansions[size] = ids
-	ps.kept += len(ids) + idsPerEntry
+	e.expansions[size] = ids
+	e.kept += len(ids) + idsPerEntry
 }
 
-// expansionOf returns a prompt that is only the mark of a picture.
-func (p *Policy) expansionOf(picture rollout.Picture) rollout.Tokens {
-	return rollout.Tokens{}.AppendPicture(picture, p.pictures.mark, p.pictures.mark)
+// dropEncodedPictures is for weights that a trainer has loaded. A server that keeps its pictures gets no request with
+// one until it has dropped them.
+func (e *pictureExpander) dropEncodedPictures() {
+	// The server can have pictures that this process has not sent: those of a worker, or of an earlier run. So only a
+	// job that wants to keep its KV cache across updates waits for its first picture. With a salt, nothing is lost.
+	hasPictures := e.proven.Load()
+	if e.model.pictureMark == nil || !hasPictures && !e.served.cacheSalt {
+		return
+	}
+	patience := time.Duration(0) // a job that may never have a picture does not wait
+	if hasPictures {
+		patience = idleLimit
+	}
+	e.flusher.flushAll(patience)
 }
 
 // expanding returns the request for the prompt that a server makes of one with marks.
@@ -159,58 +166,11 @@ func expanding(prompt rollout.Tokens) *dialect.Request {
 }
 
 // askPool returns the ids that any replica makes of a prompt with marks.
-func (p *Policy) askPool(ctx context.Context, prompt rollout.Tokens) ([]rollout.TokenID, error) {
-	conv := p.pool.BeginUrgent()
+func (e *pictureExpander) askPool(ctx context.Context, prompt rollout.Tokens) ([]rollout.TokenID, error) {
+	conv := e.fleet.pool.BeginUrgent()
 	defer conv.End()
-	part, _, err := p.request(ctx, conv, expanding(prompt))
+	part, _, err := e.retrier.request(ctx, conv, expanding(prompt))
 	return part.Prompt, err
-}
-
-// pictureSalt differs between any two sets of weights, also if they have the same label. vLLM keeps an encoded
-// picture under its name, and not every trainer clears that cache after an update.
-func (p *Policy) pictureSalt() string {
-	return p.nonce + "-" + strconv.FormatInt(p.pictures.updates.Load(), 10)
-}
-
-// withPictureStops adds the reserved ids to the stop ids. After a sampled one, a server would put the next picture
-// in its place.
-func (p *Policy) withPictureStops(stops []rollout.TokenID) []rollout.TokenID {
-	if len(p.pictures.reserved) == 0 {
-		return stops
-	}
-	return slices.Concat(stops, p.pictures.reserved)
-}
-
-// checkSpans refuses a sequence whose ids do not fit its pictures. A server would answer most of them with 200.
-func (p *Policy) checkSpans(ids rollout.Tokens) error {
-	reserved := p.pictures.reserved
-	switch {
-	case ids.HasPictures() && p.pictures.mark == nil:
-		_, _, err := p.PictureMark()
-		return blame.Mark(blame.Job, p.refusal(err, ""))
-	case ids.CutsPicture():
-		return p.refusal(nil, "the prompt has only a part of a picture")
-	case len(reserved) == 0:
-		return nil
-	}
-	lowest, highest := slices.Min(reserved), slices.Max(reserved)
-	spans := ids.Pictures(0)
-	at := 0
-	for part := range ids.Chunks() {
-		for i, id := range part {
-			if id < lowest || id > highest || !slices.Contains(reserved, id) {
-				continue
-			}
-			for len(spans) > 0 && spans[0].End <= at+i {
-				spans = spans[1:]
-			}
-			if len(spans) == 0 || spans[0].Start > at+i {
-				return p.refusal(nil, fmt.Sprintf("id %d at position %d of the prompt is an image token, but there is no image", id, at+i))
-			}
-		}
-		at += len(part)
-	}
-	return nil
 }
 
 // These match what vLLM 0.32.0 and SGLang 1.0.1 say if a prompt has too many pictures, or may have none.

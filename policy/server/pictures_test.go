@@ -130,7 +130,7 @@ func TestAReplyWithAPictureGoesOnAfterAPause(t *testing.T) {
 		cfg.Experts = fake.Experts{Layers: 2, PerToken: 2, Count: 8}
 		c.start("a", cfg, "v1")
 		p := c.policy("a")
-		p.experts = []int{2, 2}
+		p.model.experts = []int{2, 2}
 		prompt := prepared(t, p, picturetest.New(t, 64, 64, 1))
 		sp := greedily(10)
 		sp.Arrays = []string{rollout.ArrayRoutedExperts}
@@ -174,7 +174,7 @@ func TestEachSizeIsAskedForOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, before, server.Stats().Requests)
 
-		require.NoError(t, p.checkPictures(t.Context()))
+		require.NoError(t, p.pictures.checkPictures(t.Context()))
 		before = server.Stats().Requests
 		var group sync.WaitGroup
 		for seed := range 20 {
@@ -191,7 +191,7 @@ func TestEachSizeIsAskedForOnce(t *testing.T) {
 }
 
 func TestExpansionsAreForgottenWhenThereAreTooMany(t *testing.T) {
-	var ps pictures
+	var ps pictureExpander
 	ids := make([]rollout.TokenID, maxKeptIDs/4)
 	for width := range 100 {
 		ps.remember([2]int{width, 1}, ids)
@@ -269,7 +269,7 @@ func TestIDsThatDoNotFitTheirPicturesAreNotSent(t *testing.T) {
 			require.Equal(t, blame.Refused, blame.Of(err), name)
 			_, err = p.Score(t.Context(), ids, []rollout.TokenID{7})
 			require.Equal(t, blame.Refused, blame.Of(err), name)
-			_, err = p.scoreTop(t.Context(), ids, []rollout.TokenID{7}, 0)
+			_, err = p.generator.scoreTop(t.Context(), ids, []rollout.TokenID{7}, 0)
 			require.Equal(t, blame.Refused, blame.Of(err), name)
 		}
 		require.Equal(t, before, server.Stats().Requests)
@@ -297,7 +297,7 @@ func TestPicturesThatTheServerRefuses(t *testing.T) {
 		c.start("a", cfg)
 		var notice strings.Builder
 		p := c.policy("a", func(c *Config) { c.Notice = &notice })
-		require.NoError(t, p.checkPictures(t.Context()))
+		require.NoError(t, p.pictures.checkPictures(t.Context()))
 
 		_, err := p.Prepare(showing(picturetest.New(t, 600, 2, 1)), nil)
 		require.ErrorContains(t, err, "600×2 pixels")
@@ -379,7 +379,7 @@ func TestServersThatCannotProvePicturesAreRefused(t *testing.T) {
 				c.start("a", cfg)
 				c.start("b", cfg)
 				p := c.policy("a b", func(c *Config) { c.Dialect = test.dialect })
-				errs := []error{p.checkPictures(t.Context())}
+				errs := []error{p.pictures.checkPictures(t.Context())}
 				if !test.onlyAtTheStart {
 					_, err := p.Prepare(showing(picturetest.New(t, 64, 64, 1)), nil)
 					errs = append(errs, err)
@@ -399,13 +399,13 @@ func TestTheGenerateRouteIsTakenForAModelWithPictures(t *testing.T) {
 		cfg := c.seeing("vLLM")
 		cfg.Generate = "names" // its replies do not name their weights, so a text model would not use it
 		c.start("a", cfg)
-		require.NoError(t, c.policy("a").checkPictures(t.Context()))
+		require.NoError(t, c.policy("a").pictures.checkPictures(t.Context()))
 	})
 }
 
 func TestLlamaServerTakesNoPictures(t *testing.T) {
 	p := wires()["llama"].serve(t, func(*sampled) {})
-	r := p.all()[0]
-	require.ErrorContains(t, p.checkPictureRoute(r, r.probeResult.Load()), "use vLLM or SGLang")
-	require.ErrorIs(t, p.checkPictures(t.Context()), policy.ErrNoPictures)
+	r := p.fleet.all()[0]
+	require.ErrorContains(t, checkPictureRoute(r, r.probeResult.Load(), "llama"), "use vLLM or SGLang")
+	require.ErrorIs(t, p.pictures.checkPictures(t.Context()), policy.ErrNoPictures)
 }

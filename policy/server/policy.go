@@ -1,26 +1,11 @@
 package server
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"fmt"
-	"maps"
-	"math"
-	"net/http"
-	"os"
 	"slices"
-	"strings"
-	"sync"
-	"sync/atomic"
-	"time"
 
-	"focus/internal/ctxsync"
-	"focus/internal/direct"
 	"focus/internal/notice"
 	"focus/policy"
-	"focus/policy/internal/pool"
-	update "focus/policy/internal/weights"
 	"focus/policy/render"
 	"focus/rollout"
 )
@@ -28,178 +13,147 @@ import (
 // Policy samples from the replicas of one model. It is safe for concurrent use.
 type Policy struct {
 	*render.Chat
-	cfg   Config
-	key   string
-	rt    http.RoundTripper
-	pool  *pool.Pool[*rank]
-	nonce string
-	// vocabulary is the number of ids of the model; 0 if it is not known.
-	vocabulary rollout.TokenID
-	// idCount returns the result of countIDs.
-	idCount func() int
-	// experts is the shape of a row of routed experts; nil if it is not known.
-	experts []int
-	// maxOpen limits the open requests on all servers together. allowedOpen is less if other policies share them.
-	maxOpen     int
-	allowedOpen atomic.Int64
 
-	working  atomic.Int32 // counts the replicas that get work
-	attempts atomic.Int64 // for request ids
-	slowest  atomic.Int64 // the longest time that a good reply took
-	stats    counters
-	aborting chan struct{}
-	aborts   atomic.Int32 // counts the abort requests that wait or run
-	sending  ctxsync.Gate // shut during a pause
-	checking ctxsync.Gate // the same for health checks and probes
-	checks   sync.Map     // the cancel function of each running check
-	pausing  atomic.Int32 // counts the pauses that wait for running requests
-
-	server  atomic.Pointer[Capabilities] // what all replicas must match
-	weights atomic.Pointer[weights]      // written under mu
-	adapter atomic.Pointer[string]       // see namedAdapter
-	inParts atomic.Bool                  // long replies are sampled in parts
-	// continues says that parts are possible, also where the pool has no use for them.
-	continues atomic.Bool
-	watching  atomic.Bool // true after the probe
-
-	refusesStops atomic.Bool // a server has no tokenizer, or has refused a request for its stop strings
-
-	teaching teaching
-	pictures pictures
-
-	life       context.Context // ends at Close
-	end        context.CancelFunc
-	background sync.WaitGroup
-	updating   sync.Mutex // held during an update of the weights
-	updates    update.History
-
-	mu       sync.Mutex
-	replicas []*replica
-	labels   map[string]bool // the servers' names of all weights that were the newest
-	// ofStart has the warnings that [Policy.Abilities] lists, and warnings takes those that come during a job.
-	ofStart  notice.Channel
-	warnings *notice.Channel
-	atPause  map[*replica]observedState // the states at the start of a pause of the trainer; nil outside of one
-	// firstReference and modelPath describe the weights that the probe has found.
-	firstReference *reference
-	modelPath      string
+	// These are the parts that its methods forward to. The package comment says what each part does.
+	background *background
+	network    network
+	model      *localModel
+	served     *servedModel
+	fleet      *fleet
+	pauser     *pauser
+	prober     *prober
+	teacher    *teacher
+	membership *membership
+	generator  *generator
+	pictures   *pictureExpander
+	tracker    *updateTracker
+	loader     *weightLoader
+	stats      *counters
+	// startWarnings has the warnings that [Policy.Abilities] lists.
+	startWarnings *notice.Channel
 }
 
-// New is [Open] with a Chat that is already loaded; cfg.Tokenizer is only its name.
-func New(cfg Config, chat *render.Chat) (*Policy, error) { return newOver(nil, cfg, chat) }
+// Probe finds out what each server is and what it can do, and watches them from then on. The error
+// is one line with an address, the problem and what to do. Probe does not wait for a server that is
+// still starting: if another one works, it joins when it is ready.
+func (p *Policy) Probe(ctx context.Context) error { return p.membership.probeAll(ctx) }
 
-// newOver is New with a transport; nil is the network.
-func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	p := &Policy{
-		warnings: notice.To(cfg.Notice),
-		Chat:     chat, cfg: cfg, key: os.Getenv(cfg.APIKeyEnv), rt: rt, nonce: strings.ToLower(rand.Text()[:8]),
-		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{}, sending: ctxsync.NewGate(), checking: ctxsync.NewGate(),
-	}
-	if cfg.APIKeyEnv != "" && p.key == "" {
-		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", cfg.APIKeyEnv)
-	}
-	addresses, err := cfg.addresses()
+// Generate samples one reply. A long one, or one that a server ends early, takes several requests. While
+// no server is up, it waits for as long as its job allows.
+func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	return p.generator.generate(ctx, prompt, sp)
+}
+
+// Score returns the logprob of each of ids, given prefix and the ids before it,
+// with the present weights at temperature 1 and without truncation. The server
+// computes the whole sequence again, without its prefix cache.
+func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
+	return p.generator.score(ctx, prefix, ids)
+}
+
+// SetURLs replaces the list of servers. A new one gets work when it has passed the probe. One that
+// is no longer listed gets no new requests, and finishes those that it has.
+func (p *Policy) SetURLs(addresses []string) error { return p.membership.setURLs(addresses) }
+
+// Replicas returns the servers that are listed now.
+func (p *Policy) Replicas() (list []Replica) { return p.fleet.describeReplicas() }
+
+// Servers returns the state and the counts of each server, also of those that have left.
+func (p *Policy) Servers() (servers []policy.Server) { return p.fleet.servers() }
+
+// Capabilities returns what the probe has found on the first server that works; before the probe, what the
+// configuration says.
+func (p *Policy) Capabilities() Capabilities { return *p.served.common.Load() }
+
+// Folder returns the folder from which [Open] has read the tokenizer and the chat template. It is
+// empty for the embedded model.
+func (p *Policy) Folder() string { return p.model.folder }
+
+// Version names the newest weights.
+func (p *Policy) Version() rollout.PolicyVersion { return p.served.version() }
+
+// SetVersion names the new weights. Call it after the servers have loaded them. It first asks each
+// server for its own name for them, so that one which missed the update gets no work.
+func (p *Policy) SetVersion(v rollout.PolicyVersion) {
+	p.pictures.dropEncodedPictures()
+	p.tracker.setVersion(v)
+}
+
+// LoadWeights implements [policy.Abilities.LoadWeights]. It is no error if some replicas miss the
+// update, as long as they get no work: a training goes on with the others.
+func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
+	return p.loader.loadWeights(ctx, folder, version)
+}
+
+// UpdateWeights pauses every replica, loads a checkpoint, names it, resumes, and checks the result.
+// It needs no probe. The error names each replica that does not have the new weights. report, which
+// may be nil, gets a line about each other one.
+func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollout.PolicyVersion, report func(string)) error {
+	return p.loader.updateWeights(ctx, folder, version, report)
+}
+
+// train implements [policy.Abilities.Train].
+func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error {
+	err := p.tracker.train(ctx, version)
+	// Also after an error the training can go on, with an update that is compared with these weights.
+	p.loader.observeFirstWeights(ctx)
+	return err
+}
+
+// pauseForTrainer implements [policy.Abilities.Pause].
+func (p *Policy) pauseForTrainer(ctx context.Context) (func(), error) {
+	resume, err := p.pauser.pause(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if chat != nil {
-		p.findPictureMark()
-	}
-	p.idCount = sync.OnceValue(p.countIDs)
-	p.connect(openFiles())
-	p.life, p.end = context.WithCancel(context.Background())
-	p.server.Store(&Capabilities{Model: cfg.Model, Window: cfg.Window, Echo: true})
-	p.weights.Store(&weights{name: cfg.Version})
-	if err := p.SetURLs(addresses); err != nil {
-		return nil, fmt.Errorf("urls_file: %w", err) // Validate has seen all other addresses
-	}
-	return p, nil
+	end := p.tracker.markForPause(context.WithoutCancel(ctx))
+	return func() {
+		end()
+		resume()
+	}, nil
 }
 
-// connect makes the pool and the transport. Open requests get at most half of the files that the
-// process may open, and idle connections to other replicas a quarter.
-func (p *Policy) connect(files int) {
-	maxOpen := min(cmp.Or(p.cfg.Connections, files), files/2)
-	if maxOpen < p.cfg.Connections && p.cfg.Connections > limitWithoutLoad {
-		p.ofStart.WarnEach(notice.ServerSetup, fmt.Sprintf("policy.connections is %d, but this process may open only %d files, so it uses %d; raise ulimit -n", p.cfg.Connections, files, maxOpen))
-	}
-	p.pool = pool.New[*rank](maxOpen, time.Now)
-	p.pool.FixCacheSize(int(p.cfg.CacheTokens))
-	p.maxOpen = maxOpen
-	p.allowedOpen.Store(int64(maxOpen))
-	if p.rt != nil {
-		return
-	}
-	t := &direct.Transport{MaxIdle: maxOpen}
-	if p.cfg.URL == "" {
-		t.MaxIdle = files / 4
-	}
-	p.rt = t
-}
-
-// share implements [policy.Abilities.Share].
-func (p *Policy) share(part float64, byURL map[string]float64) {
-	byURL = maps.Clone(byURL)
-	requests := max(1, int(part*float64(cmp.Or(p.cfg.Connections, math.MaxInt32))))
-	p.allowedOpen.Store(int64(min(p.maxOpen, requests)))
-	p.pool.Share(requests, func(k *rank) float64 {
-		if own, ok := byURL[k.replica.conn.Name]; ok {
-			return own
-		}
-		return part
-	})
-}
-
-// spawn runs f in the background, unless Close was called. The caller holds p.mu.
-func (p *Policy) spawn(f func()) {
-	if p.life.Err() == nil {
-		p.background.Go(f)
-	}
+// lineage implements [policy.Abilities.Lineage].
+func (p *Policy) lineage() (lineage policy.Lineage) {
+	p.fleet.read(func(l *ledger) { lineage = l.lineage() })
+	return lineage
 }
 
 // Close stops watching the servers, waits for running abort requests and closes idle connections.
 // The caller must cancel running Generate calls.
 func (p *Policy) Close() error {
-	p.mu.Lock()
-	p.end()
-	p.mu.Unlock()
-	p.background.Wait()
-	if t, ok := p.rt.(interface{ CloseIdleConnections() }); ok {
-		t.CloseIdleConnections()
-	}
+	p.background.stop()
+	p.network.closeIdle()
 	return nil
 }
 
 // Abilities says what the probe has found so far.
 func (p *Policy) Abilities() policy.Abilities {
-	s := p.server.Load()
+	s := p.served.common.Load()
 	a := p.Chat.Abilities()
 	a.ExactTokens = true
 	a.Window = s.Window
 	a.Probe = p.Probe
 	a.Close = p.Close
 	a.SetVersion = p.SetVersion
-	a.SetAdapter = p.setAdapter
+	a.SetAdapter = p.tracker.setAdapter
 	a.LoadWeights = p.LoadWeights
-	a.CheckUpdate = p.checkUpdate
-	a.UpdateMetrics = p.updates.Metrics
+	a.CheckUpdate = p.loader.checkUpdate
+	a.UpdateMetrics = p.loader.history.Metrics
 	a.Pause = p.pauseForTrainer
 	a.Servers = p.Servers
-	a.Samplers = p.samplers
+	a.Samplers = p.prober.samplers
 	a.Train = p.train
 	a.Lineage = p.lineage
-	a.Inherit = p.inherit
-	a.Share = p.share
-	a.CheckArrays = p.checkArrays
-	a.CheckPictures = p.checkPictures
-	a.PictureIDs = slices.Clone(p.pictures.reserved)
-	a.Bind = p.bind
-	a.FixWeights = p.fixWeights
+	a.Inherit = p.tracker.inherit
+	a.Share = p.fleet.share
+	a.CheckArrays = p.prober.checkArrays
+	a.CheckPictures = p.pictures.checkPictures
+	a.PictureIDs = slices.Clone(p.model.pictureIDs)
+	a.Bind = p.pictures.bind
+	a.FixWeights = p.teacher.fixWeights
 	if s.Score {
-		a.Score, a.ScoreTop = p.Score, p.scoreTop
+		a.Score, a.ScoreTop = p.Score, p.generator.scoreTop
 	}
 	d := &a.Description
 	d.Kind = "server"
@@ -207,17 +161,15 @@ func (p *Policy) Abilities() policy.Abilities {
 	d.Window = s.Window
 	d.Capabilities = s.description()
 	d.Weights = s.Loaded
-	d.LogprobMode = string(p.cfg.LogprobMode)
-	if p.watching.Load() {
-		d.LogprobMode = string(p.mode())
+	d.LogprobMode = string(p.served.wantedMode)
+	if p.served.probed.Load() {
+		d.LogprobMode = string(p.served.mode())
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.modelPath != "" {
-		d.Capabilities["model_path"] = p.modelPath
+	if path := p.teacher.firstModelPath(); path != "" {
+		d.Capabilities["model_path"] = path
 	}
-	ofStart := p.ofStart.All()
-	a.Notices = slices.Concat(a.Notices, ofStart)
-	a.Warnings = slices.Concat(a.Warnings, notice.Texts(ofStart))
+	atStart := p.startWarnings.All()
+	a.Notices = slices.Concat(a.Notices, atStart)
+	a.Warnings = slices.Concat(a.Warnings, notice.Texts(atStart))
 	return a
 }

@@ -12,7 +12,6 @@ import (
 	"focus/internal/blame"
 	"focus/policy"
 	"focus/policy/internal/dialect"
-	"focus/policy/internal/pool"
 	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
@@ -27,17 +26,17 @@ const (
 // probe finds out what one server is and what it can do. Later steps use what earlier ones found.
 type probe struct {
 	probeResult
-	p            *Policy
-	r            *replica
+	cfg    *Config
+	model  *localModel
+	served *servedModel
+	sender *sender
+	fleet  *fleet
+	r      *replica
+
 	prompt       rollout.Tokens
 	first        rollout.TokenID // of the greedy reply to prompt
 	sampledBy    string          // the label of that reply
 	labelAtStart update.Label    // before any reply
-}
-
-// newProbe begins with what is known about r, so that single steps can be repeated.
-func (p *Policy) newProbe(r *replica) *probe {
-	return &probe{probeResult: *r.probeResult.Load(), p: p, r: r}
 }
 
 // run gives the replica what all steps have found. It begins again if the label changes or a connection
@@ -81,12 +80,12 @@ func (b *probe) step(ctx context.Context, ask func(context.Context) error) error
 }
 
 func (b *probe) identify(ctx context.Context) error {
-	if err := b.p.checkAdapter(ctx, b.r); err != nil {
+	if err := b.checkAdapter(ctx); err != nil {
 		return err
 	}
-	model := cmp.Or(b.p.namedAdapter(), b.p.cfg.Model)
-	want := dialect.Wanted{Dialect: dialect.Named(b.p.cfg.Dialect), Model: model, Usual: b.p.server.Load().Model}
-	err := b.p.retryBriefly(ctx, func() (err error) {
+	model := cmp.Or(b.served.namedAdapter(), b.cfg.Model)
+	want := dialect.Wanted{Dialect: dialect.Named(b.cfg.Dialect), Model: model, Usual: b.served.common.Load().Model}
+	err := b.sender.retryBriefly(ctx, func() (err error) {
 		b.id, err = dialect.Identify(ctx, b.r.conn, want)
 		return err
 	})
@@ -103,7 +102,7 @@ func (b *probe) identify(ctx context.Context) error {
 	b.Offloads = b.id.Offloads
 	b.ExternalCache = b.id.ExternalCache
 	if b.id.NoTokenizer {
-		b.p.refusesStops.Store(true)
+		b.served.refusesStops.Store(true)
 	}
 	if b.id.Adapter != "" {
 		b.Adapter = b.Model
@@ -112,6 +111,23 @@ func (b *probe) identify(ctx context.Context) error {
 		return check(ctx, b.r.conn)
 	}
 	return nil
+}
+
+// checkAdapter returns an error if a trainer has named an adapter, and r does not list it.
+func (b *probe) checkAdapter(ctx context.Context) error {
+	name := b.served.namedAdapter()
+	if name == "" {
+		return nil
+	}
+	return b.sender.retryBriefly(ctx, func() error { return dialect.CheckAdapter(ctx, b.r.conn, name) })
+}
+
+// awake refuses a vLLM that sleeps, before any step of the probe samples from it.
+func (b *probe) awake(ctx context.Context) error {
+	if b.Engine != "vLLM" || b.Router || dialect.VLLMSleep(ctx, b.r.conn) != dialect.Asleep {
+		return nil
+	}
+	return blame.Mark(blame.Gone, errors.New("is asleep; wake it with POST /wake_up, or give it weights with focus weights, which a sleep of level 2 needs"))
 }
 
 func (b *probe) firstLabel(ctx context.Context) error {
@@ -123,15 +139,15 @@ func (b *probe) firstLabel(ctx context.Context) error {
 }
 
 func (b *probe) window(context.Context) error {
-	own, theirs := b.p.cfg.Window, b.id.Window
-	b.Window = cmp.Or(own, theirs, b.p.cfg.MaxWindow)
+	own, theirs := b.cfg.Window, b.id.Window
+	b.Window = cmp.Or(own, theirs, b.cfg.MaxWindow)
 	switch {
 	case b.Window < 1:
 		return fmt.Errorf("does not report the window of %q (max_model_len); set window, or correct url if it is not a %s server", b.Model, b.Engine)
 	case theirs > 0 && own > theirs:
 		return fmt.Errorf("window is %d, but the server allows only %d ids for %q; set window to at most that", own, theirs, b.Model)
 	}
-	b.Window = min(b.Window, cmp.Or(b.p.cfg.MaxWindow, b.Window))
+	b.Window = min(b.Window, cmp.Or(b.cfg.MaxWindow, b.Window))
 	return nil
 }
 
@@ -144,11 +160,11 @@ const tokenizerText = "Hello, wörld!  It's 2026-11-30;\n\tx += 1234567 世界 C
 func (b *probe) tokenizer(ctx context.Context) error {
 	var same bool
 	b.TokenizerChecked = b.has(ctx, func() (err error) {
-		same, err = b.id.Dialect.Agrees(ctx, b.r.conn, b.Model, tokenizerText, b.p.Encode(tokenizerText))
+		same, err = b.id.Dialect.Agrees(ctx, b.r.conn, b.Model, tokenizerText, b.model.chat().Encode(tokenizerText))
 		return err
 	})
 	if b.TokenizerChecked && !same {
-		return fmt.Errorf("its tokenizer gives other ids for a test text than the one in %s; set tokenizer to the served model", b.p.cfg.Tokenizer)
+		return fmt.Errorf("its tokenizer gives other ids for a test text than the one in %s; set tokenizer to the served model", b.model.tokenizer)
 	}
 	return nil
 }
@@ -163,20 +179,15 @@ func (b *probe) routes(ctx context.Context) error {
 			b.Offloads = true
 			b.ExternalCache = true
 		}
-		loads := b.loadOfEach(reported)
-		b.p.mu.Lock()
-		defer b.p.mu.Unlock()
-		for i, k := range b.p.ranksOf(b.r, len(loads)) {
-			k.load = pool.Load{Queried: loads[i].Queried, Hits: loads[i].Hits} // the counts of this run begin here
-		}
+		b.fleet.resetLoads(b.r, b.loadOfEach(reported))
 		return err
 	})
 	if !b.Router {
 		b.started, _ = dialect.Started(ctx, c) // many servers do not tell it
 	}
-	admin := c.WithKey(os.Getenv(b.p.cfg.AdminKeyEnv))
+	admin := c.WithKey(os.Getenv(b.cfg.AdminKeyEnv))
 	for _, path := range d.AbortPaths {
-		if b.Abort == "" && b.has(ctx, func() error { return admin.Call(ctx, path, d.AbortBody(b.p.nonce+"-probe"), nil) }) {
+		if b.Abort == "" && b.has(ctx, func() error { return admin.Call(ctx, path, d.AbortBody(b.sender.nonce+"-probe"), nil) }) {
 			b.Abort = path
 		}
 	}
@@ -211,7 +222,7 @@ func (b *probe) has(ctx context.Context, try func() error) bool {
 
 // tryRoute returns an error if no answer has shown whether the server has a route.
 func (b *probe) tryRoute(ctx context.Context, try func() error) (works bool, err error) {
-	err = b.p.retryBriefly(ctx, func() error {
+	err = b.sender.retryBriefly(ctx, func() error {
 		err := try()
 		works = err == nil
 		e, ok := errors.AsType[*policy.Error](err)
@@ -221,34 +232,4 @@ func (b *probe) tryRoute(ctx context.Context, try func() error) (works bool, err
 		return err
 	})
 	return works, err
-}
-
-// explain says what the error of a short request means for its server, without the server's name.
-func explain(err error) error {
-	e, ok := errors.AsType[*policy.Error](err)
-	switch {
-	case !ok:
-		return err
-	case e.Kind == policy.KindBadReply:
-		return e.Err
-	case e.Kind == policy.KindUnreachable:
-		return blame.Mark(blame.Gone, fmt.Errorf("%w (%w); start the server or correct url", policy.ErrNoServer, rootCause(e)))
-	case blame.Of(e) == blame.Job:
-		return blame.Mark(blame.Job, fmt.Errorf("status %d, %s", e.Status, e.Detail))
-	case blame.Of(e) == blame.Gone:
-		return blame.Mark(blame.Gone, fmt.Errorf("is not ready yet (status %d: %s); wait until it has loaded its model", e.Status, e.Detail))
-	case e.Status == 0:
-		return blame.Mark(blame.Gone, errors.New(e.Detail))
-	case e.Temporary():
-		return blame.Mark(blame.Outage, fmt.Errorf("answers a short request with status %d: %s", e.Status, e.Detail))
-	}
-	return fmt.Errorf("refuses a short request with status %d: %s", e.Status, e.Detail)
-}
-
-// rootCause returns the innermost error, such as "connection refused".
-func rootCause(err error) error {
-	for errors.Unwrap(err) != nil {
-		err = errors.Unwrap(err)
-	}
-	return err
 }

@@ -2,16 +2,11 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"focus/internal/notice"
-	"focus/policy"
-	"focus/policy/internal/dialect"
 	update "focus/policy/internal/weights"
-	"focus/rollout"
 )
 
 // observedState is what a replica has said about itself at one moment.
@@ -61,7 +56,7 @@ func (pr proof) holds(s observedState) bool {
 	return string(pr) == byFirst+s.Name && !s.Trained
 }
 
-// bestProof returns the strongest proof for the process that r was in the state s. The caller holds p.mu.
+// bestProof returns the strongest proof for the process that r was in the state s. The caller holds the fleet's lock.
 func (r *replica) bestProof(s observedState) proof {
 	switch {
 	case s.Mark != "":
@@ -80,17 +75,17 @@ func (r *replica) bestProof(s observedState) proof {
 	return byNothing
 }
 
-// hasTrainerName reports whether s has a name that r would not have after a restart. The caller holds p.mu.
+// hasTrainerName reports whether s has a name that r would not have after a restart. The caller holds the fleet's lock.
 func (r *replica) hasTrainerName(s observedState) bool {
 	return s.Name != "" && s.Name != r.firstName && s.Name != r.probeResult.Load().id.FirstWeights
 }
 
-// proofFor returns what r must show to get work from a trainer with w. The caller holds p.mu.
+// proofFor returns what r must show to get work from a trainer with w. The caller holds the fleet's lock.
 func (w *weights) proofFor(r *replica) proof {
 	return proof(cmp.Or(w.training.Proofs[r.conn.Name], w.training.Everyone))
 }
 
-// unproven says why r gets no work from a trainer with w, or is nil. The caller holds p.mu.
+// unproven says why r gets no work from a trainer with w, or is nil. The caller holds the fleet's lock.
 func (w *weights) unproven(r *replica) error {
 	switch pr := w.proofFor(r); {
 	case pr.holds(r.observed):
@@ -102,7 +97,7 @@ func (w *weights) unproven(r *replica) error {
 }
 
 // acceptManualReload gives r a new proof if somebody has loaded the present weights into it, as with
-// focus weights after a restart. The caller holds p.mu.
+// focus weights after a restart. The caller holds the fleet's lock.
 func (w *weights) acceptManualReload(r *replica, now observedState) {
 	pr := w.proofFor(r)
 	switch {
@@ -125,89 +120,8 @@ func (w *weights) acceptManualReload(r *replica, now observedState) {
 	}
 }
 
-// recentObservation is for how long an observed state is used without asking the server again before a
-// request. That query only saves wasted replies: each reply is proven anyway.
-const recentObservation = tick / 5
-
-// verifyProof fails unless the process of pr has sampled a part.
-func (p *Policy) verifyProof(ctx context.Context, r *replica, pr proof, part *dialect.Piece) error {
-	// A reply has at most labels, and never the start time of its process.
-	if len(part.Spans) == 0 || pr.is(byStart) {
-		return p.verifyByQuery(ctx, r, pr)
-	}
-	for _, span := range part.Spans {
-		s := observedState{Label: update.ParseLabel(string(span.Version))}
-		if pr.holds(s) {
-			continue
-		}
-		// The server took step-3, but the reply says "default": it has restarted, and sampled with its first
-		// weights. The reply is dropped, and observe takes the replica out of the pool.
-		p.change(func() { p.observe(r, s) })
-		if r.probeResult.Load().Router {
-			// Its next answer can come from a good worker and bring it back. So this must count as a
-			// failure, or the request could go round for ever.
-			return r.conn.BadReply(fmt.Errorf("a worker of this router has the weights %q, which are not the trainer's; list the workers in policy.urls", s.Label))
-		}
-		if r.probeResult.Load().ranks() > 1 {
-			// The same holds for ranks: the server can name the weights of another one.
-			return r.conn.BadReply(fmt.Errorf("a rank of this server has the weights %q, which are not the trainer's", s.Label))
-		}
-		return errReroute
-	}
-	r.observedAt.Store(time.Now().UnixNano())
-	return nil
-}
-
-// verifyByQuery asks r after a reply whether pr still holds. A process that loses a proof never gets it
-// back, so such an answer is as good as a label in the reply.
-func (p *Policy) verifyByQuery(ctx context.Context, r *replica, pr proof) error {
-	var s observedState
-	err := p.retryBriefly(ctx, func() (err error) {
-		s, err = p.askWeights(ctx, r)
-		return err
-	})
-	if err != nil {
-		// Without an answer the weights of the reply are unknown, so it is dropped although it may be good.
-		if ctx.Err() == nil {
-			p.countFailure(r, err)
-		}
-		return err
-	}
-	if !pr.holds(s) {
-		// The restart may have come before the reply or after it. That cannot be told, so it is sampled again.
-		return errReroute
-	}
-	return nil
-}
-
-// setTrainerVersion gives a proven part the trainer's version.
-func (p *Policy) setTrainerVersion(w *weights, part *dialect.Piece) {
-	part.Spans = []rollout.VersionSpan{{Version: p.versionOf(w, w.label), End: len(part.IDs)}}
-}
-
-// recordProof gives r a proof, and warns once if it is only the trainer's word. The caller holds p.mu.
-func (p *Policy) recordProof(t *policy.Training, r *replica, pr proof) {
-	t.Proofs[r.conn.Name] = string(pr)
-	if pr.weak() {
-		p.warnOfNoProof(r)
-	}
-}
-
-// warnIfUnproven says that r answers, but gets no work from the trainer.
-func (p *Policy) warnIfUnproven(r *replica) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	w := p.weights.Load()
-	if w.training == nil || r.belongsToOwner {
-		return
-	}
-	if err := w.unproven(r); err != nil {
-		p.warnings.WarnEach(notice.ServerUnused, fmt.Sprintf("server %s %v", r.conn.Name, err))
-	}
-}
-
-// warnOfNoProof says once that r could restart unnoticed. The caller holds p.mu.
-func (p *Policy) warnOfNoProof(r *replica) {
+// warnOfNoProof says once that r could restart unnoticed.
+func warnOfNoProof(warnings *notice.Channel, r *replica) {
 	advice := "Start vLLM with VLLM_SERVER_DEV_MODE=1, or focus serve with --allow-weights"
 	switch s := r.probeResult.Load(); {
 	case s.Router:
@@ -217,5 +131,5 @@ func (p *Policy) warnOfNoProof(r *replica) {
 	case s.Engine != "vLLM":
 		advice = "Do not let it restart by itself"
 	}
-	p.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("server %s can give no proof of its weights: after a quick restart, replies of its first weights would get the trainer's version. %s", r.conn.Name, advice))
+	warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("server %s can give no proof of its weights: after a quick restart, replies of its first weights would get the trainer's version. %s", r.conn.Name, advice))
 }

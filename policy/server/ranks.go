@@ -2,14 +2,8 @@ package server
 
 import (
 	"cmp"
-	"context"
-	"fmt"
-	"slices"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
-	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"
 )
 
@@ -25,34 +19,31 @@ type rank struct {
 	identity identityCheck
 	// prompted counts the prompt tokens of its replies.
 	prompted atomic.Int64
-	// load is its last report. Policy.mu guards it.
+	// load is its last report. The fleet's lock guards it.
 	load pool.Load
 }
 
-// ranks returns the number of data-parallel ranks among which requests choose.
-func (s *probeResult) ranks() int { return max(1, s.id.Ranks) }
-
-// ranksOf returns the first n ranks of r, and adds those that it lacks. The caller holds p.mu.
-func (p *Policy) ranksOf(r *replica, n int) []*rank {
+// ranksOf returns the first n ranks of r, and adds those that it lacks. The caller holds the fleet's lock.
+func (f *fleet) ranksOf(r *replica, n int) []*rank {
 	for len(r.ranks) < n {
 		k := &rank{replica: r, index: len(r.ranks), identity: identityCheck{lock: make(chan struct{}, 1)}}
-		k.member = p.pool.Member(k)
+		k.member = f.pool.Member(k)
 		r.ranks = append(r.ranks, k)
 	}
 	return r.ranks[:n]
 }
 
-// presentRanks returns the ranks that the last probe of r has found. The caller holds p.mu.
-func (p *Policy) presentRanks(r *replica) []*rank { return p.ranksOf(r, r.probeResult.Load().ranks()) }
+// presentRanks returns the ranks that the last probe of r has found. The caller holds the fleet's lock.
+func (f *fleet) presentRanks(r *replica) []*rank { return f.ranksOf(r, r.probeResult.Load().ranks()) }
 
 // setUp gives work to the ranks of r. It returns the ranks that r had before a restart, and has no more.
-// The caller holds p.mu.
-func (p *Policy) setUp(r *replica, s *probeResult) (gone []*rank) {
-	for _, k := range p.ranksOf(r, s.ranks()) {
+// The caller holds the fleet's lock.
+func (f *fleet) setUp(r *replica, s *probeResult) (gone []*rank) {
+	for _, k := range f.ranksOf(r, s.ranks()) {
 		if s.id.NoPrefixCache && !s.id.Offloads {
 			k.member.Uncached()
 		}
-		k.member.Up(cmp.Or(p.cfg.Connections, s.limit()), s.id.Cache)
+		k.member.Up(cmp.Or(f.connections, s.limit()), s.id.Cache)
 	}
 	return r.ranks[s.ranks():]
 }
@@ -65,9 +56,9 @@ func setDown(ranks []*rank) {
 }
 
 // openRequests returns how many requests r has, on all its ranks.
-func (p *Policy) openRequests(r *replica) (sum int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (f *fleet) openRequests(r *replica) (sum int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for _, k := range r.ranks {
 		open, _ := k.member.Open()
 		sum += open
@@ -75,68 +66,58 @@ func (p *Policy) openRequests(r *replica) (sum int) {
 	return sum
 }
 
+// reportLoads tells the pool the load of each rank of a replica, and counts the cache hits since the last report.
+func (f *fleet) reportLoads(r *replica, loads []pool.Load) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, k := range f.ranksOf(r, len(loads)) {
+		k.member.Report(loads[i])
+		k.reuse.follow(k.load, loads[i])
+		k.load = loads[i]
+	}
+}
+
+// resetLoads notes the cache counters that a probe has read. The cache hits of this run are counted from there.
+func (f *fleet) resetLoads(r *replica, loads []pool.Load) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, k := range f.ranksOf(r, len(loads)) {
+		k.load = pool.Load{Queried: loads[i].Queried, Hits: loads[i].Hits}
+	}
+}
+
 // markOverloaded lowers the limits of all ranks of r. A status 429 or 503 does not say which of them is full.
-func (p *Policy) markOverloaded(r *replica) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (f *fleet) markOverloaded(r *replica) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for _, k := range r.ranks {
 		k.member.Overloaded()
 	}
 }
 
-// loadOfEach returns one load for each rank, from those that the server has reported.
-func (s *probeResult) loadOfEach(reported []pool.Load) []pool.Load {
-	loads := make([]pool.Load, s.ranks())
-	copy(loads, reported)
-	if len(loads) == 1 {
-		loads[0] = dialect.Sum(reported)
-	}
-	for i := range loads {
-		loads[i].Offloads = loads[i].Offloads || s.id.Offloads
-	}
-	return loads
+// reuse counts how well a rank's prefix cache has served.
+type reuse struct {
+	// repeated counts the prompt tokens that had been computed before, and missed those of them that a
+	// reply did not report as cached.
+	repeated, missed atomic.Int64
+	// queried and hits are the growth of the server's own counters. The fleet's lock guards them.
+	queried, hits float64
 }
 
-// probesAtOnce limits the connections for the probe of one server's ranks.
-const probesAtOnce = 16
-
-// otherRanks makes sure that each rank answers, and has the weights of the first. The other steps of the
-// probe ask only that one.
-func (b *probe) otherRanks(ctx context.Context) error {
-	errs := make([]error, b.ranks())
-	var group errgroup.Group
-	group.SetLimit(probesAtOnce)
-	for i := 1; i < b.ranks(); i++ {
-		group.Go(func() error {
-			errs[i] = b.checkRank(ctx, i)
-			return errs[i]
-		})
+// follow adds the growth between two reports in a row. A server that was started again counts from 0.
+func (u *reuse) follow(before, now pool.Load) {
+	if now.Queried >= before.Queried && now.Hits >= before.Hits {
+		u.queried += now.Queried - before.Queried
+		u.hits += now.Hits - before.Hits
 	}
-	err := group.Wait()
-	if slices.ContainsFunc(errs, dialect.LacksRank) {
-		// It reports ranks that a request cannot name, as when a proxy joins the metrics of several servers.
-		// So it counts as one server that chooses by itself, like a router.
-		b.id.Ranks = 1
-		b.id.Cache = 0
-		b.hidesRanks = true
-		return nil
-	}
-	return err
 }
 
-func (b *probe) checkRank(ctx context.Context, index int) error {
-	o := b.greedy(1)
-	if b.Score {
-		o = scoring(b.fixedText)
+// recomputed returns how many of the prompt tokens were computed again. Most servers put no count into their
+// replies. Their counters also have other clients, so only the rate of hits is used.
+func (k *rank) recomputed() int64 {
+	u := &k.reuse
+	if k.replica.cached.Load() > 0 || u.queried == 0 {
+		return u.missed.Load()
 	}
-	o.Rank = index
-	got, err := b.ask(ctx, o)
-	if err != nil || !b.Score {
-		return err
-	}
-	// All ranks have one label, so the rows of this one would get the version of other weights.
-	if d := distance(got.Logprobs[1:], b.Loaded.Logprobs); d > maxRoundingDistance {
-		return fmt.Errorf("its rank %d has other weights than its rank 0: the logprobs of a fixed text differ by %.2f on average; load the checkpoint again", index, d)
-	}
-	return nil
+	return max(0, u.repeated.Load()-int64(u.hits/u.queried*float64(k.prompted.Load())))
 }

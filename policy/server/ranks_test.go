@@ -74,7 +74,7 @@ func TestEachRankHasItsOwnLoad(t *testing.T) {
 		converse(t, p, 1)
 		time.Sleep(2 * healthEvery)
 		for i, k := range s.ranks {
-			p.change(func() { assert.EqualValues(t, k.Stats().CachedIDs, p.replicas[0].ranks[i].load.Hits) })
+			p.fleet.read(func(l *ledger) { assert.EqualValues(t, k.Stats().CachedIDs, l.replicas[0].ranks[i].load.Hits) })
 		}
 		require.Equal(t, 5, p.Servers()[0].Limit)
 	})
@@ -104,7 +104,7 @@ func TestAServerMayComeBackWithFewerRanks(t *testing.T) {
 		ctx := blame.WithOutageWait(t.Context(), &blame.OutageWait{Limit: time.Hour})
 		require.Equal(t, "a:fake", play(ctx, t, p, 60))
 		require.Equal(t, 2, p.Servers()[0].Ranks)
-		require.Equal(t, 2, p.pool.Len())
+		require.Equal(t, 2, p.fleet.pool.Len())
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"focus/bench/fake"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )
@@ -141,7 +142,7 @@ func TestASlowReplyGetsMoreTime(t *testing.T) {
 		c.start("a", fake.Config{Rules: []fake.Rule{{Fault: fake.Slow, Delay: 5 * time.Second, Match: ofPlay}}})
 		p := c.policy("a", func(c *Config) { c.GenerateTimeout = time.Second })
 		long := sampling(30_000)
-		require.Greater(t, p.timeLimit(&dialect.Request{Max: long.MaxTokens}), 7*time.Second)
+		require.Greater(t, p.prober.sender.timeLimit(&dialect.Request{Max: long.MaxTokens}), 7*time.Second)
 		require.Equal(t, "a:fake", play(t.Context(), t, p, 8))
 		retried := p.Stats().Retried
 		require.Equal(t, "a:fake", play(t.Context(), t, p, 8))
@@ -154,13 +155,14 @@ func TestASlowReplyGetsMoreTime(t *testing.T) {
 }
 
 func TestConnectionsLeaveFilesForTheRun(t *testing.T) {
-	p := &Policy{cfg: Config{Connections: 5000}}
-	p.connect(1024)
-	m := p.pool.Member(nil)
+	var warnings notice.Channel
+	cfg := Config{Connections: 5000}
+	f := newFleet(cfg, openRequestLimit(cfg.Connections, 1024, &warnings), newServedModel(cfg), new(counters), nil)
+	m := f.pool.Member(nil)
 	m.Up(5000, 0)
 	_, limit := m.Open()
 	require.Equal(t, 512, limit)
-	require.Contains(t, p.ofStart.Texts()[0], "ulimit -n")
+	require.Contains(t, warnings.Texts()[0], "ulimit -n")
 }
 
 func TestPasswordIsSentButNotShown(t *testing.T) {

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
-	"time"
 
 	"focus/internal/account"
 	"focus/internal/backoff"
@@ -24,41 +22,55 @@ const (
 	maxTimeouts = 6
 )
 
-// call is one request with all its attempts.
+// retrier gets a good reply to a request from any replica. It waits for room in the pool, and repeats failed attempts.
+type retrier struct {
+	fleet     *fleet
+	served    *servedModel
+	attempter *attempter
+	sender    *sender
+	pauser    *pauser
+	monitor   *monitor
+	stats     *counters
+	// retries is [Config.Retries], and backoff gives the wait before each retry.
+	retries int
+	backoff backoff.Doubling
+}
+
+// call is the state of one request over all its attempts.
 type call struct {
-	*Policy
-	conv           *conversation
-	o              *dialect.Request
-	last           *pool.Member[*rank] // it had the last attempt
+	conv *conversation
+	o    *dialect.Request
+	// last is the rank that had the last attempt, and part is the reply to that attempt.
+	last *pool.Member[*rank]
+	part dialect.Piece
+	// sent counts the attempts, and timeouts counts the attempts that ran out of time.
 	sent, timeouts int
-	part           dialect.Piece
 }
 
 // request returns a good reply and the replica that gave it.
-func (p *Policy) request(ctx context.Context, conv *conversation, o *dialect.Request) (dialect.Piece, *replica, error) {
+func (re *retrier) request(ctx context.Context, conv *conversation, o *dialect.Request) (dialect.Piece, *replica, error) {
 	o.Session = policy.OriginOf(ctx).Session
-	c := call{Policy: p, conv: conv, o: o}
-	if err := blame.Await(ctx, func() error { return c.retry(ctx) }); err != nil {
+	c := call{conv: conv, o: o}
+	if err := blame.Await(ctx, func() error { return re.retry(ctx, &c) }); err != nil {
 		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), explainPictures(o, err))
 	}
 	return c.part, c.last.Server.replica, nil
 }
 
 // retry sends the request until there is a good reply, a permanent error, or no retry left.
-func (c *call) retry(ctx context.Context) error {
-	wait := backoff.Doubling{First: c.cfg.Backoff, Longest: c.cfg.BackoffMax}
+func (re *retrier) retry(ctx context.Context, c *call) error {
 	for retries := 0; ; retries++ {
-		err := c.once(ctx)
-		if c.mayRetry(err) && c.otherRankWorks() {
-			err = c.once(ctx) // another rank needs no backoff
+		err := re.once(ctx, c)
+		if c.mayRetry(err) && re.otherRankWorks(c) {
+			err = re.once(ctx, c) // another rank needs no backoff
 		}
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if !c.mayRetry(err) || retries >= c.cfg.Retries {
-			return c.giveUp(ctx, err)
+		if !c.mayRetry(err) || retries >= re.retries {
+			return re.giveUp(ctx, c, err)
 		}
-		if err := wait.Wait(ctx, retries, dialect.RetryAfter(err)); err != nil {
+		if err := re.backoff.Wait(ctx, retries, dialect.RetryAfter(err)); err != nil {
 			return err
 		}
 	}
@@ -73,21 +85,21 @@ func (c *call) mayRetry(err error) bool {
 }
 
 // otherRankWorks reports whether the pool has another rank than that of the last attempt.
-func (c *call) otherRankWorks() bool {
-	if c.pool.Len() == 1 {
-		return c.last != nil && !c.works(c.last.Server.replica)
+func (re *retrier) otherRankWorks(c *call) bool {
+	if re.fleet.pool.Len() == 1 {
+		return c.last != nil && !re.fleet.works(c.last.Server.replica)
 	}
-	return c.pool.Len() > 1
+	return re.fleet.pool.Len() > 1
 }
 
 // once waits for a replica and sends the request to it.
-func (c *call) once(ctx context.Context) error {
+func (re *retrier) once(ctx context.Context, c *call) error {
 	for {
-		if err := c.awaitReplica(ctx); err != nil {
+		if err := re.awaitReplica(ctx, c); err != nil {
 			return err
 		}
-		err := c.sending.Pass(ctx, func() (err error) {
-			c.part, err = c.attempt(ctx, c.last.Server, c.o, c.timeLimit(c.o)<<c.timeouts)
+		err := re.pauser.outsidePause(ctx, func() (err error) {
+			c.part, err = re.attempter.attempt(ctx, c.last.Server, c.o, re.sender.timeLimit(c.o)<<c.timeouts)
 			return err
 		})
 		c.release(err)
@@ -96,7 +108,7 @@ func (c *call) once(ctx context.Context) error {
 		}
 		c.sent++
 		if c.sent > 1 {
-			c.stats.retried.Add(1)
+			re.stats.retried.Add(1)
 		}
 		if kindOf(err) == policy.KindTimeout {
 			c.timeouts++
@@ -106,15 +118,15 @@ func (c *call) once(ctx context.Context) error {
 }
 
 // awaitReplica waits until a replica is up and has room for the request.
-func (c *call) awaitReplica(ctx context.Context) error {
+func (re *retrier) awaitReplica(ctx context.Context, c *call) error {
 	defer account.Begin(ctx, account.Held).End()
-	return blame.Await(ctx, func() error { return c.acquire(ctx) })
+	return blame.Await(ctx, func() error { return re.acquire(ctx, c) })
 }
 
-func (c *call) acquire(ctx context.Context) error {
+func (re *retrier) acquire(ctx context.Context, c *call) error {
 	m, err := c.conv.Acquire(ctx, pool.Request[*rank]{Prompt: c.o.Prompt, Max: c.o.Max, Avoid: c.last})
 	if errors.Is(err, pool.ErrEmpty) {
-		return c.noReplicaError()
+		return re.fleet.noReplicaError()
 	}
 	c.last = m
 	return err
@@ -122,7 +134,7 @@ func (c *call) acquire(ctx context.Context) error {
 
 // giveUp returns the last error with its verdict. If the replica turns out to be down, the error
 // was not the fault of this request.
-func (c *call) giveUp(ctx context.Context, err error) error {
+func (re *retrier) giveUp(ctx context.Context, c *call, err error) error {
 	e, ok := errors.AsType[*policy.Error](err)
 	if !ok {
 		return err
@@ -134,7 +146,7 @@ func (c *call) giveUp(ctx context.Context, err error) error {
 	// The rollout is not lost if its replica is down: the request then waits for a server like any other.
 	mayBeDown := blame.Of(err) == blame.Infrastructure && e.Kind != policy.KindBadReply || e.Status == http.StatusNotFound
 	switch {
-	case mayBeDown && c.watching.Load() && c.lastIsUnhealthy(ctx):
+	case mayBeDown && re.served.probed.Load() && re.lastIsUnhealthy(ctx, c):
 		return blame.Mark(blame.Gone, err)
 	case e.Kind == policy.KindTimeout, e.Kind == policy.KindAborted:
 		return blame.Mark(blame.Outage, err) // long replies meet these more often, so they must not be lost
@@ -143,42 +155,29 @@ func (c *call) giveUp(ctx context.Context, err error) error {
 }
 
 // lastIsUnhealthy checks the replica of the last attempt, but not during a pause.
-func (c *call) lastIsUnhealthy(ctx context.Context) (unhealthy bool) {
-	cancelled := c.betweenPauses(ctx, func(ctx context.Context) { unhealthy = !c.healthy(ctx, c.last.Server.replica) })
+func (re *retrier) lastIsUnhealthy(ctx context.Context, c *call) (unhealthy bool) {
+	cancelled := re.pauser.betweenPauses(ctx, func(ctx context.Context) { unhealthy = !re.monitor.healthy(ctx, c.last.Server.replica) })
 	return unhealthy || cancelled != nil
 }
 
-// timeLimit returns the time for a first attempt; 0 is no limit. It grows with the length that the
-// reply may have, and with the time that other replies took.
-func (p *Policy) timeLimit(o *dialect.Request) time.Duration {
-	if p.cfg.GenerateTimeout == 0 {
-		return 0
+// release tells the pool how an attempt has ended, and counts the prompt tokens that were not new.
+func (c *call) release(err error) {
+	if err != nil || c.o.Score || c.o.Expand {
+		// None of these is a usual reply, so they must not change what the pool expects of replies and of the cache.
+		c.conv.Release(pool.Reply{})
+		return
 	}
-	limit := float64(p.cfg.GenerateTimeout) * max(1, float64(o.Max)/timeoutIDs)
-	return time.Duration(min(max(limit, 2*float64(p.slowest.Load())), math.MaxInt64>>maxTimeouts))
-}
-
-// retryBriefly calls try again soon after an error that may pass. It is for short requests to one
-// replica, and does not wait for one that is not there.
-func (p *Policy) retryBriefly(ctx context.Context, try func() error) error {
-	wait := backoff.Doubling{First: p.cfg.Backoff / 25, Longest: p.cfg.Backoff / 2}
-	for retries := 0; ; retries++ {
-		err := try()
-		kind := kindOf(err)
-		permanent := kind == "" || kind == policy.KindRefused || neverSent(err) || errors.Is(err, context.DeadlineExceeded)
-		if permanent || retries >= min(p.cfg.Retries, 8) || wait.Wait(ctx, retries, 0) != nil {
-			return err
-		}
+	reply := pool.Reply{Tokens: len(c.part.IDs), Cached: c.part.Cached}
+	k := c.last.Server
+	if k.replica.cached.Load() > 0 {
+		reply.Cached = max(0, reply.Cached) // vLLM leaves out a count of 0
+	}
+	if len(c.part.Spans) > 0 {
+		reply.Version = c.part.Spans[0].Version
+	}
+	repeated := c.conv.Release(reply)
+	k.reuse.repeated.Add(int64(repeated))
+	if reply.Cached >= 0 {
+		k.reuse.missed.Add(int64(max(0, repeated-reply.Cached)))
 	}
 }
-
-// kindOf returns "" for an error that is not that of a request.
-func kindOf(err error) policy.Kind {
-	if e, ok := errors.AsType[*policy.Error](err); ok {
-		return e.Kind
-	}
-	return ""
-}
-
-// neverSent reports whether no connection could be made.
-func neverSent(err error) bool { return blame.OfConnection(err) == blame.Gone }

@@ -16,17 +16,17 @@ import (
 )
 
 // samplers implements [policy.Abilities.Samplers].
-func (p *Policy) samplers(ctx context.Context) []sampler.Server {
+func (pb *prober) samplers(ctx context.Context) []sampler.Server {
 	var all []sampler.Server
-	for _, r := range p.all() {
-		if !p.works(r) {
+	for _, r := range pb.fleet.all() {
+		if !pb.fleet.works(r) {
 			continue
 		}
-		b := p.newProbe(r)
+		b := pb.newProbe(r)
 		s := sampler.Server{
-			Name: r.conn.Name, Vocabulary: p.idCount(), MaxRequests: p.maxOpen, NeedsTopK: b.masks,
-			OmitsSeeds: b.omitsSeeds, Trusted: p.cfg.TrustSamples,
-			Encode: p.Chat.Abilities().EncodePrompt, Seeded: b.sampleLike(dialect.Request{}), Score: b.positions,
+			Name: r.conn.Name, Vocabulary: pb.model.idCount(), MaxRequests: pb.fleet.maxOpen, NeedsTopK: b.masks,
+			OmitsSeeds: b.omitsSeeds, Trusted: pb.cfg.TrustSamples,
+			Encode: pb.model.chat().Abilities().EncodePrompt, Seeded: b.sampleLike(dialect.Request{}), Score: b.positions,
 		}
 		if !b.Score {
 			s.Score = b.positionsOneByOne
@@ -45,19 +45,19 @@ func (b *probe) sampleLike(form dialect.Request) sampler.Sample {
 		o := form
 		o.Prompt = prompt
 		o.Sampling = sp
-		o.Sampling.StopIDs = b.p.withPictureStops(nil)
+		o.Sampling.StopIDs = b.model.withPictureStops(nil)
 		o.Echo = b.Echo && !b.NamesIDs
-		o.Salt = b.p.salt(b.p.weights.Load())
+		o.Salt = b.served.salt(b.served.newest.Load())
 		o.Max = min(sp.MaxTokens, b.Window-1-prompt.Len()) // a score needs room for one more id
 		if o.Max < 1 {
 			return rollout.Completion{}, policy.ErrContextFull
 		}
-		part, err := b.p.send(ctx, b.r, &b.probeResult, &o, b.p.timeLimit(&o))
+		part, err := b.sender.send(ctx, b.r, &b.probeResult, &o, b.sender.timeLimit(&o))
 		if err != nil {
 			return rollout.Completion{}, err
 		}
 		n := len(part.IDs)
-		if slices.Contains(b.p.pictures.reserved, part.Matched) {
+		if slices.Contains(b.model.pictureIDs, part.Matched) {
 			n-- // for a score, the server would look for its picture
 		}
 		return rollout.Completion{Tokens: part.IDs[:n], Logprobs: part.Logprobs[:n]}, nil
@@ -67,7 +67,7 @@ func (b *probe) sampleLike(form dialect.Request) sampler.Sample {
 // positions scores a reply in one request.
 func (b *probe) positions(ctx context.Context, prompt rollout.Tokens, ids []rollout.TokenID) ([]sampler.Position, error) {
 	o := scoringTop(prompt, ids, sampler.Ranks)
-	part, err := b.p.send(ctx, b.r, &b.probeResult, o, b.p.timeLimit(o))
+	part, err := b.sender.send(ctx, b.r, &b.probeResult, o, b.sender.timeLimit(o))
 	if err != nil {
 		return nil, err
 	}

@@ -21,18 +21,41 @@ const (
 	manySuspects = 3
 )
 
+// replyChecker refuses replies that cannot come from the model. It has the checks that the dialect cannot make, because
+// they need the model's folder or further requests.
+type replyChecker struct {
+	model  *localModel
+	served *servedModel
+	sender *sender
+	pauser *pauser
+	stats  *counters
+	// trustSamples is [Config.TrustSamples].
+	trustSamples bool
+}
+
+// checkReply has the checks that the dialect cannot make, because they need the model's folder or other replies.
+func (c *replyChecker) checkReply(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
+	if err := c.model.checkIDs(part, o); err != nil {
+		return r.conn.BadReply(err)
+	}
+	if err := c.checkConstant(ctx, r, o, part); err != nil {
+		return err
+	}
+	return c.checkSamples(ctx, r, o, part)
+}
+
 // checkSamples returns an error if r has drawn tokens that its own logprobs rule out. See invariant 18 of the package.
-func (p *Policy) checkSamples(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
-	if p.cfg.TrustSamples || o.Score {
+func (c *replyChecker) checkSamples(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
+	if c.trustSamples || o.Score {
 		return nil
 	}
-	e := sampler.Evidence{Below: sampler.RareBelow(p.idCount(), o.Sampling.Temperature, p.modeFor(r, o.Sampling))}
+	e := sampler.Evidence{Below: sampler.RareBelow(c.model.idCount(), o.Sampling.Temperature, c.served.modeFor(r, o.Sampling))}
 	// A server that has ended a part early may be paused, and would hold a further request. So the rest of
 	// the reply takes up the evidence.
 	e.Add(last(o.Earlier, extraTokens)...)
 	e.Add(part.Logprobs...)
 	if e.Proven() || e.Undecided() && part.Finish != rollout.FinishAbort {
-		p.settleEvidence(ctx, r, *o, e)
+		c.settleEvidence(ctx, r, *o, e)
 	}
 	// All replies of a broken sampler are wrong, also those whose tokens look right. On a busy server the proof
 	// takes a while, and none of them may reach a trainer meanwhile.
@@ -49,11 +72,11 @@ func (p *Policy) checkSamples(ctx context.Context, r *replica, o *dialect.Reques
 
 // settleEvidence is for a reply that has left some evidence. Three impossible tokens in a short reply are no proof yet,
 // and to sample it again would favour likely tokens. So the reply waits while further ones clear r or refuse it.
-func (p *Policy) settleEvidence(ctx context.Context, r *replica, o dialect.Request, e sampler.Evidence) {
+func (c *replyChecker) settleEvidence(ctx context.Context, r *replica, o dialect.Request, e sampler.Evidence) {
 	r.suspects.Add(1)
 	defer r.suspects.Add(-1)
 	for n := 0; e.Undecided() && n < maxExtraReplies && r.impossible.Load() == nil; n++ {
-		extra, err := p.sampleExtra(ctx, r, o, n)
+		extra, err := c.sampleExtra(ctx, r, o, n)
 		if err != nil {
 			return // as in a pause; without a proof the reply counts
 		}
@@ -64,30 +87,18 @@ func (p *Policy) settleEvidence(ctx context.Context, r *replica, o dialect.Reque
 	}
 }
 
-// countIDs returns the number of ids that the model can choose, or 0. Without a config.json, those of the tokenizer
-// stand for them: a model has only a few more, as padding.
-func (p *Policy) countIDs() int {
-	if p.vocabulary > 0 || p.Chat == nil {
-		return int(p.vocabulary)
-	}
-	if tokens := p.Chat.Abilities().Vocabulary; tokens != nil {
-		return len(tokens())
-	}
-	return 0
-}
-
 // sampleExtra returns the nth further reply to the prompt of o. A pause gives errReroute.
-func (p *Policy) sampleExtra(ctx context.Context, r *replica, o dialect.Request, n int) (extra dialect.Piece, err error) {
+func (c *replyChecker) sampleExtra(ctx context.Context, r *replica, o dialect.Request, n int) (extra dialect.Piece, err error) {
 	o.Sampling.Seed = rollout.DeriveSeed("extra reply", strconv.FormatInt(o.Sampling.Seed, 10), strconv.Itoa(n))
 	o.Max = extraTokens
-	if window := p.server.Load().Window; window > 0 {
+	if window := c.served.common.Load().Window; window > 0 {
 		o.Max = min(o.Max, window-o.Prompt.Len())
 	}
-	err = p.retryBriefly(ctx, func() error {
-		if p.pausing.Load() > 0 {
+	err = c.sender.retryBriefly(ctx, func() error {
+		if c.pauser.isBeginning() {
 			return errReroute
 		}
-		extra, err = p.send(ctx, r, r.probeResult.Load(), &o, p.timeLimit(&o))
+		extra, err = c.sender.send(ctx, r, r.probeResult.Load(), &o, c.sender.timeLimit(&o))
 		if extra.Finish == rollout.FinishAbort {
 			return errReroute
 		}

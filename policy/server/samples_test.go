@@ -43,10 +43,10 @@ func TestTheFirstReplyOfABrokenSamplerIsRefused(t *testing.T) {
 
 func TestRepliesThatLookRightWaitBehindManySuspects(t *testing.T) {
 	p := probed(t, withLogprob(t, -40, anyRequest))
-	r := p.all()[0]
+	r := p.fleet.all()[0]
 	synctest.Test(t, func(t *testing.T) {
 		check := func() error {
-			return p.checkSamples(t.Context(), r, &dialect.Request{Sampling: sampling(8)}, dialect.Piece{Logprobs: []float32{-1}})
+			return p.generator.retrier.attempter.checker.checkSamples(t.Context(), r, &dialect.Request{Sampling: sampling(8)}, dialect.Piece{Logprobs: []float32{-1}})
 		}
 		r.suspects.Store(2)
 		require.NoError(t, check())
@@ -76,7 +76,7 @@ func TestARareTokenOfASoundSamplerIsKept(t *testing.T) {
 func TestAReplyCountsIfItsServerCannotBeAskedForMore(t *testing.T) {
 	s := withLogprob(t, -40, anyRequest)
 	p := probed(t, s)
-	suspects := &p.all()[0].suspects
+	suspects := &p.fleet.all()[0].suspects
 	complete := s.complete
 	s.complete = func(w http.ResponseWriter, a *asked) {
 		if a.MaxTokens == extraTokens {
@@ -96,7 +96,7 @@ func TestAPauseGetsNoExtraSamples(t *testing.T) {
 	s := withLogprob(t, -40, anyRequest)
 	p := probed(t, s)
 	before := len(s.requests())
-	p.pausing.Add(1)
+	p.pauser.pausing.Add(1)
 	_, err := p.Generate(t.Context(), prompt(1, 2, 3), sampling(8))
 	require.NoError(t, err)
 	assert.Len(t, s.requests(), before+1)
@@ -145,7 +145,7 @@ func TestWhatIsImpossibleDependsOnTheJob(t *testing.T) {
 			cfg.TrustSamples = c.trusted
 			cfg.LogprobMode = c.mode
 			p := newPolicy(t, cfg)
-			p.vocabulary = c.vocabulary
+			p.model.vocabulary = c.vocabulary
 			require.NoError(t, p.Probe(t.Context()))
 			sp := sampling(8)
 			sp.Temperature = c.temperature
@@ -191,7 +191,7 @@ func TestSeedsAreLeftOutOnlyWhereRepliesThenDiffer(t *testing.T) {
 			_, err := p.Generate(t.Context(), prompt(1, 2, 3), sampling(8))
 			require.NoError(t, err)
 			assert.Equal(t, c.seeded, s.last().raw["seed"] != nil)
-			assert.Equal(t, c.warned, len(p.ofStart.All()) > 0, p.ofStart.Texts())
+			assert.Equal(t, c.warned, len(p.startWarnings.All()) > 0, p.startWarnings.Texts())
 		})
 	}
 }

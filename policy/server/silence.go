@@ -24,11 +24,11 @@ type silence struct {
 
 // checkSilence ejects a teacher that takes requests and answers none. Its health check can pass, as when only its
 // engine hangs, and the time limits of a request add up to ten hours.
-func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
-	if !p.isTeacher() {
+func (t *teacher) checkSilence(ctx context.Context, r *replica, s *silence) {
+	if !t.isTeacher() {
 		return
 	}
-	open := p.openRequests(r)
+	open := t.fleet.openRequests(r)
 	if n := r.prompted.Load() + r.identityChecks.Load(); open == 0 || n != s.prompted || s.since.IsZero() {
 		s.prompted = n
 		s.since = time.Now()
@@ -37,13 +37,11 @@ func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
 		return
 	}
 	if time.Since(s.since) >= maxSilence {
-		p.warnOfTeacher(notice.ServerUnused, r, "has scored no sequence for a minute, although it answers short requests. A request is sent again after generate_timeout")
+		t.warnOfTeacher(notice.ServerUnused, r, "has scored no sequence for a minute, although it answers short requests. A request is sent again after generate_timeout")
 	}
-	limit := max(maxSilence-quietAfter, 2*time.Duration(p.slowest.Load())) << min(s.ejections, maxTimeouts)
-	p.mu.Lock()
-	text := p.firstReference.text
-	p.mu.Unlock()
-	_, err := p.send(ctx, r, r.probeResult.Load(), scoring(text), limit)
+	limit := max(maxSilence-quietAfter, 2*t.sender.slowestReply()) << min(s.ejections, maxTimeouts)
+	text := t.firstReference().text
+	_, err := t.sender.send(ctx, r, r.probeResult.Load(), scoring(text), limit)
 	s.asked = time.Now()
 	answered := r.prompted.Load()+r.identityChecks.Load() != s.prompted
 	if kindOf(err) != policy.KindTimeout || answered {
@@ -52,14 +50,7 @@ func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
 	why := fmt.Sprintf("has answered no request for %s", time.Since(s.since).Round(time.Second))
 	s.ejections++
 	s.since = time.Time{}
-	p.eject(r, blame.Mark(blame.Gone, fmt.Errorf("it %s; start it again", why)))
-	p.warnOfTeacher(notice.ServerUnused, r, "takes requests and does not answer them, so it gets no work until it does")
+	t.fleet.eject(r, blame.Mark(blame.Gone, fmt.Errorf("it %s; start it again", why)))
+	t.warnOfTeacher(notice.ServerUnused, r, "takes requests and does not answer them, so it gets no work until it does")
 	r.cancelRunning()
-}
-
-// cancelRunning gives up the open requests of r, which are then sent again.
-func (r *replica) cancelRunning() {
-	for _, cancel := range r.running.Range {
-		cancel.(context.CancelFunc)()
-	}
 }

@@ -31,24 +31,24 @@ type Stats struct {
 
 // Stats returns the present counts.
 func (p *Policy) Stats() Stats {
-	c := &p.stats
+	c := p.stats
 	return Stats{
 		Attempts: c.attempts.Load(), Retried: c.retried.Load(), Echoed: c.echoed.Load(),
 		BadReplies: c.badReplies.Load(), Rescored: c.rescored.Load(), EmptyAborts: c.emptyAborts.Load(), Continued: c.continued.Load(),
 	}
 }
 
-// Servers returns the state and the counts of each server, also of those that have left.
-func (p *Policy) Servers() (servers []policy.Server) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, r := range p.replicas {
-		w, label := p.weights.Load(), r.observed.Name
+// servers returns the state and the counts of each server, also of those that have left.
+func (f *fleet) servers() (servers []policy.Server) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.ledger.replicas {
+		w, label := f.served.newest.Load(), r.observed.Name
 		if w.training != nil && w.unproven(r) == nil {
 			label = w.label
 		}
 		s := policy.Server{
-			URL: r.conn.Name, Version: p.versionOf(w, label), Requests: r.requests.Load(), Failed: r.failed.Load(),
+			URL: r.conn.Name, Version: f.served.versionOf(w, label), Requests: r.requests.Load(), Failed: r.failed.Load(),
 			Ejections: r.ejections, PromptTokens: r.prompted.Load(), CachedTokens: r.cached.Load(), GeneratedTokens: r.generated.Load(),
 			Paused: r.paused.Load(),
 		}
@@ -56,18 +56,18 @@ func (p *Policy) Servers() (servers []policy.Server) {
 			s.LoadUnknown = !probed.Load
 		}
 		var why error
-		if s.State, why = p.state(r); why != nil {
+		if s.State, why = f.ledger.state(r); why != nil {
 			s.Reason = explain(why).Error()
 		}
-		p.addRanks(&s, r)
+		f.addRanks(&s, r)
 		servers = append(servers, s)
 	}
 	return servers
 }
 
-// addRanks adds to s what each rank of r counts by itself. The caller holds p.mu.
-func (p *Policy) addRanks(s *policy.Server, r *replica) {
-	present := p.presentRanks(r)
+// addRanks adds to s what each rank of r counts by itself. The caller holds the fleet's lock.
+func (f *fleet) addRanks(s *policy.Server, r *replica) {
+	present := f.presentRanks(r)
 	if len(present) > 1 {
 		s.Ranks = len(present)
 	}
@@ -77,7 +77,7 @@ func (p *Policy) addRanks(s *policy.Server, r *replica) {
 	for _, k := range present {
 		open, limit := k.member.Open()
 		s.Open += open
-		s.Limit = min(s.Limit+limit, int(p.allowedOpen.Load()))
+		s.Limit = min(s.Limit+limit, int(f.allowedOpen.Load()))
 		size, full := k.member.Cache()
 		s.CacheSize += size
 		s.CacheFull = s.CacheFull || full

@@ -51,48 +51,69 @@ type identityCheck struct {
 	last  look
 }
 
-// teaching has what a policy knows as a teacher.
-type teaching struct {
-	// isOn says that the policy is a teacher.
-	isOn atomic.Bool
+// teacher checks that the servers of a teacher model keep their weights and keep answering. It does nothing until the
+// job says that the policy is a teacher.
+type teacher struct {
+	fleet    *fleet
+	sender   *sender
+	observer *observer
+	warnings *notice.Channel
+
+	// enabled says that the policy is a teacher.
+	enabled atomic.Bool
 	// references has a *reference for each label. Somebody who loads weights under a new label does so on
 	// purpose, and the job sees that in their version.
 	references sync.Map
+
+	// mu guards the rest. It may be taken under the fleet's lock, and no other lock is taken under it.
+	mu sync.Mutex
+	// first describes the weights that the last probe of all replicas has found.
+	first *reference
+	// modelPath is the folder of the weights at the start, if a server tells it.
+	modelPath string
 }
 
 // fixWeights implements [policy.Abilities.FixWeights].
-func (p *Policy) fixWeights() { p.teaching.isOn.Store(true) }
+func (t *teacher) fixWeights() { t.enabled.Store(true) }
 
-func (p *Policy) isTeacher() bool { return p.teaching.isOn.Load() }
+func (t *teacher) isTeacher() bool { return t.enabled.Load() }
 
-// rememberWeights makes the weights that the probe has found the reference. The caller holds p.mu.
-func (p *Policy) rememberWeights(s *Capabilities, all []*replica) {
+// rememberWeights makes the weights that the probe has found the reference.
+func (t *teacher) rememberWeights(s *Capabilities, ready []*replica) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	ref := &reference{logprobs: s.Loaded.Logprobs}
-	for _, r := range all {
-		if o := r.probeResult.Load(); r.down == nil && o.Weights == s.Weights {
+	for _, r := range ready {
+		if o := r.probeResult.Load(); o.Weights == s.Weights {
 			ref.origins = append(ref.origins, o.origin())
 			if slices.Equal(o.Loaded.Logprobs, ref.logprobs) {
 				// The ids are kept, because a template can write today's date into them.
 				ref.text = o.fixedText
-				p.modelPath = cmp.Or(p.modelPath, o.origin().ModelPath)
+				t.modelPath = cmp.Or(t.modelPath, o.origin().ModelPath)
 			}
 		}
 	}
-	p.teaching.references.Store(s.Weights, ref)
-	p.firstReference = ref
+	t.references.Store(s.Weights, ref)
+	t.first = ref
 }
 
-// origin returns what the probe has found. A router can name another worker's folder each time.
-func (s *probeResult) origin() dialect.Loaded {
-	if s.Router {
-		return dialect.Loaded{}
-	}
-	return dialect.Loaded{Root: s.id.Root, ModelPath: s.id.ModelPath, Started: s.started}
+// firstReference describes the weights that the last probe of all replicas has found.
+func (t *teacher) firstReference() *reference {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.first
+}
+
+// firstModelPath returns the folder of the weights at the start, or "" if no server tells it.
+func (t *teacher) firstModelPath() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.modelPath
 }
 
 // verifyTeacher returns nil if k has the teacher's weights in a look that began after this call. So a swap
 // before or during a reply is seen before its scores are used or logged.
-func (p *Policy) verifyTeacher(ctx context.Context, k *rank) error {
+func (t *teacher) verifyTeacher(ctx context.Context, k *rank) error {
 	c := &k.identity
 	begunBefore := c.begun.Load()
 	select {
@@ -106,12 +127,12 @@ func (p *Policy) verifyTeacher(ctx context.Context, k *rank) error {
 	}
 	n := c.begun.Add(1)
 	k.replica.identityChecks.Add(1)
-	err := p.checkIdentity(ctx, k)
+	err := t.checkIdentity(ctx, k)
 	if ctx.Err() != nil {
 		return ctx.Err() // the cancellation of one caller must not fail the others
 	}
 	if kindOf(err) != "" {
-		p.countFailure(k.replica, err)
+		t.fleet.countFailure(k.replica, err)
 	}
 	c.ended = n
 	c.err = err
@@ -119,42 +140,44 @@ func (p *Policy) verifyTeacher(ctx context.Context, k *rank) error {
 }
 
 // checkIdentity bans the replica of k if k shows other weights twice. The caller holds the lock of k.identity.
-func (p *Policy) checkIdentity(ctx context.Context, k *rank) error {
+func (t *teacher) checkIdentity(ctx context.Context, k *rank) error {
 	r := k.replica
-	first, err := p.otherWeights(ctx, k)
+	first, err := t.otherWeights(ctx, k)
 	if err != nil || first == "" {
 		return err
 	}
 	for range confirmations {
-		again, err := p.otherWeights(ctx, k)
+		again, err := t.otherWeights(ctx, k)
 		if err != nil {
 			return err
 		}
 		if again != "" {
-			p.ban(r, again)
+			t.ban(r, again)
 			return errReroute
 		}
 	}
-	p.warnOfTeacher(notice.TeacherWeights, r, "has once looked like another model, so its scores of that moment were dropped. If several servers are behind this address, list them in urls")
+	t.warnOfTeacher(notice.TeacherWeights, r, "has once looked like another model, so its scores of that moment were dropped. If several servers are behind this address, list them in urls")
 	return errReroute
 }
 
 // otherWeights looks at k once, and says why it cannot have the teacher's weights. It is empty if it can.
-func (p *Policy) otherWeights(ctx context.Context, k *rank) (string, error) {
+func (t *teacher) otherWeights(ctx context.Context, k *rank) (string, error) {
 	r := k.replica
-	p.mu.Lock()
-	first := p.firstReference
-	label := r.observed.Name
-	p.mu.Unlock()
-	now, err := p.lookAt(ctx, k, first.text)
+	var first *reference
+	var label string
+	t.fleet.read(func(l *ledger) { // a probe changes both together
+		first = t.firstReference()
+		label = l.observedLabel(r)
+	})
+	now, err := t.lookAt(ctx, k, first.text)
 	if err != nil {
 		return "", err
 	}
-	if now.label != label || !p.works(r) {
+	if now.label != label || !t.fleet.works(r) {
 		// It got new weights meanwhile, or is stale. Which weights gave the reply is unknown.
 		return "", errReroute
 	}
-	stored, _ := p.teaching.references.LoadOrStore(label, &reference{first.text, now.logprobs, []dialect.Loaded{now.Loaded}})
+	stored, _ := t.references.LoadOrStore(label, &reference{first.text, now.logprobs, []dialect.Loaded{now.Loaded}})
 	ref := stored.(*reference)
 	// Two checkpoints of one training can have logprobs that are as close as rounding makes them, so the folder
 	// counts by itself. Later weights are known from one replica only, and the others may have other folders.
@@ -164,7 +187,7 @@ func (p *Policy) otherWeights(ctx context.Context, k *rank) (string, error) {
 	if d := distance(now.logprobs, ref.logprobs); d > maxRoundingDistance {
 		return fmt.Sprintf("the logprobs of a fixed text differ by %.2f on average, and rounding explains at most %g", d, maxRoundingDistance), nil
 	}
-	p.warnOfDoubt(k, ref, now)
+	t.warnOfDoubt(k, ref, now)
 	k.identity.last = now
 	return "", nil
 }
@@ -178,7 +201,7 @@ func (l look) mayBeFrom(origin dialect.Loaded) bool {
 }
 
 // warnOfDoubt warns of what fits the same weights as well as slightly different ones.
-func (p *Policy) warnOfDoubt(k *rank, ref *reference, now look) {
+func (t *teacher) warnOfDoubt(k *rank, ref *reference, now look) {
 	const doubt = "A checkpoint that is only a few steps apart would look the same"
 	r := k.replica
 	last := k.identity.last
@@ -186,28 +209,28 @@ func (p *Policy) warnOfDoubt(k *rank, ref *reference, now look) {
 	startedAs := func(o dialect.Loaded) bool { return o.Started == now.Started }
 	isNewProcess := now.Started != "" && now.Started != last.Started && (last.logprobs != nil || !slices.ContainsFunc(ref.origins, startedAs))
 	if isNewProcess && shift > sameLogprob {
-		p.warnOfTeacher(notice.TeacherWeights, r, "was started during the job, and its logprobs differ no more than rounding explains. "+doubt)
+		t.warnOfTeacher(notice.TeacherWeights, r, "was started during the job, and its logprobs differ no more than rounding explains. "+doubt)
 	}
 	if i := slices.IndexFunc(ref.origins, func(o dialect.Loaded) bool { return !now.mayBeFrom(o) }); i >= 0 && shift > sameLogprob {
-		p.warnOfTeacher(notice.TeacherWeights, r, fmt.Sprintf("has loaded %s, and another one %s. Their logprobs differ no more than rounding explains. %s", folder(now.Loaded), folder(ref.origins[i]), doubt))
+		t.warnOfTeacher(notice.TeacherWeights, r, fmt.Sprintf("has loaded %s, and another one %s. Their logprobs differ no more than rounding explains. %s", folder(now.Loaded), folder(ref.origins[i]), doubt))
 	}
 	// Noise differs from one look to the next, and other weights do not.
 	if last.logprobs != nil && shift > minShift && distance(now.logprobs, last.logprobs) < shift/4 {
-		p.warnOfTeacher(notice.TeacherWeights, r, "keeps giving a fixed text slightly other logprobs than at the start, which rounding can explain. "+doubt)
+		t.warnOfTeacher(notice.TeacherWeights, r, "keeps giving a fixed text slightly other logprobs than at the start, which rounding can explain. "+doubt)
 	}
 }
 
 // lookAt reads the label last, so that an update during the look shows in it.
-func (p *Policy) lookAt(ctx context.Context, k *rank, text rollout.Tokens) (now look, err error) {
+func (t *teacher) lookAt(ctx context.Context, k *rank, text rollout.Tokens) (now look, err error) {
 	r := k.replica
 	s := r.probeResult.Load()
-	err = p.retryBriefly(ctx, func() error {
-		if !p.works(r) {
+	err = t.sender.retryBriefly(ctx, func() error {
+		if !t.fleet.works(r) {
 			return errReroute
 		}
 		o := scoring(text)
 		o.Rank = k.index
-		scores, err := p.send(ctx, r, s, o, p.timeLimit(o))
+		scores, err := t.sender.send(ctx, r, s, o, t.sender.timeLimit(o))
 		if err != nil {
 			return err
 		}
@@ -218,7 +241,7 @@ func (p *Policy) lookAt(ctx context.Context, k *rank, text rollout.Tokens) (now 
 		if err != nil {
 			return err
 		}
-		state, err := p.askWeights(ctx, r)
+		state, err := t.observer.askWeights(ctx, r)
 		now.label = state.Name
 		return err
 	})
@@ -227,16 +250,14 @@ func (p *Policy) lookAt(ctx context.Context, k *rank, text rollout.Tokens) (now 
 
 // ban gives r no work for the rest of the job. A probe could let it in again, if it reaches an old server behind
 // the same address.
-func (p *Policy) ban(r *replica, why string) {
-	p.change(func() {
-		r.ejections++
-		r.banned = blame.Mark(blame.Job, fmt.Errorf("it is no longer the teacher of the start: %s. Start the first model again, and resume", why))
-	})
-	p.warnOfTeacher(notice.TeacherWeights, r, "has got another model, so it gets no more work, and its last scores were dropped: "+why)
+func (t *teacher) ban(r *replica, why string) {
+	err := blame.Mark(blame.Job, fmt.Errorf("it is no longer the teacher of the start: %s. Start the first model again, and resume", why))
+	t.fleet.change(func(l *ledger) { l.ban(r, err) })
+	t.warnOfTeacher(notice.TeacherWeights, r, "has got another model, so it gets no more work, and its last scores were dropped: "+why)
 }
 
-func (p *Policy) warnOfTeacher(code notice.Code, r *replica, text string) {
-	if p.isTeacher() {
-		p.warnings.WarnEach(code, "the teacher's server "+r.conn.Name+" "+text)
+func (t *teacher) warnOfTeacher(code notice.Code, r *replica, text string) {
+	if t.isTeacher() {
+		t.warnings.WarnEach(code, "the teacher's server "+r.conn.Name+" "+text)
 	}
 }

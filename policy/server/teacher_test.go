@@ -110,7 +110,7 @@ func (s *school) change(host string, f func(*teacherServer)) {
 func (s *school) score(ctx context.Context, p *Policy) (float32, error) {
 	p.Abilities().FixWeights()
 	ctx = blame.WithOutageWait(ctx, &blame.OutageWait{Limit: time.Minute})
-	got, err := p.scoreTop(ctx, rollout.NewTokens(1), []rollout.TokenID{3}, 0)
+	got, err := p.generator.scoreTop(ctx, rollout.NewTokens(1), []rollout.TokenID{3}, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -169,7 +169,7 @@ func TestATeacherThatChanges(t *testing.T) {
 					}
 					require.Less(t, time.Since(began), 3*time.Minute)
 					require.NoError(t, p.Close())
-					warnings := strings.Join(p.warnings.Texts(), "\n")
+					warnings := strings.Join(p.teacher.warnings.Texts(), "\n")
 					require.Contains(t, warnings, c.warning)
 					require.Equal(t, c.warning == "", warnings == "", warnings)
 				})

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"focus/internal/notice"
 	"focus/policy"
@@ -15,13 +16,32 @@ import (
 	"focus/rollout"
 )
 
+// updateTracker follows the changes of the weights that others make: a trainer, a caller of [Policy.SetVersion], or the
+// owner of a training. It asks and marks the replicas, and then tells the ledger what it has found.
+type updateTracker struct {
+	fleet      *fleet
+	served     *servedModel
+	observer   *observer
+	prober     *prober
+	flusher    *pictureFlusher
+	background *background
+	warnings   *notice.Channel
+
+	// mu guards the rest. The fleet's lock may be taken under it, but not the other way round.
+	mu sync.Mutex
+	// atPause has the state of each replica at the start of the trainer's pause. It is nil outside a pause.
+	atPause map[*replica]observedState
+	// roots has every folder with which a replica is known to have been started.
+	roots map[*replica][]string
+}
+
 // train implements [policy.Abilities.Train].
-func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error {
-	all := p.all()
-	p.warnOfExternalCache(all)
+func (u *updateTracker) train(ctx context.Context, version rollout.PolicyVersion) error {
+	all := u.fleet.all()
+	u.warnOfExternalCache(all)
 	name := string(version)
-	states := p.observeAll(ctx, all, p.readState)
-	label, errEarlierTraining := p.startLabel(all, states, name)
+	states := u.observer.observeAll(ctx, all, u.observer.readState)
+	label, errEarlierTraining := u.startLabel(all, states, name)
 	t := &policy.Training{Proofs: map[string]string{}}
 	switch {
 	case errEarlierTraining != nil:
@@ -35,45 +55,36 @@ func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error
 		// The training begins at, say, step 40, whose weights were sent to the servers before. A restart
 		// would lose them, so each process gets its own proof below.
 	}
-	marked := p.observeAll(ctx, slices.Collect(maps.Keys(states)), func(ctx context.Context, r *replica) (observedState, error) {
+	marked := u.observer.observeAll(ctx, slices.Collect(maps.Keys(states)), func(ctx context.Context, r *replica) (observedState, error) {
 		s := states[r]
 		l := s.Label
 		if t.Everyone == "" && l.Name == label && l.Mark == "" {
 			l.Mark = update.NewMark()
 		}
-		return p.setFirstLabel(ctx, r, s, l)
+		return u.setFirstLabel(ctx, r, s, l)
 	})
 	if errEarlierTraining == nil && label != "" && name != "" && name != label {
-		p.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("the servers call their weights %q, and this training calls them %q. If they are not yours, load yours with update_weights before the first batch", label, name))
+		u.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("the servers call their weights %q, and this training calls them %q. If they are not yours, load yours with update_weights before the first batch", label, name))
 	}
-	p.change(func() {
-		for r, s := range marked {
-			if t.Everyone == "" && s.Name == label && !fromEarlierTraining(s, name) {
-				p.recordProof(t, r, r.bestProof(s))
-			}
-		}
-		name = cmp.Or(name, p.weights.Load().name)
-		p.adoptTrained(&weights{label: cmp.Or(name, label), name: name, training: t}, marked)
-	})
-	p.observeFirstWeights(ctx)
+	u.fleet.change(func(l *ledger) { l.beginTraining(t, name, label, marked) })
 	return errEarlierTraining
 }
 
 // warnOfExternalCache says what a training cannot know. vLLM reports success also if its connector cannot
 // be emptied (vLLM 0.32.0, reset_connector_cache in v1/core/sched/scheduler.py).
-func (p *Policy) warnOfExternalCache(all []*replica) {
+func (u *updateTracker) warnOfExternalCache(all []*replica) {
 	i := slices.IndexFunc(all, func(r *replica) bool { return r.probeResult.Load().ExternalCache })
 	if i < 0 {
 		return
 	}
-	p.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("server %s offloads its KV cache through a connector or a store that focus may be unable to empty. "+
+	u.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("server %s offloads its KV cache through a connector or a store that focus may be unable to empty. "+
 		"Unless that follows cache_salt, rollouts after an update read the cache of older weights; `focus help inference` has flags that are safe", all[i].conn.Name))
 }
 
 // setFirstLabel gives the label l to r at the start of a training. It does so also if r has that label, to
 // warn early of a server that can give no proof.
-func (p *Policy) setFirstLabel(ctx context.Context, r *replica, s observedState, l update.Label) (observedState, error) {
-	s, takesLabels, err := p.relabel(ctx, r, s, l)
+func (u *updateTracker) setFirstLabel(ctx context.Context, r *replica, s observedState, l update.Label) (observedState, error) {
+	s, takesLabels, err := u.observer.relabel(ctx, r, s, l)
 	switch {
 	case err != nil:
 		return s, err
@@ -81,7 +92,7 @@ func (p *Policy) setFirstLabel(ctx context.Context, r *replica, s observedState,
 		// It has just restarted, or several servers share its address. It gets no proof.
 		return s, errLabelLost
 	case !takesLabels && s.started == "":
-		p.change(func() { p.warnOfNoProof(r) })
+		warnOfNoProof(u.warnings, r)
 	}
 	return s, nil
 }
@@ -97,7 +108,7 @@ func fromEarlierTraining(s observedState, name string) bool {
 
 // startLabel returns the servers' name for the weights with which a training begins. It fails if all
 // servers have those of an earlier training.
-func (p *Policy) startLabel(all []*replica, states map[*replica]observedState, name string) (string, error) {
+func (u *updateTracker) startLabel(all []*replica, states map[*replica]observedState, name string) (string, error) {
 	var labels []string
 	var errEarlierTraining error
 	for _, r := range all {
@@ -109,7 +120,7 @@ func (p *Policy) startLabel(all []*replica, states map[*replica]observedState, n
 	}
 	// If the servers disagree, the trainer's own name wins, then the newest weights that the policy knows, and then
 	// the first server. Servers with another name get no work.
-	probed := p.weights.Load().label
+	probed := u.served.newest.Load().label
 	switch {
 	case len(labels) == 0:
 		return probed, errEarlierTraining
@@ -121,73 +132,48 @@ func (p *Policy) startLabel(all []*replica, states map[*replica]observedState, n
 	return labels[0], nil
 }
 
-// adoptTrained makes w the trainer's weights. states are those of the replicas at this update. The caller holds p.mu.
-func (p *Policy) adoptTrained(w *weights, states map[*replica]observedState) {
-	for _, r := range p.replicas {
-		r.atUpdate = nil
-		if _, ok := w.training.Proofs[r.conn.Name]; !ok && !r.left {
-			// The empty proof holds for no process. It tells a worker that this server is its owner's.
-			w.training.Proofs[r.conn.Name] = ""
-		}
-	}
-	for r, s := range states {
-		r.atUpdate = &s
-		r.record(s, w)
-	}
-	p.adopt(w)
-}
-
-// ownReplicas returns the replicas that this policy marks. A worker does not mark the servers of its owner.
-func (p *Policy) ownReplicas() []*replica {
-	all := p.all()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.DeleteFunc(all, func(r *replica) bool { return r.belongsToOwner })
-}
-
 // markForPause makes sure that each process can be recognised after a pause, and that a later training
 // knows that its weights may have changed. The mark is written before the trainer sends weights: afterwards
 // it could reach a process that has just restarted. The caller calls end when the pause ends.
-func (p *Policy) markForPause(ctx context.Context) (end func()) {
-	w := p.weights.Load()
+func (u *updateTracker) markForPause(ctx context.Context) (end func()) {
+	w := u.served.newest.Load()
 	if w.training == nil {
 		return func() {}
 	}
+	var undoMu sync.Mutex
 	undo := map[*replica]update.Label{}
-	states := p.observeAll(ctx, p.ownReplicas(), func(ctx context.Context, r *replica) (observedState, error) {
-		s, err := p.readState(ctx, r)
+	states := u.observer.observeAll(ctx, u.fleet.ownReplicas(), func(ctx context.Context, r *replica) (observedState, error) {
+		s, err := u.observer.readState(ctx, r)
 		if err != nil {
 			return s, err
 		}
-		p.hasNewRoot(ctx, r) // only a root that comes during the pause counts
+		u.hasNewRoot(ctx, r) // only a root that comes during the pause counts
 		recognisable := false
-		p.change(func() {
-			r.record(s, w)
-			// It has a mark from an earlier pause, or a trainer names its weights, which is a proof too.
-			recognisable = s.Trained || s.Mark == "" && r.hasTrainerName(s)
-		})
+		u.fleet.change(func(l *ledger) { recognisable = l.recordAtPause(r, s, w) })
 		if recognisable {
 			return s, nil
 		}
-		now, err := p.mark(ctx, r, s)
+		now, err := u.mark(ctx, r, s)
 		if now.Trained && now.Name == s.Name && proof(w.training.Everyone).is(byFirst) {
-			p.change(func() { undo[r] = s.Label })
+			undoMu.Lock()
+			undo[r] = s.Label
+			undoMu.Unlock()
 		}
 		return now, err
 	})
-	p.notePause(states)
+	u.notePause(states)
 	return func() {
-		defer p.notePause(nil)
-		if p.weights.Load() != w {
+		defer u.notePause(nil)
+		if u.served.newest.Load() != w {
 			// There was an update, so the marks are right.
 			return
 		}
 		// The pause brought no update. A server with its first weights must lose the mark "trained", or the
 		// proof byFirst would not hold for it and it would get no work.
-		p.observeAll(p.life, p.ownReplicas(), func(ctx context.Context, r *replica) (observedState, error) {
-			s, err := p.readState(ctx, r)
+		u.observer.observeAll(u.background.ctx, u.fleet.ownReplicas(), func(ctx context.Context, r *replica) (observedState, error) {
+			s, err := u.observer.readState(ctx, r)
 			if old, ok := undo[r]; ok && err == nil && s.Label == states[r].Label {
-				s, _, err = p.relabel(ctx, r, s, old)
+				s, _, err = u.observer.relabel(ctx, r, s, old)
 			}
 			return s, err
 		})
@@ -195,22 +181,22 @@ func (p *Policy) markForPause(ctx context.Context) (end func()) {
 }
 
 // notePause records the states at the start of a pause, or with nil that it has ended.
-func (p *Policy) notePause(states map[*replica]observedState) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.atPause = states
+func (u *updateTracker) notePause(states map[*replica]observedState) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.atPause = states
 }
 
 // mark labels r, which was just seen as s, as trained.
-func (p *Policy) mark(ctx context.Context, r *replica, s observedState) (_ observedState, err error) {
+func (u *updateTracker) mark(ctx context.Context, r *replica, s observedState) (_ observedState, err error) {
 	for range 3 {
 		var takes bool
-		s, takes, err = p.relabel(ctx, r, s, update.Label{Name: s.Name, Mark: cmp.Or(s.Mark, update.NewMark()), Trained: true})
+		s, takes, err = u.observer.relabel(ctx, r, s, update.Label{Name: s.Name, Mark: cmp.Or(s.Mark, update.NewMark()), Trained: true})
 		if err != nil || !takes || s.Trained {
 			return s, err
 		}
 	}
-	p.warnings.WarnEach(notice.WeightsUpdate, fmt.Sprintf("server %s does not keep the label of its weights, so it misses this update. If several servers share this address, list each in policy.urls", r.conn.Name))
+	u.warnings.WarnEach(notice.WeightsUpdate, fmt.Sprintf("server %s does not keep the label of its weights, so it misses this update. If several servers share this address, list each in policy.urls", r.conn.Name))
 	return s, errLabelLost
 }
 

@@ -174,17 +174,17 @@ func TestTheStartSaysThatAServerGivesNoProof(t *testing.T) {
 func TestAWorkerFollowsTheProofsOfItsOwner(t *testing.T) {
 	eachProver(t, func(t *testing.T, f *farm) {
 		owner, worker := f.trained("a", "0"), f.policy("a.alias b")
-		worker.inherit(owner.lineage())
+		worker.tracker.inherit(owner.lineage())
 		require.Equal(t, "a.alias:0=first b:0=first", f.truth(worker))
 		f.paused(worker, "", func() {
 			f.paused(owner, "1", f.send("a b", "one"))
-			worker.inherit(owner.lineage())
+			worker.tracker.inherit(owner.lineage())
 		})
 		require.Equal(t, "a.alias:1=one b:1=one", f.truth(worker))
 		f.with("a", (*machine).restart)
 		require.Equal(t, "b:1=one", f.truth(worker))
 		late := f.policy("a b")
-		late.inherit(owner.lineage())
+		late.tracker.inherit(owner.lineage())
 		require.Empty(t, f.truth(late), "nobody knows that b was there at the update")
 	})
 }
@@ -204,7 +204,7 @@ func TestEachReplyHasTheWeightsOfTheLastUpdate(t *testing.T) {
 				faults := rand.New(rand.NewPCG(seed, 1))
 				script := rand.New(rand.NewPCG(seed, 2))
 				owner, worker := f.trained("a b c", "0"), f.policy("a b c")
-				worker.inherit(owner.lineage())
+				worker.tracker.inherit(owner.lineage())
 				f.with("a", func(*machine) {
 					f.before = func(m *machine, _ string) {
 						if faults.IntN(25) == 0 {
@@ -228,7 +228,7 @@ func TestEachReplyHasTheWeightsOfTheLastUpdate(t *testing.T) {
 								})
 							})
 						}
-						worker.inherit(owner.lineage())
+						worker.tracker.inherit(owner.lineage())
 					})
 					f.with("a b c", func(m *machine) { m.cut = false })
 					time.Sleep(time.Duration(script.IntN(3)) * time.Second)

@@ -37,7 +37,7 @@ func TestOnlyAnSGLangWithATokenizerGetsStopStrings(t *testing.T) {
 		p := newPolicy(t, config(srv.URL))
 		require.NoError(t, p.Probe(t.Context()))
 		// A request that has waited while such a server joined still has its stop strings.
-		require.Equal(t, skips, p.refusesStops.Swap(false), "whether replies come in short parts")
+		require.Equal(t, skips, p.served.refusesStops.Swap(false), "whether replies come in short parts")
 		sp := sampling(20)
 		sp.StopStrings = []string{"never"}
 		_, err = p.Generate(t.Context(), prompt(1), sp)
@@ -48,7 +48,6 @@ func TestOnlyAnSGLangWithATokenizerGetsStopStrings(t *testing.T) {
 
 func TestTheAdviceForImagesFitsTheReleaseOfTheServer(t *testing.T) {
 	p := newPolicy(t, config("http://127.0.0.1:1"))
-	p.cfg.Dialect = ""
 	for _, c := range []struct{ dialect, version, want string }{
 		{"vllm", "0.24.0", "vLLM 0.24.0, which is too old for images"},
 		{"vllm", "0.32.0", "start vLLM with --enable-scale-out"},
@@ -57,6 +56,6 @@ func TestTheAdviceForImagesFitsTheReleaseOfTheServer(t *testing.T) {
 		{"sglang", "0.5.15.post1", "does not return its prompt"},
 	} {
 		s := &probeResult{id: dialect.Identity{Dialect: dialect.Named(c.dialect), Version: c.version}}
-		require.ErrorContains(t, p.checkPictureRoute(p.all()[0], s), c.want)
+		require.ErrorContains(t, checkPictureRoute(p.fleet.all()[0], s, ""), c.want)
 	}
 }

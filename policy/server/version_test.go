@@ -100,8 +100,8 @@ func TestAStaleReplicaThatRepeatsItsLabelStaysStale(t *testing.T) {
 		c.start("a", steady(), "v2")
 		c.start("b", steady(), "unknown")
 		p := c.policy("a b")
-		b := p.all()[1]
-		p.change(func() { p.observe(b, b.observed) }) // as for a server that names its weights only in replies
+		b := p.fleet.all()[1]
+		p.fleet.change(func(l *ledger) { l.observe(b, b.observed) }) // as for a server that names its weights only in replies
 		require.Equal(t, "a:v2", play(t.Context(), t, p, 8))
 	})
 }

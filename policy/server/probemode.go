@@ -10,33 +10,10 @@ import (
 	"focus/rollout"
 )
 
-// mode returns the kind of the servers' logprobs.
-func (p *Policy) mode() rollout.LogprobMode {
-	return cmp.Or(p.server.Load().Mode, p.cfg.LogprobMode, rollout.LogprobsRaw)
-}
-
-// modeFor returns the kind of the logprobs that r gives with these sampling parameters.
-func (p *Policy) modeFor(r *replica, sp rollout.SamplingParams) rollout.LogprobMode {
-	switch mode := p.mode(); {
-	case slices.Contains(sp.Arrays, rollout.ArraySamplingMask):
-		return rollout.LogprobsProcessed // they come with the mask
-	case mode == rollout.LogprobsRaw, !r.probeResult.Load().id.Dialect.Tempers:
-		return mode
-	case sp.Temperature == 0, sp.TopK == 1, sp.Temperature == 1 && sp.Truncates():
-		// This server applies the temperature but no truncation. Greedy sampling and a temperature of 1 leave
-		// the model's logprobs as they are.
-		return rollout.LogprobsRaw
-	case sp.Truncates():
-		// With temperature 0.7 and top-p 0.9, they are neither those of the model nor those of the sampler.
-		return rollout.LogprobsTempered
-	}
-	return rollout.LogprobsProcessed
-}
-
 // measureMode finds out whether the logprobs are raw or processed. At temperature 0.5 the
 // difference between two logprobs doubles if they are processed, and stays the same if they are raw.
 func (b *probe) measureMode(ctx context.Context) error {
-	set := b.p.cfg.LogprobMode
+	set := b.cfg.LogprobMode
 	b.Mode = b.id.Dialect.Mode
 	if b.masks {
 		b.Mode = rollout.LogprobsProcessed // or it would not have started
@@ -120,10 +97,10 @@ func (b *probe) topAfter(ctx context.Context, prompt rollout.Tokens, temperature
 	o.Prompt = prompt
 	o.Sampling.Temperature = temperature
 	o.Top = k
-	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(b.p.timeLimit(o), probeTimeout), probeTimeout/4))
+	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(b.sender.timeLimit(o), probeTimeout), probeTimeout/4))
 	defer cancel()
-	err = b.p.retryBriefly(ctx, func() (err error) {
-		b.p.fillRequest(ctx, &b.probeResult, o)
+	err = b.sender.retryBriefly(ctx, func() (err error) {
+		b.sender.fillRequest(ctx, &b.probeResult, o)
 		top, err = b.id.Dialect.Alternatives(ctx, b.r.conn, o)
 		return err
 	})

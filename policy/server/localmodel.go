@@ -1,0 +1,193 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+
+	"focus/internal/hub"
+	"focus/internal/pyjson"
+	"focus/internal/replytext"
+	"focus/policy/internal/dialect"
+	"focus/policy/render"
+	"focus/policy/tinylm"
+	"focus/rollout"
+)
+
+// localModel is what a policy knows about the model without a server: its tokenizer, its chat template and its
+// config.json. It does not change after [Open] has returned, so it has no lock.
+type localModel struct {
+	// chatField is where the tokenizer and the template are kept. It is the address of the exported field
+	// [Policy.Chat], which a caller may set after [New].
+	chatField **render.Chat
+	// tokenizer is the name of the model as in [Config.Tokenizer], and folder is the folder with its files.
+	tokenizer, folder string
+	// vocabulary is the number of ids of the model; 0 if it is not known.
+	vocabulary rollout.TokenID
+	// idCount returns the result of countIDs, which it computes only once.
+	idCount func() int
+	// experts is the shape of one token's routed experts: layers, and experts in each. It is nil if that is not known.
+	experts []int
+	// pictureMark has the ids that the chat template writes for an image. pictureIDs are the ids that may stand
+	// only inside an image. Both are nil for a text model.
+	pictureMark, pictureIDs []rollout.TokenID
+}
+
+func newLocalModel(chatField **render.Chat, tokenizer, folder string) *localModel {
+	m := &localModel{chatField: chatField, tokenizer: tokenizer, folder: folder}
+	m.idCount = sync.OnceValue(m.countIDs)
+	return m
+}
+
+func (m *localModel) chat() *render.Chat { return *m.chatField }
+
+// load reads the tokenizer, the chat template and config.json. If the model has no folder yet, load finds or
+// downloads one, and writes a line about each long download to progress.
+func (m *localModel) load(ctx context.Context, options render.Options, progress io.Writer) (err error) {
+	if m.tokenizer == dialect.Embedded {
+		m.vocabulary = vocabulary(tinylm.Bundled())
+		m.experts = expertShape(tinylm.Bundled())
+		*m.chatField, err = render.LoadFS(tinylm.Bundled(), options)
+		return err
+	}
+	if m.folder == "" {
+		m.folder, err = hub.Tokenizer(ctx, m.tokenizer, progress)
+		if err != nil {
+			return fmt.Errorf("tokenizer: %w", err)
+		}
+	}
+	*m.chatField, err = render.Load(m.folder, options)
+	if err != nil {
+		return fmt.Errorf("tokenizer: %w", err)
+	}
+	m.vocabulary = vocabulary(os.DirFS(m.folder))
+	m.experts = expertShape(os.DirFS(m.folder))
+	return nil
+}
+
+// vocabulary returns vocab_size of config.json in a model's folder, or 0.
+func vocabulary(dir fs.FS) rollout.TokenID {
+	var config struct {
+		Size rollout.TokenID `json:"vocab_size"`
+		Text struct {
+			Size rollout.TokenID `json:"vocab_size"`
+		} `json:"text_config"`
+	}
+	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
+		_ = json.Unmarshal(data, &config)
+	}
+	return cmp.Or(config.Text.Size, config.Size) // old Llava models have a smaller, unused size outside
+}
+
+// expertShape returns the layers and the experts for a token from config.json in a model's folder, or nil.
+func expertShape(dir fs.FS) []int {
+	type shape struct {
+		Layers  int `json:"num_hidden_layers"`
+		Experts int `json:"num_experts_per_tok"`
+	}
+	var config struct {
+		shape
+		Text shape `json:"text_config"`
+	}
+	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
+		_ = json.Unmarshal(data, &config) // only a job that asks for experts needs it
+	}
+	for _, s := range []shape{config.shape, config.Text} {
+		if s.Layers > 0 && s.Experts > 0 {
+			return []int{s.Layers, s.Experts}
+		}
+	}
+	return nil
+}
+
+// locateModel returns the folder with the config.json of a model that a server names, or "".
+func (m *localModel) locateModel(ctx context.Context, name string) string {
+	if name == m.tokenizer {
+		return m.folder
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	folder, _ := hub.Tokenizer(ctx, name, nil) // it may be a folder of another machine
+	return folder
+}
+
+// countIDs returns the number of ids that the model can choose, or 0. Without a config.json, those of the tokenizer
+// stand for them: a model has only a few more, as padding.
+func (m *localModel) countIDs() int {
+	if m.vocabulary > 0 || m.chat() == nil {
+		return int(m.vocabulary)
+	}
+	if tokens := m.chat().Abilities().Vocabulary; tokens != nil {
+		return len(tokens())
+	}
+	return 0
+}
+
+// checkIDs has the checks that need the model's folder. A server can end a reply at a stop id of
+// its own, but never at ordinary text.
+func (m *localModel) checkIDs(part dialect.Piece, o *dialect.Request) error {
+	for i, id := range part.IDs {
+		if id < 0 || m.vocabulary > 0 && id >= m.vocabulary {
+			return fmt.Errorf("id %d at position %d is outside the vocabulary of the model", id, i)
+		}
+	}
+	last := part.Matched
+	if part.Finish == rollout.FinishStop && !slices.Contains(o.Sampling.StopIDs, last) && !m.chat().IsAdded(last) {
+		return fmt.Errorf("finish_reason is stop, but the last id %d is ordinary text", last)
+	}
+	return nil
+}
+
+// findPictureMark notes the ids that stand for an image. It reports whether the chat template writes any.
+func (m *localModel) findPictureMark() bool {
+	mark, reserved, err := m.chat().PictureMark()
+	if err != nil {
+		return false // checkPictures and the first picture report it
+	}
+	m.pictureMark = mark
+	// A text model can have the tokenizer of its larger family, and a server refuses a stop id that the model lacks.
+	m.pictureIDs = slices.DeleteFunc(reserved, func(id rollout.TokenID) bool { return m.vocabulary > 0 && id >= m.vocabulary })
+	return true
+}
+
+// expansionOf returns a prompt that is only the mark of a picture.
+func (m *localModel) expansionOf(picture rollout.Picture) rollout.Tokens {
+	return rollout.Tokens{}.AppendPicture(picture, m.pictureMark, m.pictureMark)
+}
+
+// withPictureStops adds the reserved ids to the stop ids. After a sampled one, a server would put the next picture
+// in its place.
+func (m *localModel) withPictureStops(stops []rollout.TokenID) []rollout.TokenID {
+	if len(m.pictureIDs) == 0 {
+		return stops
+	}
+	return slices.Concat(stops, m.pictureIDs)
+}
+
+// hasStopString reports whether the last n of ids complete one of the stop strings.
+func (m *localModel) hasStopString(ids []rollout.TokenID, n int, stops []string) bool {
+	if len(stops) == 0 {
+		return false
+	}
+	text, _ := m.chat().Decode(ids[max(0, len(ids)-n-replytext.LongestStop(stops)):])
+	return replytext.HasStop(text, stops)
+}
+
+// settleStop marks a part that a stop string has ended as unfinished. [Policy.Generate] then looks for the string
+// itself, and goes on if the server has read another text in these ids. Some servers do not say what has ended a reply.
+func (m *localModel) settleStop(part *dialect.Piece, o *dialect.Request) {
+	stops := o.Sampling.StopStrings
+	if len(stops) == 0 || part.Finish != rollout.FinishStop || slices.Contains(o.Sampling.StopIDs, part.Matched) {
+		return
+	}
+	if part.Matched < 0 || m.hasStopString(part.IDs, len(part.IDs), stops) {
+		part.Finish = rollout.FinishLength
+		part.Matched = -1
+	}
+}

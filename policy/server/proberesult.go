@@ -1,0 +1,125 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+
+	"focus/policy/internal/dialect"
+	"focus/policy/internal/pool"
+	update "focus/policy/internal/weights"
+	"focus/rollout"
+)
+
+// probeResult is what a probe has found.
+type probeResult struct {
+	Capabilities
+	id    dialect.Identity
+	label update.Label
+	// hidesRanks says that it reports data-parallel ranks, but refuses a request that names one.
+	hidesRanks bool
+	// masks says that it is a vLLM that returns sampling masks.
+	masks bool
+	// omitsSeeds says that the requests of rollouts go without their seeds.
+	omitsSeeds bool
+	// fixedText has the ids of Loaded.Logprobs, and started is the time at which its process began, if it tells that.
+	fixedText rollout.Tokens
+	started   string
+}
+
+// The number of requests that a rank may have at first: if it reports its load, if it also tells the
+// size of its cache, and if it reports no load.
+const (
+	limitWithLoad      = 32
+	limitWithCacheSize = 256
+	limitWithoutLoad   = 512
+)
+
+// takesParts reports whether a long reply may be sampled in parts on this server.
+func (s *probeResult) takesParts() bool { return s.id.Cache > 0 && s.id.Dialect.Continues }
+
+func (s *probeResult) limit() int {
+	switch {
+	case !s.Load:
+		return limitWithoutLoad
+	case s.takesParts():
+		return limitWithCacheSize
+	}
+	return limitWithLoad
+}
+
+// ranks returns the number of data-parallel ranks among which requests choose.
+func (s *probeResult) ranks() int { return max(1, s.id.Ranks) }
+
+// loadOfEach returns one load for each rank, from those that the server has reported.
+func (s *probeResult) loadOfEach(reported []pool.Load) []pool.Load {
+	loads := make([]pool.Load, s.ranks())
+	copy(loads, reported)
+	if len(loads) == 1 {
+		loads[0] = dialect.Sum(reported)
+	}
+	for i := range loads {
+		loads[i].Offloads = loads[i].Offloads || s.id.Offloads
+	}
+	return loads
+}
+
+// origin returns what the probe has found. A router can name another worker's folder each time.
+func (s *probeResult) origin() dialect.Loaded {
+	if s.Router {
+		return dialect.Loaded{}
+	}
+	return dialect.Loaded{Root: s.id.Root, ModelPath: s.id.ModelPath, Started: s.started}
+}
+
+// checkRequest refuses sampling parameters that the server would change or fail on.
+func (s *probeResult) checkRequest(o *dialect.Request) error {
+	if accepts := s.id.Dialect.Accepts; accepts != nil {
+		if err := accepts(o.Sampling); err != nil {
+			return err
+		}
+	}
+	if o.Score {
+		return nil // the dialect gives such a request the top-k that it needs
+	}
+	return s.checkTopK(o.Sampling)
+}
+
+// checkTopK refuses sampling parameters that the server would answer with status 500, which looks like an outage.
+func (s *probeResult) checkTopK(sp rollout.SamplingParams) error {
+	if s.masks && sp.Temperature > 0 && sp.TopK == 0 {
+		return errors.New("vLLM was started with --return-sampling-mask, so it needs top-k in every request: set sampling.top_k, or remove that flag")
+	}
+	return nil
+}
+
+// checkGivesArrays says why the server cannot give the arrays of sp, as far as that is known without a request.
+func (s *probeResult) checkGivesArrays(sp rollout.SamplingParams) error {
+	for _, name := range sp.Arrays {
+		switch mask := name == rollout.ArraySamplingMask; {
+		case mask && s.Engine == "vLLM" && !s.masks:
+			return fmt.Errorf("it returns no sampling mask: start vLLM with %s", dialect.MaskFlags)
+		case mask && s.masks && !s.id.Dialect.Gives(name):
+			return errors.New("vLLM returns a sampling mask only on its other route: remove policy.dialect")
+		case !s.id.Dialect.Gives(name):
+			return fmt.Errorf("focus cannot get %s from %s: vLLM and SGLang give sampling_mask and routed_experts", name, s.Engine)
+		case name == rollout.ArrayRoutedExperts && s.Engine == "SGLang" && s.Offloads:
+			// SGLang stores the experts under a token's slot in the GPU's cache, and a token that comes back from
+			// the CPU gets another slot (SGLang 1.0.1, get_topk in srt/state_capturer/base.py).
+			return errors.New("SGLang returns wrong routed experts for tokens that it has offloaded: start it without --enable-hierarchical-cache or other offload")
+		case mask && sp.TopK == 0:
+			return fmt.Errorf("%s returns a sampling mask only with top-k: set sampling.top_k, for example to 1024", s.Engine)
+		}
+	}
+	return nil
+}
+
+// withoutDeadlyStops leaves out the stop strings for a server without a tokenizer, because they end the scheduler
+// of SGLang 0.5.12. A request still has them if such a server has joined while it waited.
+func (s *probeResult) withoutDeadlyStops(o *dialect.Request) *dialect.Request {
+	if !s.id.NoTokenizer {
+		return o
+	}
+	plain := *o
+	plain.Sampling.StopStrings = nil
+	return &plain
+}

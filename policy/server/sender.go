@@ -1,0 +1,142 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"focus/internal/backoff"
+	"focus/policy"
+	"focus/policy/internal/dialect"
+	"focus/rollout"
+)
+
+// sender sends a request to one replica, without the pool. It gives the request an id and a time limit, and aborts it if
+// the server may still be running it.
+type sender struct {
+	model   *localModel
+	served  *servedModel
+	aborter *aborter
+	pauser  *pauser
+	// These are the settings of the same names in [Config].
+	priority, retries        int
+	generateTimeout, backoff time.Duration
+
+	// nonce is a random text that keeps the request ids of this policy apart from those of others.
+	nonce string
+	// lastID is the number in the last request id.
+	lastID atomic.Int64
+	// slowest is the longest time that a good reply has taken, in nanoseconds.
+	slowest atomic.Int64
+}
+
+func newSender(cfg Config, model *localModel, served *servedModel, aborter *aborter, pauser *pauser) *sender {
+	return &sender{
+		model: model, served: served, aborter: aborter, pauser: pauser,
+		priority: cfg.Priority, retries: cfg.Retries, generateTimeout: cfg.GenerateTimeout, backoff: cfg.Backoff,
+		nonce: strings.ToLower(rand.Text()[:8]),
+	}
+}
+
+// send sends a request under a new id. If it may still be running afterwards, it is aborted.
+func (sd *sender) send(ctx context.Context, r *replica, s *probeResult, o *dialect.Request, limit time.Duration) (dialect.Piece, error) {
+	sd.fillRequest(ctx, s, o)
+	limited, cancel := context.WithTimeout(ctx, cmp.Or(limit, math.MaxInt64))
+	defer cancel()
+	r.running.Store(o.ID, cancel)
+	defer r.running.Delete(o.ID)
+	part, err := s.id.Dialect.Send(limited, r.conn, s.withoutDeadlyStops(o))
+	if kindOf(err) == policy.KindUnreachable && !neverSent(err) {
+		sd.aborter.abort(r, s, o.ID)
+		if ctx.Err() == nil && errors.Is(limited.Err(), context.DeadlineExceeded) {
+			return part, &policy.Error{Kind: policy.KindTimeout, Server: r.conn.Name,
+				Detail: fmt.Sprintf("no reply within generate_timeout (%s), which gave this attempt %s", sd.generateTimeout, limit.Round(time.Millisecond))}
+		}
+	}
+	if err == nil && part.Finish == rollout.FinishAbort {
+		// The ids so far are good, and Generate continues them. If the policy did not ask for the abort, somebody
+		// else may have paused the server for an update.
+		if !sd.pauser.isBeginning() {
+			r.aborted.Store(true)
+		}
+		if len(part.IDs) == 0 {
+			err = &policy.Error{Kind: policy.KindAborted, Server: r.conn.Name, Status: http.StatusOK, Detail: "the server aborted the reply before its first id"}
+		}
+	}
+	return part, err
+}
+
+// fillRequest gives a request a new id, and the names that its server knows.
+func (sd *sender) fillRequest(ctx context.Context, s *probeResult, o *dialect.Request) {
+	o.Model = s.id.Model
+	o.Adapter = s.id.Adapter
+	o.Priority = sd.priority
+	o.Experts = sd.model.experts
+	o.NeedsTopK = s.masks
+	o.NamesRank = s.ranks() > 1
+	if o.Prompt.HasPictures() {
+		o.Echo = true // a server answers 200 to most mistakes with pictures, and only its prompt shows them
+		o.Mark = sd.model.pictureMark
+		o.PictureSalt = sd.pictureSalt()
+	}
+	o.ID = sd.nonce + "-" + strconv.FormatInt(sd.lastID.Add(1), 36)
+	if name := policy.OriginOf(ctx).Request; name != "" {
+		o.ID = name + "-" + o.ID
+	}
+}
+
+// pictureSalt differs between any two sets of weights, also if they have the same label. vLLM keeps an encoded
+// picture under its name, and not every trainer clears that cache after an update.
+func (sd *sender) pictureSalt() string {
+	return sd.nonce + "-" + strconv.FormatInt(sd.served.weightChanges.Load(), 10)
+}
+
+// ask sends a short request to one replica, outside the pool.
+func (sd *sender) ask(ctx context.Context, r *replica, s *probeResult, o *dialect.Request) (part dialect.Piece, err error) {
+	err = sd.retryBriefly(ctx, func() (err error) {
+		part, err = sd.send(ctx, r, s, o, sd.timeLimit(o))
+		return err
+	})
+	return part, err
+}
+
+// retryBriefly calls try again soon after an error that may pass. It is for short requests to one
+// replica, and does not wait for one that is not there.
+func (sd *sender) retryBriefly(ctx context.Context, try func() error) error {
+	wait := backoff.Doubling{First: sd.backoff / 25, Longest: sd.backoff / 2}
+	for retries := 0; ; retries++ {
+		err := try()
+		kind := kindOf(err)
+		permanent := kind == "" || kind == policy.KindRefused || neverSent(err) || errors.Is(err, context.DeadlineExceeded)
+		if permanent || retries >= min(sd.retries, 8) || wait.Wait(ctx, retries, 0) != nil {
+			return err
+		}
+	}
+}
+
+// timeLimit returns the time for a first attempt; 0 is no limit. It grows with the length that the
+// reply may have, and with the time that other replies took.
+func (sd *sender) timeLimit(o *dialect.Request) time.Duration {
+	if sd.generateTimeout == 0 {
+		return 0
+	}
+	limit := float64(sd.generateTimeout) * max(1, float64(o.Max)/timeoutIDs)
+	return time.Duration(min(max(limit, 2*float64(sd.slowest.Load())), math.MaxInt64>>maxTimeouts))
+}
+
+// noteReplyTime records how long a good reply has taken. Time limits grow with the slowest one.
+func (sd *sender) noteReplyTime(took time.Duration) {
+	if took > sd.slowestReply() {
+		sd.slowest.Store(int64(took))
+	}
+}
+
+func (sd *sender) slowestReply() time.Duration { return time.Duration(sd.slowest.Load()) }
