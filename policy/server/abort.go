@@ -20,7 +20,7 @@ const (
 // aborter tells servers in the background to stop requests.
 type aborter struct {
 	background *background
-	// adminKeyEnv is [Config.AdminKeyEnv].
+	// adminKeyEnv names the environment variable that has the servers' admin key.
 	adminKeyEnv string
 	// slots has one element for each abort request that is running.
 	slots chan struct{}
@@ -32,18 +32,18 @@ func newAborter(background *background, adminKeyEnv string) *aborter {
 	return &aborter{background: background, adminKeyEnv: adminKeyEnv, slots: make(chan struct{}, maxAborts)}
 }
 
-// abort tells a server in the background to stop an attempt, if it has a route for that.
+// abort tells a server in the background to stop one request, if the server has a route for that.
 func (a *aborter) abort(r *replica, s *probeResult, id string) {
 	if s.Abort != "" {
 		a.sendAbort(r.conn, s.Abort, s.id.Dialect.AbortBody(id))
 	}
 }
 
-// abortsPerRank is how many aborts go at once to a server that has a process for each rank. A process then gets none of
-// them in about one round of fifty.
+// abortsPerRank is how many abort requests go at once, for each rank, to a server that has a process for each rank.
+// With that many, a process gets none of them in only about one round of fifty.
 const abortsPerRank = 4
 
-// abortEach tells r to stop these requests.
+// abortEach tells a replica to stop the requests with these ids.
 func (a *aborter) abortEach(r *replica, ids []string) {
 	s := r.probeResult.Load()
 	list := s.id.Dialect.AbortListBody
@@ -72,7 +72,7 @@ func (a *aborter) sendAbort(c *dialect.Conn, path string, body any) {
 		ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 		defer cancel()
 		a.slots <- struct{}{}
-		_ = c.WithKey(os.Getenv(a.adminKeyEnv)).Call(ctx, path, body, nil) // nothing more can be done
+		_ = c.WithKey(os.Getenv(a.adminKeyEnv)).Call(ctx, path, body, nil) // if the abort fails, nothing more can be done
 		<-a.slots
 	})
 	if !started {

@@ -18,8 +18,9 @@ func (u *updateTracker) setAdapter(name string) error {
 	return u.switchAdapter(name)
 }
 
-// switchAdapter lets all requests, probes and health checks name this adapter, and ejects the replicas that lack it.
-// It fails if all do. The name stays then, so that nothing falls back to the former adapter or the base model.
+// switchAdapter makes all requests, probes and health checks name this LoRA adapter, and ejects the replicas that lack
+// it. It fails if all replicas lack it. The name stays even then, so that no request falls back to the former adapter
+// or to the base model.
 func (u *updateTracker) switchAdapter(name string) error {
 	u.fleet.change(func(l *ledger) { l.nameAdapter(name) })
 	all := u.fleet.all()
@@ -29,7 +30,7 @@ func (u *updateTracker) switchAdapter(name string) error {
 		group.Go(func() {
 			ctx, cancel := context.WithTimeout(u.background.ctx, u.fleet.answerLimit(r))
 			defer cancel()
-			if err := explain(u.prober.newProbe(r).checkAdapter(ctx)); err != nil {
+			if err := describeFailure(u.prober.newProbe(r).checkAdapter(ctx)); err != nil {
 				u.fleet.eject(r, err)
 				errs[i] = u.prober.withAddress(r, err)
 			}

@@ -23,17 +23,18 @@ type attempter struct {
 	teacher   *teacher
 	flusher   *pictureFlusher
 	stats     *counters
-	// dialectName is [Config.Dialect].
+	// dialectName is the API that the configuration names; empty if each server is asked.
 	dialectName string
-	// echoFirst and echoEvery are the settings of the same names in [Config].
+	// echoFirst and echoEvery say which requests ask the server to send back its prompt; see [Config.EchoFirst].
 	echoFirst, echoEvery int
 }
 
-// attempt sends a request of a rollout to one rank, once. The spans of the part have versions.
-func (a *attempter) attempt(ctx context.Context, k *rank, o *dialect.Request, limit time.Duration) (dialect.Piece, error) {
+// attempt sends a request of a rollout to one rank, once. It returns the checked reply, in which each span of tokens
+// has the version of its weights.
+func (a *attempter) attempt(ctx context.Context, k *rank, req *dialect.Request, limit time.Duration) (dialect.Piece, error) {
 	r := k.replica
 	s := r.probeResult.Load()
-	if o.Prompt.HasPictures() {
+	if req.Prompt.HasPictures() {
 		if err := checkPictureRoute(r, s, a.dialectName); err != nil {
 			return dialect.Piece{}, err
 		}
@@ -41,7 +42,7 @@ func (a *attempter) attempt(ctx context.Context, k *rank, o *dialect.Request, li
 			return dialect.Piece{}, err
 		}
 	}
-	if err := s.checkRequest(o); err != nil {
+	if err := s.checkRequest(req); err != nil {
 		return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}
 	}
 	w, pr, err := a.versioner.weightsBefore(ctx, r, limit)
@@ -51,28 +52,28 @@ func (a *attempter) attempt(ctx context.Context, k *rank, o *dialect.Request, li
 	a.stats.attempts.Add(1)
 	n := r.requests.Add(1)
 	started := time.Now()
-	o.Rank = k.index
-	o.Salt = a.served.salt(w)
-	o.Unseeded = s.omitsSeeds
-	o.Echo = !o.Score && a.wantsEcho(s, n)
-	if o.Echo || o.Prompt.HasPictures() {
+	req.Rank = k.index
+	req.Salt = a.served.salt(w)
+	req.Unseeded = s.omitsSeeds
+	req.Echo = !req.Score && a.wantsEcho(s, n)
+	if req.Echo || req.Prompt.HasPictures() {
 		a.stats.echoed.Add(1)
 	}
-	r.paused.Store(false) // a refusal comes at once, but the first reply after a pause can take minutes
-	part, err := a.sender.send(ctx, r, s, o, limit)
-	if a.pauser.endedByPause(o, err) {
-		// The policy has aborted it itself, so it is no failure of the server and costs no retry.
+	r.paused.Store(false) // a paused server refuses at once, but the first reply after a pause can take minutes
+	part, err := a.sender.send(ctx, r, s, req, limit)
+	if a.pauser.endedByPause(req, err) {
+		// The policy itself has aborted the request, so this is no failure of the server and costs no retry.
 		return part, errReroute
 	}
 	if dialect.LacksRank(err) && a.served.probed.Load() {
-		// It was started again with fewer ranks, between two health checks. Its next probe counts them.
+		// The server was started again with fewer ranks, between two health checks. Its next probe counts the ranks.
 		a.fleet.eject(r, blame.Mark(blame.Gone, fmt.Errorf("no longer has its rank %d", k.index)))
 		return part, &policy.Error{Kind: policy.KindServer, Server: r.conn.Name, Detail: fmt.Sprintf("the server has no rank %d", k.index)}
 	}
 	if err == nil {
 		a.sender.noteReplyTime(time.Since(started))
-		a.model.settleStop(&part, o)
-		err = a.checker.checkReply(ctx, r, o, part)
+		a.model.settleStop(&part, req)
+		err = a.checker.checkReply(ctx, r, req, part)
 	}
 	if err != nil {
 		if ctx.Err() == nil { // a rollout that was cancelled says nothing about the server
@@ -80,14 +81,14 @@ func (a *attempter) attempt(ctx context.Context, k *rank, o *dialect.Request, li
 		}
 		return part, err
 	}
-	if o.Expand {
-		return part, nil // it is the same for all weights, and becomes no row
+	if req.Expand {
+		return part, nil // the ids of an image are the same for all weights, and become no row
 	}
-	k.countReply(o, part)
+	k.countReply(req, part)
 	if w.training == nil {
 		err = a.versioner.nameSpans(ctx, r, w, &part)
-		if err == nil && a.teacher.isTeacher() {
-			err = a.teacher.verifyTeacher(ctx, k)
+		if err == nil && a.teacher.isEnabled() {
+			err = a.teacher.verifyWeights(ctx, k)
 		}
 		return part, err
 	}
@@ -101,16 +102,17 @@ func (a *attempter) attempt(ctx context.Context, k *rank, o *dialect.Request, li
 }
 
 // countReply counts a reply that has passed the checks.
-func (k *rank) countReply(o *dialect.Request, part dialect.Piece) {
-	k.prompted.Add(int64(o.Prompt.Len()))
+func (k *rank) countReply(req *dialect.Request, part dialect.Piece) {
+	k.prompted.Add(int64(req.Prompt.Len()))
 	r := k.replica
 	r.failureStreak.Store(0)
-	r.prompted.Add(int64(o.Prompt.Len()))
+	r.prompted.Add(int64(req.Prompt.Len()))
 	r.cached.Add(int64(max(0, part.Cached)))
 	r.generated.Add(int64(len(part.IDs)))
 }
 
-// wantsEcho says whether a server should return the prompt of its nth request.
+// wantsEcho reports whether a server should send back the prompt of its nth request, so that it can be compared with
+// the prompt that was sent.
 func (a *attempter) wantsEcho(s *probeResult, n int64) bool {
 	first, every := int64(a.echoFirst), int64(a.echoEvery)
 	due := n <= first || every > 0 && (n-first)%every == 0

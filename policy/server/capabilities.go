@@ -9,7 +9,7 @@ import (
 
 // Capabilities say what a server can do, as the probe found it.
 type Capabilities struct {
-	// Dialect is the one in use, and Engine is vLLM, SGLang or llama-server.
+	// Dialect is the name of the API in use, and Engine is vLLM, SGLang or llama-server.
 	Dialect, Engine string
 	// Router says that the server passes requests on to others.
 	Router bool
@@ -19,20 +19,21 @@ type Capabilities struct {
 	// Server is the version of the server, and Weights its name for the weights;
 	// empty when unknown.
 	Server, Weights string
-	// Loaded helps to notice other weights under the same name.
+	// Loaded has the folder of the weights and their logprobs for a fixed text, which show other weights under the
+	// same name.
 	Loaded policy.Weights
 	// NamesIDs says that logprobs contain the ids, so that not every request must
 	// ask for token_ids, which also return the whole prompt.
 	NamesIDs bool
 	// Echo says that the server can return the prompt. Otherwise only its length is compared.
 	Echo bool
-	// Spans says that replies name their weights, and NamesWeights that the server can be asked.
+	// Spans says that replies name their weights. NamesWeights says that the server can be asked for their name.
 	Spans, NamesWeights bool
 	// Load says that the server reports its load.
 	Load bool
 	// CacheTokens is the size of the prefix cache of one rank, if the server tells it.
 	CacheTokens int
-	// NoPrefixCache says that the server was started without one.
+	// NoPrefixCache says that the server was started without a prefix cache.
 	NoPrefixCache bool
 	// CountsCached says that replies tell how many tokens of their prompt were cached.
 	CountsCached bool
@@ -50,7 +51,8 @@ type Capabilities struct {
 	Abort string
 }
 
-// description is what a run records. The probe refuses a server without the first three.
+// description returns the capabilities as a run records them. The keys ids, logprobs and stop_ids_included are always
+// true, because the probe refuses a server that lacks one of them.
 func (s *Capabilities) description() map[string]any {
 	return map[string]any{
 		"ids": true, "logprobs": true, "stop_ids_included": true, "echo": s.Echo,
@@ -61,17 +63,18 @@ func (s *Capabilities) description() map[string]any {
 	}
 }
 
-// Replica is one of the servers.
+// Replica describes one of the servers of a policy.
 type Replica struct {
-	// URL has no password.
+	// URL is the address of the server, without a password.
 	URL string
-	// Err says why it gets no work; nil if it does.
+	// Err says why the server gets no work; nil if it does.
 	Err error
-	// Capabilities have the present name of the weights. Engine is empty if it never answered.
+	// Capabilities are what the server's probe has found, with the present name of its weights. Engine is empty if the
+	// server has never answered.
 	Capabilities
 }
 
-// describeReplicas returns the servers that are listed now.
+// describeReplicas returns the address, the state and the capabilities of each listed replica.
 func (f *fleet) describeReplicas() (list []Replica) {
 	all := f.all()
 	f.mu.Lock()
@@ -80,7 +83,7 @@ func (f *fleet) describeReplicas() (list []Replica) {
 		_, err := f.ledger.state(r)
 		s := r.probeResult.Load().Capabilities
 		s.Weights = r.observed.Name
-		list = append(list, Replica{r.conn.Name, explain(err), s})
+		list = append(list, Replica{r.conn.Name, describeFailure(err), s})
 	}
 	return list
 }

@@ -123,9 +123,9 @@ func (c *replyChecker) confirm(ctx context.Context, r *replica, o *dialect.Reque
 	if window := c.served.common.Load().Window; window > 0 {
 		n = min(n, window-1-prompt.Len()) // the server also samples one id
 	}
-	again := scoring(prompt.Append(part.IDs[:n]...))
+	again := scoreRequest(prompt.Append(part.IDs[:n]...))
 	again.Rank = o.Rank
-	scores, err := c.sender.ask(ctx, r, r.probeResult.Load(), again)
+	scores, err := c.sender.sendShort(ctx, r, r.probeResult.Load(), again)
 	if err != nil {
 		return fmt.Errorf("score %d ids that all came with logprob %v: %w", len(part.IDs), part.Logprobs[0], err)
 	}

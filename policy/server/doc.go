@@ -59,7 +59,7 @@
 //     A replica that shows other weights twice gets no more work.
 //  17. A replica that answers no request for a minute, not even a short one, is down.
 //
-// The sampler is not trusted either (samples.go, seeds.go):
+// The sampler is not trusted either (samples.go, probereplies.go):
 //
 //  18. A reply with tokens that are too unlikely for their logprobs waits until further replies clear its replica.
 //     If they prove it wrong, that reply and all later ones of the replica are errors that stop the job.
@@ -89,13 +89,52 @@
 //   - A proof says how to recognise a process that has taken the trainer's last update.
 //   - The owner is the policy of the process that the trainer talks to. Workers on other machines follow it.
 //
-// Without a trainer, version.go finds the newest weights and spans.go gives a reply its version. With one,
-// train.go and trainerupdate.go record the proofs, and proof.go checks each reply.
+// # Parts
+//
+// A [Policy] only forwards to its parts, which open.go makes. A part uses only parts that stand before it in this
+// list, and never the Policy.
+//
+// The state:
+//
+//   - background (background.go) owns all goroutines, and network (network.go) makes the connections.
+//   - localModel (localmodel.go) has the tokenizer, the chat template and the facts from config.json.
+//   - servedModel (servedmodel.go) has the capabilities that all replicas share, and the newest weights.
+//   - ledger (ledger.go) has the state of each replica, and the rules that say which of them get work. It does no IO.
+//     The rules for weights are in version.go without a trainer, in ledgertraining.go with one, and in lineage.go
+//     for a worker.
+//   - fleet (fleet.go, ranks.go) guards the ledger with its lock, and keeps the pool in step with it.
+//
+// Requests to a single replica:
+//
+//   - aborter (abort.go) stops requests, and pauser (pause.go) holds them back while the weights change.
+//   - sender (sender.go) sends one request, with an id and a time limit.
+//   - prober (prober.go) makes a probe (probe.go), which finds out what a server is and what it can do.
+//   - observer (observe.go) reads and writes the labels of the weights.
+//   - pictureFlusher (picturecache.go) makes a server drop its encoded images.
+//   - teacher (teacher.go, silence.go) checks that the servers of a teacher keep their weights and keep answering.
+//
+// Changes of servers and weights:
+//
+//   - monitor (monitor.go) watches the health, the load and the label of each replica.
+//   - membership (membership.go) applies the list of addresses, and probes all servers at the start.
+//   - updateTracker (train.go, trainerupdate.go) follows the updates that a trainer or a user makes.
+//   - weightLoader (loadweights.go) loads a checkpoint into the servers, and checks updates.
+//
+// The requests of a rollout:
+//
+//   - replyChecker (samples.go, constant.go) refuses a reply that cannot come from the model.
+//   - versioner (spans.go) gives a reply the version of its weights, and checks its proof (proof.go).
+//   - attempter (attempt.go) makes one attempt on one rank, and retrier (retry.go) repeats attempts until one is good.
+//   - generator (generate.go, score.go, stop.go) puts a reply together from its parts, and scores ids.
+//   - pictureExpander (pictures.go, pictureproof.go) finds the ids that stand for an image.
+//
+// Locks are taken in this order: the weightLoader's lock, the gates of a pause, the updateTracker's lock, the fleet's
+// lock, and then the lock of the monitor, the teacher or the pool. The lock of background comes last.
 //
 // # Data-parallel ranks
 //
 // A replica is all that is behind one address. Each of its ranks is a member of the pool, and each request names
-// its rank (ranks.go). The probe, the check of an update and the look at a teacher ask every rank for logprobs.
+// its rank (ranks.go). The probe, the check of an update and the check of a teacher ask every rank for logprobs.
 // Labels, proofs, pauses and updates belong to the replica.
 //
 // # Pictures
@@ -112,8 +151,8 @@
 // logprobs. Its fixed text shows another model, but not a few training steps. If the server restarts
 // or gets other weights under the probe, the probe begins again.
 //
-// The time limit of a request is that for 4,096 tokens, and grows with max_tokens. An attempt
-// also gets twice the time of the slowest reply so far. After a timeout the limit doubles, up
+// A request gets GenerateTimeout for up to 4,096 tokens of max_tokens, and more in proportion. An attempt
+// also gets at least twice the time of the slowest reply so far. After a timeout the limit doubles, up
 // to five times.
 //
 // # What a reply costs
@@ -131,5 +170,6 @@
 // The ids of a picture are fetched once for each size of picture.
 //
 // A branch fetches the routed experts of the observation before its branch point again. After a rewritten history,
-// those of the whole prompt are fetched. A vLLM that returns sampling masks gets a greedy request as top_k 1.
+// the routed experts of the whole prompt are fetched. A vLLM that returns sampling masks gets a greedy request as
+// top_k 1.
 package server

@@ -8,11 +8,11 @@ import (
 	"focus/policy"
 )
 
-// errReroute says that a request must get a replica anew, because its own has lost its place in the pool or
-// is paused. It costs no retry.
+// errReroute says that a request must go back to the pool for a replica, because its replica is paused or gets no more
+// work. That does not count as a retry.
 var errReroute = errors.New("the replica gets no more work")
 
-// kindOf returns "" for an error that is not that of a request.
+// kindOf returns the kind of a [policy.Error], and "" for any other error.
 func kindOf(err error) policy.Kind {
 	if e, ok := errors.AsType[*policy.Error](err); ok {
 		return e.Kind
@@ -20,7 +20,7 @@ func kindOf(err error) policy.Kind {
 	return ""
 }
 
-// statusOf returns 0 for an error that is no answer of a server.
+// statusOf returns the HTTP status in an error, or 0 if the error is not the answer of a server.
 func statusOf(err error) int {
 	if e, ok := errors.AsType[*policy.Error](err); ok {
 		return e.Status
@@ -28,11 +28,12 @@ func statusOf(err error) int {
 	return 0
 }
 
-// neverSent reports whether no connection could be made.
+// neverSent reports whether a request failed because no connection could be made.
 func neverSent(err error) bool { return blame.OfConnection(err) == blame.Gone }
 
-// explain says what the error of a short request means for its server, without the server's name.
-func explain(err error) error {
+// describeFailure turns the error of a short request into a statement about its server, such as "is not ready yet".
+// The caller puts the name of the server in front.
+func describeFailure(err error) error {
 	e, ok := errors.AsType[*policy.Error](err)
 	switch {
 	case !ok:

@@ -23,13 +23,14 @@ type fleet struct {
 	served *servedModel
 	stats  *counters
 	pool   *pool.Pool[*rank]
-	// connections is [Config.Connections].
+	// connections is the configured limit of open requests; 0 if the load of the servers decides.
 	connections int
 	// maxOpen limits the open requests on all servers together. allowedOpen is less if other policies share the servers.
 	maxOpen     int
 	allowedOpen atomic.Int64
 
-	// These three follow from the ledger. Requests read them without the lock.
+	// The next three fields are computed from the ledger after each change, so that requests can read them without the
+	// lock.
 
 	// working counts the replicas that get work.
 	working atomic.Int32
@@ -51,11 +52,11 @@ func newFleet(cfg Config, maxOpen int, served *servedModel, stats *counters, war
 	return f
 }
 
-// read calls look with the ledger, under the lock. look must change nothing.
-func (f *fleet) read(look func(*ledger)) {
+// read calls a function with the ledger, under the lock. The function must change no state of a replica.
+func (f *fleet) read(inspect func(*ledger)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	look(&f.ledger)
+	inspect(&f.ledger)
 }
 
 // change calls edit with the ledger, under the lock, and then tells the pool who gets work. Replicas go up before
@@ -72,23 +73,24 @@ func (f *fleet) change(edit func(*ledger)) {
 			continue
 		}
 		s := r.probeResult.Load()
-		out = append(out, f.setUp(r, s)...)
+		out = append(out, f.enableRanks(r, s)...)
 		up = append(up, s)
 	}
-	if len(up) > 0 { // a request that waits out an outage is cut like any other, so its seed gives the same ids
+	if len(up) > 0 { // during an outage the settings stay, so a waiting request gets the same parts and the same ids
 		f.inParts.Store(canShareReplies(up))
 		f.continues.Store(canContinueReplies(up))
 	}
-	setDown(out)
+	disableRanks(out)
 	f.working.Store(int32(len(up)))
 }
 
-// canShareReplies reports whether the parts of a reply may go to any of these servers.
+// canShareReplies reports whether the pool may send each part of a long reply to any of these servers.
 func canShareReplies(up []*probeResult) bool {
 	return canContinueReplies(up) && !slices.ContainsFunc(up, func(s *probeResult) bool { return !s.takesParts() })
 }
 
-// canContinueReplies reports whether each server can go on with what another has sampled. A reply has one kind of logprobs.
+// canContinueReplies reports whether each of these servers can continue a reply that another one has begun. They must
+// also give the same kind of logprobs, because a reply has only one kind.
 func canContinueReplies(up []*probeResult) bool {
 	return !slices.ContainsFunc(up, func(s *probeResult) bool {
 		return !s.id.Dialect.Continues || s.id.Dialect.Tempers != up[0].id.Dialect.Tempers
@@ -102,7 +104,8 @@ func (f *fleet) all() []*replica {
 	return f.ledger.listed()
 }
 
-// ownReplicas returns the replicas that this policy marks. A worker does not mark the servers of its owner.
+// ownReplicas returns the replicas whose labels this policy may change. A worker leaves the servers of the training's
+// owner alone.
 func (f *fleet) ownReplicas() []*replica {
 	all := f.all()
 	f.mu.Lock()
@@ -122,7 +125,7 @@ func (f *fleet) workingReplicas() (working []*replica) {
 	return working
 }
 
-// works reports whether r gets work.
+// works reports whether a replica gets work: it is listed, is up, and has the newest weights.
 func (f *fleet) works(r *replica) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -136,7 +139,8 @@ func (f *fleet) isDown(r *replica) bool {
 	return r.down != nil
 }
 
-// answerLimit returns how long an update waits for an answer of r. It waits only briefly for one that is down.
+// answerLimit returns how long an update of the weights waits for the answer of a replica. The wait is short for a
+// replica that is down.
 func (f *fleet) answerLimit(r *replica) time.Duration {
 	if f.isDown(r) {
 		return healthEvery
@@ -173,7 +177,8 @@ func (f *fleet) observe(r *replica, s observedState) {
 	f.change(func(l *ledger) { l.observe(r, s) })
 }
 
-// observeIfChanged observes a state. Nearly all are the same as the last, and do not disturb the pool.
+// observeIfChanged records what a replica has said about its weights, unless that is known already. Nearly all answers
+// repeat the last one, and then the pool is left alone.
 func (f *fleet) observeIfChanged(r *replica, s observedState) {
 	f.mu.Lock()
 	same := s == r.observed && r.observedUnder == f.served.newest.Load()
@@ -187,7 +192,8 @@ func (f *fleet) observeIfChanged(r *replica, s observedState) {
 // countFailure counts a failed attempt, and ejects a replica that cannot be reached.
 func (f *fleet) countFailure(r *replica, err error) {
 	if dialect.IsPaused(err) {
-		// It is neither broken nor full, so it keeps its limit. The streak takes it out of the pool if others work.
+		// A paused server is neither broken nor full, so it keeps its limit of open requests. After several failures
+		// in a row it is ejected, if other replicas work.
 		r.paused.Store(true)
 		r.failureStreak.Add(1)
 		return
@@ -206,7 +212,7 @@ func (f *fleet) countFailure(r *replica, err error) {
 	}
 	r.failureStreak.Add(1)
 	if neverSent(err) {
-		f.eject(r, explain(err))
+		f.eject(r, describeFailure(err))
 	}
 }
 
@@ -218,7 +224,7 @@ func (f *fleet) eject(r *replica, why error) {
 	}
 }
 
-// share implements [policy.Abilities.Share].
+// share implements [policy.Abilities.Share]. It limits this policy to a part of each server's capacity.
 func (f *fleet) share(part float64, byURL map[string]float64) {
 	byURL = maps.Clone(byURL)
 	requests := max(1, int(part*float64(cmp.Or(f.connections, math.MaxInt32))))
@@ -231,7 +237,7 @@ func (f *fleet) share(part float64, byURL map[string]float64) {
 	})
 }
 
-// refusal returns the error for a request that is not sent.
+// refusal returns the error for a request that the policy refuses to send. The error names the first server.
 func (f *fleet) refusal(err error, detail string) error {
 	return &policy.Error{Kind: policy.KindRefused, Server: f.all()[0].conn.Name, Detail: detail, Err: err}
 }
@@ -243,7 +249,7 @@ func (f *fleet) noReplicaError() error {
 	if len(all) > 1 {
 		e.Detail = fmt.Sprintf("none of the %d servers can take work", len(all))
 	}
-	verdict := blame.Job // waiting does not help if all of them reject the key
+	verdict := blame.Job // waiting does not help if, say, all servers reject the API key
 	if slices.ContainsFunc(all, func(r Replica) bool { return blame.Of(r.Err) != blame.Job }) {
 		verdict = blame.Gone
 	}

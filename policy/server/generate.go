@@ -27,39 +27,39 @@ type generator struct {
 	stats   *counters
 }
 
-// generate samples one reply. A long one, or one that a server ends early, takes several requests. While
-// no server is up, it waits for as long as its job allows.
+// generate implements [Policy.Generate]. It asks for one part after another, until the reply ends or reaches a limit.
 func (g *generator) generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	started := time.Now()
 	if err := policy.CheckSampling(sp); err != nil {
 		return rollout.Completion{}, g.fleet.refusal(err, "")
 	}
-	if err := g.checkSpans(prompt.Tokens); err != nil {
+	if err := g.checkPictureSpans(prompt.Tokens); err != nil {
 		return rollout.Completion{}, err
 	}
 	sp.StopIDs = g.model.withPictureStops(sp.StopIDs)
-	o := &dialect.Request{Prompt: prompt.Tokens, Sampling: sp, Max: sp.MaxTokens}
+	req := &dialect.Request{Prompt: prompt.Tokens, Sampling: sp, Max: sp.MaxTokens}
 	if window := g.served.common.Load().Window; window > 0 {
-		o.Max = min(o.Max, window-o.Prompt.Len())
-		if o.Max < 1 {
-			return rollout.Completion{}, g.fleet.refusal(policy.ErrContextFull, fmt.Sprintf("%d ids in a window of %d", o.Prompt.Len(), window))
+		req.Max = min(req.Max, window-req.Prompt.Len())
+		if req.Max < 1 {
+			return rollout.Completion{}, g.fleet.refusal(policy.ErrContextFull, fmt.Sprintf("%d ids in a window of %d", req.Prompt.Len(), window))
 		}
 	}
 	conv := g.conversation(ctx)
 	defer kvslot.Keep(ctx, conv)
 	c := rollout.Completion{Exact: true}
-	for left := o.Max; ; {
-		o.Max = left
+	for left := req.Max; ; {
+		req.Max = left
 		// Between two parts the pool can let a conversation wait or move. The length of a part depends only on the
 		// prompt, so the same seed gives the same ids under any load.
 		if g.fleet.inParts.Load() {
-			o.Max = min(left, pool.Part(o.Prompt.Len()))
+			req.Max = min(left, pool.Part(req.Prompt.Len()))
 		} else if sp.MaxRepeated > 0 && g.fleet.continues.Load() {
-			// Loops are found between parts. vLLM's repetition_detection cannot do that: it counts copies and not
-			// ids, so four zeros would end a request. SGLang's way forces an id that the model has not sampled.
-			o.Max = min(left, max(sp.MaxRepeated, pool.Part(o.Prompt.Len())))
+			// A reply that repeats itself is found between two parts. vLLM's repetition_detection cannot do that: it
+			// counts copies and not ids, so four zeros would end a request. SGLang's way forces an id that the model
+			// has not sampled.
+			req.Max = min(left, max(sp.MaxRepeated, pool.Part(req.Prompt.Len())))
 		}
-		part, from, err := g.requestToStop(ctx, conv, o, c.Tokens)
+		part, from, err := g.requestToStop(ctx, conv, req, c.Tokens)
 		if len(c.Tokens) > 0 && errors.Is(err, policy.ErrContextFull) {
 			// The server's window is smaller than it says. The parts so far are a reply that was cut at its end.
 			break
@@ -67,7 +67,7 @@ func (g *generator) generate(ctx context.Context, prompt policy.Prompt, sp rollo
 		if err != nil {
 			return rollout.Completion{}, err
 		}
-		extend(&c, part)
+		appendPart(&c, part)
 		c.Server = from.conn.Name
 		c.LogprobMode = g.served.modeFor(from, sp)
 		left -= len(part.IDs)
@@ -81,26 +81,27 @@ func (g *generator) generate(ctx context.Context, prompt policy.Prompt, sp rollo
 			g.stats.continued.Add(1)
 		}
 		// The same seed would draw the same random numbers as the first part.
-		o.Sampling.Seed = rollout.DeriveSeed("vllm part", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
-		o.Prompt = o.Prompt.Append(part.IDs...)
-		o.Earlier = c.Logprobs
-		// The next part needs only the rows after those that the reply has.
+		req.Sampling.Seed = rollout.DeriveSeed("vllm part", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
+		req.Prompt = req.Prompt.Append(part.IDs...)
+		req.Earlier = c.Logprobs
+		// The reply has the arrays of the prompt up to here, so the next part asks only for the later rows.
 		for _, a := range part.Arrays {
 			if a.Prompt {
-				o.Sampling.ArraysFrom = a.End()
+				req.Sampling.ArraysFrom = a.End()
 			}
 		}
 	}
 	if c.Finish == rollout.FinishAbort {
-		// Each abort is continued, unless the reply has reached a limit.
+		// A part that the server aborts is always continued, so the last part is an aborted one only if the reply has
+		// reached a limit.
 		c.Finish = rollout.FinishLength
 	}
 	c.Latency = time.Since(started)
 	return c, nil
 }
 
-// extend appends a part to a reply.
-func extend(c *rollout.Completion, part dialect.Piece) {
+// appendPart appends a part to a reply.
+func appendPart(c *rollout.Completion, part dialect.Piece) {
 	at := len(c.Tokens)
 	if at == 0 {
 		c.Tokens = part.IDs
@@ -110,7 +111,8 @@ func extend(c *rollout.Completion, part dialect.Piece) {
 		c.Tokens = append(c.Tokens, part.IDs...)
 		c.Logprobs = append(c.Logprobs, part.Logprobs...)
 	}
-	// Parts of the same weights are one span. A reply has a second one only if the weights changed during it.
+	// Parts that the same weights have sampled form one span. A reply has a second span only if the weights changed
+	// during it.
 	for _, s := range part.Spans {
 		if n := len(c.Versions); n > 0 && c.Versions[n-1].Version == s.Version {
 			c.Versions[n-1].End = at + s.End
@@ -123,8 +125,9 @@ func extend(c *rollout.Completion, part dialect.Piece) {
 	c.Arrays = append(c.Arrays, part.Arrays...)
 }
 
-// checkSpans refuses a sequence whose ids do not fit its pictures. A server would answer most of them with 200.
-func (g *generator) checkSpans(ids rollout.Tokens) error {
+// checkPictureSpans refuses a sequence whose image tokens do not fit its images. A server would answer most such requests
+// with status 200.
+func (g *generator) checkPictureSpans(ids rollout.Tokens) error {
 	reserved := g.model.pictureIDs
 	switch {
 	case ids.HasPictures() && g.model.pictureMark == nil:
@@ -155,9 +158,12 @@ func (g *generator) checkSpans(ids rollout.Tokens) error {
 	return nil
 }
 
+// conversation is the place of one rollout in the pool. It lets the turns of the rollout go to the rank that has their
+// prefix in its cache.
 type conversation = pool.Conversation[*rank]
 
-// conversation returns that of the rollout of ctx, or a new one. The caller gives it to [kvslot.Keep].
+// conversation returns the pool's conversation for the rollout that ctx belongs to, and begins one if there is none.
+// The caller hands it back with [kvslot.Keep].
 func (g *generator) conversation(ctx context.Context) *conversation {
 	held := kvslot.Take(ctx)
 	if c, ok := held.(*conversation); ok && c.Of(g.fleet.pool) {
@@ -170,10 +176,10 @@ func (g *generator) conversation(ctx context.Context) *conversation {
 }
 
 // taskAndRow returns the name of a request's group, and the name that its task has in every epoch.
-func taskAndRow(o policy.Origin) (task, row string) {
+func taskAndRow(origin policy.Origin) (task, row string) {
 	// A teacher's request names only its group, and says nothing about the length of the task's rollouts.
-	if o.Key == "" {
-		return o.Session, ""
+	if origin.Key == "" {
+		return origin.Session, ""
 	}
-	return o.Key, o.Session
+	return origin.Key, origin.Session
 }

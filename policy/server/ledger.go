@@ -30,7 +30,8 @@ var (
 	errUnprobed = errors.New("was not probed yet")
 )
 
-// state returns a state of [policy.Server], and why r gets no work.
+// state returns the state of a replica, as [policy.Server] names it. The error says why the replica gets no work, and
+// is nil if it does.
 func (l *ledger) state(r *replica) (string, error) {
 	switch w := l.served.newest.Load(); {
 	case r.left:
@@ -114,7 +115,7 @@ func (l *ledger) adoptProbe(common *Capabilities, all []*replica, errs []error) 
 	}
 	if isFirst {
 		for _, r := range l.listed() {
-			setDown(r.ranks) // they come up again with the limit that fits their server
+			disableRanks(r.ranks) // they come up again with the limit that fits their server
 		}
 	}
 	return isFirst
@@ -158,7 +159,7 @@ func (l *ledger) statesOfUp() map[*replica]observedState {
 	return states
 }
 
-// record stores what a replica has just said about itself. Unlike observe, it draws no conclusion from that.
+// record stores what a replica has just said about itself. Unlike observe, it never takes a new label for an update.
 func (l *ledger) record(r *replica, s observedState) { r.record(s, l.served.newest.Load()) }
 
 // nameAdapter makes a LoRA adapter the model that the requests to every replica name.

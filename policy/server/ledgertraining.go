@@ -10,8 +10,9 @@ import (
 	update "focus/policy/internal/weights"
 )
 
-// beginTraining makes the weights with which a training begins the newest. name is what the trainer calls them, and label
-// is what the servers do. marked has the state of each replica that has answered and was given its first label.
+// beginTraining makes the weights with which a training begins the newest. name is what the trainer calls them, and
+// label is what the servers call them. marked has the state of each replica that has answered and was given its first
+// label.
 func (l *ledger) beginTraining(t *policy.Training, name, label string, marked map[*replica]observedState) {
 	for r, s := range marked {
 		if t.Everyone == "" && s.Name == label && !fromEarlierTraining(s, name) {
@@ -26,7 +27,7 @@ func (l *ledger) beginTraining(t *policy.Training, name, label string, marked ma
 // can be recognised after the pause without a new mark.
 func (l *ledger) recordAtPause(r *replica, s observedState, w *weights) bool {
 	r.record(s, w)
-	// It has a mark from an earlier pause, or a trainer names its weights, which is a proof too.
+	// The process has a mark from an earlier pause, or a name from the trainer. A restart would lose either.
 	return s.Trained || s.Mark == "" && r.hasTrainerName(s)
 }
 
@@ -42,8 +43,8 @@ func (l *ledger) adoptTrainerUpdate(name string, t *policy.Training, earlier, st
 			updated[r] = now
 		}
 	}
-	// If the trainer has named one server "step-4", one that still says "step-3" has missed the update.
-	// If it names none, all count.
+	// If the trainer has named one server "step-4", one that still says "step-3" has missed the update. If the trainer
+	// has named no server, all these processes count as updated.
 	given := givenName(earlier, updated, name)
 	for r, s := range updated {
 		if given == "" || s.Name == given {
@@ -62,8 +63,8 @@ func (l *ledger) adoptTrainerUpdate(name string, t *policy.Training, earlier, st
 	l.adoptTrained(&weights{label: name, name: name, training: t}, states)
 }
 
-// couldTakeUpdate reports whether r is the process that it was before the update, or has got a name from
-// the trainer since. The caller holds the fleet's lock.
+// couldTakeUpdate reports whether a replica can have taken the trainer's update. That is so if it is the same process
+// as before the update, or if the trainer has given it a name since. The caller holds the fleet's lock.
 func (r *replica) couldTakeUpdate(was, now observedState, version string) bool {
 	gotName := r.hasTrainerName(now) && now.Name != was.Name
 	if was.started != "" && now.started != "" {
@@ -75,14 +76,14 @@ func (r *replica) couldTakeUpdate(was, now observedState, version string) bool {
 	return gotName || r.bestProof(was).holds(now)
 }
 
-// givenName returns the name that the trainer has given to the new weights on its servers, or "". A
-// server with another one has missed them. The caller holds the fleet's lock.
+// givenName returns the name that the trainer has given to the new weights on its servers, or "". A server that shows
+// another name has missed the update. The caller holds the fleet's lock.
 func givenName(earlier, updated map[*replica]observedState, version string) string {
 	var names []string
 	for r, now := range updated {
 		was := earlier[r]
 		if r.atUpdate != nil {
-			was = *r.atUpdate // the trainer may have sent them before the pause
+			was = *r.atUpdate // the trainer may have sent the weights before the pause
 		}
 		if now.Name != was.Name && r.hasTrainerName(now) {
 			names = append(names, now.Name)
@@ -102,8 +103,8 @@ func givenName(earlier, updated map[*replica]observedState, version string) stri
 	return given
 }
 
-// adoptLoaded makes name the newest weights, after this policy has loaded them. labels has the
-// verified label of each server that took them, by its name. The other servers get no proof.
+// adoptLoaded makes name the newest weights, after this policy has loaded them itself. labels has the verified label
+// of each server that took them, by its address. The other servers get no proof.
 func (l *ledger) adoptLoaded(name string, labels map[string]update.Label) {
 	t := &policy.Training{Update: update.NewMark(), Loaded: true, Proofs: map[string]string{}}
 	states := map[*replica]observedState{}
@@ -116,7 +117,8 @@ func (l *ledger) adoptLoaded(name string, labels map[string]update.Label) {
 	l.adoptTrained(&weights{label: name, name: name, training: t}, states)
 }
 
-// adoptTrained makes w the trainer's weights. states are those of the replicas at this update.
+// adoptTrained makes the trainer's weights w the newest. states has what each replica that answered has said at this
+// update.
 func (l *ledger) adoptTrained(w *weights, states map[*replica]observedState) {
 	for _, r := range l.replicas {
 		r.atUpdate = nil
@@ -132,7 +134,8 @@ func (l *ledger) adoptTrained(w *weights, states map[*replica]observedState) {
 	l.adopt(w)
 }
 
-// recordProof gives r a proof, and warns once if it is only the trainer's word.
+// recordProof stores how to recognise the process of a replica that has the trainer's weights. It warns once if that
+// is only the trainer's word.
 func (l *ledger) recordProof(t *policy.Training, r *replica, pr proof) {
 	t.Proofs[r.conn.Name] = string(pr)
 	if pr.weak() {
@@ -140,7 +143,8 @@ func (l *ledger) recordProof(t *policy.Training, r *replica, pr proof) {
 	}
 }
 
-// warnIfUnproven says that r answers, but gets no work from the trainer.
+// warnIfUnproven warns if a replica that answers gets no work, because nothing proves that it has the trainer's
+// weights.
 func (l *ledger) warnIfUnproven(r *replica) {
 	w := l.served.newest.Load()
 	if w.training == nil || r.belongsToOwner {

@@ -7,7 +7,8 @@ import (
 	"focus/policy"
 )
 
-// lineage implements [policy.Abilities.Lineage].
+// lineage returns all that is known about the weights of the servers, for a worker or for a policy that is opened
+// later.
 func (l *ledger) lineage() policy.Lineage {
 	first, w := l.served.common.Load(), l.served.newest.Load()
 	lineage := policy.Lineage{
@@ -50,13 +51,14 @@ func (l *ledger) inherit(lineage policy.Lineage) {
 		if r.down == nil {
 			r.down = l.served.checkCompatible(r.probeResult.Load())
 		} else if missed {
-			r.observed.Name = label // or its return would count as an update
+			r.observed.Name = label // without its old label, the return of this replica would count as an update
 		}
 		r.missedUpdate = missed && r.observed.Name == label
 	}
 }
 
-// newestAfter returns the newest weights of l, unless the probe knows better.
+// newestAfter returns the weights that count as the newest after a lineage is inherited. They are the lineage's own,
+// unless the probe has found that the servers have moved on.
 func (l *ledger) newestAfter(lineage policy.Lineage) *weights {
 	probed := l.served.newest.Load().label
 	stillServed := slices.ContainsFunc(l.replicas, func(r *replica) bool { return r.down == nil && r.observed.Name == lineage.Newest.Label })
@@ -68,7 +70,8 @@ func (l *ledger) newestAfter(lineage policy.Lineage) *weights {
 		// The servers have got the user's name as their label since.
 		return &weights{label: probed, name: lineage.Name}
 	case !restarted && !l.served.common.Load().NamesWeights:
-		// These servers show a label only in replies, so the earlier policy may not have seen that of its last update.
+		// These servers show a label only in replies, so the earlier policy may not have seen the label of its last
+		// update.
 		return &weights{label: probed, name: lineage.Name}
 	case lineage.Name == "", !restarted && !olderThan(probed, lineage.Newest.Label):
 		// The user has named no weights, or the servers have gone on from v2 to v3. Their own label is never a
@@ -96,8 +99,8 @@ func (l *ledger) addWorkerProofs(t *policy.Training, name string, states map[*re
 		// Only one process has a mark. So this is a server of the owner under another address, such as localhost.
 		r.belongsToOwner = s.Mark != "" && slices.Contains(ownersProofs, string(pr))
 
-		// The trainer's name counts if it is not left from earlier: the server had another one at the last
-		// update, or this is the first look at it and no training has marked it.
+		// The trainer's name counts if it is not left from earlier: the server had another one at the last update, or
+		// this is the server's first answer and no training has marked it.
 		nameIsNew := joins && !s.Trained || r.atUpdate != nil && r.atUpdate.Name != s.Name
 		named := s.Name != "" && s.Name == name && nameIsNew
 
@@ -113,7 +116,8 @@ func (l *ledger) addWorkerProofs(t *policy.Training, name string, states map[*re
 	}
 }
 
-// inherit implements [policy.Abilities.Inherit]. It checks each replica like one that returns.
+// inherit implements [policy.Abilities.Inherit]. It takes over what another policy has learned about the weights of
+// the servers.
 func (u *updateTracker) inherit(lineage policy.Lineage) {
 	if lineage.Training != nil {
 		u.followOwner(lineage)
@@ -122,21 +126,21 @@ func (u *updateTracker) inherit(lineage policy.Lineage) {
 	u.fleet.change(func(l *ledger) { l.inherit(lineage) })
 }
 
-// followOwner takes over what the owner of a training knows. A server that the owner does not list is
-// recognised by its mark, or else this policy has to find out by itself.
+// followOwner makes a worker take over what the owner of a training knows about the weights. If the owner does not
+// list a server, the worker recognises it by its mark, or else finds a proof for it by itself.
 func (u *updateTracker) followOwner(lineage policy.Lineage) {
 	if lineage.Training.Adapter != "" {
 		_ = u.switchAdapter(lineage.Training.Adapter) // a request that finds no server reports the cause
 	}
 	u.flusher.inheritPictureCaches(lineage.Training)
 	t := *lineage.Training
-	t.KeepPictures = nil // lineage reads them from the replicas
+	t.KeepPictures = nil // the ledger makes this list anew from the replicas for each lineage
 	t.Proofs = map[string]string{}
 	maps.Copy(t.Proofs, lineage.Training.Proofs)
 	before := u.served.newest.Load()
 	joins := before.training == nil
-	// If the trainer has sent the weights itself, it may also have sent them to servers that only this worker
-	// has. Those get their proofs in the same way as the owner's.
+	// If the trainer has sent the weights itself, it may also have sent them to servers that only this worker has.
+	// Those servers get their proofs in the same way as the owner's servers.
 	trainerUpdated := !joins && !t.Loaded && t.Update != ""
 	states := u.observer.observeAll(u.background.ctx, u.fleet.all(), u.observer.readState)
 	u.fleet.change(func(l *ledger) {

@@ -14,7 +14,7 @@ import (
 	"focus/rollout"
 )
 
-// checkedIDs is how many ids of weightsText are used to check an update.
+// checkedIDs is how many ids of the fixed text weightsText are scored to check an update of the weights.
 const checkedIDs = 72
 
 // weightLoader loads checkpoints into the servers, and checks updates of the weights. It runs one of these at a time.
@@ -28,7 +28,7 @@ type weightLoader struct {
 	background *background
 	network    network
 	warnings   *notice.Channel
-	// modelName is [Config.Model]. The other two are the settings of the same names in [Config].
+	// modelName is [Config.Model], adminKeyEnv is [Config.AdminKeyEnv], and trustWeights is [Config.TrustWeights].
 	modelName, adminKeyEnv string
 	trustWeights           bool
 
@@ -37,7 +37,8 @@ type weightLoader struct {
 	history  update.History
 }
 
-// loadWeights is updateWeights for a training: replicas that miss the update cause only a warning.
+// loadWeights implements [Policy.LoadWeights]. It updates the weights, and only warns if some replicas miss the
+// update.
 func (wl *weightLoader) loadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
 	err := wl.updateWeights(ctx, folder, version, nil)
 	if !errors.As(err, new(update.Partial)) {
@@ -47,9 +48,8 @@ func (wl *weightLoader) loadWeights(ctx context.Context, folder string, version 
 	return nil
 }
 
-// updateWeights pauses every replica, loads a checkpoint, names it, resumes, and checks the result.
-// It needs no probe. The error names each replica that does not have the new weights. report, which
-// may be nil, gets a line about each other one.
+// updateWeights implements [Policy.UpdateWeights]. After the servers have loaded the checkpoint, it probes those that
+// were down, and records the new version.
 func (wl *weightLoader) updateWeights(ctx context.Context, folder string, version rollout.PolicyVersion, report func(string)) error {
 	wl.updating.Lock()
 	defer wl.updating.Unlock()
@@ -58,7 +58,7 @@ func (wl *weightLoader) updateWeights(ctx context.Context, folder string, versio
 		return update.Kept(err)
 	}
 	u.Report = report
-	u.Hold = wl.pauser.hold
+	u.Hold = wl.pauser.holdRequests
 	trained := wl.served.newest.Load().training != nil
 	if trained {
 		u.OnLoaded = func(labels map[string]update.Label) {
@@ -89,7 +89,8 @@ func (wl *weightLoader) newUpdate(folder string, version rollout.PolicyVersion) 
 	return u, errors.Join(checkpoint.CheckVersion(version), u.Checkpoint.Fits(wl.model.folder), u.Checkpoint.SameVocabulary(wl.model.chat().Decode))
 }
 
-// updateOf returns an update of these replicas, without a checkpoint.
+// updateOf returns the settings for an update of the weights of these replicas. The caller adds a checkpoint if it
+// needs one.
 func (wl *weightLoader) updateOf(replicas []*replica, version rollout.PolicyVersion) update.Update {
 	u := update.Update{
 		Version: version, Model: wl.model.folder, Adapter: cmp.Or(wl.served.namedAdapter(), wl.modelName), AdminKey: os.Getenv(wl.adminKeyEnv),
@@ -104,7 +105,8 @@ func (wl *weightLoader) updateOf(replicas []*replica, version rollout.PolicyVers
 	return u
 }
 
-// observeFirstWeights notes what the first update of a training is compared with.
+// observeFirstWeights records what the servers show of their weights at the start of a training. The first update is
+// compared with that.
 func (wl *weightLoader) observeFirstWeights(ctx context.Context) {
 	if wl.trustWeights {
 		return
@@ -130,7 +132,8 @@ func (wl *weightLoader) checkUpdate() error {
 	return wl.updateOfWorking().CheckSent(wl.background.ctx)
 }
 
-// updateOfWorking leaves out the servers that are known to lack the weights. They get no work, so they may differ.
+// updateOfWorking returns the settings for checking the weights of the replicas that get work. The others are known to
+// lack the weights, so they may differ.
 func (wl *weightLoader) updateOfWorking() update.Update {
 	return wl.updateOf(wl.fleet.workingReplicas(), wl.served.version())
 }

@@ -66,3 +66,21 @@ func TestAnUpdateBringsBackAReplicaThatHadOtherWeights(t *testing.T) {
 		require.Equal(t, "a:v2", play(t.Context(), t, p, 1))
 	})
 }
+
+func TestWeightLoaderLoadsEachServerAndNamesTheWeights(t *testing.T) {
+	folder := checkpointFolder(t)
+	onFarm(t, func(t *testing.T, machines *farm, f *fleet) {
+		ob := observerOf(t, f)
+		wl := &weightLoader{
+			fleet: f, model: ob.sender.model, served: f.served, pauser: ob.sender.pauser, monitor: monitorOf(ob), tracker: trackerOf(ob),
+			background: ob.background, network: network{transport: machines}, trustWeights: true,
+		}
+		require.Error(t, wl.updateWeights(t.Context(), t.TempDir(), "v1", nil), "the folder has no checkpoint")
+		machines.with("a b", func(m *machine) { assert.Equal(t, "first", m.weights) })
+
+		require.NoError(t, wl.updateWeights(t.Context(), folder, "v1", nil))
+		machines.with("a b", func(m *machine) { assert.Equal(t, filepath.Base(folder), m.weights) })
+		require.EqualValues(t, "v1", f.served.version())
+		require.Equal(t, "up up", statesOf(f))
+	})
+}

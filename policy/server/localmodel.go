@@ -51,7 +51,7 @@ func (m *localModel) chat() *render.Chat { return *m.chatField }
 // downloads one, and writes a line about each long download to progress.
 func (m *localModel) load(ctx context.Context, options render.Options, progress io.Writer) (err error) {
 	if m.tokenizer == dialect.Embedded {
-		m.vocabulary = vocabulary(tinylm.Bundled())
+		m.vocabulary = readVocabularySize(tinylm.Bundled())
 		m.experts = expertShape(tinylm.Bundled())
 		*m.chatField, err = render.LoadFS(tinylm.Bundled(), options)
 		return err
@@ -66,13 +66,13 @@ func (m *localModel) load(ctx context.Context, options render.Options, progress 
 	if err != nil {
 		return fmt.Errorf("tokenizer: %w", err)
 	}
-	m.vocabulary = vocabulary(os.DirFS(m.folder))
+	m.vocabulary = readVocabularySize(os.DirFS(m.folder))
 	m.experts = expertShape(os.DirFS(m.folder))
 	return nil
 }
 
-// vocabulary returns vocab_size of config.json in a model's folder, or 0.
-func vocabulary(dir fs.FS) rollout.TokenID {
+// readVocabularySize returns vocab_size of the config.json in a model's folder, or 0 if there is none.
+func readVocabularySize(dir fs.FS) rollout.TokenID {
 	var config struct {
 		Size rollout.TokenID `json:"vocab_size"`
 		Text struct {
@@ -82,10 +82,11 @@ func vocabulary(dir fs.FS) rollout.TokenID {
 	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
 		_ = json.Unmarshal(data, &config)
 	}
-	return cmp.Or(config.Text.Size, config.Size) // old Llava models have a smaller, unused size outside
+	return cmp.Or(config.Text.Size, config.Size) // old Llava models also have a smaller, unused size outside text_config
 }
 
-// expertShape returns the layers and the experts for a token from config.json in a model's folder, or nil.
+// expertShape returns the number of layers and the number of experts for each token, from the config.json in a model's
+// folder. It returns nil for a model without experts.
 func expertShape(dir fs.FS) []int {
 	type shape struct {
 		Layers  int `json:"num_hidden_layers"`
@@ -96,7 +97,7 @@ func expertShape(dir fs.FS) []int {
 		Text shape `json:"text_config"`
 	}
 	if data, err := pyjson.ReadFile(dir, "config.json"); err == nil {
-		_ = json.Unmarshal(data, &config) // only a job that asks for experts needs it
+		_ = json.Unmarshal(data, &config) // only a job that asks for routed experts needs this file
 	}
 	for _, s := range []shape{config.shape, config.Text} {
 		if s.Layers > 0 && s.Experts > 0 {
@@ -113,12 +114,12 @@ func (m *localModel) locateModel(ctx context.Context, name string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	folder, _ := hub.Tokenizer(ctx, name, nil) // it may be a folder of another machine
+	folder, _ := hub.Tokenizer(ctx, name, nil) // the name may be a folder on another machine, and then there is no result
 	return folder
 }
 
-// countIDs returns the number of ids that the model can choose, or 0. Without a config.json, those of the tokenizer
-// stand for them: a model has only a few more, as padding.
+// countIDs returns the number of ids that the model can sample, or 0 if that is unknown. Without a config.json it
+// counts the ids of the tokenizer: a model has only a few more, as padding.
 func (m *localModel) countIDs() int {
 	if m.vocabulary > 0 || m.chat() == nil {
 		return int(m.vocabulary)
@@ -129,16 +130,16 @@ func (m *localModel) countIDs() int {
 	return 0
 }
 
-// checkIDs has the checks that need the model's folder. A server can end a reply at a stop id of
-// its own, but never at ordinary text.
-func (m *localModel) checkIDs(part dialect.Piece, o *dialect.Request) error {
+// checkIDs refuses a reply that has an id outside the model's vocabulary, or that the server has ended at ordinary
+// text. A server may end a reply at a stop id of its own.
+func (m *localModel) checkIDs(part dialect.Piece, req *dialect.Request) error {
 	for i, id := range part.IDs {
 		if id < 0 || m.vocabulary > 0 && id >= m.vocabulary {
 			return fmt.Errorf("id %d at position %d is outside the vocabulary of the model", id, i)
 		}
 	}
 	last := part.Matched
-	if part.Finish == rollout.FinishStop && !slices.Contains(o.Sampling.StopIDs, last) && !m.chat().IsAdded(last) {
+	if part.Finish == rollout.FinishStop && !slices.Contains(req.Sampling.StopIDs, last) && !m.chat().IsAdded(last) {
 		return fmt.Errorf("finish_reason is stop, but the last id %d is ordinary text", last)
 	}
 	return nil
@@ -148,7 +149,7 @@ func (m *localModel) checkIDs(part dialect.Piece, o *dialect.Request) error {
 func (m *localModel) findPictureMark() bool {
 	mark, reserved, err := m.chat().PictureMark()
 	if err != nil {
-		return false // checkPictures and the first picture report it
+		return false // checkPictures reports this error, and so does the first prompt with an image
 	}
 	m.pictureMark = mark
 	// A text model can have the tokenizer of its larger family, and a server refuses a stop id that the model lacks.
@@ -156,13 +157,14 @@ func (m *localModel) findPictureMark() bool {
 	return true
 }
 
-// expansionOf returns a prompt that is only the mark of a picture.
-func (m *localModel) expansionOf(picture rollout.Picture) rollout.Tokens {
+// markOnlyPrompt returns a prompt with nothing but one image, written as the chat template's mark. A server replaces the
+// mark with the ids of the image.
+func (m *localModel) markOnlyPrompt(picture rollout.Picture) rollout.Tokens {
 	return rollout.Tokens{}.AppendPicture(picture, m.pictureMark, m.pictureMark)
 }
 
-// withPictureStops adds the reserved ids to the stop ids. After a sampled one, a server would put the next picture
-// in its place.
+// withPictureStops adds the image tokens to a list of stop ids. If a reply went on after such a token, a server would
+// put the next image of the conversation in its place.
 func (m *localModel) withPictureStops(stops []rollout.TokenID) []rollout.TokenID {
 	if len(m.pictureIDs) == 0 {
 		return stops
@@ -170,7 +172,7 @@ func (m *localModel) withPictureStops(stops []rollout.TokenID) []rollout.TokenID
 	return slices.Concat(stops, m.pictureIDs)
 }
 
-// hasStopString reports whether the last n of ids complete one of the stop strings.
+// hasStopString reports whether the last n ids of a reply complete one of the stop strings.
 func (m *localModel) hasStopString(ids []rollout.TokenID, n int, stops []string) bool {
 	if len(stops) == 0 {
 		return false
@@ -179,11 +181,12 @@ func (m *localModel) hasStopString(ids []rollout.TokenID, n int, stops []string)
 	return replytext.HasStop(text, stops)
 }
 
-// settleStop marks a part that a stop string has ended as unfinished. [Policy.Generate] then looks for the string
-// itself, and goes on if the server has read another text in these ids. Some servers do not say what has ended a reply.
-func (m *localModel) settleStop(part *dialect.Piece, o *dialect.Request) {
-	stops := o.Sampling.StopStrings
-	if len(stops) == 0 || part.Finish != rollout.FinishStop || slices.Contains(o.Sampling.StopIDs, part.Matched) {
+// settleStop marks a part of a reply as unfinished if the server may have ended it at a stop string. [Policy.Generate]
+// then looks for the string itself, and goes on if its own tokenizer does not show it. Some servers do not say what
+// has ended a reply.
+func (m *localModel) settleStop(part *dialect.Piece, req *dialect.Request) {
+	stops := req.Sampling.StopStrings
+	if len(stops) == 0 || part.Finish != rollout.FinishStop || slices.Contains(req.Sampling.StopIDs, part.Matched) {
 		return
 	}
 	if part.Matched < 0 || m.hasStopString(part.IDs, len(part.IDs), stops) {

@@ -28,9 +28,7 @@ type membership struct {
 	startWarnings, warnings *notice.Channel
 }
 
-// probeAll finds out what each server is and what it can do, and watches them from then on. The error
-// is one line with an address, the problem and what to do. Probe does not wait for a server that is
-// still starting: if another one works, it joins when it is ready.
+// probeAll implements [Policy.Probe]. It probes all listed servers at once, and records the results in one step.
 func (m *membership) probeAll(ctx context.Context) error {
 	all := m.fleet.all()
 	errs := make([]error, len(all))
@@ -105,8 +103,7 @@ func (m *membership) warnOfSetup(s *Capabilities, all, ready []*replica) {
 	}
 }
 
-// setURLs replaces the list of servers. A new one gets work when it has passed the probe. One that
-// is no longer listed gets no new requests, and finishes those that it has.
+// setURLs implements [Policy.SetURLs]. It starts to watch each server that joins, and stops watching each that leaves.
 func (m *membership) setURLs(addresses []string) error {
 	if len(addresses) == 0 {
 		return errors.New("the list of servers is empty")
@@ -131,8 +128,9 @@ func (m *membership) setURLs(addresses []string) error {
 	return nil
 }
 
-// followFile applies the changes of URLsFile. A file that cannot be used changes nothing. That is
-// logged at the second reading, because the first may have met a file that was being written.
+// followFile reads [Config.URLsFile] every second until Close, and applies its changes. A file that cannot be used
+// changes nothing. The warning about such a file comes at the second reading, because the first may have met a file
+// that was being written.
 func (m *membership) followFile() {
 	for failures := 0; sleep(m.background.ctx, time.Second) == nil; {
 		list, err := m.cfg.addresses()

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// tick is the time between two looks at the load of a replica with requests.
-	tick = 250 * time.Millisecond
+	// pollInterval is the time between two readings of the load of a replica that has requests.
+	pollInterval = 250 * time.Millisecond
 	// healthEvery is the time between two health checks.
 	healthEvery = 2 * time.Second
 	// answerTimeout is the time limit of a request that samples nothing.
@@ -67,18 +67,20 @@ func (m *monitor) stopWatch(r *replica) {
 	}
 }
 
+// watch checks a replica until ctx ends: its load often, and its health and label less often. While the replica is
+// down, watch probes it instead.
 func (m *monitor) watch(ctx context.Context, r *replica) {
 	checked := time.Now()
 	requests := int64(0)
-	var quiet silence
-	for sleep(ctx, tick) == nil {
+	var quiet silenceTimer
+	for sleep(ctx, pollInterval) == nil {
 		m.fleet.pool.Tick()
 		if m.fleet.isDown(r) {
 			m.awaitReturn(ctx, r)
 			quiet.since = time.Time{}
 			continue
 		}
-		_ = m.pauser.betweenPauses(ctx, func(ctx context.Context) { // a cancelled check comes again
+		_ = m.pauser.betweenPauses(ctx, func(ctx context.Context) { // a check that was cancelled is made again later
 			due := time.Since(checked) >= healthEvery || r.failureStreak.Load() >= maxStreak
 			if due || !m.fleet.works(r) {
 				checked = time.Now()
@@ -96,21 +98,21 @@ func (m *monitor) watch(ctx context.Context, r *replica) {
 	}
 }
 
-// healthy checks r, and ejects it if it fails. The last replica is not ejected for bad replies or
-// status 500, so that a job ends with their cause and does not wait.
+// healthy checks the health of a replica, and ejects it if it fails. The last working replica is not ejected for bad
+// replies or for status 500, so that a job ends with the cause and does not wait.
 func (m *monitor) healthy(ctx context.Context, r *replica) bool {
 	generated := r.generated.Load()
-	err := m.sender.retryBriefly(ctx, func() error { return r.check(ctx) })
+	err := m.sender.retryBriefly(ctx, func() error { return r.checkHealth(ctx) })
 	if errors.Is(err, context.DeadlineExceeded) && r.generated.Load() != generated {
-		return true // it is only busy
+		return true // the server has given replies meanwhile, so it is only busy
 	}
 	if kindOf(err) == policy.KindServer && blame.Of(err) != blame.Gone && m.fleet.working.Load() == 1 && !r.probeResult.Load().Router {
 		return true
 	}
 	if err == nil && r.failureStreak.Load() >= maxStreak && m.fleet.working.Load() > 1 {
 		r.failureStreak.Store(0)
-		b := m.prober.newProbe(r)
-		err = b.step(ctx, b.samples)
+		p := m.prober.newProbe(r)
+		err = p.step(ctx, p.checkShortReply)
 	}
 	if err != nil && ctx.Err() == nil {
 		m.fleet.eject(r, err)
@@ -118,8 +120,8 @@ func (m *monitor) healthy(ctx context.Context, r *replica) bool {
 	return err == nil
 }
 
-// awaitReturn probes r until it passes. A machine that has lost its power closes no connection, so
-// its open requests are cancelled when they bring nothing.
+// awaitReturn probes a replica that is down until it passes. A machine that has lost its power closes no connection,
+// so its open requests are cancelled after a minute without a reply.
 func (m *monitor) awaitReturn(ctx context.Context, r *replica) {
 	lastReply := time.Now()
 	generated := r.generated.Load()
@@ -135,12 +137,12 @@ func (m *monitor) awaitReturn(ctx context.Context, r *replica) {
 			generated = n
 		}
 		if time.Since(lastReply) >= maxSilence {
-			m.teacher.warnOfTeacher(notice.ServerUnused, r, "has been down for a minute, and gets no work until it answers")
+			m.teacher.warnOfServer(notice.ServerUnused, r, "has been down for a minute, and gets no work until it answers")
 			r.cancelRunning()
 		}
-		wait := backoff.Doubling{First: tick, Longest: healthEvery}
+		wait := backoff.Doubling{First: pollInterval, Longest: healthEvery}
 		if blame.Of(err) != blame.Gone {
-			wait.Longest = 30 * time.Second // a whole probe is work for the server
+			wait.Longest = 30 * time.Second // this server answers, and a whole probe costs it time
 		}
 		if wait.Wait(ctx, try, 0) != nil {
 			return
@@ -150,15 +152,15 @@ func (m *monitor) awaitReturn(ctx context.Context, r *replica) {
 
 // join probes a replica that is new or was down, and takes it in if it is like the others.
 func (m *monitor) join(ctx context.Context, r *replica) error {
-	b := m.prober.newProbe(r)
-	if err := b.run(ctx); err != nil {
+	p := m.prober.newProbe(r)
+	if err := p.run(ctx); err != nil {
 		return err
 	}
-	if err := m.served.checkCompatible(&b.probeResult); err != nil {
+	if err := m.served.checkCompatible(&p.probeResult); err != nil {
 		return err
 	}
 	r.failureStreak.Store(0)
-	now := observedState{Label: b.label}
+	now := observedState{Label: p.label}
 	if m.served.newest.Load().training != nil {
 		var err error
 		now, err = m.observer.askWeights(ctx, r)
@@ -170,8 +172,8 @@ func (m *monitor) join(ctx context.Context, r *replica) error {
 	return nil
 }
 
-// rejoin probes the replicas that are down at once, because they may only have lacked the weights.
-// Their watchers begin anew, so that none probes a replica that has work.
+// rejoin probes the replicas that are down right after an update, because they may only have lacked the weights. It
+// starts their watches anew, so that no watch goes on probing a replica that has work again.
 func (m *monitor) rejoin(ctx context.Context) {
 	var group sync.WaitGroup
 	for _, r := range m.fleet.all() {
@@ -180,7 +182,7 @@ func (m *monitor) rejoin(ctx context.Context) {
 		}
 		group.Go(func() {
 			m.fleet.change(func(*ledger) { m.stopWatch(r) })
-			_ = m.join(ctx, r) // the watcher tries again, and reports the error
+			_ = m.join(ctx, r) // after an error the new watch probes the replica again
 			m.fleet.change(func(l *ledger) {
 				m.stopWatch(r)
 				if slices.Contains(l.listed(), r) {
@@ -192,26 +194,27 @@ func (m *monitor) rejoin(ctx context.Context) {
 	group.Wait()
 }
 
-// readWeights asks r for its label. If that fails, the last answer stays. A stale replica that
-// names its weights only in replies must give one.
+// readWeights asks a replica for the label of its weights. If that fails, the last answer stays. A stale replica that
+// names its weights only in replies is asked for a short reply.
 func (m *monitor) readWeights(ctx context.Context, r *replica) {
-	b := m.prober.newProbe(r)
+	p := m.prober.newProbe(r)
 	if _, err := m.observer.askWeights(ctx, r); err == nil {
 		m.fleet.read(func(l *ledger) { l.warnIfUnproven(r) })
 	}
-	onlyInReplies := !b.NamesWeights && b.Spans
-	// Under a trainer, a single server gets its proof with the next update. Only a router can come back before
-	// that, when its workers agree again.
-	mayReturn := b.Router || m.served.newest.Load().training == nil
+	onlyInReplies := !p.NamesWeights && p.Spans
+	// Under a trainer, a single server gets its proof with the next update. Only a router can get work again before
+	// that update, when its workers show the same weights again.
+	mayReturn := p.Router || m.served.newest.Load().training == nil
 	if !onlyInReplies || !mayReturn || m.fleet.works(r) {
 		return
 	}
-	if b.step(ctx, b.samples) == nil {
-		m.fleet.observe(r, observedState{Label: update.ParseLabel(b.sampledBy)})
+	if p.step(ctx, p.checkShortReply) == nil {
+		m.fleet.observe(r, observedState{Label: update.ParseLabel(p.sampledBy)})
 	}
 }
 
-// readLoad lets the limit of each rank of r follow its load. A server that is too busy to answer keeps its limits.
+// readLoad asks a replica for its load, so that the pool can adapt the limit of each rank. A server that is too busy
+// to answer keeps its limits.
 func (m *monitor) readLoad(ctx context.Context, r *replica) {
 	var reported []pool.Load
 	s := r.probeResult.Load()

@@ -19,11 +19,11 @@ type observer struct {
 	sender     *sender
 	prober     *prober
 	background *background
-	// adminKeyEnv is [Config.AdminKeyEnv].
+	// adminKeyEnv names the environment variable that has the servers' admin key.
 	adminKeyEnv string
 }
 
-// weightsQuery lets all who want to know the weights of a replica at the same time share one request.
+// weightsQuery lets all callers who ask for the weights of a replica at the same time share one request.
 type weightsQuery struct {
 	// sent counts the queries.
 	sent atomic.Int64
@@ -37,7 +37,8 @@ type weightsQuery struct {
 	next time.Time
 }
 
-// askWeights returns when r has answered a query about its weights that was sent after the call.
+// askWeights returns what a replica says about its weights, in answer to a query that was sent after this call began.
+// It passes the answer on to the fleet.
 func (ob *observer) askWeights(ctx context.Context, r *replica) (observedState, error) {
 	s := r.probeResult.Load()
 	q := &r.query
@@ -54,8 +55,8 @@ func (ob *observer) askWeights(ctx context.Context, r *replica) (observedState, 
 		return observedState{}, ctx.Err()
 	}
 	if q.answered > sentBefore {
-		// That query was sent while this call waited. One that was already on its way would not do: its answer
-		// can be older than the reply that the caller wants to prove.
+		// The last query was sent while this call waited, so its answer counts. A query that was already on its way
+		// would not do: its answer can be older than the reply that the caller wants to prove.
 		return q.state, q.err
 	}
 	if wait := time.Until(q.next); wait > 0 && sleep(ctx, wait) != nil {
@@ -69,9 +70,9 @@ func (ob *observer) askWeights(ctx context.Context, r *replica) (observedState, 
 	if err == nil && withStart {
 		now.started, err = dialect.Started(limited, r.conn)
 		if errors.Is(err, dialect.ErrNoRoute) {
-			err = nil // a process without that metric is another one, and its empty start time fails the proof
+			err = nil // a process without this metric is a new one, and its empty start time fails the proof
 		}
-		q.next = time.Now().Add(min(4*time.Since(began), tick)) // metrics are work for the server
+		q.next = time.Now().Add(min(4*time.Since(began), pollInterval)) // reading the metrics costs the server time, so queries keep a distance
 	}
 	if ctx.Err() == nil { // the cancellation of one caller must not fail the others
 		q.answered = n
@@ -84,33 +85,33 @@ func (ob *observer) askWeights(ctx context.Context, r *replica) (observedState, 
 	return now, err
 }
 
-// readState returns all that r says about itself now. It samples nothing.
+// readState asks a replica for its label and for the start time of its process. It samples nothing.
 func (ob *observer) readState(ctx context.Context, r *replica) (s observedState, err error) {
-	if old := r.probeResult.Load(); old.Engine == "" { // it has not passed a probe yet
-		b := ob.prober.newProbe(r)
-		if err := b.identify(ctx); err != nil {
+	if old := r.probeResult.Load(); old.Engine == "" { // the replica has not passed a probe yet
+		p := ob.prober.newProbe(r)
+		if err := p.identify(ctx); err != nil {
 			return s, err
 		}
-		if err := b.weightsRoute(ctx); err != nil {
+		if err := p.findWeightsRoute(ctx); err != nil {
 			return s, err
 		}
-		r.probeResult.CompareAndSwap(old, &b.probeResult)
+		r.probeResult.CompareAndSwap(old, &p.probeResult)
 	}
-	b := ob.prober.newProbe(r)
+	p := ob.prober.newProbe(r)
 	last, _ := ob.fleet.lastObserved(r)
 	err = ob.sender.retryBriefly(ctx, func() (err error) {
 		s, err = r.readLabel(ctx, last)
 		switch {
-		case b.NamesWeights:
+		case p.NamesWeights:
 			return err
 		case ob.served.namedAdapter() != "":
 			// A server that lacks the present adapter can still take the next one.
 			return dialect.Ping(ctx, r.conn)
 		}
-		return r.check(ctx)
+		return r.checkHealth(ctx)
 	})
-	if err == nil && !b.Router { // its own process says nothing about its workers
-		b.has(ctx, func() (err error) {
+	if err == nil && !p.Router { // the start time of a router says nothing about its workers
+		p.hasRoute(ctx, func() (err error) {
 			s.started, err = dialect.Started(ctx, r.conn)
 			return err
 		})
@@ -118,13 +119,13 @@ func (ob *observer) readState(ctx context.Context, r *replica) (s observedState,
 	return s, err
 }
 
-// relabel gives the label l to r, which was just seen as s. It returns the state afterwards, and whether
-// r takes labels. A router would pass the label to only one of its workers.
+// relabel gives a new label to a replica whose state s was just read. It returns the state afterwards, and whether the
+// replica takes labels at all. A router gets no label, because it would pass it to only one of its workers.
 func (ob *observer) relabel(ctx context.Context, r *replica, s observedState, l update.Label) (now observedState, takes bool, err error) {
-	b := ob.prober.newProbe(r)
+	p := ob.prober.newProbe(r)
 	admin := r.conn.WithKey(os.Getenv(ob.adminKeyEnv))
-	if b.NamesWeights && !b.Router {
-		takes, err = b.tryRoute(ctx, func() error { return b.id.Dialect.Relabel(ctx, admin, l.String()) })
+	if p.NamesWeights && !p.Router {
+		takes, err = p.tryRoute(ctx, func() error { return p.id.Dialect.Relabel(ctx, admin, l.String()) })
 	}
 	if !takes {
 		return s, false, err
@@ -137,7 +138,8 @@ func (ob *observer) relabel(ctx context.Context, r *replica, s observedState, l 
 	return now, true, err
 }
 
-// observeAll calls f for all these replicas at once, and returns the states of those for which it succeeds.
+// observeAll calls f for all these replicas at once. It records and returns the state that f gives for each replica,
+// and leaves out those for which f fails.
 func (ob *observer) observeAll(ctx context.Context, all []*replica, f func(context.Context, *replica) (observedState, error)) map[*replica]observedState {
 	var group sync.WaitGroup
 	states := map[*replica]observedState{}
@@ -147,7 +149,7 @@ func (ob *observer) observeAll(ctx context.Context, all []*replica, f func(conte
 			defer cancel()
 			if s, err := f(ctx, r); err == nil {
 				ob.fleet.change(func(l *ledger) {
-					states[r] = s // the lock of the fleet also guards this map
+					states[r] = s // the fleet's lock keeps these goroutines from writing the map at once
 					l.record(r, s)
 				})
 			}
@@ -157,14 +159,15 @@ func (ob *observer) observeAll(ctx context.Context, all []*replica, f func(conte
 	return states
 }
 
-// ejectIfSilent asks r for its label, or checks its health if it has none. It ejects r if that fails.
+// ejectIfSilent asks a replica for its label, and ejects it if that fails. A replica that cannot tell its label gets a
+// health check instead.
 func (ob *observer) ejectIfSilent(r *replica) {
 	ask := func() error {
 		_, err := ob.askWeights(ob.background.ctx, r)
 		return err
 	}
 	if !r.probeResult.Load().NamesWeights && ob.served.probed.Load() {
-		ask = func() error { return r.check(ob.background.ctx) }
+		ask = func() error { return r.checkHealth(ob.background.ctx) }
 	}
 	if err := ob.sender.retryBriefly(ob.background.ctx, ask); err != nil {
 		ob.fleet.eject(r, err)

@@ -19,7 +19,7 @@ func Open(ctx context.Context, cfg Config) (*Policy, error) {
 		return nil, err
 	}
 	if err := p.loadModel(ctx, cfg); err != nil {
-		_ = p.Close() // it cannot fail
+		_ = p.Close() // Close cannot fail
 		return nil, err
 	}
 	p.allowPictures()

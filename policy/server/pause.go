@@ -38,14 +38,14 @@ func (p *pauser) outsidePause(ctx context.Context, send func() error) error {
 // isBeginning reports whether a pause is waiting for running requests to end, and so is aborting them.
 func (p *pauser) isBeginning() bool { return p.pausing.Load() > 0 }
 
-// pause keeps all requests and checks away from the servers. It aborts the running requests, so that it need not wait
-// for the longest reply. A server without a route for that finishes them.
+// pause keeps all requests and checks away from the servers until resume is called. It aborts the running requests, so
+// that it need not wait for the longest reply. A server without a route for aborts finishes its requests.
 func (p *pauser) pause(ctx context.Context) (resume func(), err error) {
 	p.pausing.Add(1)
 	shut := make(chan error)
 	go func() { shut <- p.sending.Shut(ctx) }()
 	// An abort can overtake its request, so it is repeated.
-	for wait := time.Millisecond; ; wait = max(tick/4, 2*wait) {
+	for wait := time.Millisecond; ; wait = max(pollInterval/4, 2*wait) {
 		select {
 		case <-time.After(wait):
 			p.abortAll()
@@ -68,6 +68,7 @@ func (p *pauser) pause(ctx context.Context) (resume func(), err error) {
 	}
 }
 
+// abortAll tells each listed replica to stop all its open requests from this policy.
 func (p *pauser) abortAll() {
 	for _, r := range p.fleet.all() {
 		var ids []string
@@ -78,8 +79,9 @@ func (p *pauser) abortAll() {
 	}
 }
 
-// stopChecks lets the running checks end, and cancels those of a server that hangs. It comes after the
-// last request, because only a check ends the requests to a dead machine.
+// stopChecks waits for the running health checks and probes, and lets no new one begin. It cancels the checks of a
+// server that hangs. A pause calls it after the last request has ended, because only a check ends the requests to a
+// dead machine.
 func (p *pauser) stopChecks(ctx context.Context) error {
 	cancelLate := time.AfterFunc(healthEvery, func() {
 		for _, cancel := range p.checks.Range {
@@ -90,8 +92,8 @@ func (p *pauser) stopChecks(ctx context.Context) error {
 	return p.checking.Shut(ctx)
 }
 
-// betweenPauses keeps a check away from servers that may sleep or have half of their weights.
-// It returns an error if the check was cancelled, so that its result says nothing about the server.
+// betweenPauses runs a health check or a probe when there is no pause, because a paused server may sleep or have half
+// of its weights. It returns an error if the check was cancelled: its result then says nothing about the server.
 func (p *pauser) betweenPauses(ctx context.Context, check func(context.Context)) error {
 	return p.checking.Pass(ctx, func() error {
 		ctx, cancel := context.WithCancel(ctx)
@@ -103,16 +105,17 @@ func (p *pauser) betweenPauses(ctx context.Context, check func(context.Context))
 	})
 }
 
-// hold sends no new request until release is called. One that waited in a paused server would be sampled
-// with the new weights, but count for the old ones. Requests that cannot be aborted get a second to
-// reach their server, whose own pause ends them. After that, drain waits until their replies are checked.
-func (p *pauser) hold(ctx context.Context) (drain, release func()) {
+// holdRequests is the pause for an update that the policy makes itself. No new request is sent until release is called: it
+// would wait in the paused server, be sampled with the new weights, and count for the old ones. Requests that cannot
+// be aborted get a second to reach their server, whose own pause ends them. The function drain waits until their
+// replies are checked.
+func (p *pauser) holdRequests(ctx context.Context) (drain, release func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var resume func()
 	drained := make(chan struct{})
 	go func() {
 		defer close(drained)
-		resume, _ = p.pause(ctx) // it fails only if it is released first
+		resume, _ = p.pause(ctx) // the pause fails only if release is called first
 	}()
 	wait := func(most time.Duration) {
 		select {
@@ -123,7 +126,7 @@ func (p *pauser) hold(ctx context.Context) (drain, release func()) {
 	wait(time.Second)
 	return func() { wait(answerTimeout) }, func() {
 		for _, r := range p.fleet.all() {
-			r.aborted.Store(true) // it stays paused if its update has failed
+			r.aborted.Store(true) // a server stays paused if its update has failed, so the next request asks
 		}
 		cancel()
 		<-drained
@@ -133,10 +136,10 @@ func (p *pauser) hold(ctx context.Context) (drain, release func()) {
 	}
 }
 
-// endedByPause reports whether err comes from the abort with which a pause begins.
-func (p *pauser) endedByPause(o *dialect.Request, err error) bool {
+// endedByPause reports whether a request has failed because a pause that is beginning has aborted it.
+func (p *pauser) endedByPause(req *dialect.Request, err error) bool {
 	kind := kindOf(err)
 	// A request for scores that was aborted has too few of them, which looks like a bad reply.
-	aborted := kind == policy.KindAborted || o.Score && kind == policy.KindBadReply
+	aborted := kind == policy.KindAborted || req.Score && kind == policy.KindBadReply
 	return aborted && p.isBeginning()
 }

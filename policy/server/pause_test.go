@@ -1,10 +1,12 @@
 package server
 
 import (
+	"context"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -81,7 +83,7 @@ func TestACheckThatHasBegunSendsNothingDuringAPause(t *testing.T) {
 				if tc.down {
 					p.fleet.eject(p.fleet.all()[0], refusedDial())
 				}
-				time.Sleep(healthEvery + tick/2)
+				time.Sleep(healthEvery + pollInterval/2)
 				began := time.Now()
 				resume, err := p.pauser.pause(t.Context())
 				require.NoError(t, err)
@@ -96,4 +98,34 @@ func TestACheckThatHasBegunSendsNothingDuringAPause(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPauserWaitsForARequestAndHoldsBackWhatFollows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fleetOf(nil)
+		p := newPauser(f, f.served, newAborter(backgroundOf(t), ""))
+		var group sync.WaitGroup
+		var passed atomic.Int32
+		request := func() {
+			assert.NoError(t, p.outsidePause(t.Context(), func() error {
+				time.Sleep(time.Second)
+				passed.Add(1)
+				return nil
+			}))
+		}
+		group.Go(request)
+		synctest.Wait()
+		resume, err := p.pause(t.Context())
+		require.NoError(t, err)
+		require.EqualValues(t, 1, passed.Load(), "the running request has ended")
+
+		group.Go(request)
+		group.Go(func() { assert.NoError(t, p.betweenPauses(t.Context(), func(context.Context) { passed.Add(1) })) })
+		time.Sleep(time.Hour)
+		require.EqualValues(t, 1, passed.Load())
+		resume()
+		group.Wait()
+		require.EqualValues(t, 3, passed.Load())
+		require.EqualValues(t, 1, f.served.weightChanges.Load())
+	})
 }

@@ -16,17 +16,19 @@ import (
 	"focus/policy"
 )
 
-// pictureCache is what is known about the encoded pictures of a server. SGLang keeps one by its pixels alone,
-// whatever the cache salt is, so new weights would see it through the old vision tower.
+// pictureCache records whether a server may still have images that older weights have encoded. SGLang finds an encoded
+// image by its pixels alone, whatever the cache salt is, so new weights would see it through the old vision encoder.
 type pictureCache struct {
-	// updates counts the updates after which the cache must be emptied. emptied is that count when it last was.
+	// updates counts the updates after which the cache must be emptied. emptied is the value that updates had when the
+	// cache was last emptied.
 	updates, emptied atomic.Int64
 	emptying         singleflight.Group
 }
 
 func (c *pictureCache) stale() bool { return c.emptied.Load() < c.updates.Load() }
 
-// idleLimit is how long a busy server gets to end its requests. Only an idle one empties its cache.
+// idleLimit is how long the policy waits for a busy server to end its requests. Only an idle server empties its cache
+// of encoded images.
 const idleLimit = time.Minute
 
 // pictureFlusher makes servers drop the images that older weights have encoded. Each replica keeps its own
@@ -34,7 +36,7 @@ const idleLimit = time.Minute
 type pictureFlusher struct {
 	fleet      *fleet
 	background *background
-	// adminKeyEnv is [Config.AdminKeyEnv].
+	// adminKeyEnv names the environment variable that has the servers' admin key.
 	adminKeyEnv string
 }
 
@@ -47,12 +49,13 @@ func (pf *pictureFlusher) flushAll(patience time.Duration) {
 			continue
 		}
 		r.pictureCache.updates.Add(1)
-		group.Go(func() { _ = pf.emptyPictureCache(r, patience) }) // the next request with a picture reports it
+		group.Go(func() { _ = pf.emptyPictureCache(r, patience) }) // the next request with an image reports a failure
 	}
 	group.Wait()
 }
 
-// awaitFreshPictures returns nil only if r has no picture that older weights have encoded.
+// awaitFreshPictures returns nil when a replica has no image left that older weights have encoded. It asks the replica
+// to drop such images, and fails if the replica does not.
 func (pf *pictureFlusher) awaitFreshPictures(ctx context.Context, r *replica) error {
 	for r.pictureCache.stale() {
 		emptied := r.pictureCache.emptying.DoChan("", func() (any, error) { return nil, pf.emptyPictureCache(r, idleLimit) })
@@ -68,7 +71,8 @@ func (pf *pictureFlusher) awaitFreshPictures(ctx context.Context, r *replica) er
 	return nil
 }
 
-// emptyPictureCache asks r to drop its encoded pictures. While r is busy, it asks again for so long.
+// emptyPictureCache asks a replica to drop its encoded images. While the replica is busy, it asks again each second,
+// for at most the time of patience.
 func (pf *pictureFlusher) emptyPictureCache(r *replica, patience time.Duration) error {
 	drop := r.probeResult.Load().id.Dialect.DropPictures
 	for limit := time.Now().Add(patience); ; {
@@ -87,7 +91,8 @@ func (pf *pictureFlusher) emptyPictureCache(r *replica, patience time.Duration) 
 	}
 }
 
-// explainKeptPictures lets a refusal stop the job. Any other failure is tried again, like that of a request.
+// explainKeptPictures returns an error that stops the job if a server has refused to drop its encoded images. It
+// returns any other error as it is, so that the request is tried again.
 func explainKeptPictures(r *replica, err error) error {
 	if status := statusOf(err); status < http.StatusBadRequest || status >= http.StatusInternalServerError {
 		return err
@@ -96,7 +101,8 @@ func explainKeptPictures(r *replica, err error) error {
 		"the server must be idle at an update, and its admin key must be in policy.admin_key_env", r.conn.Name, err.Error()))
 }
 
-// inheritPictureCaches marks the servers that have kept their pictures at the last update of an owner.
+// inheritPictureCaches tells a worker which servers have kept their encoded images at the owner's last update. They
+// get no request with an image until they have dropped them.
 func (pf *pictureFlusher) inheritPictureCaches(t *policy.Training) {
 	for _, r := range pf.fleet.all() {
 		if slices.Contains(t.KeepPictures, r.conn.Name) && r.probeResult.Load().id.Dialect.DropPictures != nil {

@@ -5,12 +5,14 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/blame"
 	"focus/internal/picture/picturetest"
+	"focus/policy/internal/dialect"
 )
 
 // flushRoute is SGLang's /flush_cache, with the admin key "secret". The server is busy until idleAt.
@@ -109,5 +111,22 @@ func TestAWorkerSendsNoPictureToAServerThatItsOwnerCouldNotFlush(t *testing.T) {
 		owner.SetVersion("1")
 		worker.tracker.inherit(owner.lineage())
 		require.ErrorContains(t, askWithPicture(t, worker), "refuses /flush_cache")
+	})
+}
+
+func TestPictureFlusherAsksAgainUntilTheServerIsIdle(t *testing.T) {
+	t.Setenv("ADMIN_KEY", "secret")
+	synctest.Test(t, func(t *testing.T) {
+		var flushes atomic.Int64
+		all := replicasAt(t, flushRoute{flushes: &flushes, idleAt: time.Now().Add(idleLimit / 2)}, "a")
+		all[0].probeResult.Load().id.Dialect = dialect.SGLang()
+		pf := &pictureFlusher{fleet: fleetOf(all), background: backgroundOf(t), adminKeyEnv: "ADMIN_KEY"}
+
+		pf.flushAll(0)
+		require.True(t, all[0].pictureCache.stale(), "the server was busy")
+		for range 2 {
+			require.NoError(t, pf.awaitFreshPictures(t.Context(), all[0]))
+		}
+		require.EqualValues(t, 1, flushes.Load())
 	})
 }

@@ -15,11 +15,13 @@ import (
 	"focus/rollout"
 )
 
-// expander returns the ids that a server makes of a prompt with marks.
+// expander returns the ids that a server makes of a prompt, when it replaces the mark of each image with the tokens of
+// that image.
 type expander func(context.Context, rollout.Tokens) ([]rollout.TokenID, error)
 
-// checkPictures implements [policy.Abilities.CheckPictures]. It asks each replica that works. For one that joins
-// later, the prompt that it returns for each request is the proof.
+// checkPictures implements [policy.Abilities.CheckPictures]. It checks that all working replicas make the same ids of
+// the same images. A replica that joins later is checked by the prompt that it sends back for each request with an
+// image.
 func (e *pictureExpander) checkPictures(ctx context.Context) error {
 	if _, _, err := e.model.chat().PictureMark(); err != nil {
 		return blame.Mark(blame.Job, err)
@@ -30,7 +32,7 @@ func (e *pictureExpander) checkPictures(ctx context.Context) error {
 		if !e.served.probed.Load() || !e.fleet.works(r) {
 			continue
 		}
-		got, err := e.prove(ctx, r.conn.Name, e.expanderOf(r))
+		got, err := e.proveExpansions(ctx, r.conn.Name, e.expanderOf(r))
 		switch {
 		case err != nil:
 			return err
@@ -46,24 +48,25 @@ func (e *pictureExpander) checkPictures(ctx context.Context) error {
 	return e.proveOnce(ctx)
 }
 
-// expanderOf asks one replica, outside the pool and between two pauses.
+// expanderOf returns an expander that asks one replica directly, without the pool. It waits while there is a pause.
 func (e *pictureExpander) expanderOf(r *replica) expander {
 	return func(ctx context.Context, prompt rollout.Tokens) (ids []rollout.TokenID, err error) {
 		s := r.probeResult.Load()
 		if err := checkPictureRoute(r, s, e.dialectName); err != nil {
 			return nil, err
 		}
-		o := expanding(prompt)
+		req := expansionRequest(prompt)
 		err = e.pauser.outsidePause(ctx, func() error {
-			part, err := e.sender.ask(ctx, r, s, o)
+			part, err := e.sender.sendShort(ctx, r, s, req)
 			ids = part.Prompt
 			return err
 		})
-		return ids, explainPictures(o, err)
+		return ids, explainPictures(req, err)
 	}
 }
 
-// proveOnce makes the proof with any replica, unless there is one.
+// proveOnce checks on any one replica that the ids of an image do not depend on its place in the prompt. It sends
+// nothing if a replica has shown that before.
 func (e *pictureExpander) proveOnce(ctx context.Context) error {
 	if !e.served.probed.Load() {
 		return noPictures("only the server knows the tokens of an image, and it was not reached; start it, and run the job with it")
@@ -72,17 +75,17 @@ func (e *pictureExpander) proveOnce(ctx context.Context) error {
 		if e.proven.Load() {
 			return nil, nil
 		}
-		_, err := e.prove(ctx, e.fleet.all()[0].conn.Name, e.askPool)
+		_, err := e.proveExpansions(ctx, e.fleet.all()[0].conn.Name, e.expandOnAnyReplica)
 		e.proven.Store(err == nil)
 		return nil, err
 	})
 	return err
 }
 
-// prove checks that a server makes the same ids of a picture in every place, so that focus can put a prompt together.
-// It returns the expansions of its pictures.
-func (e *pictureExpander) prove(ctx context.Context, server string, ask expander) ([]rollout.TokenID, error) {
-	all, err := e.splices(ctx, server, ask)
+// proveExpansions checks that a server makes the same ids of an image in every place, so that focus can put a prompt together by
+// itself. It returns the ids of the test images. If the server refuses a plain image, the error stops the job.
+func (e *pictureExpander) proveExpansions(ctx context.Context, server string, ask expander) ([]rollout.TokenID, error) {
+	all, err := e.checkSplicing(ctx, server, ask)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -94,22 +97,25 @@ func (e *pictureExpander) prove(ctx context.Context, server string, ask expander
 	return all, err
 }
 
-// proofSizes give different numbers of ids in most models. The second picture is large, so that a server with
-// a lower limit of pixels shows.
+// proofSizes are the widths and heights of the two test images. They give different numbers of ids in most models. The
+// second is large, so that a server with a lower limit of pixels is noticed.
 var proofSizes = [2][2]int{{96, 64}, {448, 336}}
 
-func (e *pictureExpander) splices(ctx context.Context, server string, ask expander) (all []rollout.TokenID, _ error) {
+// checkSplicing has a server expand each test image alone, and then inside a prompt. It fails if the ids differ, and
+// otherwise returns the ids of the images.
+func (e *pictureExpander) checkSplicing(ctx context.Context, server string, ask expander) (all []rollout.TokenID, _ error) {
 	mark := e.model.pictureMark
 	newline := e.model.chat().Encode("\n")
-	// sent has the marks, and want their expansions. Newlines show a family such as Gemma 3, whose
-	// expansion has newlines that merge with their neighbours.
+	// sent is a prompt with the marks of the images, and want is what the server should make of it. The newlines
+	// between the images reveal a family such as Gemma 3, whose image tokens have newlines that merge with their
+	// neighbours.
 	sent, want := rollout.NewTokens(newline...), slices.Clone(newline)
 	for i, size := range proofSizes {
 		plain, err := plainPicture(size[0], size[1])
 		if err != nil {
 			return nil, err
 		}
-		ids, err := ask(ctx, e.model.expansionOf(plain))
+		ids, err := ask(ctx, e.model.markOnlyPrompt(plain))
 		if i > 0 && errors.Is(err, policy.ErrContextFull) {
 			break // no prompt of the job can have such a picture either
 		}
@@ -144,7 +150,8 @@ func plainPicture(width, height int) (rollout.Picture, error) {
 	return picture.New(file.Bytes())
 }
 
-// checkPictureRoute refuses a replica whose route cannot take pictures, or cannot prove that it did.
+// checkPictureRoute refuses a replica whose API takes no images, or does not send back the prompt that shows it took
+// them. dialectName is the API that the configuration names; empty if each server is asked.
 func checkPictureRoute(r *replica, s *probeResult, dialectName string) error {
 	d, name := s.id.Dialect, r.conn.Name
 	switch {
@@ -163,8 +170,9 @@ func checkPictureRoute(r *replica, s *probeResult, dialectName string) error {
 	return noPictures("server %s lacks the route /inference/v1/generate; start vLLM with --enable-scale-out, and list the workers of a router in policy.urls", name)
 }
 
-// predatesPictures reports whether no flag can make this release take pictures. The route of vLLM 0.24 has no
-// content_parts, and SGLang 0.5.12 cannot return its prompt. The result only chooses the advice of a refusal.
+// predatesPictures reports whether a release of vLLM or SGLang is too old to take images, whatever its flags are. The
+// route of vLLM 0.24 has no content_parts, and SGLang 0.5.12 cannot return its prompt. The result only chooses the
+// advice in an error.
 func predatesPictures(engine, version string) bool {
 	var minor, patch int
 	_, err := fmt.Sscanf(version, "0.%d.%d", &minor, &patch)

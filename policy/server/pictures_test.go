@@ -194,8 +194,8 @@ func TestExpansionsAreForgottenWhenThereAreTooMany(t *testing.T) {
 	var ps pictureExpander
 	ids := make([]rollout.TokenID, maxKeptIDs/4)
 	for width := range 100 {
-		ps.remember([2]int{width, 1}, ids)
-		require.NotNil(t, ps.known([2]int{width, 1}))
+		ps.cacheExpansion([2]int{width, 1}, ids)
+		require.NotNil(t, ps.cachedExpansion([2]int{width, 1}))
 		require.LessOrEqual(t, len(ps.expansions), 4)
 	}
 }
@@ -408,4 +408,23 @@ func TestLlamaServerTakesNoPictures(t *testing.T) {
 	r := p.fleet.all()[0]
 	require.ErrorContains(t, checkPictureRoute(r, r.probeResult.Load(), "llama"), "use vLLM or SGLang")
 	require.ErrorIs(t, p.pictures.checkPictures(t.Context()), policy.ErrNoPictures)
+}
+
+func TestPictureExpanderNeedsAServerOnlyForANewSize(t *testing.T) {
+	e := &pictureExpander{served: newServedModel(Config{}), background: backgroundOf(t)}
+	e.cacheExpansion([2]int{64, 32}, []rollout.TokenID{7, 7})
+	ids, err := e.expand(rollout.Picture{Width: 64, Height: 32})
+	require.NoError(t, err)
+	require.Equal(t, []rollout.TokenID{7, 7}, ids)
+	_, err = e.expand(rollout.Picture{Width: 32, Height: 64})
+	require.ErrorIs(t, err, policy.ErrNoPictures, "no server was probed")
+}
+
+func TestPictureExpanderRefusesAServerThatIgnoresImages(t *testing.T) {
+	e := &pictureExpander{model: scriptedModel()}
+	e.model.pictureMark = []rollout.TokenID{7}
+	unchanged := func(_ context.Context, prompt rollout.Tokens) ([]rollout.TokenID, error) { return prompt.Slice(), nil }
+	_, err := e.proveExpansions(t.Context(), "a", unchanged)
+	require.ErrorContains(t, err, "server a ignores an image")
+	require.Equal(t, blame.Job, blame.Of(err))
 }

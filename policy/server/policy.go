@@ -14,7 +14,7 @@ import (
 type Policy struct {
 	*render.Chat
 
-	// These are the parts that its methods forward to. The package comment says what each part does.
+	// The methods of a Policy forward to these parts. The package comment says what each part does.
 	background *background
 	network    network
 	model      *localModel
@@ -58,10 +58,10 @@ func (p *Policy) SetURLs(addresses []string) error { return p.membership.setURLs
 // Replicas returns the servers that are listed now.
 func (p *Policy) Replicas() (list []Replica) { return p.fleet.describeReplicas() }
 
-// Servers returns the state and the counts of each server, also of those that have left.
+// Servers returns the state and the counts of each server, also for servers that have left the list.
 func (p *Policy) Servers() (servers []policy.Server) { return p.fleet.servers() }
 
-// Capabilities returns what the probe has found on the first server that works; before the probe, what the
+// Capabilities returns what the probe has found that all working servers can do. Before the probe, it returns what the
 // configuration says.
 func (p *Policy) Capabilities() Capabilities { return *p.served.common.Load() }
 
@@ -95,7 +95,8 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 // train implements [policy.Abilities.Train].
 func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error {
 	err := p.tracker.train(ctx, version)
-	// Also after an error the training can go on, with an update that is compared with these weights.
+	// The training can go on even after an error, if it begins with an update. That update is compared with the
+	// present weights.
 	p.loader.observeFirstWeights(ctx)
 	return err
 }

@@ -12,47 +12,48 @@ import (
 
 // measureMode finds out whether the logprobs are raw or processed. At temperature 0.5 the
 // difference between two logprobs doubles if they are processed, and stays the same if they are raw.
-func (b *probe) measureMode(ctx context.Context) error {
-	set := b.cfg.LogprobMode
-	b.Mode = b.id.Dialect.Mode
-	if b.masks {
-		b.Mode = rollout.LogprobsProcessed // or it would not have started
-	} else if b.Mode == "" {
-		b.Mode = modeOf(b.alternatives(ctx, 1), b.alternatives(ctx, 0.5))
+func (p *probe) measureMode(ctx context.Context) error {
+	set := p.cfg.LogprobMode
+	p.Mode = p.id.Dialect.Mode
+	if p.masks {
+		p.Mode = rollout.LogprobsProcessed // a vLLM that returns masks starts only with processed logprobs
+	} else if p.Mode == "" {
+		p.Mode = modeOf(p.alternatives(ctx, 1), p.alternatives(ctx, 0.5))
 	}
-	if b.Mode == "" && set == "" {
-		b.Mode = b.modeByTruncation(ctx)
+	if p.Mode == "" && set == "" {
+		p.Mode = p.modeByTruncation(ctx)
 	}
-	if b.Mode != "" && set != "" && b.Mode != set {
-		return fmt.Errorf("logprob_mode is %s, but the server's logprobs are %s; set logprob_mode: %[2]s, or start vLLM with --logprobs-mode %[1]s_logprobs", set, b.Mode)
+	if p.Mode != "" && set != "" && p.Mode != set {
+		return fmt.Errorf("logprob_mode is %s, but the server's logprobs are %s; set logprob_mode: %[2]s, or start vLLM with --logprobs-mode %[1]s_logprobs", set, p.Mode)
 	}
 	return nil
 }
 
-// modeByTruncation is for servers that give no alternatives, or only equal ones. With one id to
-// choose from, a processed logprob is 0.
-func (b *probe) modeByTruncation(ctx context.Context) rollout.LogprobMode {
-	if b.id.Dialect.Tempers {
+// modeByTruncation finds out whether logprobs are raw or processed, on a server that gives no alternatives or only
+// equal ones. It samples with top-k 1: with one id to choose from, a processed logprob is 0.
+func (p *probe) modeByTruncation(ctx context.Context) rollout.LogprobMode {
+	if p.id.Dialect.Tempers {
 		return rollout.LogprobsProcessed
 	}
-	o := b.greedy(4)
-	o.Sampling.Temperature, o.Sampling.TopK = 1, 1
-	part, err := b.ask(ctx, o)
+	req := p.greedyRequest(4)
+	req.Sampling.Temperature, req.Sampling.TopK = 1, 1
+	part, err := p.sendShort(ctx, req)
 	if err != nil {
 		return ""
 	}
 	if slices.Min(part.Logprobs) < 0 {
 		return rollout.LogprobsRaw
 	}
-	o.Sampling.TopK = 0
-	part, err = b.ask(ctx, o)
+	req.Sampling.TopK = 0
+	part, err = p.sendShort(ctx, req)
 	if err != nil || slices.Min(part.Logprobs) >= 0 {
 		return ""
 	}
 	return rollout.LogprobsProcessed
 }
 
-// modeOf compares the logprobs of the same ids at temperature 1 and 0.5.
+// modeOf tells raw logprobs from processed ones, by comparing the logprobs of the same ids at temperature 1 and 0.5.
+// It returns "" if they fit neither.
 func modeOf(at1, atHalf map[string]float64) rollout.LogprobMode {
 	var shared []string
 	for id := range at1 {
@@ -72,7 +73,7 @@ func modeOf(at1, atHalf map[string]float64) rollout.LogprobMode {
 	low := slices.MinFunc(shared, by)
 	high := slices.MaxFunc(shared, by)
 	gap := at1[high] - at1[low]
-	const least = 0.1 // far more than the rounding error of bfloat16
+	const least = 0.1 // a gap of this size is far more than the rounding error of bfloat16
 	if !(gap > least) || math.IsInf(gap, 0) {
 		return ""
 	}
@@ -85,23 +86,24 @@ func modeOf(at1, atHalf map[string]float64) rollout.LogprobMode {
 	return ""
 }
 
-// alternatives returns the logprobs of the most probable first ids, or nil.
-func (b *probe) alternatives(ctx context.Context, temperature float64) map[string]float64 {
-	top, _ := b.topAfter(ctx, b.prompt, temperature, 5) // it fails if the server's --max-logprobs is too low
+// alternatives returns the logprobs of the five most probable ids after the probe's prompt, or nil if the server gives
+// none.
+func (p *probe) alternatives(ctx context.Context, temperature float64) map[string]float64 {
+	top, _ := p.topAfter(ctx, p.prompt, temperature, 5) // it fails if the server's --max-logprobs is too low
 	return top
 }
 
-// topAfter returns the logprobs of the k most probable ids after a prompt, by their numbers.
-func (b *probe) topAfter(ctx context.Context, prompt rollout.Tokens, temperature float64, k int) (top map[string]float64, err error) {
-	o := b.greedy(1)
-	o.Prompt = prompt
-	o.Sampling.Temperature = temperature
-	o.Top = k
-	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(b.sender.timeLimit(o), probeTimeout), probeTimeout/4))
+// topAfter returns the logprobs of the k most probable ids after a prompt. The keys are the ids as decimal text.
+func (p *probe) topAfter(ctx context.Context, prompt rollout.Tokens, temperature float64, k int) (top map[string]float64, err error) {
+	req := p.greedyRequest(1)
+	req.Prompt = prompt
+	req.Sampling.Temperature = temperature
+	req.Top = k
+	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(p.sender.timeLimit(req), probeTimeout), probeTimeout/4))
 	defer cancel()
-	err = b.sender.retryBriefly(ctx, func() (err error) {
-		b.sender.fillRequest(ctx, &b.probeResult, o)
-		top, err = b.id.Dialect.Alternatives(ctx, b.r.conn, o)
+	err = p.sender.retryBriefly(ctx, func() (err error) {
+		p.sender.fillRequest(ctx, &p.probeResult, req)
+		top, err = p.id.Dialect.Alternatives(ctx, p.r.conn, req)
 		return err
 	})
 	return top, err

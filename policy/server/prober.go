@@ -24,18 +24,18 @@ type prober struct {
 	fleet  *fleet
 }
 
-// newProbe begins with what is known about r, so that single steps can be repeated.
+// newProbe returns a probe that begins with what is known about the replica, so that single steps can be repeated.
 func (pb *prober) newProbe(r *replica) *probe {
 	return &probe{probeResult: *r.probeResult.Load(), cfg: &pb.cfg, model: pb.model, served: pb.served, sender: pb.sender, fleet: pb.fleet, r: r}
 }
 
-// withAddress adds the address to an error of a probe.
+// withAddress puts the address of a replica in front of an error about it.
 func (pb *prober) withAddress(r *replica, err error) error {
 	return fmt.Errorf("%s %s: %w", strings.TrimSpace(pb.cfg.Dialect+" server"), r.conn.Name, err)
 }
 
-// commonCapabilities returns what all replicas can do, with the newest weights. If the labels have no order,
-// those of most replicas count as the newest, and then those of the first.
+// commonCapabilities returns what all these replicas can do, together with the label of the newest weights. If the
+// labels have no order, the label of most replicas counts as the newest, and in a tie the first replica decides.
 func (pb *prober) commonCapabilities(ready []*replica) (*Capabilities, error) {
 	votes := map[string]int{}
 	for _, r := range ready {
@@ -43,40 +43,40 @@ func (pb *prober) commonCapabilities(ready []*replica) (*Capabilities, error) {
 	}
 	newest := ready[0].probeResult.Load()
 	for _, r := range ready {
-		o := r.probeResult.Load()
-		// One server with v3 wins over five with v2: they are the ones that have missed an update.
-		newer := olderThan(newest.Weights, o.Weights)
-		older := olderThan(o.Weights, newest.Weights)
-		if newer || !older && votes[o.Weights] > votes[newest.Weights] {
-			newest = o
+		found := r.probeResult.Load()
+		// One server with v3 wins over five with v2, because those five have missed an update.
+		newer := olderThan(newest.Weights, found.Weights)
+		older := olderThan(found.Weights, newest.Weights)
+		if newer || !older && votes[found.Weights] > votes[newest.Weights] {
+			newest = found
 		}
 	}
 	s := newest.Capabilities
 	for _, r := range ready {
-		o := r.probeResult.Load()
-		s.Window = min(s.Window, o.Window)
-		s.Score = s.Score && o.Score
+		found := r.probeResult.Load()
+		s.Window = min(s.Window, found.Window)
+		s.Score = s.Score && found.Score
 		want := s
 		if newest.label.Trained { // a training can leave any weights under any name
 			want.Loaded.Logprobs = nil
 		}
-		if err := o.checkMatches(&want); err != nil {
+		if err := found.checkMatches(&want); err != nil {
 			return nil, pb.withAddress(r, err)
 		}
 	}
 	return &s, nil
 }
 
-// servedTokenizer finds the tokenizer of the model that the first server with an answer names.
+// servedTokenizer asks the servers in turn for their model, and finds the tokenizer of the first one that answers.
 func (pb *prober) servedTokenizer(ctx context.Context) (name, folder string, err error) {
 	for _, r := range pb.fleet.all() {
-		b := pb.newProbe(r)
-		if identifyErr := b.step(ctx, b.identify); identifyErr != nil {
+		p := pb.newProbe(r)
+		if identifyErr := p.step(ctx, p.identify); identifyErr != nil {
 			err = cmp.Or(err, pb.withAddress(r, identifyErr))
 			continue
 		}
 		var why error
-		for _, name := range slices.Compact(slices.DeleteFunc(b.id.Sources, func(s string) bool { return s == "" || s == "." })) {
+		for _, name := range slices.Compact(slices.DeleteFunc(p.id.Sources, func(s string) bool { return s == "" || s == "." })) {
 			if name == dialect.Embedded {
 				return name, "", nil
 			}
@@ -89,25 +89,26 @@ func (pb *prober) servedTokenizer(ctx context.Context) (name, folder string, err
 			}
 			why = cmp.Or(why, err)
 		}
-		return "", "", fmt.Errorf("tokenizer: server %s has the model %q, whose tokenizer was not found (%w); set tokenizer to its folder or its name on Hugging Face", r.conn.Name, b.Model, why)
+		return "", "", fmt.Errorf("tokenizer: server %s has the model %q, whose tokenizer was not found (%w); set tokenizer to its folder or its name on Hugging Face", r.conn.Name, p.Model, why)
 	}
 	return "", "", err
 }
 
-// checkArrays asks each server that works for a short reply with the arrays.
+// checkArrays implements [policy.Abilities.CheckArrays]. It asks each working server for a short reply with the arrays
+// that the sampling parameters name, such as routed experts.
 func (pb *prober) checkArrays(ctx context.Context, sp rollout.SamplingParams) error {
 	for _, r := range pb.fleet.all() {
-		b := pb.newProbe(r)
-		if b.Engine == "" || !pb.fleet.works(r) {
+		p := pb.newProbe(r)
+		if p.Engine == "" || !pb.fleet.works(r) {
 			continue
 		}
-		err := cmp.Or(b.checkGivesArrays(sp), b.checkTopK(sp))
+		err := cmp.Or(p.checkGivesArrays(sp), p.checkTopK(sp))
 		if err == nil && len(sp.Arrays) > 0 {
-			b.prompt = rollout.NewTokens(pb.model.chat().Encode("Count: 1 2 3")...)
-			o := b.greedy(2)
-			o.Sampling = sp
-			err = b.step(ctx, func(ctx context.Context) error {
-				_, err := b.ask(ctx, o)
+			p.prompt = rollout.NewTokens(pb.model.chat().Encode("Count: 1 2 3")...)
+			req := p.greedyRequest(2)
+			req.Sampling = sp
+			err = p.step(ctx, func(ctx context.Context) error {
+				_, err := p.sendShort(ctx, req)
 				return err
 			})
 		}

@@ -14,58 +14,60 @@ import (
 	"focus/rollout"
 )
 
-func (b *probe) ask(ctx context.Context, o *dialect.Request) (dialect.Piece, error) {
-	return b.sender.ask(ctx, b.r, &b.probeResult, o)
+func (p *probe) sendShort(ctx context.Context, req *dialect.Request) (dialect.Piece, error) {
+	return p.sender.sendShort(ctx, p.r, &p.probeResult, req)
 }
 
-// greedy returns a request that always gives the same ids, at most n.
-func (b *probe) greedy(n int, stops ...rollout.TokenID) *dialect.Request {
+// greedyRequest returns a request for a greedy reply of at most n ids to the probe's prompt, so that each answer to it has
+// the same ids.
+func (p *probe) greedyRequest(n int, stops ...rollout.TokenID) *dialect.Request {
 	sp := rollout.DefaultSampling()
 	sp.Temperature = 0
 	sp.Seed = 1
 	sp.StopIDs = stops
-	return &dialect.Request{Prompt: b.prompt, Sampling: sp, Max: min(n, b.Window-b.prompt.Len()), Echo: b.Echo}
+	return &dialect.Request{Prompt: p.prompt, Sampling: sp, Max: min(n, p.Window-p.prompt.Len()), Echo: p.Echo}
 }
 
-// chooseRoute finds the way to sample. Of vLLM's two routes, the one with the larger replies is
-// worth its cost only if they name their weights or have masks, or if the model takes pictures.
-func (b *probe) chooseRoute(ctx context.Context) (err error) {
-	defer func() { b.Dialect = b.id.Dialect.Name }()
-	if b.id.Dialect.Name != "vllm" {
-		return b.echoes(ctx)
+// chooseRoute chooses the route on which the server samples. vLLM has two. The one with the larger replies is used
+// only if they name their weights or have sampling masks, or if the model takes images.
+func (p *probe) chooseRoute(ctx context.Context) (err error) {
+	defer func() { p.Dialect = p.id.Dialect.Name }()
+	if p.id.Dialect.Name != "vllm" {
+		return p.findEcho(ctx)
 	}
-	if b.cfg.Dialect == "" {
-		b.id.Dialect = dialect.VLLMGenerate()
-		if b.echoes(ctx) == nil && (b.Spans || b.masks || b.model.pictureMark != nil) {
+	if p.cfg.Dialect == "" {
+		p.id.Dialect = dialect.VLLMGenerate()
+		if p.findEcho(ctx) == nil && (p.Spans || p.masks || p.model.pictureMark != nil) {
 			return nil
 		}
 	}
-	b.id.Dialect = dialect.VLLM()
-	b.Echo = true
-	if err := b.samples(ctx); err != nil {
+	p.id.Dialect = dialect.VLLM()
+	p.Echo = true
+	if err := p.checkShortReply(ctx); err != nil {
 		return err
 	}
-	o := b.greedy(1)
-	o.Echo = false
-	b.NamesIDs, err = b.gives(ctx, o, dialect.ErrNoIDs)
+	req := p.greedyRequest(1)
+	req.Echo = false
+	p.NamesIDs, err = p.replyHas(ctx, req, dialect.ErrNoIDs)
 	return err
 }
 
-// echoes samples on a route that may be unable to return the prompt.
-func (b *probe) echoes(ctx context.Context) (err error) {
-	if err := b.samples(ctx); err != nil {
+// findEcho checks a short reply, and finds out whether the route can send back the prompt.
+func (p *probe) findEcho(ctx context.Context) (err error) {
+	if err := p.checkShortReply(ctx); err != nil {
 		return err
 	}
-	o := b.greedy(1)
-	o.Echo, b.NamesIDs = true, true
-	b.Echo, err = b.gives(ctx, o, dialect.ErrNoEcho)
+	req := p.greedyRequest(1)
+	req.Echo, p.NamesIDs = true, true
+	p.Echo, err = p.replyHas(ctx, req, dialect.ErrNoEcho)
 	return err
 }
 
-// gives reports whether the reply to o has the field whose absence is the error missing.
-func (b *probe) gives(ctx context.Context, o *dialect.Request, missing error) (has bool, err error) {
-	err = b.sender.retryBriefly(ctx, func() error {
-		_, err := b.sender.send(ctx, b.r, &b.probeResult, o, b.sender.timeLimit(o))
+// replyHas reports whether the reply to a request has a certain field. missing is the error that a reply without the
+// field causes.
+func (p *probe) replyHas(ctx context.Context, req *dialect.Request, missing error) (has bool, err error) {
+	err = p.sender.retryBriefly(ctx, func() error {
+		_, err := p.sender.send(ctx, p.r, &p.probeResult, req, p.sender.timeLimit(req))
 		has = err == nil
 		if errors.Is(err, missing) {
 			return nil
@@ -75,33 +77,35 @@ func (b *probe) gives(ctx context.Context, o *dialect.Request, missing error) (h
 	return has, err
 }
 
-// samples checks a short reply.
-func (b *probe) samples(ctx context.Context) error {
-	prompt, err := b.model.chat().Prepare([]rollout.Message{rollout.User("Count: 1 2 3")}, nil)
+// checkShortReply asks for a short greedy reply, and notes its first id and whether it names its weights.
+func (p *probe) checkShortReply(ctx context.Context) error {
+	prompt, err := p.model.chat().Prepare([]rollout.Message{rollout.User("Count: 1 2 3")}, nil)
 	if err != nil {
 		return err
 	}
-	b.prompt = prompt.Tokens
-	if b.prompt.Len() >= b.Window {
-		return fmt.Errorf("the window of %d ids is too small, a short prompt already has %d; check --max-model-len and window", b.Window, b.prompt.Len())
+	p.prompt = prompt.Tokens
+	if p.prompt.Len() >= p.Window {
+		return fmt.Errorf("the window of %d ids is too small, a short prompt already has %d; check --max-model-len and window", p.Window, p.prompt.Len())
 	}
-	part, err := b.ask(ctx, b.greedy(4))
+	part, err := p.sendShort(ctx, p.greedyRequest(4))
 	if err != nil {
 		return err
 	}
-	b.first = part.IDs[0]
-	b.Spans = len(part.Spans) > 0
-	if b.Spans {
-		b.sampledBy = string(part.Spans[len(part.Spans)-1].Version)
+	p.first = part.IDs[0]
+	p.Spans = len(part.Spans) > 0
+	if p.Spans {
+		p.sampledBy = string(part.Spans[len(part.Spans)-1].Version)
 	}
 	return nil
 }
 
-// stops lets the checks see a reply that must end at a stop id: its own first id.
-func (b *probe) stops(ctx context.Context) error {
-	part, err := b.ask(ctx, b.greedy(4, b.first))
-	// This prompt was sent before, so a server that leaves out a count of 0 is likely to give one too.
-	b.CountsCached = part.Cached >= 0
+// checkStopIDs checks that the server ends a reply at a stop id. It sends the probe's prompt again, with the first id of the
+// greedy reply as the stop id.
+func (p *probe) checkStopIDs(ctx context.Context) error {
+	part, err := p.sendShort(ctx, p.greedyRequest(4, p.first))
+	// This prompt was sent before, so some of it is probably cached. Even a server that leaves out a count of 0 then
+	// reports its cached tokens.
+	p.CountsCached = part.Cached >= 0
 	return err
 }
 
@@ -121,80 +125,80 @@ train arrives after midnight, the hour begins again at 0.`
 // maxWeightsIDs limits the ids of weightsText for tokenizers that have an id for each byte.
 const maxWeightsIDs = 512
 
-// scores finds out whether the server can score a prompt, and which logprobs its weights give to
+// scoreFixedText finds out whether the server can score a prompt, and which logprobs its weights give to
 // a fixed text.
-func (b *probe) scores(ctx context.Context) error {
-	prompt, err := b.model.chat().Prepare([]rollout.Message{rollout.User(weightsText)}, nil)
-	if err != nil || !b.id.Dialect.Scores {
+func (p *probe) scoreFixedText(ctx context.Context) error {
+	prompt, err := p.model.chat().Prepare([]rollout.Message{rollout.User(weightsText)}, nil)
+	if err != nil || !p.id.Dialect.Scores {
 		return err
 	}
-	b.fixedText = prompt.Tokens.Truncate(min(prompt.Tokens.Len(), b.Window-1, maxWeightsIDs))
-	got, err := b.ask(ctx, scoring(b.fixedText))
+	p.fixedText = prompt.Tokens.Truncate(min(prompt.Tokens.Len(), p.Window-1, maxWeightsIDs))
+	got, err := p.sendShort(ctx, scoreRequest(p.fixedText))
 	if errors.Is(err, policy.ErrEcho) {
 		return err
 	}
-	b.Score = err == nil
-	if b.Score {
-		b.Loaded.Logprobs = got.Logprobs[1:] // the first id has none
+	p.Score = err == nil
+	if p.Score {
+		p.Loaded.Logprobs = got.Logprobs[1:] // the first id has none
 	}
 	return nil
 }
 
-// routeWithMasks chooses the route. A vLLM that returns masks fails on a greedy request without saying
-// why, so after such a failure it is asked for a mask.
-func (b *probe) routeWithMasks(ctx context.Context) error {
-	original := b.id.Dialect
-	routeErr := b.chooseRoute(ctx)
+// chooseRouteAndMasks chooses the route for sampling, and finds out whether the server is a vLLM that returns sampling
+// masks. Such a server fails on a greedy request without saying why, so after such a failure it is asked for a mask.
+func (p *probe) chooseRouteAndMasks(ctx context.Context) error {
+	original := p.id.Dialect
+	routeErr := p.chooseRoute(ctx)
 	if kind := kindOf(routeErr); original.Engine != "vLLM" || kind != policy.KindServer && kind != policy.KindRefused {
 		return routeErr
 	}
 	try := func(d *dialect.Dialect, arrays ...string) error {
-		o := b.greedy(1)
-		b.id.Dialect = d
-		o.Sampling.Arrays = arrays
-		o.Echo = false
-		_, err := b.sender.send(ctx, b.r, &b.probeResult, o, b.sender.timeLimit(o))
+		req := p.greedyRequest(1)
+		p.id.Dialect = d
+		req.Sampling.Arrays = arrays
+		req.Echo = false
+		_, err := p.sender.send(ctx, p.r, &p.probeResult, req, p.sender.timeLimit(req))
 		return err
 	}
-	b.masks = true
+	p.masks = true
 	err := try(dialect.VLLMGenerate(), rollout.ArraySamplingMask)
 	if err == nil {
-		b.id.Dialect = original
-		b.Echo = false
-		return b.chooseRoute(ctx)
+		p.id.Dialect = original
+		p.Echo = false
+		return p.chooseRoute(ctx)
 	}
 	if e, ok := errors.AsType[*policy.Error](err); ok && e.Status == http.StatusNotFound && try(dialect.VLLM()) == nil {
-		return fmt.Errorf("%w; if it was started with --return-sampling-mask, add --enable-scale-out", explain(routeErr))
+		return fmt.Errorf("%w; if it was started with --return-sampling-mask, add --enable-scale-out", describeFailure(routeErr))
 	}
 	return routeErr
 }
 
-// seeds decides whether the requests to this server go without seeds.
-func (b *probe) seeds(ctx context.Context) error {
-	b.omitsSeeds = b.cfg.OmitSeeds && b.variesWithoutSeed(ctx)
+// decideSeeds decides whether the requests to this server go without seeds.
+func (p *probe) decideSeeds(ctx context.Context) error {
+	p.omitsSeeds = p.cfg.OmitSeeds && p.variesWithoutSeed(ctx)
 	return nil
 }
 
 // variesWithoutSeed reports whether the server has given different replies to the same request without a seed.
 // SGLang with --enable-deterministic-inference takes the seed 42 then, so all rollouts of a group would be the
 // same (SGLang 1.0.1, _seed in srt/sampling/sampling_params_pool.py).
-func (b *probe) variesWithoutSeed(ctx context.Context) bool {
-	if b.id.Dialect.AlwaysSeeded {
+func (p *probe) variesWithoutSeed(ctx context.Context) bool {
+	if p.id.Dialect.AlwaysSeeded {
 		return false
 	}
-	o := &dialect.Request{Prompt: rollout.NewTokens(b.model.chat().Encode("Random words:")...), Sampling: rollout.DefaultSampling(), Unseeded: true, Echo: b.Echo}
-	o.Sampling.Temperature = 2
-	if b.masks {
-		o.Sampling.TopK = 64 // such a vLLM needs one
+	req := &dialect.Request{Prompt: rollout.NewTokens(p.model.chat().Encode("Random words:")...), Sampling: rollout.DefaultSampling(), Unseeded: true, Echo: p.Echo}
+	req.Sampling.Temperature = 2
+	if p.masks {
+		req.Sampling.TopK = 64 // a vLLM that returns masks needs a top-k in every request
 	}
-	o.Max = min(8, b.Window-o.Prompt.Len())
+	req.Max = min(8, p.Window-req.Prompt.Len())
 	// Two different replies are not enough: the first has no cached prefix, so it may round in another way.
 	const enough, tries = 3, 12
 	var seen [][]rollout.TokenID
 	for range tries {
-		part, err := b.ask(ctx, o)
+		part, err := p.sendShort(ctx, req)
 		if err != nil {
-			return false // seeds are always right
+			return false // in doubt the server gets seeds, which is always safe
 		}
 		if !slices.ContainsFunc(seen, func(ids []rollout.TokenID) bool { return slices.Equal(ids, part.IDs) }) {
 			seen = append(seen, part.IDs)
@@ -209,42 +213,42 @@ func (b *probe) variesWithoutSeed(ctx context.Context) bool {
 // probesAtOnce limits the connections for the probe of one server's ranks.
 const probesAtOnce = 16
 
-// otherRanks makes sure that each rank answers, and has the weights of the first. The other steps of the
-// probe ask only that one.
-func (b *probe) otherRanks(ctx context.Context) error {
-	errs := make([]error, b.ranks())
+// checkOtherRanks checks that each further data-parallel rank answers, and has the same weights as rank 0. The other steps
+// of the probe ask only rank 0.
+func (p *probe) checkOtherRanks(ctx context.Context) error {
+	errs := make([]error, p.ranks())
 	var group errgroup.Group
 	group.SetLimit(probesAtOnce)
-	for i := 1; i < b.ranks(); i++ {
+	for i := 1; i < p.ranks(); i++ {
 		group.Go(func() error {
-			errs[i] = b.checkRank(ctx, i)
+			errs[i] = p.checkRank(ctx, i)
 			return errs[i]
 		})
 	}
 	err := group.Wait()
 	if slices.ContainsFunc(errs, dialect.LacksRank) {
-		// It reports ranks that a request cannot name, as when a proxy joins the metrics of several servers.
+		// The server reports ranks that a request cannot name, as when a proxy joins the metrics of several servers.
 		// So it counts as one server that chooses by itself, like a router.
-		b.id.Ranks = 1
-		b.id.Cache = 0
-		b.hidesRanks = true
+		p.id.Ranks = 1
+		p.id.Cache = 0
+		p.hidesRanks = true
 		return nil
 	}
 	return err
 }
 
-func (b *probe) checkRank(ctx context.Context, index int) error {
-	o := b.greedy(1)
-	if b.Score {
-		o = scoring(b.fixedText)
+func (p *probe) checkRank(ctx context.Context, index int) error {
+	req := p.greedyRequest(1)
+	if p.Score {
+		req = scoreRequest(p.fixedText)
 	}
-	o.Rank = index
-	got, err := b.ask(ctx, o)
-	if err != nil || !b.Score {
+	req.Rank = index
+	got, err := p.sendShort(ctx, req)
+	if err != nil || !p.Score {
 		return err
 	}
 	// All ranks have one label, so the rows of this one would get the version of other weights.
-	if d := distance(got.Logprobs[1:], b.Loaded.Logprobs); d > maxRoundingDistance {
+	if d := meanDistance(got.Logprobs[1:], p.Loaded.Logprobs); d > maxRoundingDistance {
 		return fmt.Errorf("its rank %d has other weights than its rank 0: the logprobs of a fixed text differ by %.2f on average; load the checkpoint again", index, d)
 	}
 	return nil

@@ -10,24 +10,25 @@ import (
 	"focus/rollout"
 )
 
-// probeResult is what a probe has found.
+// probeResult is what a probe has found out about one server.
 type probeResult struct {
 	Capabilities
 	id    dialect.Identity
 	label update.Label
-	// hidesRanks says that it reports data-parallel ranks, but refuses a request that names one.
+	// hidesRanks says that the server reports data-parallel ranks, but refuses a request that names one.
 	hidesRanks bool
-	// masks says that it is a vLLM that returns sampling masks.
+	// masks says that the server is a vLLM that returns sampling masks.
 	masks bool
 	// omitsSeeds says that the requests of rollouts go without their seeds.
 	omitsSeeds bool
-	// fixedText has the ids of Loaded.Logprobs, and started is the time at which its process began, if it tells that.
+	// fixedText has the ids of the text that Loaded.Logprobs belong to. started is the time at which the server's
+	// process began, if the server tells it.
 	fixedText rollout.Tokens
 	started   string
 }
 
-// The number of requests that a rank may have at first: if it reports its load, if it also tells the
-// size of its cache, and if it reports no load.
+// These are the numbers of open requests that a rank may have at first. The limit depends on whether its server
+// reports its load, and whether it also tells the size of its cache.
 const (
 	limitWithLoad      = 32
 	limitWithCacheSize = 256
@@ -37,6 +38,7 @@ const (
 // takesParts reports whether a long reply may be sampled in parts on this server.
 func (s *probeResult) takesParts() bool { return s.id.Cache > 0 && s.id.Dialect.Continues }
 
+// limit returns how many open requests each rank of the server may have at first.
 func (s *probeResult) limit() int {
 	switch {
 	case !s.Load:
@@ -50,7 +52,8 @@ func (s *probeResult) limit() int {
 // ranks returns the number of data-parallel ranks among which requests choose.
 func (s *probeResult) ranks() int { return max(1, s.id.Ranks) }
 
-// loadOfEach returns one load for each rank, from those that the server has reported.
+// loadOfEach returns one load for each rank. If requests cannot choose a rank, the one load is the sum of all that the
+// server has reported.
 func (s *probeResult) loadOfEach(reported []pool.Load) []pool.Load {
 	loads := make([]pool.Load, s.ranks())
 	copy(loads, reported)
@@ -63,7 +66,8 @@ func (s *probeResult) loadOfEach(reported []pool.Load) []pool.Load {
 	return loads
 }
 
-// origin returns what the probe has found. A router can name another worker's folder each time.
+// origin returns the folder of the server's weights and the start time of its process. It is empty for a router, which
+// can name another worker's folder each time.
 func (s *probeResult) origin() dialect.Loaded {
 	if s.Router {
 		return dialect.Loaded{}
@@ -72,16 +76,16 @@ func (s *probeResult) origin() dialect.Loaded {
 }
 
 // checkRequest refuses sampling parameters that the server would change or fail on.
-func (s *probeResult) checkRequest(o *dialect.Request) error {
+func (s *probeResult) checkRequest(req *dialect.Request) error {
 	if accepts := s.id.Dialect.Accepts; accepts != nil {
-		if err := accepts(o.Sampling); err != nil {
+		if err := accepts(req.Sampling); err != nil {
 			return err
 		}
 	}
-	if o.Score {
+	if req.Score {
 		return nil // the dialect gives such a request the top-k that it needs
 	}
-	return s.checkTopK(o.Sampling)
+	return s.checkTopK(req.Sampling)
 }
 
 // checkTopK refuses sampling parameters that the server would answer with status 500, which looks like an outage.
@@ -92,7 +96,8 @@ func (s *probeResult) checkTopK(sp rollout.SamplingParams) error {
 	return nil
 }
 
-// checkGivesArrays says why the server cannot give the arrays of sp, as far as that is known without a request.
+// checkGivesArrays returns an error if the server cannot give the arrays that the sampling parameters ask for, as far
+// as that is known without a request.
 func (s *probeResult) checkGivesArrays(sp rollout.SamplingParams) error {
 	for _, name := range sp.Arrays {
 		switch mask := name == rollout.ArraySamplingMask; {
@@ -113,13 +118,13 @@ func (s *probeResult) checkGivesArrays(sp rollout.SamplingParams) error {
 	return nil
 }
 
-// withoutDeadlyStops leaves out the stop strings for a server without a tokenizer, because they end the scheduler
-// of SGLang 0.5.12. A request still has them if such a server has joined while it waited.
-func (s *probeResult) withoutDeadlyStops(o *dialect.Request) *dialect.Request {
+// withoutUnsupportedStops returns the request without its stop strings if the server has no tokenizer, because they crash
+// the scheduler of SGLang 0.5.12. A request still has stop strings if such a server has joined while it waited.
+func (s *probeResult) withoutUnsupportedStops(req *dialect.Request) *dialect.Request {
 	if !s.id.NoTokenizer {
-		return o
+		return req
 	}
-	plain := *o
+	plain := *req
 	plain.Sampling.StopStrings = nil
 	return &plain
 }

@@ -12,27 +12,29 @@ import (
 // observedState is what a replica has said about itself at one moment.
 type observedState struct {
 	update.Label
-	// started is the time at which its process began. It is empty if that is not known.
+	// started is the time at which the replica's process began. It is empty if that is not known.
 	started string
 }
 
-// restarted reports whether now is certainly the state of another process than s.
+// restarted reports whether the later state now certainly comes from another process, because the start times differ.
 func (s observedState) restarted(now observedState) bool {
 	return s.started != "" && now.started != "" && s.started != now.started
 }
 
-// proof says how to recognise the process that took an update: a kind, and then a value. The empty
-// proof holds for no process. Proofs are stored with a run and sent to workers, so their text is fixed.
+// proof says how to recognise the server process that took an update. Its text is a kind, such as "mark:", and then a
+// value. The empty proof holds for no process. Proofs are stored with a run and sent to workers, so their text must
+// not change.
 type proof string
 
 const (
-	// byMark is the mark in its label.
+	// byMark recognises a process by the random mark in its label.
 	byMark = "mark:"
-	// byName is a name that the trainer has given it, and that it does not have after a restart.
+	// byName recognises a process by a name that the trainer has given its weights, and that a restart would lose.
 	byName = "name:"
-	// byStart is the time at which it began, and its name.
+	// byStart recognises a process by its start time and the name of its weights.
 	byStart = "start:"
-	// byFirst is the name of the weights with which all servers were started. Any process has those.
+	// byFirst accepts any process that shows the name of the weights with which all servers were started, because a
+	// restart loads those weights again.
 	byFirst = "first:"
 	// byWord and byNothing are no real proofs: the policy believes the trainer that the server has its
 	// weights. byWord has the server's name for them, and byNothing is for a server that cannot be asked for one.
@@ -42,10 +44,10 @@ const (
 
 func (pr proof) is(kind string) bool { return strings.HasPrefix(string(pr), kind) }
 
-// weak reports whether a restart would go unnoticed.
+// weak reports whether the proof would still hold after a restart that has lost the weights.
 func (pr proof) weak() bool { return pr.is(byWord) || pr.is(byNothing) }
 
-// holds reports whether s is a state of the process that took the update.
+// holds reports whether an observed state comes from the process that took the update.
 func (pr proof) holds(s observedState) bool {
 	switch string(pr) {
 	case byMark + s.Mark, byName + s.Name, byStart + s.started + " " + s.Name, byWord + s.Name, byNothing:
@@ -56,7 +58,8 @@ func (pr proof) holds(s observedState) bool {
 	return string(pr) == byFirst+s.Name && !s.Trained
 }
 
-// bestProof returns the strongest proof for the process that r was in the state s. The caller holds the fleet's lock.
+// bestProof returns the strongest proof by which the process that showed the state s can be recognised later. The
+// caller holds the fleet's lock.
 func (r *replica) bestProof(s observedState) proof {
 	switch {
 	case s.Mark != "":
@@ -75,17 +78,20 @@ func (r *replica) bestProof(s observedState) proof {
 	return byNothing
 }
 
-// hasTrainerName reports whether s has a name that r would not have after a restart. The caller holds the fleet's lock.
+// hasTrainerName reports whether the weights in an observed state have a name that the replica would not show after a
+// restart. The caller holds the fleet's lock.
 func (r *replica) hasTrainerName(s observedState) bool {
 	return s.Name != "" && s.Name != r.firstName && s.Name != r.probeResult.Load().id.FirstWeights
 }
 
-// proofFor returns what r must show to get work from a trainer with w. The caller holds the fleet's lock.
+// proofFor returns the proof that a replica must show to get work with these weights of a trainer. The caller holds
+// the fleet's lock.
 func (w *weights) proofFor(r *replica) proof {
 	return proof(cmp.Or(w.training.Proofs[r.conn.Name], w.training.Everyone))
 }
 
-// unproven says why r gets no work from a trainer with w, or is nil. The caller holds the fleet's lock.
+// unproven returns an error if the last known state of a replica does not prove that it has these weights of a
+// trainer. The caller holds the fleet's lock.
 func (w *weights) unproven(r *replica) error {
 	switch pr := w.proofFor(r); {
 	case pr.holds(r.observed):
@@ -96,23 +102,24 @@ func (w *weights) unproven(r *replica) error {
 	return fmt.Errorf("has restarted or got other weights: it calls them %q, and the trainer's are %q; it gets work after the next update, or load them with focus weights", cmp.Or(r.observed.Name, "default"), cmp.Or(w.label, "default"))
 }
 
-// acceptManualReload gives r a new proof if somebody has loaded the present weights into it, as with
-// focus weights after a restart. The caller holds the fleet's lock.
+// acceptManualReload gives a replica a new proof if somebody has loaded the trainer's present weights into it, as with
+// `focus weights` after a restart. The caller holds the fleet's lock.
 func (w *weights) acceptManualReload(r *replica, now observedState) {
 	pr := w.proofFor(r)
 	switch {
 	case pr.holds(now):
 		return
 	case r.observedUnder != w:
-		// It was not seen since the update. A trainer can use a name twice, so its "step-3" may be an earlier one.
+		// The replica was not seen since the update. A trainer can use a name twice, so its "step-3" may be an earlier
+		// one.
 		return
 	case now.Name != w.label || !r.hasTrainerName(now):
-		// Only a name that a restart cannot give shows a load.
+		// Only the trainer's present name, which a restart cannot give, shows that somebody has loaded the weights.
 		return
 	}
-	// The name must have come after the update. Either r had another one when it was last seen, or it had
-	// the proof then and has been loaded again since. For a router the second says nothing, because the
-	// two answers can come from different workers.
+	// The name must have come after the update. Either the replica had another one when it was last seen, or it had
+	// the proof then and has been loaded again since. For a router the second says nothing, because the two answers
+	// can come from different workers.
 	gotName := r.observed.Name != now.Name
 	hadProof := pr.holds(r.observed) && !r.probeResult.Load().Router
 	if gotName || hadProof {
@@ -120,7 +127,7 @@ func (w *weights) acceptManualReload(r *replica, now observedState) {
 	}
 }
 
-// warnOfNoProof says once that r could restart unnoticed.
+// warnOfNoProof warns once that a replica could restart and lose its weights unnoticed, and says how to prevent that.
 func warnOfNoProof(warnings *notice.Channel, r *replica) {
 	advice := "Start vLLM with VLLM_SERVER_DEV_MODE=1, or focus serve with --allow-weights"
 	switch s := r.probeResult.Load(); {

@@ -11,26 +11,28 @@ import (
 	update "focus/policy/internal/weights"
 )
 
-// replica is one server: all that is behind one address.
+// replica is one server, with all its data-parallel ranks: all that is behind one address.
 type replica struct {
 	conn        *dialect.Conn
 	probeResult atomic.Pointer[probeResult]
 	repeats     repeats
 	query       weightsQuery
-	// impossible is the error of each reply, once its tokens have contradicted their logprobs.
-	impossible atomic.Pointer[policy.Error]
-	// suspects counts the replies that wait for that decision.
-	suspects atomic.Int32
+	// samplerError is set once the replica has sampled tokens that contradict their logprobs. All its replies then
+	// fail with this error.
+	samplerError atomic.Pointer[policy.Error]
+	// undecidedReplies counts the replies with unlikely tokens that wait until the replica's sampler is cleared or
+	// proven wrong.
+	undecidedReplies atomic.Int32
 
 	requests, failed, prompted, cached, generated atomic.Int64
-	// identityChecks counts the looks at a teacher's weights that have begun.
+	// identityChecks counts the checks of a teacher's weights that have begun on the replica.
 	identityChecks atomic.Int64
-	// observedAt is the time of the last observation, in Unix nanoseconds.
+	// observedAt is the time at which the replica last showed its weights, in Unix nanoseconds.
 	observedAt atomic.Int64
-	// failureStreak counts failures in a row.
+	// failureStreak counts the requests in a row that have failed.
 	failureStreak atomic.Int64
-	// aborted says that the server has ended a reply early, so it may be paused. One request
-	// at a time asks it about that.
+	// aborted says that the server has ended a reply early, so it may be paused. asksPause says that one request is
+	// asking the server about that, so the others need not.
 	aborted, asksPause atomic.Bool
 	// paused says that the last request found the server paused.
 	paused atomic.Bool
@@ -39,25 +41,27 @@ type replica struct {
 
 	pictureCache pictureCache
 
-	// The fleet's lock guards the rest.
+	// The fleet's lock guards the remaining fields. Only the fleet and its ledger use them.
 
-	// ranks has each rank that it has ever had.
+	// ranks has each rank that the replica has ever had.
 	ranks []*rank
-	// down says why it is down; nil if it is not.
+	// down says why the replica is down; nil if it is not.
 	down error
-	// banned says why it is not the teacher of the start; nil if it may be.
+	// banned says why the replica is known to have another model than the teacher that the job began with; nil
+	// otherwise.
 	banned error
-	// left says that it is no longer listed.
+	// left says that the replica is not in the list of servers any more.
 	left bool
-	// missedUpdate says that it was down when weights without a label changed.
+	// missedUpdate says that the replica was down during an update, and that its label cannot show whether it has the
+	// new weights.
 	missedUpdate bool
 	ejections    int64
-	// observed is its last known state. observedUnder were the newest weights at that time.
+	// observed is the replica's last known state. observedUnder are the weights that were the newest at that time.
 	observed      observedState
 	observedUnder *weights
-	// atUpdate is its state at the last update, if it answered.
+	// atUpdate is the replica's state at the trainer's last update; nil if it did not answer.
 	atUpdate *observedState
-	// firstName is the name with which it was probably started.
+	// firstName is the name of the weights with which the replica was probably started.
 	firstName string
 	// belongsToOwner says that this policy is a worker, and that its owner has this server too.
 	belongsToOwner bool
@@ -73,22 +77,25 @@ func newReplica(conn *dialect.Conn, dialectName, model string) *replica {
 	return r
 }
 
-// record stores a state that r had under the weights w. The caller holds the fleet's lock.
+// record stores a state that the replica has shown while w were the newest weights. The caller holds the fleet's lock.
 func (r *replica) record(s observedState, w *weights) {
 	if r.observedUnder == nil && !s.Trained {
-		// This is the first look at it, and no training has marked it. A restart will probably give this name again.
+		// This is the replica's first answer, and no training has marked it. A restart will probably give this name
+		// again.
 		r.firstName = s.Name
 	}
 	r.observed, r.observedUnder = s, w
 }
 
-func (r *replica) check(ctx context.Context) error {
+// checkHealth sends the replica a health check.
+func (r *replica) checkHealth(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	return r.probeResult.Load().id.Check(ctx, r.conn)
 }
 
-// readLabel asks r for its label. It returns that of last if r cannot be asked.
+// readLabel asks the replica for the label of its weights. If it has no route for that, readLabel returns the last
+// known label.
 func (r *replica) readLabel(ctx context.Context, last observedState) (observedState, error) {
 	s := r.probeResult.Load()
 	if !s.NamesWeights {
@@ -98,7 +105,7 @@ func (r *replica) readLabel(ctx context.Context, last observedState) (observedSt
 	return observedState{Label: update.ParseLabel(text)}, err
 }
 
-// cancelRunning gives up the open requests of r, which are then sent again.
+// cancelRunning cancels the open requests of the replica. The retrier then sends them again.
 func (r *replica) cancelRunning() {
 	for _, cancel := range r.running.Range {
 		cancel.(context.CancelFunc)()

@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// timeoutIDs is the number of ids that GenerateTimeout is meant for.
+	// timeoutIDs is the length of a reply, in ids, for which [Config.GenerateTimeout] is the time limit. A longer
+	// reply gets more time.
 	timeoutIDs = 4096
-	// maxTimeouts is how often a request may run out of time. The last attempt has 32 times that of the first.
+	// maxTimeouts is how often a request may run out of time. The limit doubles each time, so the last attempt gets 32
+	// times as long as the first.
 	maxTimeouts = 6
 )
 
@@ -31,15 +33,15 @@ type retrier struct {
 	pauser    *pauser
 	monitor   *monitor
 	stats     *counters
-	// retries is [Config.Retries], and backoff gives the wait before each retry.
+	// retries is how often a failed request is sent again, and backoff gives the wait before each retry.
 	retries int
 	backoff backoff.Doubling
 }
 
-// call is the state of one request over all its attempts.
-type call struct {
+// requestState is the state of one request over all its attempts.
+type requestState struct {
 	conv *conversation
-	o    *dialect.Request
+	req  *dialect.Request
 	// last is the rank that had the last attempt, and part is the reply to that attempt.
 	last *pool.Member[*rank]
 	part dialect.Piece
@@ -48,21 +50,21 @@ type call struct {
 }
 
 // request returns a good reply and the replica that gave it.
-func (re *retrier) request(ctx context.Context, conv *conversation, o *dialect.Request) (dialect.Piece, *replica, error) {
-	o.Session = policy.OriginOf(ctx).Session
-	c := call{conv: conv, o: o}
+func (re *retrier) request(ctx context.Context, conv *conversation, req *dialect.Request) (dialect.Piece, *replica, error) {
+	req.Session = policy.OriginOf(ctx).Session
+	c := requestState{conv: conv, req: req}
 	if err := blame.Await(ctx, func() error { return re.retry(ctx, &c) }); err != nil {
-		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), explainPictures(o, err))
+		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), explainPictures(req, err))
 	}
 	return c.part, c.last.Server.replica, nil
 }
 
 // retry sends the request until there is a good reply, a permanent error, or no retry left.
-func (re *retrier) retry(ctx context.Context, c *call) error {
+func (re *retrier) retry(ctx context.Context, c *requestState) error {
 	for retries := 0; ; retries++ {
-		err := re.once(ctx, c)
+		err := re.attemptOnce(ctx, c)
 		if c.mayRetry(err) && re.otherRankWorks(c) {
-			err = re.once(ctx, c) // another rank needs no backoff
+			err = re.attemptOnce(ctx, c) // another rank needs no backoff
 		}
 		if err == nil || ctx.Err() != nil {
 			return err
@@ -77,29 +79,30 @@ func (re *retrier) retry(ctx context.Context, c *call) error {
 }
 
 // mayRetry reports whether another attempt could end differently.
-func (c *call) mayRetry(err error) bool {
+func (c *requestState) mayRetry(err error) bool {
 	if kind := kindOf(err); kind == "" || kind == policy.KindRefused {
 		return false
 	}
 	return c.timeouts < maxTimeouts && blame.Of(err) != blame.Job && !errors.Is(err, blame.ErrStillGone)
 }
 
-// otherRankWorks reports whether the pool has another rank than that of the last attempt.
-func (re *retrier) otherRankWorks(c *call) bool {
+// otherRankWorks reports whether the pool has a rank other than the one that had the last attempt.
+func (re *retrier) otherRankWorks(c *requestState) bool {
 	if re.fleet.pool.Len() == 1 {
 		return c.last != nil && !re.fleet.works(c.last.Server.replica)
 	}
 	return re.fleet.pool.Len() > 1
 }
 
-// once waits for a replica and sends the request to it.
-func (re *retrier) once(ctx context.Context, c *call) error {
+// attemptOnce waits for a replica and makes one attempt on it. If a pause or a change of weights cuts the attempt off, it is
+// made again and does not count.
+func (re *retrier) attemptOnce(ctx context.Context, c *requestState) error {
 	for {
 		if err := re.awaitReplica(ctx, c); err != nil {
 			return err
 		}
 		err := re.pauser.outsidePause(ctx, func() (err error) {
-			c.part, err = re.attempter.attempt(ctx, c.last.Server, c.o, re.sender.timeLimit(c.o)<<c.timeouts)
+			c.part, err = re.attempter.attempt(ctx, c.last.Server, c.req, re.sender.timeLimit(c.req)<<c.timeouts)
 			return err
 		})
 		c.release(err)
@@ -118,13 +121,13 @@ func (re *retrier) once(ctx context.Context, c *call) error {
 }
 
 // awaitReplica waits until a replica is up and has room for the request.
-func (re *retrier) awaitReplica(ctx context.Context, c *call) error {
+func (re *retrier) awaitReplica(ctx context.Context, c *requestState) error {
 	defer account.Begin(ctx, account.Held).End()
 	return blame.Await(ctx, func() error { return re.acquire(ctx, c) })
 }
 
-func (re *retrier) acquire(ctx context.Context, c *call) error {
-	m, err := c.conv.Acquire(ctx, pool.Request[*rank]{Prompt: c.o.Prompt, Max: c.o.Max, Avoid: c.last})
+func (re *retrier) acquire(ctx context.Context, c *requestState) error {
+	m, err := c.conv.Acquire(ctx, pool.Request[*rank]{Prompt: c.req.Prompt, Max: c.req.Max, Avoid: c.last})
 	if errors.Is(err, pool.ErrEmpty) {
 		return re.fleet.noReplicaError()
 	}
@@ -132,15 +135,16 @@ func (re *retrier) acquire(ctx context.Context, c *call) error {
 	return err
 }
 
-// giveUp returns the last error with its verdict. If the replica turns out to be down, the error
-// was not the fault of this request.
-func (re *retrier) giveUp(ctx context.Context, c *call, err error) error {
+// giveUp returns the error of the last attempt, marked with who is to blame. If the replica turns out to be down, the
+// request is not at fault, and may wait for a server.
+func (re *retrier) giveUp(ctx context.Context, c *requestState, err error) error {
 	e, ok := errors.AsType[*policy.Error](err)
 	if !ok {
 		return err
 	}
 	if c.sent > 1 {
-		// e must not change: all requests that have waited for one query of the weights have it.
+		// The error is wrapped and not changed, because all requests that have waited for one query of the weights
+		// share it.
 		err = fmt.Errorf("%w (after %d attempts)", err, c.sent)
 	}
 	// The rollout is not lost if its replica is down: the request then waits for a server like any other.
@@ -149,28 +153,30 @@ func (re *retrier) giveUp(ctx context.Context, c *call, err error) error {
 	case mayBeDown && re.served.probed.Load() && re.lastIsUnhealthy(ctx, c):
 		return blame.Mark(blame.Gone, err)
 	case e.Kind == policy.KindTimeout, e.Kind == policy.KindAborted:
-		return blame.Mark(blame.Outage, err) // long replies meet these more often, so they must not be lost
+		return blame.Mark(blame.Outage, err) // these errors hit long replies more often, so dropping them would bias the data
 	}
 	return err
 }
 
-// lastIsUnhealthy checks the replica of the last attempt, but not during a pause.
-func (re *retrier) lastIsUnhealthy(ctx context.Context, c *call) (unhealthy bool) {
+// lastIsUnhealthy checks the health of the replica that had the last attempt. It waits while there is a pause, and a
+// check that was cancelled counts as failed.
+func (re *retrier) lastIsUnhealthy(ctx context.Context, c *requestState) (unhealthy bool) {
 	cancelled := re.pauser.betweenPauses(ctx, func(ctx context.Context) { unhealthy = !re.monitor.healthy(ctx, c.last.Server.replica) })
 	return unhealthy || cancelled != nil
 }
 
 // release tells the pool how an attempt has ended, and counts the prompt tokens that were not new.
-func (c *call) release(err error) {
-	if err != nil || c.o.Score || c.o.Expand {
-		// None of these is a usual reply, so they must not change what the pool expects of replies and of the cache.
+func (c *requestState) release(err error) {
+	if err != nil || c.req.Score || c.req.Expand {
+		// A failure, a score and the ids of an image are no usual replies, so they must not change what the pool
+		// expects of replies and of the cache.
 		c.conv.Release(pool.Reply{})
 		return
 	}
 	reply := pool.Reply{Tokens: len(c.part.IDs), Cached: c.part.Cached}
 	k := c.last.Server
 	if k.replica.cached.Load() > 0 {
-		reply.Cached = max(0, reply.Cached) // vLLM leaves out a count of 0
+		reply.Cached = max(0, reply.Cached) // vLLM leaves out the count of cached tokens if it is 0
 	}
 	if len(c.part.Spans) > 0 {
 		reply.Version = c.part.Spans[0].Version

@@ -22,52 +22,54 @@ func (pb *prober) samplers(ctx context.Context) []sampler.Server {
 		if !pb.fleet.works(r) {
 			continue
 		}
-		b := pb.newProbe(r)
+		p := pb.newProbe(r)
 		s := sampler.Server{
-			Name: r.conn.Name, Vocabulary: pb.model.idCount(), MaxRequests: pb.fleet.maxOpen, NeedsTopK: b.masks,
-			OmitsSeeds: b.omitsSeeds, Trusted: pb.cfg.TrustSamples,
-			Encode: pb.model.chat().Abilities().EncodePrompt, Seeded: b.sampleLike(dialect.Request{}), Score: b.positions,
+			Name: r.conn.Name, Vocabulary: pb.model.idCount(), MaxRequests: pb.fleet.maxOpen, NeedsTopK: p.masks,
+			OmitsSeeds: p.omitsSeeds, Trusted: pb.cfg.TrustSamples,
+			Encode: pb.model.chat().Abilities().EncodePrompt, Seeded: p.sampleLike(dialect.Request{}), Score: p.positions,
 		}
-		if !b.Score {
-			s.Score = b.positionsOneByOne
+		if !p.Score {
+			s.Score = p.positionsOneByOne
 		}
-		if b.omitsSeeds || b.variesWithoutSeed(ctx) {
-			s.Unseeded = b.sampleLike(dialect.Request{Unseeded: true})
+		if p.omitsSeeds || p.variesWithoutSeed(ctx) {
+			s.Unseeded = p.sampleLike(dialect.Request{Unseeded: true})
 		}
 		all = append(all, s)
 	}
 	return all
 }
 
-// sampleLike returns a function that fills in a copy of form, and sends it as a job would.
-func (b *probe) sampleLike(form dialect.Request) sampler.Sample {
+// sampleLike returns a function that samples a reply from this server as a job would. Each of its requests begins as a
+// copy of form.
+func (p *probe) sampleLike(form dialect.Request) sampler.Sample {
 	return func(ctx context.Context, prompt rollout.Tokens, sp rollout.SamplingParams) (rollout.Completion, error) {
-		o := form
-		o.Prompt = prompt
-		o.Sampling = sp
-		o.Sampling.StopIDs = b.model.withPictureStops(nil)
-		o.Echo = b.Echo && !b.NamesIDs
-		o.Salt = b.served.salt(b.served.newest.Load())
-		o.Max = min(sp.MaxTokens, b.Window-1-prompt.Len()) // a score needs room for one more id
-		if o.Max < 1 {
+		req := form
+		req.Prompt = prompt
+		req.Sampling = sp
+		req.Sampling.StopIDs = p.model.withPictureStops(nil)
+		req.Echo = p.Echo && !p.NamesIDs
+		req.Salt = p.served.salt(p.served.newest.Load())
+		req.Max = min(sp.MaxTokens, p.Window-1-prompt.Len()) // a score needs room for one more id
+		if req.Max < 1 {
 			return rollout.Completion{}, policy.ErrContextFull
 		}
-		part, err := b.sender.send(ctx, b.r, &b.probeResult, &o, b.sender.timeLimit(&o))
+		part, err := p.sender.send(ctx, p.r, &p.probeResult, &req, p.sender.timeLimit(&req))
 		if err != nil {
 			return rollout.Completion{}, err
 		}
 		n := len(part.IDs)
-		if slices.Contains(b.model.pictureIDs, part.Matched) {
-			n-- // for a score, the server would look for its picture
+		if slices.Contains(p.model.pictureIDs, part.Matched) {
+			n-- // the reply ends with an image token, which a server cannot score without an image
 		}
 		return rollout.Completion{Tokens: part.IDs[:n], Logprobs: part.Logprobs[:n]}, nil
 	}
 }
 
-// positions scores a reply in one request.
-func (b *probe) positions(ctx context.Context, prompt rollout.Tokens, ids []rollout.TokenID) ([]sampler.Position, error) {
-	o := scoringTop(prompt, ids, sampler.Ranks)
-	part, err := b.sender.send(ctx, b.r, &b.probeResult, o, b.sender.timeLimit(o))
+// positions returns the logprob and the rank of each id of a reply, and the most probable ids in its place. It needs
+// one request.
+func (p *probe) positions(ctx context.Context, prompt rollout.Tokens, ids []rollout.TokenID) ([]sampler.Position, error) {
+	req := scoreTopRequest(prompt, ids, sampler.Ranks)
+	part, err := p.sender.send(ctx, p.r, &p.probeResult, req, p.sender.timeLimit(req))
 	if err != nil {
 		return nil, err
 	}
@@ -75,11 +77,12 @@ func (b *probe) positions(ctx context.Context, prompt rollout.Tokens, ids []roll
 	return sampler.Positions(ids, s.Logprobs, s.TopIDs, s.TopLogprobs), nil
 }
 
-// positionsOneByOne is for a server that cannot score a prompt. It asks for the alternatives of each next id.
-func (b *probe) positionsOneByOne(ctx context.Context, prompt rollout.Tokens, ids []rollout.TokenID) ([]sampler.Position, error) {
+// positionsOneByOne returns the logprob and the rank of each id of a reply, on a server that cannot score a prompt. It
+// needs one request for each id.
+func (p *probe) positionsOneByOne(ctx context.Context, prompt rollout.Tokens, ids []rollout.TokenID) ([]sampler.Position, error) {
 	var all []sampler.Position
 	for _, id := range ids {
-		top, err := b.topAfter(ctx, prompt, 1, sampler.Ranks)
+		top, err := p.topAfter(ctx, prompt, 1, sampler.Ranks)
 		if err != nil {
 			return nil, err
 		}

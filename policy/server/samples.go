@@ -13,12 +13,14 @@ import (
 )
 
 const (
-	// extraTokens is the length of a reply that only serves the test of samples. It clears one rare token.
+	// extraTokens is the length of an extra reply that only serves to test a sampler. That many ordinary tokens
+	// outweigh one very unlikely token.
 	extraTokens = 80
-	// maxExtraReplies ends a test whose evidence neither rises nor falls.
+	// maxExtraReplies limits the extra replies in a test of a sampler, in case the evidence neither rises nor falls.
 	maxExtraReplies = 100
-	// manySuspects is how many replies must be in doubt at once to hold back all others. A sound server seldom has so many.
-	manySuspects = 3
+	// manyUndecided is how many replies of a replica must wait for a test of its sampler before all its other replies
+	// wait too. A sound server seldom has so many at once.
+	manyUndecided = 3
 )
 
 // replyChecker refuses replies that cannot come from the model. It has the checks that the dialect cannot make, because
@@ -29,76 +31,79 @@ type replyChecker struct {
 	sender *sender
 	pauser *pauser
 	stats  *counters
-	// trustSamples is [Config.TrustSamples].
+	// trustSamples turns off the test of whether a reply's tokens can have been sampled with its logprobs.
 	trustSamples bool
 }
 
-// checkReply has the checks that the dialect cannot make, because they need the model's folder or other replies.
-func (c *replyChecker) checkReply(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
-	if err := c.model.checkIDs(part, o); err != nil {
+// checkReply checks the ids of a reply, its logprobs, and whether the ids can have been sampled with those logprobs.
+func (c *replyChecker) checkReply(ctx context.Context, r *replica, req *dialect.Request, part dialect.Piece) error {
+	if err := c.model.checkIDs(part, req); err != nil {
 		return r.conn.BadReply(err)
 	}
-	if err := c.checkConstant(ctx, r, o, part); err != nil {
+	if err := c.checkConstant(ctx, r, req, part); err != nil {
 		return err
 	}
-	return c.checkSamples(ctx, r, o, part)
+	return c.checkSamples(ctx, r, req, part)
 }
 
-// checkSamples returns an error if r has drawn tokens that its own logprobs rule out. See invariant 18 of the package.
-func (c *replyChecker) checkSamples(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
-	if c.trustSamples || o.Score {
+// checkSamples returns an error if a replica has sampled tokens that its own logprobs rule out. See rule 18 of the
+// package.
+func (c *replyChecker) checkSamples(ctx context.Context, r *replica, req *dialect.Request, part dialect.Piece) error {
+	if c.trustSamples || req.Score {
 		return nil
 	}
-	e := sampler.Evidence{Below: sampler.RareBelow(c.model.idCount(), o.Sampling.Temperature, c.served.modeFor(r, o.Sampling))}
-	// A server that has ended a part early may be paused, and would hold a further request. So the rest of
-	// the reply takes up the evidence.
-	e.Add(last(o.Earlier, extraTokens)...)
+	e := sampler.Evidence{Below: sampler.RareBelow(c.model.idCount(), req.Sampling.Temperature, c.served.modeFor(r, req.Sampling))}
+	// A server that has ended a part early may be paused, and would hold a further request. So such a part gets no
+	// extra replies, and its last logprobs count again as evidence in the next part.
+	e.Add(lastN(req.Earlier, extraTokens)...)
 	e.Add(part.Logprobs...)
 	if e.Proven() || e.Undecided() && part.Finish != rollout.FinishAbort {
-		c.settleEvidence(ctx, r, *o, e)
+		c.settleEvidence(ctx, r, *req, e)
 	}
 	// All replies of a broken sampler are wrong, also those whose tokens look right. On a busy server the proof
 	// takes a while, and none of them may reach a trainer meanwhile.
-	for r.suspects.Load() >= manySuspects && r.impossible.Load() == nil {
-		if err := sleep(ctx, tick/10); err != nil {
+	for r.undecidedReplies.Load() >= manyUndecided && r.samplerError.Load() == nil {
+		if err := sleep(ctx, pollInterval/10); err != nil {
 			return err
 		}
 	}
-	if err := r.impossible.Load(); err != nil {
+	if err := r.samplerError.Load(); err != nil {
 		return err
 	}
 	return nil
 }
 
-// settleEvidence is for a reply that has left some evidence. Three impossible tokens in a short reply are no proof yet,
-// and to sample it again would favour likely tokens. So the reply waits while further ones clear r or refuse it.
-func (c *replyChecker) settleEvidence(ctx context.Context, r *replica, o dialect.Request, e sampler.Evidence) {
-	r.suspects.Add(1)
-	defer r.suspects.Add(-1)
-	for n := 0; e.Undecided() && n < maxExtraReplies && r.impossible.Load() == nil; n++ {
-		extra, err := c.sampleExtra(ctx, r, o, n)
+// settleEvidence decides about a reply with tokens that are too unlikely for their logprobs. Three such tokens in a
+// short reply are no proof yet, and to sample the reply again would favour likely tokens. So the reply waits while
+// further replies clear its replica or prove its sampler wrong.
+func (c *replyChecker) settleEvidence(ctx context.Context, r *replica, req dialect.Request, e sampler.Evidence) {
+	r.undecidedReplies.Add(1)
+	defer r.undecidedReplies.Add(-1)
+	for n := 0; e.Undecided() && n < maxExtraReplies && r.samplerError.Load() == nil; n++ {
+		extra, err := c.sampleExtra(ctx, r, req, n)
 		if err != nil {
-			return // as in a pause; without a proof the reply counts
+			return // this happens in a pause; a reply counts unless the sampler is proven wrong
 		}
 		e.Add(extra.Logprobs...)
 	}
 	if e.Proven() {
-		r.impossible.CompareAndSwap(nil, impossibleSamples(r, e))
+		r.samplerError.CompareAndSwap(nil, impossibleSamples(r, e))
 	}
 }
 
-// sampleExtra returns the nth further reply to the prompt of o. A pause gives errReroute.
-func (c *replyChecker) sampleExtra(ctx context.Context, r *replica, o dialect.Request, n int) (extra dialect.Piece, err error) {
-	o.Sampling.Seed = rollout.DeriveSeed("extra reply", strconv.FormatInt(o.Sampling.Seed, 10), strconv.Itoa(n))
-	o.Max = extraTokens
+// sampleExtra samples the nth extra reply to the prompt of a request, to test the sampler. It returns errReroute if a
+// pause gets in the way.
+func (c *replyChecker) sampleExtra(ctx context.Context, r *replica, req dialect.Request, n int) (extra dialect.Piece, err error) {
+	req.Sampling.Seed = rollout.DeriveSeed("extra reply", strconv.FormatInt(req.Sampling.Seed, 10), strconv.Itoa(n))
+	req.Max = extraTokens
 	if window := c.served.common.Load().Window; window > 0 {
-		o.Max = min(o.Max, window-o.Prompt.Len())
+		req.Max = min(req.Max, window-req.Prompt.Len())
 	}
 	err = c.sender.retryBriefly(ctx, func() error {
 		if c.pauser.isBeginning() {
 			return errReroute
 		}
-		extra, err = c.sender.send(ctx, r, r.probeResult.Load(), &o, c.sender.timeLimit(&o))
+		extra, err = c.sender.send(ctx, r, r.probeResult.Load(), &req, c.sender.timeLimit(&req))
 		if extra.Finish == rollout.FinishAbort {
 			return errReroute
 		}

@@ -42,16 +42,16 @@ func TestTheFirstReplyOfABrokenSamplerIsRefused(t *testing.T) {
 }
 
 func TestRepliesThatLookRightWaitBehindManySuspects(t *testing.T) {
-	p := probed(t, withLogprob(t, -40, anyRequest))
-	r := p.fleet.all()[0]
+	c := &replyChecker{model: scriptedModel(), served: newServedModel(Config{})}
+	r := replicasAt(t, nil, "a")[0]
 	synctest.Test(t, func(t *testing.T) {
 		check := func() error {
-			return p.generator.retrier.attempter.checker.checkSamples(t.Context(), r, &dialect.Request{Sampling: sampling(8)}, dialect.Piece{Logprobs: []float32{-1}})
+			return c.checkSamples(t.Context(), r, &dialect.Request{Sampling: sampling(8)}, dialect.Piece{Logprobs: []float32{-1}})
 		}
-		r.suspects.Store(2)
+		r.undecidedReplies.Store(2)
 		require.NoError(t, check())
-		r.suspects.Store(3)
-		time.AfterFunc(time.Minute, func() { r.impossible.Store(impossibleSamples(r, sampler.Evidence{})) })
+		r.undecidedReplies.Store(3)
+		time.AfterFunc(time.Minute, func() { r.samplerError.Store(impossibleSamples(r, sampler.Evidence{})) })
 		require.ErrorIs(t, check(), sampler.ErrImpossible)
 	})
 }
@@ -76,7 +76,7 @@ func TestARareTokenOfASoundSamplerIsKept(t *testing.T) {
 func TestAReplyCountsIfItsServerCannotBeAskedForMore(t *testing.T) {
 	s := withLogprob(t, -40, anyRequest)
 	p := probed(t, s)
-	suspects := &p.fleet.all()[0].suspects
+	suspects := &p.fleet.all()[0].undecidedReplies
 	complete := s.complete
 	s.complete = func(w http.ResponseWriter, a *asked) {
 		if a.MaxTokens == extraTokens {
@@ -194,4 +194,15 @@ func TestSeedsAreLeftOutOnlyWhereRepliesThenDiffer(t *testing.T) {
 			assert.Equal(t, c.warned, len(p.startWarnings.All()) > 0, p.startWarnings.Texts())
 		})
 	}
+}
+
+func TestReplyCheckerRefusesOnlyZerosFromAServerThatCannotScore(t *testing.T) {
+	c := &replyChecker{model: scriptedModel(), served: newServedModel(Config{})}
+	r := replicasAt(t, nil, "a")[0]
+	check := func(logprobs ...float32) error {
+		return c.checkReply(t.Context(), r, shortRequest(), dialect.Piece{IDs: []rollout.TokenID{'o', 'k'}, Logprobs: logprobs})
+	}
+	require.ErrorContains(t, check(0, 0), "all ids since the start have logprob 0")
+	require.NoError(t, check(-1, -2))
+	require.NoError(t, check(0, 0), "the server has given other logprobs since")
 }

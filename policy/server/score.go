@@ -10,15 +10,13 @@ import (
 	"focus/rollout"
 )
 
-// score returns the logprob of each of ids, given prefix and the ids before it,
-// with the present weights at temperature 1 and without truncation. The server
-// computes the whole sequence again, without its prefix cache.
+// score implements [Policy.Score].
 func (g *generator) score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
 	sequence := prefix.Append(ids...)
-	if err := g.checkSpans(sequence); err != nil {
+	if err := g.checkPictureSpans(sequence); err != nil {
 		return nil, err
 	}
 	// The server also samples one id after the prompt, which must fit too.
@@ -27,15 +25,15 @@ func (g *generator) score(ctx context.Context, prefix rollout.Tokens, ids []roll
 	}
 	conv := g.conversation(ctx)
 	defer kvslot.Keep(ctx, conv)
-	part, _, err := g.retrier.request(ctx, conv, scoring(sequence))
+	part, _, err := g.retrier.request(ctx, conv, scoreRequest(sequence))
 	if err != nil {
 		return nil, err
 	}
 	return part.Logprobs[prefix.Len():], nil
 }
 
-// scoring returns the request for the logprob of each id given those before it; NaN for the first.
-func scoring(ids rollout.Tokens) *dialect.Request {
+// scoreRequest returns a request for the logprob of each id, given the ids before it. The first id gets NaN.
+func scoreRequest(ids rollout.Tokens) *dialect.Request {
 	return &dialect.Request{Prompt: ids, Sampling: rollout.DefaultSampling(), Score: true}
 }
 
@@ -44,33 +42,36 @@ func (g *generator) scoreTop(ctx context.Context, prefix rollout.Tokens, ids []r
 	if len(ids) == 0 {
 		return policy.Scores{}, nil
 	}
-	o := scoringTop(prefix, ids, k)
-	if err := g.checkSpans(o.Prompt); err != nil {
+	req := scoreTopRequest(prefix, ids, k)
+	if err := g.checkPictureSpans(req.Prompt); err != nil {
 		return policy.Scores{}, err
 	}
-	if window := g.served.common.Load().Window; window > 0 && o.Prompt.Len() >= window {
-		return policy.Scores{}, g.fleet.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", o.Prompt.Len(), window))
+	if window := g.served.common.Load().Window; window > 0 && req.Prompt.Len() >= window {
+		return policy.Scores{}, g.fleet.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", req.Prompt.Len(), window))
 	}
 	conv := g.conversation(ctx)
 	defer kvslot.Keep(ctx, conv)
-	part, _, err := g.retrier.request(ctx, conv, o)
+	part, _, err := g.retrier.request(ctx, conv, req)
 	if err != nil {
 		return policy.Scores{}, err
 	}
 	return lastScores(part, len(ids), k), nil
 }
 
-// scoringTop returns the request for the logprobs of ids, and for the k most likely ids in each place.
-func scoringTop(prefix rollout.Tokens, ids []rollout.TokenID, k int) *dialect.Request {
-	o := scoring(prefix.Append(ids...))
-	o.Top = k
-	o.ScoreFrom = max(0, prefix.Len()-1) // the first id that is scored gets no logprob
-	return o
+// scoreTopRequest returns a request for the logprobs of ids after a prefix, and for the k most likely ids in each of
+// their places.
+func scoreTopRequest(prefix rollout.Tokens, ids []rollout.TokenID, k int) *dialect.Request {
+	req := scoreRequest(prefix.Append(ids...))
+	req.Top = k
+	req.ScoreFrom = max(0, prefix.Len()-1) // the first id that is scored gets no logprob
+	return req
 }
 
-// lastScores returns those of the last n ids in the answer to such a request.
+// lastScores returns the logprobs of the last n ids that a server has scored, and the k most likely ids in each of
+// their places.
 func lastScores(part dialect.Piece, n, k int) policy.Scores {
-	return policy.Scores{Logprobs: last(part.Logprobs, n), TopIDs: last(part.TopIDs, k*n), TopLogprobs: last(part.TopLogprobs, k*n)}
+	return policy.Scores{Logprobs: lastN(part.Logprobs, n), TopIDs: lastN(part.TopIDs, k*n), TopLogprobs: lastN(part.TopLogprobs, k*n)}
 }
 
-func last[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
+// lastN returns the last n elements of a list, or all if it has fewer.
+func lastN[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }

@@ -26,11 +26,11 @@ type sender struct {
 	served  *servedModel
 	aborter *aborter
 	pauser  *pauser
-	// These are the settings of the same names in [Config].
+	// The next four fields are copies of the settings with the same names in [Config].
 	priority, retries        int
 	generateTimeout, backoff time.Duration
 
-	// nonce is a random text that keeps the request ids of this policy apart from those of others.
+	// nonce is a random text that keeps the request ids of this policy apart from the ids of other clients.
 	nonce string
 	// lastID is the number in the last request id.
 	lastID atomic.Int64
@@ -46,16 +46,17 @@ func newSender(cfg Config, model *localModel, served *servedModel, aborter *abor
 	}
 }
 
-// send sends a request under a new id. If it may still be running afterwards, it is aborted.
-func (sd *sender) send(ctx context.Context, r *replica, s *probeResult, o *dialect.Request, limit time.Duration) (dialect.Piece, error) {
-	sd.fillRequest(ctx, s, o)
+// send sends a request once, under a new id and with a time limit; 0 is no limit. If the server may still be running
+// the request afterwards, it is told to abort it.
+func (sd *sender) send(ctx context.Context, r *replica, s *probeResult, req *dialect.Request, limit time.Duration) (dialect.Piece, error) {
+	sd.fillRequest(ctx, s, req)
 	limited, cancel := context.WithTimeout(ctx, cmp.Or(limit, math.MaxInt64))
 	defer cancel()
-	r.running.Store(o.ID, cancel)
-	defer r.running.Delete(o.ID)
-	part, err := s.id.Dialect.Send(limited, r.conn, s.withoutDeadlyStops(o))
+	r.running.Store(req.ID, cancel)
+	defer r.running.Delete(req.ID)
+	part, err := s.id.Dialect.Send(limited, r.conn, s.withoutUnsupportedStops(req))
 	if kindOf(err) == policy.KindUnreachable && !neverSent(err) {
-		sd.aborter.abort(r, s, o.ID)
+		sd.aborter.abort(r, s, req.ID)
 		if ctx.Err() == nil && errors.Is(limited.Err(), context.DeadlineExceeded) {
 			return part, &policy.Error{Kind: policy.KindTimeout, Server: r.conn.Name,
 				Detail: fmt.Sprintf("no reply within generate_timeout (%s), which gave this attempt %s", sd.generateTimeout, limit.Round(time.Millisecond))}
@@ -74,42 +75,42 @@ func (sd *sender) send(ctx context.Context, r *replica, s *probeResult, o *diale
 	return part, err
 }
 
-// fillRequest gives a request a new id, and the names that its server knows.
-func (sd *sender) fillRequest(ctx context.Context, s *probeResult, o *dialect.Request) {
-	o.Model = s.id.Model
-	o.Adapter = s.id.Adapter
-	o.Priority = sd.priority
-	o.Experts = sd.model.experts
-	o.NeedsTopK = s.masks
-	o.NamesRank = s.ranks() > 1
-	if o.Prompt.HasPictures() {
-		o.Echo = true // a server answers 200 to most mistakes with pictures, and only its prompt shows them
-		o.Mark = sd.model.pictureMark
-		o.PictureSalt = sd.pictureSalt()
+// fillRequest gives a request a new id, and adds what its server needs to know, such as the name of the model.
+func (sd *sender) fillRequest(ctx context.Context, s *probeResult, req *dialect.Request) {
+	req.Model = s.id.Model
+	req.Adapter = s.id.Adapter
+	req.Priority = sd.priority
+	req.Experts = sd.model.experts
+	req.NeedsTopK = s.masks
+	req.NamesRank = s.ranks() > 1
+	if req.Prompt.HasPictures() {
+		req.Echo = true // a server answers 200 to most mistakes with pictures, and only its prompt shows them
+		req.Mark = sd.model.pictureMark
+		req.PictureSalt = sd.pictureSalt()
 	}
-	o.ID = sd.nonce + "-" + strconv.FormatInt(sd.lastID.Add(1), 36)
+	req.ID = sd.nonce + "-" + strconv.FormatInt(sd.lastID.Add(1), 36)
 	if name := policy.OriginOf(ctx).Request; name != "" {
-		o.ID = name + "-" + o.ID
+		req.ID = name + "-" + req.ID
 	}
 }
 
-// pictureSalt differs between any two sets of weights, also if they have the same label. vLLM keeps an encoded
-// picture under its name, and not every trainer clears that cache after an update.
+// pictureSalt returns a text for the names of images, which changes whenever the weights can have changed. vLLM keeps
+// an encoded image under its name, and not every trainer clears that cache after an update.
 func (sd *sender) pictureSalt() string {
 	return sd.nonce + "-" + strconv.FormatInt(sd.served.weightChanges.Load(), 10)
 }
 
-// ask sends a short request to one replica, outside the pool.
-func (sd *sender) ask(ctx context.Context, r *replica, s *probeResult, o *dialect.Request) (part dialect.Piece, err error) {
+// sendShort sends a short request to one replica, and sends it again soon after an error that may pass.
+func (sd *sender) sendShort(ctx context.Context, r *replica, s *probeResult, req *dialect.Request) (part dialect.Piece, err error) {
 	err = sd.retryBriefly(ctx, func() (err error) {
-		part, err = sd.send(ctx, r, s, o, sd.timeLimit(o))
+		part, err = sd.send(ctx, r, s, req, sd.timeLimit(req))
 		return err
 	})
 	return part, err
 }
 
-// retryBriefly calls try again soon after an error that may pass. It is for short requests to one
-// replica, and does not wait for one that is not there.
+// retryBriefly calls try, and calls it again soon after an error that may pass. It is meant for short requests to one
+// replica, and does not wait for a replica that cannot be reached.
 func (sd *sender) retryBriefly(ctx context.Context, try func() error) error {
 	wait := backoff.Doubling{First: sd.backoff / 25, Longest: sd.backoff / 2}
 	for retries := 0; ; retries++ {
@@ -122,13 +123,13 @@ func (sd *sender) retryBriefly(ctx context.Context, try func() error) error {
 	}
 }
 
-// timeLimit returns the time for a first attempt; 0 is no limit. It grows with the length that the
+// timeLimit returns the time limit of the first attempt at a request; 0 is no limit. It grows with the length that the
 // reply may have, and with the time that other replies took.
-func (sd *sender) timeLimit(o *dialect.Request) time.Duration {
+func (sd *sender) timeLimit(req *dialect.Request) time.Duration {
 	if sd.generateTimeout == 0 {
 		return 0
 	}
-	limit := float64(sd.generateTimeout) * max(1, float64(o.Max)/timeoutIDs)
+	limit := float64(sd.generateTimeout) * max(1, float64(req.Max)/timeoutIDs)
 	return time.Duration(min(max(limit, 2*float64(sd.slowest.Load())), math.MaxInt64>>maxTimeouts))
 }
 

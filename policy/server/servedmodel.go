@@ -14,7 +14,8 @@ import (
 // servedModel is what the job samples from at present: the capabilities that all replicas share, and the newest
 // weights. Each request reads it, so its fields are atomic and it has no lock.
 type servedModel struct {
-	// wantedMode is [Config.LogprobMode], and cacheSalt is [Config.CacheSalt].
+	// wantedMode is the kind of logprobs that the configuration names, if any. cacheSalt says that requests send the
+	// version of the weights as cache salt.
 	wantedMode rollout.LogprobMode
 	cacheSalt  bool
 
@@ -42,14 +43,14 @@ func newServedModel(cfg Config) *servedModel {
 	return sv
 }
 
-// weights are the newest weights of the pool.
+// weights describes one set of weights that is, or has been, the newest on the servers.
 type weights struct {
-	// label is what the servers call them, and name what the user does. Both may be empty.
+	// label is what the servers call the weights, and name is what the user calls them. Both may be empty.
 	label, name string
-	// first says that the probe has found them, so that their logprobs are known.
+	// first says that these are the weights that the probe has found, so their logprobs for the fixed text are known.
 	first bool
-	// training is set if a trainer says which weights are the newest. Then label is the name, unless
-	// that is empty. The fleet's lock guards its proofs.
+	// training is set if a trainer says which weights are the newest. The label is then the trainer's name for them,
+	// unless that name is empty. The fleet's lock guards the proofs in training.
 	training *policy.Training
 }
 
@@ -61,14 +62,14 @@ func (sv *servedModel) namedAdapter() string {
 	return ""
 }
 
-// version names the newest weights.
+// version returns the version of the newest weights.
 func (sv *servedModel) version() rollout.PolicyVersion {
 	w := sv.newest.Load()
 	return sv.versionOf(w, w.label)
 }
 
-// versionOf returns the version for a server's label: NAME or NAME+ADAPTER, and the model for
-// weights without a name.
+// versionOf returns the version that a row records for a server's label, while w are the newest weights. It has the
+// form NAME or NAME+ADAPTER. For weights without a name it is the name of the model.
 func (sv *servedModel) versionOf(w *weights, label string) rollout.PolicyVersion {
 	s := sv.common.Load()
 	switch {
@@ -84,12 +85,13 @@ func (sv *servedModel) versionOf(w *weights, label string) rollout.PolicyVersion
 	return rollout.PolicyVersion(label)
 }
 
-// setTrainerVersion gives a proven part the trainer's version.
+// setTrainerVersion gives all tokens of a part the version of the trainer's weights w. The caller has checked the
+// proof for them.
 func (sv *servedModel) setTrainerVersion(w *weights, part *dialect.Piece) {
 	part.Spans = []rollout.VersionSpan{{Version: sv.versionOf(w, w.label), End: len(part.IDs)}}
 }
 
-// salt returns the cache salt for requests to w, or "".
+// salt returns the cache salt for requests to the weights w, or "" if none is sent.
 func (sv *servedModel) salt(w *weights) string {
 	if !sv.cacheSalt || w.label == "" && w.name == "" {
 		return ""
@@ -101,16 +103,16 @@ func (sv *servedModel) salt(w *weights) string {
 	return dialect.Salt(sv.versionOf(w, w.label))
 }
 
-// mode returns the kind of the servers' logprobs.
+// mode returns whether the servers' logprobs are raw or processed: as measured, or else as configured, or else raw.
 func (sv *servedModel) mode() rollout.LogprobMode {
 	return cmp.Or(sv.common.Load().Mode, sv.wantedMode, rollout.LogprobsRaw)
 }
 
-// modeFor returns the kind of the logprobs that r gives with these sampling parameters.
+// modeFor returns the kind of the logprobs that the replica gives with these sampling parameters.
 func (sv *servedModel) modeFor(r *replica, sp rollout.SamplingParams) rollout.LogprobMode {
 	switch mode := sv.mode(); {
 	case slices.Contains(sp.Arrays, rollout.ArraySamplingMask):
-		return rollout.LogprobsProcessed // they come with the mask
+		return rollout.LogprobsProcessed // a reply with a sampling mask always has processed logprobs
 	case mode == rollout.LogprobsRaw, !r.probeResult.Load().id.Dialect.Tempers:
 		return mode
 	case sp.Temperature == 0, sp.TopK == 1, sp.Temperature == 1 && sp.Truncates():
@@ -118,7 +120,8 @@ func (sv *servedModel) modeFor(r *replica, sp rollout.SamplingParams) rollout.Lo
 		// the model's logprobs as they are.
 		return rollout.LogprobsRaw
 	case sp.Truncates():
-		// With temperature 0.7 and top-p 0.9, they are neither those of the model nor those of the sampler.
+		// With temperature 0.7 and top-p 0.9, this server's logprobs include the temperature but not the truncation.
+		// So they match neither the model nor the sampler.
 		return rollout.LogprobsTempered
 	}
 	return rollout.LogprobsProcessed

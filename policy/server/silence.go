@@ -10,22 +10,26 @@ import (
 	"focus/policy"
 )
 
-// quietAfter is how long a teacher may leave all its requests unanswered before it gets a short one.
+// quietAfter is how long a teacher's replica may leave all its requests unanswered before it gets a short test
+// request.
 const quietAfter = 20 * time.Second
 
-// silence follows the replies of one replica. It belongs to the goroutine that watches it.
-type silence struct {
-	// since is the time of the last reply, or that at which no request was open. asked is that of the last check.
+// silenceTimer records for how long a teacher's replica has left its requests unanswered. Only the goroutine that watches
+// the replica uses it.
+type silenceTimer struct {
+	// since is the last time at which the replica gave a reply or had no open request. asked is the time at which the
+	// last short test request ended.
 	since, asked time.Time
 	prompted     int64
-	// ejections doubles the patience, so that a server that is only slow gets to an end.
+	// ejections counts how often silence has ejected the replica. Each time doubles the limit of the test request, so
+	// that a server that is only slow can finish.
 	ejections int
 }
 
-// checkSilence ejects a teacher that takes requests and answers none. Its health check can pass, as when only its
-// engine hangs, and the time limits of a request add up to ten hours.
-func (t *teacher) checkSilence(ctx context.Context, r *replica, s *silence) {
-	if !t.isTeacher() {
+// checkSilence ejects a teacher's replica that takes requests and answers none. Nothing else would notice that in
+// time: the health check can pass when only the engine hangs, and the time limits of a request add up to ten hours.
+func (t *teacher) checkSilence(ctx context.Context, r *replica, s *silenceTimer) {
+	if !t.isEnabled() {
 		return
 	}
 	open := t.fleet.openRequests(r)
@@ -37,11 +41,11 @@ func (t *teacher) checkSilence(ctx context.Context, r *replica, s *silence) {
 		return
 	}
 	if time.Since(s.since) >= maxSilence {
-		t.warnOfTeacher(notice.ServerUnused, r, "has scored no sequence for a minute, although it answers short requests. A request is sent again after generate_timeout")
+		t.warnOfServer(notice.ServerUnused, r, "has scored no sequence for a minute, although it answers short requests. A request is sent again after generate_timeout")
 	}
 	limit := max(maxSilence-quietAfter, 2*t.sender.slowestReply()) << min(s.ejections, maxTimeouts)
 	text := t.firstReference().text
-	_, err := t.sender.send(ctx, r, r.probeResult.Load(), scoring(text), limit)
+	_, err := t.sender.send(ctx, r, r.probeResult.Load(), scoreRequest(text), limit)
 	s.asked = time.Now()
 	answered := r.prompted.Load()+r.identityChecks.Load() != s.prompted
 	if kindOf(err) != policy.KindTimeout || answered {
@@ -51,6 +55,6 @@ func (t *teacher) checkSilence(ctx context.Context, r *replica, s *silence) {
 	s.ejections++
 	s.since = time.Time{}
 	t.fleet.eject(r, blame.Mark(blame.Gone, fmt.Errorf("it %s; start it again", why)))
-	t.warnOfTeacher(notice.ServerUnused, r, "takes requests and does not answer them, so it gets no work until it does")
+	t.warnOfServer(notice.ServerUnused, r, "takes requests and does not answer them, so it gets no work until it does")
 	r.cancelRunning()
 }

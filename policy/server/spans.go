@@ -20,7 +20,8 @@ type versioner struct {
 	pauser   *pauser
 }
 
-// weightsBefore returns the weights of r just before a request, and under a trainer what the reply must prove.
+// weightsBefore returns the weights that a replica has just before a request. Under a trainer it also returns the
+// proof that the reply must show.
 func (v *versioner) weightsBefore(ctx context.Context, r *replica, limit time.Duration) (*weights, proof, error) {
 	s := r.probeResult.Load()
 	// If replies do not name their weights, they get the label from just before the request. An update during the
@@ -35,9 +36,9 @@ func (v *versioner) weightsBefore(ctx context.Context, r *replica, limit time.Du
 		ask = time.Since(time.Unix(0, r.observedAt.Load())) > recentObservation
 	}
 	if ask {
-		// After an error the last answer stays, which can only be older. But vLLM answers 500 if its ranks have
-		// different labels (vLLM 0.32.0, call_utility_consensus_async in v1/engine/core_client.py). One of them
-		// may then have older weights than that answer says.
+		// If the query fails, the last answer stays, which can only name older weights. But vLLM answers 500 if its
+		// ranks have different labels (vLLM 0.32.0, call_utility_consensus_async in v1/engine/core_client.py). One of
+		// them may then have older weights than that answer says.
 		if _, err := v.observer.askWeights(ctx, r); kindOf(err) == policy.KindServer && s.ranks() > 1 && !s.Spans {
 			v.fleet.countFailure(r, err)
 			return nil, "", err
@@ -46,9 +47,9 @@ func (v *versioner) weightsBefore(ctx context.Context, r *replica, limit time.Du
 	return v.fleet.weightsOf(r)
 }
 
-// awaitResume waits for the end of a pause that has aborted replies. A request that waited in the
-// server would be sampled with the new weights, but count for the old ones. After a failed update
-// the pause does not end, so the wait has the time limit of an attempt.
+// awaitResume waits until a server that has aborted replies is not paused any more. A request that waited inside the
+// server would be sampled with the new weights, but count for the old ones. After a failed update the pause does not
+// end, so the wait has the time limit of an attempt.
 func (v *versioner) awaitResume(ctx context.Context, r *replica, limit time.Duration) error {
 	paused := r.probeResult.Load().id.Dialect.Paused
 	began := time.Now()
@@ -69,20 +70,22 @@ func (v *versioner) awaitResume(ctx context.Context, r *replica, limit time.Dura
 			r.aborted.Store(isPaused || ctx.Err() != nil)
 			cancel()
 			if r.aborted.Load() {
-				_ = sleep(ctx, tick/2) // the next sleep reports it
+				_ = sleep(ctx, pollInterval/2) // the next sleep reports a cancellation
 			}
 			r.asksPause.Store(false)
 		}
-		if r.aborted.Load() && sleep(ctx, tick/10) != nil {
+		if r.aborted.Load() && sleep(ctx, pollInterval/10) != nil {
 			return ctx.Err()
 		}
 	}
 	return nil
 }
 
-// nameSpans gives versions to a part that r has sampled without a trainer. Before the request, r had w.
+// nameSpans gives a version to each span of a part that was sampled without a trainer. w are the weights that the
+// replica had before the request.
 func (v *versioner) nameSpans(ctx context.Context, r *replica, w *weights, part *dialect.Piece) error {
-	// A mark belongs to one process. With it, the same weights would have another version on each server.
+	// A version leaves out the mark in a label, because a mark belongs to one process. With it, the same weights would
+	// have another version on each server.
 	for i, span := range part.Spans {
 		part.Spans[i].Version = rollout.PolicyVersion(update.ParseLabel(string(span.Version)).Name)
 	}
@@ -92,8 +95,8 @@ func (v *versioner) nameSpans(ctx context.Context, r *replica, w *weights, part 
 	first := string(part.Spans[0].Version)
 	last := string(part.Spans[len(part.Spans)-1].Version)
 	if last != w.label && last != v.served.newest.Load().label {
-		// The policy knows v2, and the reply ends with another label. If that is v3, r has been updated and goes
-		// on working. If it is v1, r has restarted and becomes stale.
+		// The policy knows v2, and the reply ends with another label. If that is v3, the replica has been updated and
+		// goes on working. If it is v1, the replica has restarted and becomes stale.
 		v.observeLabelOfReply(ctx, r, last)
 		// A reply that began with v2 is kept in either case, with the version of each span.
 		if first != w.label && !v.fleet.works(r) {
@@ -106,9 +109,9 @@ func (v *versioner) nameSpans(ctx context.Context, r *replica, w *weights, part 
 	return nil
 }
 
-// observeLabelOfReply finds out which weights r has, after its reply ended with an unexpected label.
+// observeLabelOfReply finds out which weights the replica has, after its reply ended with an unexpected label.
 func (v *versioner) observeLabelOfReply(ctx context.Context, r *replica, label string) {
-	_, _ = v.observer.askWeights(ctx, r) // the spans are right without it
+	_, _ = v.observer.askWeights(ctx, r) // the versions of this reply are right even if the query fails
 	if r.probeResult.Load().NamesWeights {
 		return
 	}
@@ -116,13 +119,14 @@ func (v *versioner) observeLabelOfReply(ctx context.Context, r *replica, label s
 	v.fleet.change(func(l *ledger) { l.observeIfNew(r, label) })
 }
 
-// recentObservation is for how long an observed state is used without asking the server again before a
-// request. That query only saves wasted replies: each reply is proven anyway.
-const recentObservation = tick / 5
+// recentObservation is how long a replica's last answer about its weights spares it a new query before a request. That
+// query only saves wasted replies, because each reply is checked against its proof anyway.
+const recentObservation = pollInterval / 5
 
-// verifyProof fails unless the process of pr has sampled a part.
+// verifyProof returns an error unless the part was sampled by the process that took the trainer's update.
 func (v *versioner) verifyProof(ctx context.Context, r *replica, pr proof, part *dialect.Piece) error {
-	// A reply has at most labels, and never the start time of its process.
+	// A reply can name the labels of its weights, but never the start time of its process. So some proofs need a
+	// query.
 	if len(part.Spans) == 0 || pr.is(byStart) {
 		return v.verifyByQuery(ctx, r, pr)
 	}
@@ -135,12 +139,13 @@ func (v *versioner) verifyProof(ctx context.Context, r *replica, pr proof, part 
 		// weights. The reply is dropped, and observe takes the replica out of the pool.
 		v.fleet.observe(r, s)
 		if r.probeResult.Load().Router {
-			// Its next answer can come from a good worker and bring it back. So this must count as a
-			// failure, or the request could go round for ever.
+			// The router's next answer can come from a good worker, which would bring the router back into the pool.
+			// So this must count as a failure, or the request could go round for ever.
 			return r.conn.BadReply(fmt.Errorf("a worker of this router has the weights %q, which are not the trainer's; list the workers in policy.urls", s.Label))
 		}
 		if r.probeResult.Load().ranks() > 1 {
-			// The same holds for ranks: the server can name the weights of another one.
+			// The server's next answer can name the weights of a good rank, which would bring it back into the pool.
+			// So this counts as a failure too.
 			return r.conn.BadReply(fmt.Errorf("a rank of this server has the weights %q, which are not the trainer's", s.Label))
 		}
 		return errReroute
@@ -149,8 +154,8 @@ func (v *versioner) verifyProof(ctx context.Context, r *replica, pr proof, part 
 	return nil
 }
 
-// verifyByQuery asks r after a reply whether pr still holds. A process that loses a proof never gets it
-// back, so such an answer is as good as a label in the reply.
+// verifyByQuery asks a replica after a reply whether its proof still holds. A process that loses a proof never gets it
+// back, so the answer is as good as a label in the reply.
 func (v *versioner) verifyByQuery(ctx context.Context, r *replica, pr proof) error {
 	var s observedState
 	err := v.sender.retryBriefly(ctx, func() (err error) {

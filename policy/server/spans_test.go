@@ -9,6 +9,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/policy/internal/dialect"
+	update "focus/policy/internal/weights"
+	"focus/rollout"
 )
 
 // staysPaused is a host that always says that it is paused.
@@ -64,4 +68,36 @@ func TestPauseDoesNotWaitForAPausedServer(t *testing.T) {
 		resume()
 		require.Equal(t, "a:v1", <-played)
 	})
+}
+
+// markedVersion returns a label with a mark, as a reply has it.
+func markedVersion(name, mark string) rollout.PolicyVersion {
+	return rollout.PolicyVersion(update.Label{Name: name, Mark: mark}.String())
+}
+
+func TestVersionerNamesSpansWithoutTheirMarks(t *testing.T) {
+	f := fleetOf(replicasAt(t, nil, "a"))
+	v := &versioner{fleet: f, served: f.served}
+	w := &weights{label: "v2", name: "mine"}
+	part := dialect.Piece{IDs: make([]rollout.TokenID, 3), Spans: []rollout.VersionSpan{
+		{Version: markedVersion("v1", update.NewMark()), End: 1},
+		{Version: markedVersion("v2", update.NewMark()), Start: 1, End: 3},
+	}}
+	require.NoError(t, v.nameSpans(t.Context(), f.all()[0], w, &part))
+	require.Equal(t, []rollout.VersionSpan{{Version: "v1", End: 1}, {Version: "mine", Start: 1, End: 3}}, part.Spans)
+}
+
+func TestVersionerDropsAReplyWithoutTheProof(t *testing.T) {
+	f := fleetOf(replicasAt(t, nil, "a"))
+	a := f.all()[0]
+	mark := update.NewMark()
+	f.change(func(l *ledger) { l.adoptLoaded("3", map[string]update.Label{a.conn.Name: {Name: "3", Mark: mark}}) })
+	v := &versioner{fleet: f, served: f.served}
+	verify := func(label rollout.PolicyVersion) error {
+		return v.verifyProof(t.Context(), a, proof(byMark+mark), &dialect.Piece{Spans: []rollout.VersionSpan{{Version: label, End: 1}}})
+	}
+	require.NoError(t, verify(markedVersion("3", mark)))
+	require.Equal(t, "up", statesOf(f))
+	require.ErrorIs(t, verify("default"), errReroute)
+	require.Equal(t, "stale", statesOf(f))
 }

@@ -38,7 +38,7 @@ func (p *Policy) Stats() Stats {
 	}
 }
 
-// servers returns the state and the counts of each server, also of those that have left.
+// servers implements [Policy.Servers].
 func (f *fleet) servers() (servers []policy.Server) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -57,7 +57,7 @@ func (f *fleet) servers() (servers []policy.Server) {
 		}
 		var why error
 		if s.State, why = f.ledger.state(r); why != nil {
-			s.Reason = explain(why).Error()
+			s.Reason = describeFailure(why).Error()
 		}
 		f.addRanks(&s, r)
 		servers = append(servers, s)

@@ -16,30 +16,35 @@ import (
 )
 
 const (
-	// confirmations is how many more looks follow one that shows other weights. If one of them does so too, it
-	// was no accident. There are several, because an address can have old and new servers behind it.
+	// confirmations is how many more checks follow a check that shows other weights. If one of them shows other
+	// weights too, the first was no accident. There are several, because an address can have old and new servers
+	// behind it.
 	confirmations = 4
-	// minShift is the mean difference of logprobs, in nats, from which one that stays is worth a warning.
+	// minShift is the mean difference from the first logprobs, in nats, above which a lasting difference is worth a
+	// warning.
 	minShift = 0.02
 )
 
-// reference is what a set of weights looks like.
+// reference records how to recognise one set of a teacher's weights: by the logprobs of a fixed text, and by their
+// folders.
 type reference struct {
-	// logprobs are those of text, after its first id.
+	// text is the fixed text, and logprobs has the logprob of each of its ids after the first.
 	text     rollout.Tokens
 	logprobs policy.Logprobs
-	// origins has one entry for each replica, because they can have the same weights in different folders.
+	// origins has the folder and the start time of each replica, because replicas can have the same weights in
+	// different folders.
 	origins []dialect.Loaded
 }
 
-// look is what a replica has shown of its weights at one moment.
-type look struct {
+// weightsSnapshot is what a teacher's replica has shown of its weights at one moment: their folder, their label, and the logprobs
+// of the fixed text.
+type weightsSnapshot struct {
 	dialect.Loaded
 	label    string
 	logprobs policy.Logprobs
 }
 
-// identityCheck lets all replies that wait at the same time share one look at their rank.
+// identityCheck lets all replies that wait at the same time share one check of their rank's weights.
 type identityCheck struct {
 	// begun counts the checks.
 	begun atomic.Int64
@@ -48,7 +53,7 @@ type identityCheck struct {
 	// ended is the number of the last check that ended, and err its result.
 	ended int64
 	err   error
-	last  look
+	last  weightsSnapshot
 }
 
 // teacher checks that the servers of a teacher model keep their weights and keep answering. It does nothing until the
@@ -76,20 +81,21 @@ type teacher struct {
 // fixWeights implements [policy.Abilities.FixWeights].
 func (t *teacher) fixWeights() { t.enabled.Store(true) }
 
-func (t *teacher) isTeacher() bool { return t.enabled.Load() }
+func (t *teacher) isEnabled() bool { return t.enabled.Load() }
 
-// rememberWeights makes the weights that the probe has found the reference.
+// rememberWeights records the weights that the probe has found, so that later checks can compare with them. ready has
+// the replicas that have passed the probe.
 func (t *teacher) rememberWeights(s *Capabilities, ready []*replica) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	ref := &reference{logprobs: s.Loaded.Logprobs}
 	for _, r := range ready {
-		if o := r.probeResult.Load(); o.Weights == s.Weights {
-			ref.origins = append(ref.origins, o.origin())
-			if slices.Equal(o.Loaded.Logprobs, ref.logprobs) {
+		if found := r.probeResult.Load(); found.Weights == s.Weights {
+			ref.origins = append(ref.origins, found.origin())
+			if slices.Equal(found.Loaded.Logprobs, ref.logprobs) {
 				// The ids are kept, because a template can write today's date into them.
-				ref.text = o.fixedText
-				t.modelPath = cmp.Or(t.modelPath, o.origin().ModelPath)
+				ref.text = found.fixedText
+				t.modelPath = cmp.Or(t.modelPath, found.origin().ModelPath)
 			}
 		}
 	}
@@ -111,9 +117,9 @@ func (t *teacher) firstModelPath() string {
 	return t.modelPath
 }
 
-// verifyTeacher returns nil if k has the teacher's weights in a look that began after this call. So a swap
-// before or during a reply is seen before its scores are used or logged.
-func (t *teacher) verifyTeacher(ctx context.Context, k *rank) error {
+// verifyWeights returns nil if a rank shows the teacher's weights in a check that began after this call. So a swap of
+// the weights before or during a reply is seen before its scores are used or logged.
+func (t *teacher) verifyWeights(ctx context.Context, k *rank) error {
 	c := &k.identity
 	begunBefore := c.begun.Load()
 	select {
@@ -139,15 +145,16 @@ func (t *teacher) verifyTeacher(ctx context.Context, k *rank) error {
 	return err
 }
 
-// checkIdentity bans the replica of k if k shows other weights twice. The caller holds the lock of k.identity.
+// checkIdentity checks the weights of a rank, and bans its replica if the rank shows other weights twice. The caller
+// holds the lock of the rank's identityCheck.
 func (t *teacher) checkIdentity(ctx context.Context, k *rank) error {
 	r := k.replica
-	first, err := t.otherWeights(ctx, k)
+	first, err := t.findMismatch(ctx, k)
 	if err != nil || first == "" {
 		return err
 	}
 	for range confirmations {
-		again, err := t.otherWeights(ctx, k)
+		again, err := t.findMismatch(ctx, k)
 		if err != nil {
 			return err
 		}
@@ -156,12 +163,13 @@ func (t *teacher) checkIdentity(ctx context.Context, k *rank) error {
 			return errReroute
 		}
 	}
-	t.warnOfTeacher(notice.TeacherWeights, r, "has once looked like another model, so its scores of that moment were dropped. If several servers are behind this address, list them in urls")
+	t.warnOfServer(notice.TeacherWeights, r, "has once looked like another model, so its scores of that moment were dropped. If several servers are behind this address, list them in urls")
 	return errReroute
 }
 
-// otherWeights looks at k once, and says why it cannot have the teacher's weights. It is empty if it can.
-func (t *teacher) otherWeights(ctx context.Context, k *rank) (string, error) {
+// findMismatch examines a rank once. It returns the reason why the rank cannot have the teacher's weights, or "" if it
+// can have them.
+func (t *teacher) findMismatch(ctx context.Context, k *rank) (string, error) {
 	r := k.replica
 	var first *reference
 	var label string
@@ -169,12 +177,12 @@ func (t *teacher) otherWeights(ctx context.Context, k *rank) (string, error) {
 		first = t.firstReference()
 		label = l.observedLabel(r)
 	})
-	now, err := t.lookAt(ctx, k, first.text)
+	now, err := t.takeSnapshot(ctx, k, first.text)
 	if err != nil {
 		return "", err
 	}
 	if now.label != label || !t.fleet.works(r) {
-		// It got new weights meanwhile, or is stale. Which weights gave the reply is unknown.
+		// The replica got new weights meanwhile, or is stale. Which weights gave the reply is unknown.
 		return "", errReroute
 	}
 	stored, _ := t.references.LoadOrStore(label, &reference{first.text, now.logprobs, []dialect.Loaded{now.Loaded}})
@@ -182,55 +190,58 @@ func (t *teacher) otherWeights(ctx context.Context, k *rank) (string, error) {
 	// Two checkpoints of one training can have logprobs that are as close as rounding makes them, so the folder
 	// counts by itself. Later weights are known from one replica only, and the others may have other folders.
 	if ref == first && !slices.ContainsFunc(ref.origins, now.mayBeFrom) {
-		return fmt.Sprintf("it has loaded %s instead of %s", folder(now.Loaded), folder(ref.origins[0])), nil
+		return fmt.Sprintf("it has loaded %s instead of %s", loadedFolder(now.Loaded), loadedFolder(ref.origins[0])), nil
 	}
-	if d := distance(now.logprobs, ref.logprobs); d > maxRoundingDistance {
+	if d := meanDistance(now.logprobs, ref.logprobs); d > maxRoundingDistance {
 		return fmt.Sprintf("the logprobs of a fixed text differ by %.2f on average, and rounding explains at most %g", d, maxRoundingDistance), nil
 	}
-	t.warnOfDoubt(k, ref, now)
+	t.warnOfCloseWeights(k, ref, now)
 	k.identity.last = now
 	return "", nil
 }
 
-func folder(l dialect.Loaded) string { return cmp.Or(l.ModelPath, l.Root) }
+func loadedFolder(l dialect.Loaded) string { return cmp.Or(l.ModelPath, l.Root) }
 
-// mayBeFrom reports whether nothing that both tell is different.
-func (l look) mayBeFrom(origin dialect.Loaded) bool {
+// mayBeFrom reports whether the weights can have been loaded from the folder of origin. A folder that one side does
+// not tell matches any.
+func (l weightsSnapshot) mayBeFrom(origin dialect.Loaded) bool {
 	agree := func(a, b string) bool { return a == b || a == "" || b == "" }
 	return agree(l.Root, origin.Root) && agree(l.ModelPath, origin.ModelPath)
 }
 
-// warnOfDoubt warns of what fits the same weights as well as slightly different ones.
-func (t *teacher) warnOfDoubt(k *rank, ref *reference, now look) {
-	const doubt = "A checkpoint that is only a few steps apart would look the same"
+// warnOfCloseWeights warns if a rank has changed in a way that fits the teacher's weights as well as slightly different ones,
+// such as a restart or another folder with nearly the same logprobs.
+func (t *teacher) warnOfCloseWeights(k *rank, ref *reference, now weightsSnapshot) {
+	const caveat = "A checkpoint that is only a few steps apart would look the same"
 	r := k.replica
 	last := k.identity.last
-	shift := distance(now.logprobs, ref.logprobs)
-	startedAs := func(o dialect.Loaded) bool { return o.Started == now.Started }
+	shift := meanDistance(now.logprobs, ref.logprobs)
+	startedAs := func(origin dialect.Loaded) bool { return origin.Started == now.Started }
 	isNewProcess := now.Started != "" && now.Started != last.Started && (last.logprobs != nil || !slices.ContainsFunc(ref.origins, startedAs))
 	if isNewProcess && shift > sameLogprob {
-		t.warnOfTeacher(notice.TeacherWeights, r, "was started during the job, and its logprobs differ no more than rounding explains. "+doubt)
+		t.warnOfServer(notice.TeacherWeights, r, "was started during the job, and its logprobs differ no more than rounding explains. "+caveat)
 	}
-	if i := slices.IndexFunc(ref.origins, func(o dialect.Loaded) bool { return !now.mayBeFrom(o) }); i >= 0 && shift > sameLogprob {
-		t.warnOfTeacher(notice.TeacherWeights, r, fmt.Sprintf("has loaded %s, and another one %s. Their logprobs differ no more than rounding explains. %s", folder(now.Loaded), folder(ref.origins[i]), doubt))
+	if i := slices.IndexFunc(ref.origins, func(origin dialect.Loaded) bool { return !now.mayBeFrom(origin) }); i >= 0 && shift > sameLogprob {
+		t.warnOfServer(notice.TeacherWeights, r, fmt.Sprintf("has loaded %s, and another one %s. Their logprobs differ no more than rounding explains. %s", loadedFolder(now.Loaded), loadedFolder(ref.origins[i]), caveat))
 	}
-	// Noise differs from one look to the next, and other weights do not.
-	if last.logprobs != nil && shift > minShift && distance(now.logprobs, last.logprobs) < shift/4 {
-		t.warnOfTeacher(notice.TeacherWeights, r, "keeps giving a fixed text slightly other logprobs than at the start, which rounding can explain. "+doubt)
+	// Rounding noise changes from one check to the next. A difference that other weights cause stays the same.
+	if last.logprobs != nil && shift > minShift && meanDistance(now.logprobs, last.logprobs) < shift/4 {
+		t.warnOfServer(notice.TeacherWeights, r, "keeps giving a fixed text slightly other logprobs than at the start, which rounding can explain. "+caveat)
 	}
 }
 
-// lookAt reads the label last, so that an update during the look shows in it.
-func (t *teacher) lookAt(ctx context.Context, k *rank, text rollout.Tokens) (now look, err error) {
+// takeSnapshot has a rank score the fixed text, and asks its replica for the folder and the label of its weights. It reads
+// the label last, so that an update in between shows in the label.
+func (t *teacher) takeSnapshot(ctx context.Context, k *rank, text rollout.Tokens) (now weightsSnapshot, err error) {
 	r := k.replica
 	s := r.probeResult.Load()
 	err = t.sender.retryBriefly(ctx, func() error {
 		if !t.fleet.works(r) {
 			return errReroute
 		}
-		o := scoring(text)
-		o.Rank = k.index
-		scores, err := t.sender.send(ctx, r, s, o, t.sender.timeLimit(o))
+		req := scoreRequest(text)
+		req.Rank = k.index
+		scores, err := t.sender.send(ctx, r, s, req, t.sender.timeLimit(req))
 		if err != nil {
 			return err
 		}
@@ -248,16 +259,17 @@ func (t *teacher) lookAt(ctx context.Context, k *rank, text rollout.Tokens) (now
 	return now, err
 }
 
-// ban gives r no work for the rest of the job. A probe could let it in again, if it reaches an old server behind
-// the same address.
+// ban gives a replica no work for the rest of the job. To eject it would not be enough: a probe could let it in again,
+// if the probe reaches an old server behind the same address.
 func (t *teacher) ban(r *replica, why string) {
 	err := blame.Mark(blame.Job, fmt.Errorf("it is no longer the teacher of the start: %s. Start the first model again, and resume", why))
 	t.fleet.change(func(l *ledger) { l.ban(r, err) })
-	t.warnOfTeacher(notice.TeacherWeights, r, "has got another model, so it gets no more work, and its last scores were dropped: "+why)
+	t.warnOfServer(notice.TeacherWeights, r, "has got another model, so it gets no more work, and its last scores were dropped: "+why)
 }
 
-func (t *teacher) warnOfTeacher(code notice.Code, r *replica, text string) {
-	if t.isTeacher() {
+// warnOfServer gives a warning about a teacher's server. It does nothing if the policy is no teacher.
+func (t *teacher) warnOfServer(code notice.Code, r *replica, text string) {
+	if t.isEnabled() {
 		t.warnings.WarnEach(code, "the teacher's server "+r.conn.Name+" "+text)
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"focus/bench/fake"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -192,4 +193,19 @@ func openSchool(t *testing.T, hosts string, c fake.Config) (*school, *Policy) {
 	t.Cleanup(func() { require.NoError(t, p.Close()) })
 	require.NoError(t, p.Probe(t.Context()))
 	return s, p
+}
+
+func TestTeacherBansAReplicaWithAnotherFolder(t *testing.T) {
+	onFarm(t, func(t *testing.T, machines *farm, f *fleet) {
+		ob := observerOf(t, f)
+		tr := &teacher{fleet: f, sender: ob.sender, observer: ob, warnings: new(notice.Channel)}
+		tr.fixWeights()
+		tr.rememberWeights(f.served.common.Load(), f.all())
+
+		machines.with("b", func(m *machine) { m.root = "second" })
+		require.NoError(t, tr.verifyWeights(t.Context(), f.all()[0].ranks[0]))
+		require.ErrorIs(t, tr.verifyWeights(t.Context(), f.all()[1].ranks[0]), errReroute)
+		require.Equal(t, "up down", statesOf(f))
+		require.Contains(t, tr.warnings.Texts()[0], "it has loaded second instead of first")
+	})
 }

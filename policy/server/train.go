@@ -35,7 +35,8 @@ type updateTracker struct {
 	roots map[*replica][]string
 }
 
-// train implements [policy.Abilities.Train].
+// train begins a training: it finds out which weights the servers have, and records how to recognise each process that
+// has them. It returns an error if all servers have the weights of an earlier training.
 func (u *updateTracker) train(ctx context.Context, version rollout.PolicyVersion) error {
 	all := u.fleet.all()
 	u.warnOfExternalCache(all)
@@ -45,7 +46,7 @@ func (u *updateTracker) train(ctx context.Context, version rollout.PolicyVersion
 	t := &policy.Training{Proofs: map[string]string{}}
 	switch {
 	case errEarlierTraining != nil:
-		// The trainer gets this error and plays nothing before an update, so no reply needs a proof.
+		// The trainer gets this error and generates no rollout before an update, so no reply needs a proof.
 		t.Everyone = byNothing
 	case name == "" || name == "0" || name == label:
 		// The training begins with the weights that the servers were started with. A server that restarts
@@ -70,8 +71,8 @@ func (u *updateTracker) train(ctx context.Context, version rollout.PolicyVersion
 	return errEarlierTraining
 }
 
-// warnOfExternalCache says what a training cannot know. vLLM reports success also if its connector cannot
-// be emptied (vLLM 0.32.0, reset_connector_cache in v1/core/sched/scheduler.py).
+// warnOfExternalCache warns if a server keeps its KV cache in a store that an update may not empty. vLLM reports
+// success even if its connector cannot be emptied (vLLM 0.32.0, reset_connector_cache in v1/core/sched/scheduler.py).
 func (u *updateTracker) warnOfExternalCache(all []*replica) {
 	i := slices.IndexFunc(all, func(r *replica) bool { return r.probeResult.Load().ExternalCache })
 	if i < 0 {
@@ -81,15 +82,15 @@ func (u *updateTracker) warnOfExternalCache(all []*replica) {
 		"Unless that follows cache_salt, rollouts after an update read the cache of older weights; `focus help inference` has flags that are safe", all[i].conn.Name))
 }
 
-// setFirstLabel gives the label l to r at the start of a training. It does so also if r has that label, to
-// warn early of a server that can give no proof.
+// setFirstLabel gives a replica its label at the start of a training. It does so even if the replica has that label
+// already, to warn early of a server that can give no proof.
 func (u *updateTracker) setFirstLabel(ctx context.Context, r *replica, s observedState, l update.Label) (observedState, error) {
 	s, takesLabels, err := u.observer.relabel(ctx, r, s, l)
 	switch {
 	case err != nil:
 		return s, err
 	case takesLabels && l.Mark != "" && s.Mark == "":
-		// It has just restarted, or several servers share its address. It gets no proof.
+		// The server has just restarted, or several servers share its address. It gets no proof.
 		return s, errLabelLost
 	case !takesLabels && s.started == "":
 		warnOfNoProof(u.warnings, r)
@@ -97,8 +98,8 @@ func (u *updateTracker) setFirstLabel(ctx context.Context, r *replica, s observe
 	return s, nil
 }
 
-// fromEarlierTraining reports whether s shows weights of another training than one that begins with name: they
-// have its mark, or the number of another step.
+// fromEarlierTraining reports whether a state shows weights that an earlier training has left on a server. Their label
+// then says that they are trained, or is another step number than name, with which the new training begins.
 func fromEarlierTraining(s observedState, name string) bool {
 	// A server with "12" at the start of a training at "0" would give rows of step 12 the version 0. A name
 	// such as "base" can be the user's own name for the first weights.
@@ -106,8 +107,8 @@ func fromEarlierTraining(s observedState, name string) bool {
 	return s.Trained || isStep && name != "" && s.Name != name
 }
 
-// startLabel returns the servers' name for the weights with which a training begins. It fails if all
-// servers have those of an earlier training.
+// startLabel returns the servers' name for the weights with which a training begins. It fails if all servers have the
+// weights of an earlier training.
 func (u *updateTracker) startLabel(all []*replica, states map[*replica]observedState, name string) (string, error) {
 	var labels []string
 	var errEarlierTraining error
@@ -147,7 +148,7 @@ func (u *updateTracker) markForPause(ctx context.Context) (end func()) {
 		if err != nil {
 			return s, err
 		}
-		u.hasNewRoot(ctx, r) // only a root that comes during the pause counts
+		u.hasNewRoot(ctx, r) // this notes the present folder, so only one that appears during the pause is new
 		recognisable := false
 		u.fleet.change(func(l *ledger) { recognisable = l.recordAtPause(r, s, w) })
 		if recognisable {
@@ -180,14 +181,15 @@ func (u *updateTracker) markForPause(ctx context.Context) (end func()) {
 	}
 }
 
-// notePause records the states at the start of a pause, or with nil that it has ended.
+// notePause records the states of the replicas at the start of a trainer's pause. nil says that the pause has ended.
 func (u *updateTracker) notePause(states map[*replica]observedState) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.atPause = states
 }
 
-// mark labels r, which was just seen as s, as trained.
+// mark adds a mark to the label of a replica, and notes in the label that its weights are trained. s is the state that
+// was just read from the replica. It tries three times.
 func (u *updateTracker) mark(ctx context.Context, r *replica, s observedState) (_ observedState, err error) {
 	for range 3 {
 		var takes bool

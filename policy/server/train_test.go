@@ -12,9 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/slowtest"
+	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
 
@@ -244,4 +246,29 @@ func TestEachReplyHasTheWeightsOfTheLastUpdate(t *testing.T) {
 		}
 	}
 	require.Greater(t, replies, 150, "too few replies came to show anything")
+}
+
+// trackerOf returns an updateTracker that uses the parts of an observer.
+func trackerOf(ob *observer) *updateTracker {
+	return &updateTracker{fleet: ob.fleet, served: ob.served, observer: ob, prober: ob.prober, background: ob.background}
+}
+
+func TestUpdateTrackerMarksProcessesForAPause(t *testing.T) {
+	onFarm(t, func(t *testing.T, machines *farm, f *fleet) {
+		u := trackerOf(observerOf(t, f))
+		require.NoError(t, u.train(t.Context(), "0"))
+
+		end := u.markForPause(t.Context())
+		machines.with("a b", func(m *machine) { assert.True(t, update.ParseLabel(m.label).Trained) })
+		end()
+		machines.with("a b", func(m *machine) { assert.False(t, update.ParseLabel(m.label).Trained, "the pause had no update") })
+		require.Equal(t, "up up", statesOf(f))
+
+		end = u.markForPause(t.Context())
+		machines.with("b", (*machine).restart)
+		u.setVersion("1")
+		end()
+		require.Equal(t, "up stale", statesOf(f))
+		require.EqualValues(t, "1", f.served.version())
+	})
 }

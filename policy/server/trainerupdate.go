@@ -11,7 +11,8 @@ import (
 	"focus/rollout"
 )
 
-// setVersion is SetVersion for servers that have emptied their caches.
+// setVersion records that the servers have loaded new weights, and gives those a version. The servers must have
+// dropped their encoded images before.
 func (u *updateTracker) setVersion(v rollout.PolicyVersion) {
 	if u.served.newest.Load().training != nil {
 		u.adoptTrainerUpdate(string(v), &policy.Training{Update: update.NewMark(), Proofs: map[string]string{}})
@@ -37,7 +38,7 @@ func (u *updateTracker) adoptTrainerUpdate(name string, t *policy.Training) {
 		if err != nil || !u.hasNewRoot(ctx, r) {
 			return s, err
 		}
-		// The trainer has started it again with a new checkpoint. That restart is the update itself, so the
+		// The trainer has started the server again with a new checkpoint. That restart is the update itself, so the
 		// new process gets a mark.
 		folderMu.Lock()
 		hasNewFolder[r] = true
@@ -47,7 +48,8 @@ func (u *updateTracker) adoptTrainerUpdate(name string, t *policy.Training) {
 	u.fleet.change(func(l *ledger) { l.adoptTrainerUpdate(name, t, earlier, states, hasNewFolder) })
 }
 
-// statesBeforeUpdate returns the states at the start of the pause. Without a pause, they are the last ones.
+// statesBeforeUpdate returns the states that the replicas had at the start of the trainer's pause. Without a pause, it
+// returns their last known states.
 func (u *updateTracker) statesBeforeUpdate() map[*replica]observedState {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -59,8 +61,8 @@ func (u *updateTracker) statesBeforeUpdate() map[*replica]observedState {
 	return last
 }
 
-// hasNewRoot reports whether r was started with a folder that it has never had. A trainer can update
-// weights in this way too. SGLang reports the folder of its last update, which says nothing.
+// hasNewRoot reports whether a replica was started with a folder that it has never had before. A trainer can update
+// weights by such a restart. SGLang is left out, because it reports the folder of its last update.
 func (u *updateTracker) hasNewRoot(ctx context.Context, r *replica) bool {
 	s := r.probeResult.Load()
 	if s.Router || s.id.Dialect.Renames || s.id.Adapter != "" {

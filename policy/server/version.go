@@ -23,8 +23,8 @@ func (l *ledger) nameWeights(v rollout.PolicyVersion) {
 		}
 	}
 	l.adopt(w)
-	// If the label did not change to the new name, it cannot show later who has the weights. A server that
-	// is away now is then taken to lack them. But if all are away, they are probably being started with them.
+	// If the label did not change to the new name, it cannot show later which servers have the new weights. A server
+	// that is away now is then taken to lack them. But if all are away, they are probably being started with them.
 	for _, r := range l.replicas {
 		away := r.down != nil || r.left
 		r.missedUpdate = away && anyAnswered && w.label != w.name
@@ -39,15 +39,16 @@ func (l *ledger) adopt(w *weights) {
 	l.pool.Flushed()
 }
 
-// observe records the present state of r, and what follows from it.
+// observe records what a replica has just said about its weights. Without a trainer, a new label can make those
+// weights the newest. With one, it can give the replica a new proof.
 func (l *ledger) observe(r *replica, s observedState) {
 	if w := l.served.newest.Load(); w.training != nil {
-		// Only the trainer makes new weights. No label does.
+		// Under a trainer, only its updates make new weights, and a new label does not.
 		w.acceptManualReload(r, s)
 	} else if l.isUpdate(r, s.Name) {
 		l.adopt(&weights{label: s.Name})
 	}
-	// A new label shows that it was loaded since, and from now on its label decides.
+	// A new label shows that the replica has loaded weights since it missed an update, so its label decides again.
 	r.missedUpdate = r.missedUpdate && s.Name == r.observed.Name
 	r.record(s, l.served.newest.Load())
 }
@@ -60,8 +61,8 @@ func (l *ledger) observeIfNew(r *replica, label string) {
 	}
 }
 
-// isUpdate reports whether the label that r has now is that of newer weights. If so, all replicas without
-// this label get no work.
+// isUpdate reports whether the label that a replica shows belongs to newer weights than any known ones. If so, all
+// replicas without this label get no work.
 func (l *ledger) isUpdate(r *replica, label string) bool {
 	newest := l.served.newest.Load().label
 	up := r.down == nil
@@ -70,14 +71,15 @@ func (l *ledger) isUpdate(r *replica, label string) bool {
 		// Nothing has changed.
 		return false
 	case label == "":
-		// This is what a restart looks like.
+		// A server that has restarted shows no label.
 		return false
 	case up && r.observed.Name == newest && !r.probeResult.Load().Router:
-		// It had the newest weights and was never away, so somebody has loaded these: also a step back from
-		// v5 to v3. A router can show that just by asking another worker.
+		// The replica had the newest weights and was never away, so somebody has loaded others on purpose. That holds
+		// even for a step back from v5 to v3. A router is left out, because it can show another label just by asking
+		// another worker.
 		return true
 	case l.labels[label], olderThan(label, newest):
-		// It shows v3 while the others have v5, as after a restart with an old checkpoint.
+		// The replica shows v3 while the others have v5, as after a restart with an old checkpoint.
 		return false
 	}
 	// A replica that returns with an unknown label can have been started with any checkpoint. It counts only
@@ -85,17 +87,19 @@ func (l *ledger) isUpdate(r *replica, label string) bool {
 	return up || olderThan(newest, label) || l.pool.Len() == 0
 }
 
-var number = regexp.MustCompile(`\d+`)
+// digitRun matches a number in a label.
+var digitRun = regexp.MustCompile(`\d+`)
 
-// olderThan reports whether label a is certainly older than b: it is empty, or differs only by a lower number.
+// olderThan reports whether label a is certainly older than label b. That is so if only a is empty, or if the two
+// differ only in their numbers and a has the lower one.
 func olderThan(a, b string) bool {
 	if a == "" {
 		return b != ""
 	}
-	if number.ReplaceAllString(a, "0") != number.ReplaceAllString(b, "0") {
+	if digitRun.ReplaceAllString(a, "0") != digitRun.ReplaceAllString(b, "0") {
 		return false // "sft-9" and "step-10" have no order
 	}
 	// With zeros in front, "step-9" sorts before "step-10".
 	padded := func(n string) string { return fmt.Sprintf("%020s", n) }
-	return number.ReplaceAllStringFunc(a, padded) < number.ReplaceAllStringFunc(b, padded)
+	return digitRun.ReplaceAllStringFunc(a, padded) < digitRun.ReplaceAllStringFunc(b, padded)
 }
