@@ -1,4 +1,4 @@
-"""Changes how a model computes, for the time of a block."""
+"""Changes how a model computes, for the time of a block. Only `_trl` and its `_sampler` use this module."""
 
 from __future__ import annotations
 

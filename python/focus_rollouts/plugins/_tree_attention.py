@@ -2,6 +2,8 @@
 
 A block of queries reads only the keys that one of them sees: the block's own tokens and their ancestors. The backward
 pass computes each block again, so no mask and no copy of the keys is stored.
+
+Only `_trl` and its `_sampler` use this module.
 """
 
 from __future__ import annotations

@@ -42,7 +42,7 @@ from ._samples import (
     scored,
     with_a_picture,
 )
-from ._skyrl import updates as _skyrl_updates
+from ._skyrl import updates as _updates
 from ._skyrl.settings import follow, sampling, split_batch_problems, wants_masks
 from ._updates import count_rollouts
 from ._workers import Workers
@@ -66,9 +66,9 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
         refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
         if file.split:
-            _skyrl_updates.warn_of_penalties(cfg, self._player)
+            _updates.warn_of_penalties(cfg, self._player)
         if file.tree:
-            _skyrl_updates.warn_of_divisor(cfg, self._player)
+            _updates.warn_of_divisor(cfg, self._player)
         if wants_masks(cfg):  # SkyRL's own generator gets them from a route of its own
             engine = cfg.generator.inference_engine
             engine.engine_init_kwargs = {**engine.engine_init_kwargs, "return_sampling_mask": True}
@@ -245,10 +245,10 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
 
     def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> Any:
         self._focus_advantages = generator_output["focus_advantages"]
-        self._focus_parts = _skyrl_updates.parts_of(generator_output)
+        self._focus_parts = _updates.parts_of(generator_output)
         if count_rollouts(self._focus_parts) < len(self._focus_parts):  # a chat template can divide rollouts too
             refuse("SkyRL", split_batch_problems(self.cfg))
-            _skyrl_updates.warn_of_penalties(self.cfg, self.generator._player)
+            _updates.warn_of_penalties(self.cfg, self.generator._player)
         with handing_over(self.all_metrics):
             pixels = self._pixels(generator_output)
         return super().convert_to_training_input(generator_output | pixels, uids)
@@ -277,7 +277,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         data = super()._normalize_advantages(data, mini_batch_boundaries, *args, **more)
         advantages = data["advantages"]
         for start, stop in mini_batch_boundaries:
-            factors = _skyrl_updates.factors(self.cfg, self.generator._player.file, self._focus_parts[start:stop])
+            factors = _updates.factors(self.cfg, self.generator._player.file, self._focus_parts[start:stop])
             advantages[start:stop] *= advantages.new_tensor(factors)[:, None]
         return data
 

@@ -44,7 +44,7 @@ from ._samples import (
     scored,
     with_a_picture,
 )
-from ._slime import updates as _slime_updates
+from ._slime import updates as _updates
 from ._slime.settings import ONE_ADVANTAGE, follow, for_rewards
 
 # The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.
@@ -122,14 +122,14 @@ class _Rounds:
     def _converted(self, kept: list[tuple[list[Any], list[list[Sample]]]], played: list[list[Row]]) -> list[list[Any]]:
         """Returns slime's samples for each group. kept: its places and its rollouts. played: the last batch."""
         rollouts = [rows for _, group in kept for rows in group]
-        for rows, missing in zip(rollouts, _slime_updates.missing(self.args, [len(rows) for rows in rollouts])):
+        for rows, missing in zip(rollouts, _updates.missing(self.args, [len(rows) for rows in rollouts])):
             rows[:0] = completed([blank(rows[0].reward)] * missing, played)
         shown = [s for _, group in kept for rows in group for s in rows if s.pictures]
         samples = [
             [self._trained(place, s, shown) for place, rows in zip(places, group) for s in rows]
             for places, group in kept
         ]
-        _slime_updates.log_each_rollout_once([sample for group in samples for sample in group])
+        _updates.log_each_rollout_once([sample for group in samples for sample in group])
         return samples
 
     def _trained(self, place: Any, sample: Sample, shown: list[Sample]) -> Any:

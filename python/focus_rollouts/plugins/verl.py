@@ -34,11 +34,11 @@ from ._jobfile import JobFile, Sampling, refuse
 from ._metrics import Means, handing_over
 from ._player import Player
 from ._prompts import task_prompt
-from ._rehearsal import rehearse
 from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat
-from ._verl import hooks as _verl_hooks
-from ._verl import updates as _verl_updates
+from ._verl import hooks as _hooks
+from ._verl import updates as _updates
+from ._verl.rehearsal import rehearse
 from ._verl.settings import follow, overlong_buffer, tree_warnings
 
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
@@ -100,7 +100,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         if file.tree:
             for text in tree_warnings(settings):
                 self._player.warn("loss-unweighted", text, CreditWarning)
-        self._updates = _verl_updates.Updates(file)
+        self._updates = _updates.Updates(file)
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
         self._metrics = {"train": Means(), "val": Means()}
@@ -236,8 +236,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         tq.kv_batch_put(keys=list(ends), partition_id=partition, tags=list(ends.values()))
 
 
-_verl_hooks.install(PPOTrainer, FocusManager)
-_verl_updates.install(PPOTrainer, FocusManager)
+_hooks.install(PPOTrainer, FocusManager)
+_updates.install(PPOTrainer, FocusManager)
 
 
 def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Any:

@@ -9,8 +9,8 @@ from unittest import mock
 
 import numpy
 import torch
-from focus_rollouts.plugins._sampler import logits as _sampler_logits
-from focus_rollouts.plugins._sampler import transformers as _sampler_transformers
+from focus_rollouts.plugins._sampler import transformers
+from focus_rollouts.plugins._sampler.logits import sampled
 from focus_rollouts.plugins._sampler.requests import Distribution, Queue, Request
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import LoraConfig, PromptTuningConfig, get_peft_model
@@ -134,9 +134,7 @@ class EngineTest(unittest.TestCase):
         chances = torch.tensor([0, 0.1, 0.6, 0, 0.3, 0])
         asked = [Request([1], 2, seed) for seed in range(-2000, 2000)]
         for _ in range(2):
-            for request, token in zip(
-                asked, _sampler_logits.sampled(chances.log().expand(len(asked), -1), asked, masks=False)
-            ):
+            for request, token in zip(asked, sampled(chances.log().expand(len(asked), -1), asked, masks=False)):
                 request.tokens.append(token)
         pairs = collections.Counter((request.tokens[0].id, request.tokens[1].id) for request in asked)
         self.assertEqual(len(pairs), 9)
@@ -195,7 +193,7 @@ class EngineTest(unittest.TestCase):
         want = answer(model, requests()[1:3])
         shapes = shapes_of(model)
         model.register_forward_hook(lambda *_: queue.add(asked[1]) if len(shapes) == 2 else None)
-        with mock.patch.object(_sampler_transformers, "_RESTART_AFTER", 0):
+        with mock.patch.object(transformers, "_RESTART_AFTER", 0):
             answer(model, asked[:1], queue=queue)
         self.assertEqual(shapes[:3], [(1, 12), (1, 1), (2, 14)])
         self.assertEqual([[token.id for token in request.tokens] for request in asked], want)

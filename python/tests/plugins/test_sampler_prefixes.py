@@ -8,8 +8,7 @@ from unittest import mock
 import test_sampler_engine as engines
 import torch
 from focus_rollouts.plugins import _tree_attention
-from focus_rollouts.plugins._sampler import cache as _sampler_cache
-from focus_rollouts.plugins._sampler import stems as _sampler_stems
+from focus_rollouts.plugins._sampler import cache, stems
 from focus_rollouts.plugins._sampler.prefixes import can_share
 from focus_rollouts.plugins._sampler.requests import Queue, Request
 from focus_rollouts.plugins._sampler.server import Server
@@ -89,8 +88,8 @@ class PrefixesTest(unittest.TestCase):
         rng, model = random.Random(0), made()
         engine = TransformersEngine(model, tokenizer(), 6)
         known = [[5]]
-        self.enterContext(mock.patch.object(_sampler_stems, "PASS", 0))
-        self.enterContext(mock.patch.object(_sampler_cache, "_ROOM", 1))
+        self.enterContext(mock.patch.object(stems, "PASS", 0))
+        self.enterContext(mock.patch.object(cache, "_ROOM", 1))
         for _ in range(25):
             cut = [
                 ids[: rng.choice([rng.randint(1, len(ids)), None])] for ids in rng.choices(known, k=rng.randint(1, 7))

@@ -6,8 +6,7 @@ from types import SimpleNamespace
 from unittest import mock
 
 from focus_rollouts import Job
-from focus_rollouts.plugins._sampler import server as _sampler_server
-from focus_rollouts.plugins._sampler import vllm as _sampler_vllm
+from focus_rollouts.plugins._sampler import server, vllm
 from focus_rollouts.plugins._sampler.requests import Request
 from plugged import MODEL, PluginTest
 from transformers import AutoTokenizer
@@ -64,12 +63,12 @@ class Engine:
 class StepsTest(PluginTest):
     def setUp(self):
         super().setUp()
-        self.enterContext(mock.patch.object(_sampler_vllm, "_parameters", lambda request: request))
+        self.enterContext(mock.patch.object(vllm, "_parameters", lambda request: request))
         tokenizer = AutoTokenizer.from_pretrained(MODEL)
         self.engine = Engine(tokenizer)
         llm = SimpleNamespace(llm_engine=self.engine)
         generation = SimpleNamespace(llm=llm, max_num_seqs=8, return_sampling_mask=False)
-        self.server = _sampler_server.Server(_sampler_vllm.VllmEngine(generation), tokenizer, "mock")
+        self.server = server.Server(vllm.VllmEngine(generation), tokenizer, "mock")
         self.addCleanup(self.server.close)
         self.enterContext(mock.patch.dict(os.environ, MOCK_KEY=self.server.key))
 

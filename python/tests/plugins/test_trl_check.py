@@ -4,7 +4,8 @@ import warnings
 from unittest import mock
 
 import torch
-from focus_rollouts.plugins import _passes, _tree_attention
+from focus_rollouts.plugins import _tree_attention
+from focus_rollouts.plugins._trl.passes import Sorted
 from plugged import PluginTest
 from test_trl_plugin import checksums, load
 from test_trl_sampler import config, trainer_of
@@ -49,7 +50,7 @@ class CheckTest(PluginTest):
             self.assertRegex(text, pattern)
 
     def test_a_wrong_mask_in_a_pack(self):
-        self.enterContext(mock.patch.object(_passes.Sorted, "cheaper", return_value=True))
+        self.enterContext(mock.patch.object(Sorted, "cheaper", return_value=True))
         self.assert_trains(self.trainer())
         self.enterContext(mock.patch.object(_tree_attention, "_sees", lambda q, k, *_: k <= q))
         for sampling in {}, {"temperature": 0.7, "top_p": 0.8, "top_k": 20}:

@@ -11,12 +11,13 @@ from trl.generation.vllm_generation import VLLMGeneration
 from trl_script import ANSWERS, Counter, ScriptTest, rows_for, short
 
 PACKAGE = pathlib.Path(focus_rollouts.__file__).parent
+EXTEND_TRL = [f"plugins/{name}.py" for name in ("trl", "_trl/dealing", "_trl/loss", "_trl/lora", "_trl/internals")]
 
 
-def foreign_names(path):
+def foreign_names(file):
     """Yields what a module may read of another library. In a class that extends no trainer, `self` is our own."""
-    is_trainer = path.name in ("trl.py", "_trl_dealing.py", "_trl_loss.py", "_trl_lora.py", "_trl_internals.py")
-    for node in ast.walk(ast.parse(path.read_text())):
+    is_trainer = file in EXTEND_TRL
+    for node in ast.walk(ast.parse((PACKAGE / file).read_text())):
         if isinstance(node, ast.Attribute) and (is_trainer or ast.unparse(node.value) != "self"):
             yield node.attr
         elif isinstance(node, ast.FunctionDef) and is_trainer:
@@ -33,13 +34,10 @@ class InternalsTest(ScriptTest):
         owners = theirs, theirs.model, theirs.model.config, VLLMGeneration
         private = {name for owner in owners for name in dir(owner) if name.startswith("_") and not name.endswith("__")}
         private = private - set(dir(theirs.model.lm_head)) | {"an inner module"}  # those are torch's
-        paths = [
-            path
-            for path in PACKAGE.rglob("*.py")
-            if not any(other in path.name for other in ("verl", "skyrl", "slime"))
-        ]
-        users = {path.name: used for path in paths if (used := private.intersection(foreign_names(path)))}
-        self.assertIn("_tokenizer", users.pop("_trl_internals.py"))
+        files = [path.relative_to(PACKAGE).as_posix() for path in PACKAGE.rglob("*.py")]
+        files = [file for file in files if not any(other in file for other in ("verl", "skyrl", "slime"))]
+        users = {file: used for file in files if (used := private.intersection(foreign_names(file)))}
+        self.assertIn("_tokenizer", users.pop("plugins/_trl/internals.py"))
         self.assertEqual(users, {"_attention.py": {"_attn_implementation"}})
 
     def test_a_release_without_a_name_is_refused(self):

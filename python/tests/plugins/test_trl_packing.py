@@ -15,8 +15,9 @@ import test_trl_plugin as plugin
 import torch
 from datasets import Dataset
 from focus_rollouts.named import Sets
-from focus_rollouts.plugins import _passes, _tree_attention
+from focus_rollouts.plugins import _tree_attention
 from focus_rollouts.plugins._samples import Sample
+from focus_rollouts.plugins._trl.passes import Sorted
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig, PromptTuningConfig
 from plugged import MODEL, TASKS, PluginTest
@@ -45,7 +46,7 @@ def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2):
 class Packing(PluginTest):
     def setUp(self):
         super().setUp()
-        self.enterContext(mock.patch.object(_passes, "_OF_A_PACK", 0))
+        self.enterContext(mock.patch("focus_rollouts.plugins._trl.passes._OF_A_PACK", 0))
         self.enterContext(mock.patch.object(_tree_attention, "BLOCK", 32))
 
     def trainer(self, model, pack_tokens=None, peft=None, kind=FocusTrainer, **config):
@@ -241,7 +242,7 @@ class Packing(PluginTest):
 
     def test_small_packs_are_told_once_with_a_limit_that_helps(self):
         rows = rewritten(rollouts=2, turns=30, prompt=300, reply=150, result=480)
-        found = _passes.Sorted(rows)
+        found = Sorted(rows)
         for pack_tokens in 4096, None:
             [text] = self.repeats(rows, pack_tokens)
             advised = int(re.search(r"rows-repeat.*set pack_tokens=(\d+)", text)[1])
@@ -249,7 +250,7 @@ class Packing(PluginTest):
             self.assertLess(8 * found.computed(found.passes(advised, 1, 2)), sum(len(row.ids) for row in rows))
             self.assertEqual(self.repeats(rows, advised), [])
         self.assertEqual(self.repeats(rewritten(), 20), [])
-        with mock.patch.object(_passes.Sorted, "cheaper", return_value=False):
+        with mock.patch.object(Sorted, "cheaper", return_value=False):
             self.assertIn("no clear gain", self.repeats(rows)[0])
             self.assertEqual(self.repeats(rewritten(rollouts=2, turns=2, prompt=9000)), [])
         self.job = {"env": "calculator", "warnings": {"rows-repeat": "ignore"}}
@@ -301,7 +302,7 @@ class WithAJob(PluginTest):
 class Passes(unittest.TestCase):
     def test_thirty_turns_take_an_eighth_of_the_tokens(self):
         rows = rewritten(rollouts=16, turns=30, reply=38, result=23)
-        found, lengths = _passes.Sorted(rows), [len(row.ids) for row in rows]
+        found, lengths = Sorted(rows), [len(row.ids) for row in rows]
         for size, ranks in (2, 1), (2, 8), (4, 2), (8, 1), (8, 2):
             with self.subTest(size=size, ranks=ranks):
                 parts = found.passes(size * max(lengths), ranks, 16 // (size * ranks))
@@ -310,7 +311,7 @@ class Passes(unittest.TestCase):
                 self.assertTrue(found.cheaper(parts, ranks, 1024, "cuda"))
 
     def test_on_a_cpu_short_rows_are_packed_unless_the_model_is_tiny(self):
-        found = _passes.Sorted(rewritten(rollouts=2, turns=3, reply=10, result=10))
+        found = Sorted(rewritten(rollouts=2, turns=3, reply=10, result=10))
         parts = found.passes(4096, 1, 1)
         self.assertLess(found.computed([]), 512)
         self.assertTrue(found.cheaper(parts, 1, 576, "cpu"))
@@ -322,7 +323,7 @@ class Passes(unittest.TestCase):
             rng = random.Random(seed)
             rows = rewritten(rollouts=rng.randrange(6), turns=rng.randint(1, 6))
             found, limit, ranks, steps = (
-                _passes.Sorted(rows),
+                Sorted(rows),
                 rng.randrange(20, 300),
                 rng.randint(1, 3),
                 rng.randint(1, 3),

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from unittest import mock
 
 import torch
-from focus_rollouts.plugins._trl import ranks as _trl_ranks
+from focus_rollouts.plugins._trl import ranks
 
 FORK = multiprocessing.get_context("fork")
 
@@ -33,14 +33,14 @@ class RanksTest(unittest.TestCase):
             torch.distributed.init_process_group("gloo", f"file://{folder}/ranks", rank=number, world_size=2)
             accelerator = SimpleNamespace(num_processes=2, is_main_process=number == 0, device=torch.device("cpu"))
             try:
-                outcome = _trl_ranks.from_main_process(accelerator, 0.01, work)
-            except (RuntimeError, ZeroDivisionError, _trl_ranks.JobError) as error:
+                outcome = ranks.from_main_process(accelerator, 0.01, work)
+            except (RuntimeError, ZeroDivisionError, ranks.JobError) as error:
                 outcome = f"{type(error).__name__}: {error}"
             if number == 1:
                 outcomes.put(outcome)
             FORK.Event().wait()  # the end of a process would wake the other rank too
 
-        with mock.patch.object(_trl_ranks, "broadcast_object_list", broadcast):
+        with mock.patch.object(ranks, "broadcast_object_list", broadcast):
             for number in range(2):
                 process = FORK.Process(target=rank, args=(number,))
                 process.start()

@@ -9,7 +9,8 @@ from accelerate.state import AcceleratorState
 from accelerate.utils import gather_object
 from focus_rollouts import JobError
 from focus_rollouts.groups import rollouts
-from focus_rollouts.plugins._sampler import logits as _sampler_logits
+from focus_rollouts.plugins._sampler import transformers
+from focus_rollouts.plugins._sampler.logits import scored
 from focus_rollouts.plugins.trl import FocusTrainer
 from trl import GRPOTrainer
 from trl_script import ScriptTest, rows_for, short
@@ -54,7 +55,7 @@ class ReplicasTest(ScriptTest):
 
     def scripting(self, at_each_reply):
         """Lets the model say one of REPLIES, with its true logprobs."""
-        usual = _sampler_logits.sampled
+        usual = transformers.sampled
 
         def sampled(logits, requests, masks):
             if any(request.max_tokens != ONE_GROUP["max_completion_length"] for request in requests):  # a probe
@@ -66,9 +67,9 @@ class ReplicasTest(ScriptTest):
                 ids.append(
                     self.tokenizer.encode(REPLIES[request.seed % len(REPLIES)] + "<|im_end|>")[len(request.tokens)]
                 )
-            return _sampler_logits.scored(logits, torch.tensor(ids), 0)
+            return scored(logits, torch.tensor(ids), 0)
 
-        return mock.patch.object(_sampler_logits, "sampled", sampled)
+        return mock.patch.object(transformers, "sampled", sampled)
 
     def test_two_ranks_sample_and_reach_the_weights_of_trl(self):
         def work(rank):

@@ -16,7 +16,6 @@ import torch
 from datasets import Dataset
 from focus_rollouts import JobError, RunError, _caller, old_logprobs
 from focus_rollouts.plugins._jobfile import JobFile
-from focus_rollouts.plugins._sampler import server as _sampler_server
 from focus_rollouts.plugins._trl.sampler import sampler_problems, samples_itself
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig
@@ -129,7 +128,11 @@ class SamplerTest(PluginTest):
 
         # This thread does not wait for a job, as if a program had called the model with a client that blocks.
         warned = threading.Event()
-        self.enterContext(mock.patch.multiple(_sampler_server, _WARN_AFTER=0.01, warn=lambda *_, **__: warned.set()))
+        self.enterContext(
+            mock.patch.multiple(
+                "focus_rollouts.plugins._sampler.server", _WARN_AFTER=0.01, warn=lambda *_, **__: warned.set()
+            )
+        )
         with ThreadPoolExecutor(1) as thread, server.serving():
             status = thread.submit(ask, server.key)
             self.assertTrue(warned.wait(60))

@@ -11,10 +11,8 @@ import torch
 import trl
 import two_ranks
 from accelerate.utils import DistributedType
-from focus_rollouts.plugins import _passes
 from focus_rollouts.plugins._samples import Sample
-from focus_rollouts.plugins._trl import dealing as _trl_dealing
-from focus_rollouts.plugins._trl import skipping as _trl_skipping
+from focus_rollouts.plugins._trl import dealing, skipping
 from focus_rollouts.plugins.trl import FocusTrainer
 from plugged import PluginTest
 from test_packed_models import small
@@ -72,8 +70,8 @@ class Theirs(GRPOTrainer):
 class SkippingTest(PluginTest):
     def setUp(self):
         super().setUp()
-        self.enterContext(mock.patch.object(_trl_skipping, "_CHECKED_TOKENS", 1))
-        self.enterContext(mock.patch.object(_passes, "_OF_A_PACK", 0))
+        self.enterContext(mock.patch.object(skipping, "_CHECKED_TOKENS", 1))
+        self.enterContext(mock.patch("focus_rollouts.plugins._trl.passes._OF_A_PACK", 0))
 
     def trainer(self, model=None, **settings):
         return packing.Packing.trainer(self, model or small("qwen3"), **{"gradient_accumulation_steps": 4} | settings)
@@ -104,7 +102,7 @@ class SkippingTest(PluginTest):
         return got
 
     def test_each_loss_makes_the_update_of_trl(self):
-        for loss in _trl_skipping._LOSSES:
+        for loss in skipping._LOSSES:
             with self.subTest(loss):
                 got = self.compare(groups(False, True, False, True), loss_type=loss, num_iterations=2, max_steps=2)
                 self.assertEqual(got.groups, {1, 3})
@@ -140,7 +138,7 @@ class SkippingTest(PluginTest):
         for rows, loss in (in_two(groups(True) + silent), "grpo"), (tree_and_group()[0] + silent, "dapo"):
             with self.subTest(loss):
                 got = self.train(rows, whole=False, loss_type=loss)
-                with mock.patch.object(_trl_dealing, "may_skip", return_value=False):
+                with mock.patch.object(dealing, "may_skip", return_value=False):
                     want = self.train(rows, whole=False, loss_type=loss)
                 self.assert_same_update(got, want)
                 self.assertLess(len(got.passes), len(want.passes))
@@ -153,8 +151,8 @@ class SkippingTest(PluginTest):
 
     def test_sharded_weights_get_a_pass_in_each_step(self):
         for kind in DistributedType.FSDP, DistributedType.DEEPSPEED:
-            self.assertFalse(_trl_skipping.may_idle(types.SimpleNamespace(distributed_type=kind)))
-        with mock.patch.object(_trl_dealing, "may_idle", return_value=False):
+            self.assertFalse(skipping.may_idle(types.SimpleNamespace(distributed_type=kind)))
+        with mock.patch.object(dealing, "may_idle", return_value=False):
             self.assertEqual(len(self.compare(groups(False, True, False, False)).passes), 4)
 
     def test_the_metrics_are_those_of_the_computed_rows(self):
@@ -197,12 +195,12 @@ class SkippingTest(PluginTest):
             *({"kind": type("Own", (FocusTrainer,), {name: lambda *_: None})} for name in methods.split()),
         ]:
             with self.subTest(settings):
-                self.assertFalse(_trl_skipping.may_skip(self.trainer(**settings)))
+                self.assertFalse(skipping.may_skip(self.trainer(**settings)))
         trainer = self.trainer(small("mixtral"), kind=Harmless)
-        self.assertTrue(_trl_skipping.may_skip(trainer))
+        self.assertTrue(skipping.may_skip(trainer))
         for patch in mock.patch.object(trainer, "compute_loss"), mock.patch.object(trl, "__version__", "1.99.0"):
             with patch:
-                self.assertFalse(_trl_skipping.may_skip(trainer))
+                self.assertFalse(skipping.may_skip(trainer))
 
     def test_a_term_that_needs_all_rows_gets_them(self):
         got = self.train(groups(False, True, False, False), entropy_coef=0.5)
@@ -222,11 +220,11 @@ class SampleTest(PluginTest):
 
         live, silent, masked = row(-1.0), row(0.0), row(1.0, trained=0)
         for lives, silents in (0, 4), (3, 1), (4, 0), (6, 0):
-            kept = _trl_skipping.needed([masked] + [silent] * 9 + [live] * lives)
+            kept = skipping.needed([masked] + [silent] * 9 + [live] * lives)
             self.assertEqual(kept, [live] * lives + [silent] * silents)
 
     def test_one_picture_stays(self):
         live, silent = groups(*[True] * 8), [dataclasses.replace(row, pictures=[{}]) for row in groups(False)]
-        self.assertEqual(_trl_skipping.needed(live + silent), live + silent[:1])
+        self.assertEqual(skipping.needed(live + silent), live + silent[:1])
         live[0] = dataclasses.replace(live[0], pictures=[{}])
-        self.assertEqual(_trl_skipping.needed(live + silent), live)
+        self.assertEqual(skipping.needed(live + silent), live)

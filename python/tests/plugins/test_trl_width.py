@@ -8,7 +8,6 @@ import numpy as np
 import test_trl_packing as packing
 from focus_rollouts.named import Sets
 from focus_rollouts.plugins._samples import Sample
-from focus_rollouts.plugins._trl import loss as _trl_loss
 from plugged import PluginTest
 from test_packed_models import small
 
@@ -42,7 +41,7 @@ class WidthTest(PluginTest):
 
     def check(self, rows: list[Sample], width: int = LONGEST, kind: str = "qwen3", **config: object) -> None:
         got = self.train(small(kind), rows, **ONE_PASS, **config)
-        with mock.patch.object(_trl_loss, "narrowed", lambda wide, _: wide.run()):
+        with mock.patch("focus_rollouts.plugins._trl.loss.narrowed", lambda wide, _: wide.run()):
             want = self.train(small(kind), rows, **ONE_PASS, **config)
         self.assertEqual(set(got.tokens), {len(rows) * width})
         self.assertLess((got.change - want.change).norm() / want.change.norm(), 1e-4)

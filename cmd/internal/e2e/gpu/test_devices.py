@@ -21,9 +21,9 @@ from datasets import Dataset
 from focus_rollouts import Run, Summarize, trainable, weighted
 from focus_rollouts.context import Turns
 from focus_rollouts.plugins import _tree_attention
-from focus_rollouts.plugins._sampler import logits as _sampler_logits
+from focus_rollouts.plugins._sampler import logits
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
-from focus_rollouts.plugins._trl import width as _trl_width
+from focus_rollouts.plugins._trl import width
 from focus_rollouts.plugins._trl.loss import RowsTrainer
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig
@@ -69,14 +69,14 @@ ONE_STEP = {
 
 def setUpModule() -> None:
     pretend.register()
-    drawn = _sampler_logits._drawn
+    drawn = logits._drawn
 
     def scripted(logprobs: torch.Tensor, draws: Sequence[float]) -> torch.Tensor:
         """Draws evenly from the possible ids. Rounding depends on which requests share a batch, and would change replies."""
         return drawn(logprobs.masked_fill(logprobs.isfinite(), 0), draws)
 
     for context in (
-        mock.patch.object(_sampler_logits, "_drawn", scripted),
+        mock.patch.object(logits, "_drawn", scripted),
         mock.patch("transformers.training_args.is_torch_bf16_gpu_available", lambda: True),
         # The rows here are too short for the estimate to choose packs.
         mock.patch.object(RowsTrainer, "_cheaper", lambda _, found, parts, ranks: bool(parts)),
@@ -183,7 +183,7 @@ class DevicesTest(unittest.TestCase):
             (packs, RowsTrainer, "_tensors", "self.accelerator.device", "'cpu'"),
             (packs, _tree_attention, "inputs", "positions, device=device", "positions"),
             (packs, _tree_attention._Blocks, "__init__", "(x, device=device)", "(x)"),
-            (single_rows, _trl_width, "_moved_sets", ", device=ids.device", ""),
+            (single_rows, width, "_moved_sets", ", device=ids.device", ""),
         ]:
             with self.subTest(mix_up[1]), planted(*mix_up), self.assertRaises(pretend.MixedDevices):
                 train(pretend.DEVICE)

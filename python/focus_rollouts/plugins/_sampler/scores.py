@@ -11,7 +11,7 @@ import torch
 from transformers import DynamicCache
 
 from ... import _head
-from . import logits as _sampler_logits
+from .logits import scored
 from .requests import Request, Token
 from .stems import common
 
@@ -51,7 +51,7 @@ def score_together(model: Any, requests: Sequence[Request], argument: str) -> No
 def _scored(model: Any, forward: Callable[[], Any], ids: torch.Tensor, top: int) -> list[Token]:
     """Returns each id but the first with its logprob. forward: the pass of the model over the ids."""
     chunks = zip(_logits_in_chunks(model, forward, ids), ids[1:].split(AT_ONCE), strict=True)
-    return [token for logits, targets in chunks for token in _sampler_logits.scored(logits, targets, top)]
+    return [token for logits, targets in chunks for token in scored(logits, targets, top)]
 
 
 def _logits_in_chunks(model: Any, forward: Callable[[], Any], ids: torch.Tensor) -> Iterable[torch.Tensor]:

@@ -11,8 +11,8 @@ import torch
 from transformers import LogitsProcessorList, StoppingCriteriaList
 
 from .._modes import evaluating, without_sampling_defaults
-from . import logits as _sampler_logits
-from . import pictures as _sampler_pictures
+from . import pictures
+from .logits import sampled
 from .prefixes import Prefixes, can_share
 from .requests import Queue, Refused, Request, Token
 from .scores import score, score_together
@@ -82,7 +82,7 @@ class TransformersEngine:
 
     def _expand(self, request: Request) -> None:
         try:
-            _sampler_pictures.expand(self._processor, request)
+            pictures.expand(self._processor, request)
             request.check_window(self.window)
         except Refused as error:
             request.end("refused", str(error))
@@ -90,7 +90,7 @@ class TransformersEngine:
     def _inputs(self, batch: Sequence[Request]) -> dict[str, Any]:
         rows = list(map(_ids, batch))
         width = max(map(len, rows))
-        inputs = _sampler_pictures.tensors(self._processor, rows, batch) | {
+        inputs = pictures.tensors(self._processor, rows, batch) | {
             "input_ids": torch.tensor([[self._tokenizer.pad_token_id] * (width - len(row)) + row for row in rows]),
             "attention_mask": torch.tensor([[0] * (width - len(row)) + [1] * len(row) for row in rows]),
         }
@@ -144,9 +144,7 @@ class TransformersEngine:
         """Draws a token for each request that has not ended. Returns the scores that make `generate` take it."""
         running = [row for row, request in enumerate(batch) if not request.finish]
         requests = [batch[row] for row in running]
-        tokens = _sampler_logits.sampled(
-            logits if len(running) == len(batch) else logits[running], requests, masks=self.masks
-        )
+        tokens = sampled(logits if len(running) == len(batch) else logits[running], requests, masks=self.masks)
         ids = [self._tokenizer.pad_token_id] * len(batch)
         for row, token in zip(running, tokens, strict=True):
             self._append(batch[row], token)

@@ -12,11 +12,11 @@ from typing import Any
 import torch
 from accelerate.utils import broadcast_object_list, gather_object
 
-from .._passes import Sorted
 from .._samples import Sample, blank, with_a_picture
 from .._updates import count_rollouts, deal
 from .internals import Hooked, Internals
 from .packing import bound_to_passes
+from .passes import Sorted
 from .ranks import parts_from_main_process
 from .skipping import may_idle, may_skip, needed
 from .terms import Averaging, Factors, parts_of

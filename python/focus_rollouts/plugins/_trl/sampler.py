@@ -17,7 +17,7 @@ from .._sampler.requests import Engine
 from .._sampler.server import Server
 from .._sampler.transformers import TransformersEngine
 from .._sampler.vllm import VllmEngine
-from . import internals as _trl_internals
+from . import internals
 from .peers import Peers
 
 _USUAL_CONNECTIONS = 512
@@ -127,8 +127,8 @@ class Sampler:
         server = self._started()
         with contextlib.ExitStack() as stack:
             if self._trainer.use_vllm and self._trainer.vllm_generation.enable_sleep_mode:
-                _trl_internals.wake(self._trainer.vllm_generation)
-                stack.callback(_trl_internals.sleep, self._trainer.vllm_generation)
+                internals.wake(self._trainer.vllm_generation)
+                stack.callback(internals.sleep, self._trainer.vllm_generation)
             os.environ[self._variable()] = server.key
             stack.callback(os.environ.pop, self._variable(), None)
             stack.enter_context(server.serving())
@@ -144,7 +144,7 @@ class Sampler:
 
     def _started(self) -> Server:
         if not self._server:
-            tokenizer = _trl_internals.Internals(self._trainer).tokenizer
+            tokenizer = internals.Internals(self._trainer).tokenizer
             self._server = Server(self._engine(), tokenizer, self._trainer.model.name_or_path or "model")
         return self._server
 

@@ -17,7 +17,7 @@ from transformers.utils import get_json_schema
 from ..._episodes import asked_by
 from ..._wire import JobError
 from .._jobfile import JobFile
-from . import prompts as _trl_prompts
+from . import prompts
 from .advantages import EPS, mean, needs_batch, over_batch, set_advantage
 from .episode import Episode
 from .generation import Generation, tools_of
@@ -122,7 +122,7 @@ class Script:
             raise ValueError(
                 "with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]"
             )
-        template = _trl_prompts.write_template(trainer, folder, self._generation.prompt(0))
+        template = prompts.write_template(trainer, folder, self._generation.prompt(0))
         if template != self._template:  # a job reads it only at its start
             trainer._player.close()
         self._template = template
@@ -153,7 +153,7 @@ class Script:
         if self._episodes:
             name += f"-{trainer.state.global_step}-{next(self._tasks)}"
         task |= {"id": name, "place": place}
-        if images := _trl_prompts.images_of(row):
+        if images := prompts.images_of(row):
             task["images"] = images
         if source := generation.source(place):
             task["data_source"] = source
@@ -221,7 +221,7 @@ class Script:
         trainer, row = self._generation.trainer, one.first_row()
         if one.record and not self._has_warned and not Internals(trainer).reads_pictures:
             ids = list(row["token_ids"][: row["prompt_len"]])
-            self._has_warned = _trl_prompts.warn_of_other_ids(
+            self._has_warned = prompts.warn_of_other_ids(
                 trainer, one.record.prompt, self._generation.source(place), ids
             )
 

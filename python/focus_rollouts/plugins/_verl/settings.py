@@ -173,7 +173,7 @@ def tree_warnings(settings: Mapping[str, Any]) -> Iterator[str]:
 def split_batch_problems(config: Any) -> dict[str, object]:
     """Returns the problems of a batch with divided rollouts. The start cannot know of a rewritten history."""
     loss = config.actor_rollout_ref.actor.policy_loss.loss_mode
-    # The factors of `_verl_updates` follow loss_agg_mode, which sapo and geo_mean ignore.
+    # The factors of `_verl.updates` follow loss_agg_mode, which sapo and geo_mean ignore.
     averages_itself = loss not in (*_TOKEN_LOSSES, "gspo")
     return {
         f"{_ACTOR}.policy_loss.loss_mode is {loss!r}: {REWRITTEN}, or use vanilla": averages_itself,

@@ -14,8 +14,7 @@ import torch
 from .._jobfile import JobFile, refuse
 from .._samples import Sample
 from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
-from . import loss as _verl_loss
-from . import padding as _verl_padding
+from . import loss, padding
 from .settings import split_batch_problems
 
 # The other modes divide by the user's number of rollouts or by nothing, so they need no factor.
@@ -62,20 +61,20 @@ class Updates:
         elif rollouts == len(parts):
             self._dealt = []
             batch = usual()
-            _verl_padding.spread(trainer, batch)
+            padding.spread(trainer, batch)
             return batch
         refuse("verl", split_batch_problems(trainer.config))
-        count = math.ceil(rollouts / _verl_padding.mini_batch_size(trainer))
+        count = math.ceil(rollouts / padding.mini_batch_size(trainer))
         places = deal(parts, count) or [[]]  # verl calls its workers also if no token is trained
         self._dealt = [[batch.keys[place] for place in update] for update in places]
-        return _verl_padding.filled(trainer, batch, places, metrics)
+        return padding.filled(trainer, batch, places, metrics)
 
     def train(self, trainer: Any, batch: Any, usual: Callable[[Any], Any]) -> Any:
         """Makes the updates that `balance` has dealt."""
         if not self._dealt:
             return usual(batch)
         factors = self._factors(trainer.config.actor_rollout_ref.actor.loss_agg_mode)
-        batch = _verl_loss.weigh(trainer, batch, factors, {key: self._rows[key].weights for key in factors})
+        batch = loss.weigh(trainer, batch, factors, {key: self._rows[key].weights for key in factors})
         workers = trainer.actor_rollout_wg
         trainer.actor_rollout_wg = _SizedWorkers(workers, len(batch) // len(self._dealt))
         try:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from ._samples import Sample
+from .._samples import Sample
 
 # Estimates, in the work of one token outside attention. They favour single rows, which are the trainer's usual way.
 _OF_A_PACK = 512

@@ -8,10 +8,10 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
-from .. import _program
-from .._wire import JobError
-from ..job import Path, _assignments
-from ._player import Player
+from ... import _program
+from ..._wire import JobError
+from ...job import Path, _assignments
+from .._player import Player
 
 _REFUSED = 2
 
