@@ -177,7 +177,7 @@ class JobFile:
             }
         return keys
 
-    def _reply_limit(self, tokens: int) -> dict[str, int]:
+    def _reply_limit(self, tokens: int) -> dict[str, object]:
         """Returns the keys that keep each reply within so many tokens."""
         agent = self.section("agent")
         sources = self._sources or {"": {}}
@@ -210,7 +210,11 @@ class JobFile:
         }
 
     def served(
-        self, urls: Sequence[str], tokenizer: str, template_kwargs: Mapping[str, Any] | None, longest: int | None = None
+        self,
+        urls: Sequence[str],
+        tokenizer: str,
+        template_kwargs: Mapping[str, object] | None,
+        longest: int | None = None,
     ) -> dict[str, Any]:
         """Returns the keys for the trainer's servers. Those of the file's policy that still make sense stay.
 
@@ -231,7 +235,7 @@ class JobFile:
         return {"policy": policy} | template_keys(template_kwargs)
 
 
-def template_keys(template_kwargs: Mapping[str, Any] | None) -> dict[str, Any]:
+def template_keys(template_kwargs: Mapping[str, object] | None) -> dict[str, Any]:
     return {f"policy.chat_template_kwargs.{name}": value for name, value in (template_kwargs or {}).items()}
 
 
@@ -241,7 +245,7 @@ def refuse(trainer: str, problems: Mapping[str, object]) -> None:
         raise ValueError("\n  ".join([f"focus cannot generate rollouts for {trainer} with these settings:", *found]))
 
 
-def _lower(tokens: int, own: Any) -> Any:
+def _lower(tokens: int, own: object) -> object:
     """Returns the lower of two limits. A limit of the job that is no number stays, so that the program refuses it."""
     own = own or tokens
     return min(tokens, own) if isinstance(own, (int, float)) else own

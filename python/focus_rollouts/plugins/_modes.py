@@ -4,24 +4,27 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 from transformers import GenerationConfig
 
+if TYPE_CHECKING:
+    import torch
 
-def evaluating(model: Any) -> contextlib.AbstractContextManager[None]:
+
+def evaluating(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
     """Switches off dropout, and gradient checkpointing, with which layers ignore their cache."""
     return _replaced([module for module in model.modules() if module.training], "training", False)
 
 
-def without_sampling_defaults(model: Any) -> contextlib.AbstractContextManager[None]:
+def without_sampling_defaults(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
     """Hides the checkpoint's settings, such as a repetition penalty. `generate` would apply them."""
     owners = [module for module in model.modules() if "generation_config" in vars(module)]
     return _replaced(owners, "generation_config", GenerationConfig())
 
 
 @contextlib.contextmanager
-def _replaced(modules: Sequence[Any], name: str, value: object) -> Iterator[None]:
+def _replaced(modules: Sequence[torch.nn.Module], name: str, value: object) -> Iterator[None]:
     before = [getattr(module, name) for module in modules]
     try:
         for module in modules:

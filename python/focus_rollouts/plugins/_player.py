@@ -24,7 +24,7 @@ from ._starts import Starts
 
 
 class _TrainersJob(Job):
-    def __init__(self, trainer: Mapping[str, Any], path: Path | Keys, **more: Any) -> None:
+    def __init__(self, trainer: Mapping[str, object], path: Path | Keys, **more: Any) -> None:
         self.trainer = dict(trainer)
         super().__init__(path, **more)
 
@@ -85,7 +85,7 @@ class Player:
     def job(
         self,
         name: str,
-        keys: Mapping[str, Any],
+        keys: Mapping[str, object],
         version: int,
         weights: str | None = None,
         state: Mapping[str, Any] | None = None,
@@ -132,7 +132,7 @@ class Player:
                 job.pause()
                 running.paused = True
 
-    def play(self, job: Job, tasks: Sequence[Mapping[str, Any]]) -> tuple[list[list[Row]], dict[str, float]]:
+    def play(self, job: Job, tasks: Sequence[Mapping[str, object]]) -> tuple[list[list[Row]], dict[str, float]]:
         """Returns a group for each task and metrics, as `received` does. Then the job rests. In a mixture, the column `data_source` names the source."""
         sources = [str(task.get("data_source") or "") if self.file.mixed else "" for task in tasks]
         if self.file.mixed and not all(sources):
@@ -178,7 +178,9 @@ class Player:
                 job._json("POST /v1/workers/keep")
         job.close()
 
-    def _start(self, name: str, keys: Mapping[str, Any], version: int, state: Mapping[str, Any] | None) -> _TrainersJob:
+    def _start(
+        self, name: str, keys: Mapping[str, object], version: int, state: Mapping[str, Any] | None
+    ) -> _TrainersJob:
         # Trainers reuse their folder with other settings, which one run cannot hold.
         out = next(
             path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}"))

@@ -3,27 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
 
 from ._jobfile import refuse
 
 _RESIZING = ("min_pixels", "max_pixels", "resized_height", "resized_width")
 
 
-def task_prompt(trainer: str, prompt: Any) -> Any:
+def task_prompt(trainer: str, prompt: object) -> object:
     """Returns the prompt with each picture in one field of its part."""
     if not isinstance(prompt, list):
         return prompt
     return [_message(trainer, message) for message in prompt]
 
 
-def _message(trainer: str, message: Any) -> Any:
+def _message(trainer: str, message: object) -> object:
     if not isinstance(message, Mapping) or not isinstance(message.get("content"), list):
         return message
     return {**message, "content": [_part(trainer, part) for part in message["content"]]}
 
 
-def _part(trainer: str, part: Any) -> Any:
+def _part(trainer: str, part: object) -> object:
     if not isinstance(part, Mapping) or part.get("type") != "image":
         return part
     advice = "would have no effect: resize the image, or give the setting to the servers and the processor"

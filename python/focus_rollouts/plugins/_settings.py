@@ -58,7 +58,7 @@ class Known:
         return [name for name in names if not _among(name, listed)]
 
     def problems(
-        self, settings: Mapping[str, Any], file: JobFile, spelled: Callable[[str], str] = str
+        self, settings: Mapping[str, object], file: JobFile, spelled: Callable[[str], str] = str
     ) -> dict[str, object]:
         """Returns a text for each setting that is not allowed with this job. spelled: how the user writes a name."""
         given = {name: value for name, value in settings.items() if value not in (None, "", [], {}, ())}
@@ -85,7 +85,7 @@ def divisor_of_trees(averaging: str, size: str) -> str:
     return f"{averaging} divides the loss of a tree by {size}, whatever the size of the tree: for a mean over rollouts, set that to the tree's planned rollouts"
 
 
-def flat(section: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+def flat(section: Mapping[str, object], prefix: str = "") -> dict[str, Any]:
     """Returns the values of nested settings by their dotted names. Hydra's names of classes are no settings."""
     found: dict[str, Any] = {}
     for key, value in section.items():

@@ -49,7 +49,7 @@ class Starts:
             return [line for line in file if line.endswith("\n")]  # a kill may have cut the last one
 
 
-def _changes(before: dict[str, Any], now: dict[str, Any]) -> dict[str, Any]:
+def _changes(before: dict[str, object], now: dict[str, object]) -> dict[str, object]:
     return {task: now.get(task) for task in before | now if before.get(task) != now.get(task)}
 
 

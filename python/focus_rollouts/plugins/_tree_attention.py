@@ -9,7 +9,7 @@ Only `_trl` and its `_sampler` use this module.
 from __future__ import annotations
 
 import inspect
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import torch
@@ -19,6 +19,9 @@ from transformers import AttentionInterface
 from .. import _attention, hf
 from ..packing import Pack, _sees
 
+if TYPE_CHECKING:
+    from transformers import PreTrainedConfig, PreTrainedModel
+
 BLOCK = 256
 # Gemma 2 caps its scores and gpt-oss has sinks. scaled_dot_product_attention can do neither.
 MODELS = tuple(kind for kind in hf.MODELS if kind not in ("gemma2", "gpt_oss"))
@@ -27,7 +30,7 @@ _NAME = "focus_tree"
 _WITHOUT_CUDNN = [SDPBackend.FLASH_ATTENTION, SDPBackend.EFFICIENT_ATTENTION, SDPBackend.OVERRIDEABLE, SDPBackend.MATH]
 
 
-def unsupported(model: Any) -> str:
+def unsupported(model: PreTrainedModel) -> str:
     """Returns why this attention cannot stand in for that of `model`, or "" if it can."""
     config = model.config
     if config.model_type not in MODELS:
@@ -42,7 +45,7 @@ def unsupported(model: Any) -> str:
     return hf._rope_problem(config)
 
 
-def inputs(model: Any, packed: Pack, device: torch.device) -> dict[str, Any]:
+def inputs(model: PreTrainedModel, packed: Pack, device: torch.device) -> dict[str, Any]:
     """Returns the arguments with which `model` reads a pack. Calls without them keep the model's own attention."""
     AttentionInterface.register(_NAME, _attend)
     # The wrappers stay, because gradient checkpointing calls the layers again in the backward pass.
@@ -88,7 +91,7 @@ class _Blocks:
             return torch.nn.functional.scaled_dot_product_attention(query, key, value, mask[None, None], scale=scale)
 
 
-def _of_each_layer(config: Any, packed: Pack, device: torch.device) -> list[_Blocks]:
+def _of_each_layer(config: PreTrainedConfig, packed: Pack, device: torch.device) -> list[_Blocks]:
     window = hf._setting(config, "sliding_window")
     kinds = hf._setting(config, "layer_types") or ["sliding_attention"] * config.num_hidden_layers
     blocks = {kind: _Blocks(packed, window if kind == "sliding_attention" else None, device) for kind in set(kinds)}
@@ -133,7 +136,14 @@ class _Blockwise(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
 
 
 def _attend(
-    module: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, _: Any, *, scaling: float, **more: Any
+    module: torch.nn.Module,
+    query: torch.Tensor,
+    key: torch.Tensor,
+    value: torch.Tensor,
+    _: object,
+    *,
+    scaling: float,
+    **more: Any,
 ) -> tuple[torch.Tensor, None]:
     device = query.device.type
     if torch.is_autocast_enabled(device):  # it is off in the backward pass
@@ -142,7 +152,7 @@ def _attend(
     return out.transpose(1, 2), None
 
 
-def _attentions(model: Any) -> list[Any]:
+def _attentions(model: PreTrainedModel) -> list[torch.nn.Module]:
     """FSDP's activation checkpointing wraps them, and its backward pass calls only the inner module."""
     return [
         getattr(layer.self_attn, "_checkpoint_wrapped_module", layer.self_attn) for layer in model.base_model.layers
@@ -152,10 +162,10 @@ def _attentions(model: Any) -> list[Any]:
 class _Switch:
     """Wraps the method `forward` of an attention layer, and selects the attention above for the calls with a pack."""
 
-    def __init__(self, module: Any) -> None:
+    def __init__(self, module: torch.nn.Module) -> None:
         self._config, self.__wrapped__ = module.config, module.forward
 
-    def __call__(self, *args: Any, **more: Any) -> Any:
+    def __call__(self, *args: object, **more: object) -> object:
         if _NAME not in more:
             return self.__wrapped__(*args, **more)
         with _attention.replaced(self._config, _NAME):

@@ -8,7 +8,7 @@ import functools
 import itertools
 import os
 import sys
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from . import _releases
 
@@ -46,6 +46,12 @@ from ._skyrl import updates as _updates
 from ._skyrl.settings import follow, sampling, split_batch_problems, wants_masks
 from ._updates import count_rollouts
 from ._workers import Workers
+
+if TYPE_CHECKING:
+    from skyrl.backends.skyrl_train.inference_servers.remote_inference_client import RemoteInferenceClient
+    from skyrl.backends.skyrl_train.training_batch import TrainingInputBatch
+    from skyrl.train.generators.base import GeneratorInput
+    from transformers import ProcessorMixin
 
 _WORKERS = "focus.workers."  # begins the keys of the command line that are not SkyRL's
 
@@ -91,16 +97,16 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
 
 
 class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
-    def __init__(self, player: Player, cfg: Any, client: Any) -> None:
+    def __init__(self, player: Player, cfg: SkyRLTrainConfig, client: RemoteInferenceClient) -> None:
         self._player, self._cfg, self._client = player, cfg, client
         self.evaluated = Means()
         self._step: int | None = None
         self._refills = Refills()
 
-    async def generate(self, input_batch: dict[str, Any]) -> dict[str, Any]:
+    async def generate(self, input_batch: GeneratorInput) -> dict[str, Any]:
         return await asyncio.to_thread(self._generate, input_batch)
 
-    def _generate(self, batch: dict[str, Any]) -> dict[str, Any]:
+    def _generate(self, batch: GeneratorInput) -> dict[str, Any]:
         phase, step = batch["batch_metadata"].training_phase, batch["batch_metadata"].global_step or 0
         given = zip(batch["trajectory_ids"], batch["prompts"], batch["env_classes"], batch["env_extras"], strict=True)
         own = self._cfg.generator
@@ -243,7 +249,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
             False,
         )
 
-    def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> Any:
+    def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> TrainingInputBatch:
         self._focus_advantages = generator_output["focus_advantages"]
         self._focus_parts = _updates.parts_of(generator_output)
         if count_rollouts(self._focus_parts) < len(self._focus_parts):  # a chat template can divide rollouts too
@@ -254,8 +260,8 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return super().convert_to_training_input(generator_output | pixels, uids)
 
     def _execute_forward_pass(
-        self, model: str, data: Any, key: str, mini_batch_boundaries: list[tuple[int, int]] | None
-    ) -> Any:
+        self, model: str, data: TrainingInputBatch, key: str, mini_batch_boundaries: list[tuple[int, int]] | None
+    ) -> torch.Tensor:
         """Returns the old logprobs of each row.
 
         SkyRL pads each update until its ranks divide it, and leaves that padding among the results. With folds or
@@ -271,8 +277,8 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return torch.nn.utils.rnn.pad_sequence(rows, batch_first=True)
 
     def _normalize_advantages(
-        self, data: Any, mini_batch_boundaries: list[tuple[int, int]], *args: Any, **more: Any
-    ) -> Any:
+        self, data: TrainingInputBatch, mini_batch_boundaries: list[tuple[int, int]], *args: Any, **more: Any
+    ) -> TrainingInputBatch:
         """SkyRL averages its policy loss here, by dividing the advantages of each update."""
         data = super()._normalize_advantages(data, mini_batch_boundaries, *args, **more)
         advantages = data["advantages"]
@@ -304,11 +310,11 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return _pixels.for_skyrl(self._processor, rows, engine.engine_init_kwargs.get("mm_processor_kwargs"))
 
     @functools.cached_property
-    def _processor(self) -> Any:
+    def _processor(self) -> ProcessorMixin:
         # As SkyRL loads the model.
         return AutoProcessor.from_pretrained(self.cfg.trainer.policy.model.path, trust_remote_code=True)
 
-    def compute_advantages_and_returns(self, data: Any) -> Any:
+    def compute_advantages_and_returns(self, data: TrainingInputBatch) -> TrainingInputBatch:
         data = super().compute_advantages_and_returns(data)  # for its metrics of rewards
         advantages = torch.zeros_like(data["advantages"])
         # SkyRL's padding comes last.
@@ -325,7 +331,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return data
 
 
-def _run(cfg: Any, job: str, workers: Workers, variables: dict[str, str]) -> None:
+def _run(cfg: SkyRLTrainConfig, job: str, workers: Workers, variables: dict[str, str]) -> None:
     os.environ.update(variables)  # a task of Ray does not get those of its caller
     FocusExp(cfg, job, workers=workers).run()
 

@@ -15,7 +15,7 @@ import statistics
 import urllib.parse
 import urllib.request
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -47,6 +47,12 @@ from ._samples import (
 from ._slime import updates as _updates
 from ._slime.settings import ONE_ADVANTAGE, follow, for_rewards
 
+if TYPE_CHECKING:
+    from argparse import Namespace
+
+    from slime.rollout.data_source import DataSource
+    from slime.utils.eval_config import EvalDatasetConfig
+
 # The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.
 _started: dict[int, _Rounds] = {}
 
@@ -66,7 +72,7 @@ def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: b
 
 
 class _Rounds:
-    def __init__(self, args: Any) -> None:
+    def __init__(self, args: Namespace) -> None:
         refuse(
             "slime",
             {
@@ -85,7 +91,7 @@ class _Rounds:
         self.trained = 0
         self.told = for_rewards(args)  # once, because a change would start a new job
 
-    def train(self, number: int, data_source: Any) -> Any:
+    def train(self, number: int, data_source: DataSource) -> RolloutFnTrainOutput:
         """With DAPO's filter, plays more prompts until enough groups have different rewards."""
         args = self.args
         how = Sampling(
@@ -98,7 +104,7 @@ class _Rounds:
         keys = self._policy(args.rollout_max_context_len, args.apply_chat_template_kwargs) | self.file.training(how)
         filtered, self.trained = args.dynamic_sampling_filter_path, number + 1
         self._tell(None)
-        kept: list[tuple[list[Any], list[list[Sample]]]] = []
+        kept: list[tuple[list[SlimeSample], list[list[Sample]]]] = []
         refills = Refills()
         while len(kept) < args.rollout_batch_size:
             given = data_source.get_samples(filtered and args.over_sampling_batch_size or args.rollout_batch_size)
@@ -119,7 +125,9 @@ class _Rounds:
             samples = self._converted(kept[: args.rollout_batch_size], played)
         return RolloutFnTrainOutput(samples=samples, metrics=metrics)
 
-    def _converted(self, kept: list[tuple[list[Any], list[list[Sample]]]], played: list[list[Row]]) -> list[list[Any]]:
+    def _converted(
+        self, kept: list[tuple[list[SlimeSample], list[list[Sample]]]], played: list[list[Row]]
+    ) -> list[list[SlimeSample]]:
         """Returns slime's samples for each group. kept: its places and its rollouts. played: the last batch."""
         rollouts = [rows for _, group in kept for rows in group]
         for rows, missing in zip(rollouts, _updates.missing(self.args, [len(rows) for rows in rollouts])):
@@ -132,7 +140,7 @@ class _Rounds:
         _updates.log_each_rollout_once([sample for group in samples for sample in group])
         return samples
 
-    def _trained(self, place: Any, sample: Sample, shown: list[Sample]) -> Any:
+    def _trained(self, place: SlimeSample, sample: Sample, shown: list[Sample]) -> SlimeSample:
         """shown: the rows of the batch that have pictures."""
         if not sample.trained and sample.experts is None:  # a picture would need its experts too
             sample = with_a_picture(sample, shown)
@@ -146,7 +154,7 @@ class _Rounds:
     def _teacher(self, sample: Sample) -> dict[str, Any]:
         return _teacher.for_slime(sample.teacher, len(sample.response)) if all(self.file.teachers) else {}
 
-    def evaluate(self, number: int) -> Any:
+    def evaluate(self, number: int) -> RolloutFnEvalOutput:
         data, logged = {}, {}
         for one in self.args.eval_datasets:
             how = Sampling(one.n_samples_per_eval_prompt, one.max_response_len, one.temperature, one.top_p, one.top_k)
@@ -183,7 +191,7 @@ class _Rounds:
             "skip_special_tokens": self.args.rollout_skip_special_tokens if skips is None else skips
         }
 
-    def _policy(self, longest: int | None, variables: Mapping[str, Any] | None) -> dict[str, Any]:
+    def _policy(self, longest: int | None, variables: Mapping[str, object] | None) -> dict[str, Any]:
         """Asks the router each time, because slime replaces engines that died."""
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with direct.open(
@@ -208,7 +216,7 @@ def _has_spread(group: list[list[Sample]]) -> bool:
     return len(group) > 1 and statistics.stdev(rows[0].reward for rows in group) > 1e-6
 
 
-def _task(prompt: object, label: object, metadata: Mapping[str, Any], file: JobFile) -> dict[str, Any]:
+def _task(prompt: object, label: object, metadata: Mapping[str, object], file: JobFile) -> dict[str, Any]:
     """Each key of the metadata is a column too. A solved conversation is only where the job names it, because only there is it hidden."""
     solved = {str(start.get("column")) for start in file.starts}
     columns = {key: value for key, value in metadata.items() if f"metadata.{key}" not in solved}
@@ -219,7 +227,9 @@ def _task(prompt: object, label: object, metadata: Mapping[str, Any], file: JobF
     } | ({} if label is None else {"label": label})
 
 
-def _held_out(row: Mapping[str, Any], dataset: Any, media: Mapping[str, str] | None, file: JobFile) -> dict[str, Any]:
+def _held_out(
+    row: Mapping[str, object], dataset: EvalDatasetConfig, media: Mapping[str, str] | None, file: JobFile
+) -> dict[str, Any]:
     """media: the column of each kind, as in --multimodal-keys."""
     prompt = _build_messages(row, dataset.input_key, True, media) if media else row[dataset.input_key]
     tools = {"tools": row[dataset.tool_key]} if dataset.tool_key in row else {}
@@ -228,7 +238,7 @@ def _held_out(row: Mapping[str, Any], dataset: Any, media: Mapping[str, str] | N
     )
 
 
-def _filled(place: Any, sample: Sample, **more: Any) -> Any:
+def _filled(place: SlimeSample, sample: Sample, **more: object) -> SlimeSample:
     """Returns a copy of slime's sample with one row of its rollout."""
     advantage, *others = np.unique(sample.advantages[sample.mask]).tolist() or [0.0]
     refuse("slime", {ONE_ADVANTAGE: others})

@@ -255,7 +255,7 @@ class FocusTrainer(RowsTrainer):
             # After a resume, TRL plays the tasks of a generation again if it was not trained to its end.
             (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
 
-    def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
+    def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
         mode, size = ("train", self.num_generations) if self.model.training else ("eval", self.num_generations_eval)
         tasks = gather_object(inputs)[::size]
         self._send_weights()
@@ -270,7 +270,7 @@ class FocusTrainer(RowsTrainer):
             samples = [s.untrained() if s.ends_cut else s for s in samples]
         return [s for s in samples if s.trained or self._whole_rollouts]
 
-    def _serve_and_generate(self, mode: str, size: int, rows: list[dict[str, Any]]) -> _Generated:
+    def _serve_and_generate(self, mode: str, size: int, rows: list[dict[str, object]]) -> _Generated:
         """Needs all ranks. If the generation is interrupted, the jobs of a script end."""
         work = functools.partial(self._generate_rows, mode, size, rows)
         try:
@@ -287,7 +287,7 @@ class FocusTrainer(RowsTrainer):
             self._warn("one-rank-works", text)
         return generated
 
-    def _with_all_serving(self, work: Callable[[], _Generated], rows: list[dict[str, Any]]) -> _Generated:
+    def _with_all_serving(self, work: Callable[[], _Generated], rows: list[dict[str, object]]) -> _Generated:
         """Calls `work` in the main process while all ranks serve its job, and returns its result on all of them."""
         with connected(self.accelerator.process_index, self.accelerator.num_processes) as peers:
             with contextlib.ExitStack() as serving:
@@ -299,7 +299,7 @@ class FocusTrainer(RowsTrainer):
             generated: _Generated = peers.exchange(result)[0]
             return generated
 
-    def _generate_rows(self, mode: str, size: int, rows: list[dict[str, Any]]) -> _Generated:
+    def _generate_rows(self, mode: str, size: int, rows: list[dict[str, object]]) -> _Generated:
         """Generates for the rows of all ranks. The samples stay in this process, which deals them out later."""
         with self._script.playing(self, rows, self._folder) if self._script else contextlib.nullcontext(rows) as tasks:
             job, groups, metrics = self._play(mode, size, tasks)
@@ -330,7 +330,9 @@ class FocusTrainer(RowsTrainer):
                 part.save_pretrained(self._folder)
         self._sent = self.state.global_step
 
-    def _play(self, mode: str, size: int, tasks: list[dict[str, Any]]) -> tuple[Job, list[list[Row]], dict[str, float]]:
+    def _play(
+        self, mode: str, size: int, tasks: list[dict[str, object]]
+    ) -> tuple[Job, list[list[Row]], dict[str, float]]:
         args, file = self.args, self._player.file
         how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
         keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))

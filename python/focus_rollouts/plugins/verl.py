@@ -12,7 +12,7 @@ import functools
 import itertools
 import os
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from . import _releases
 
@@ -41,15 +41,18 @@ from ._verl import updates as _updates
 from ._verl.rehearsal import rehearse
 from ._verl.settings import follow, overlong_buffer, tree_warnings
 
+if TYPE_CHECKING:
+    from omegaconf import DictConfig
+
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
 
 # verl passes an estimator only rewards, masks and the column uid. Both run in the trainer's process, so the manager
 # writes the key of each row into that column, and keeps the advantages of the step here. Rewards stay what they are.
-_advantages: dict[str, Any] = {}
+_advantages: dict[str, torch.Tensor] = {}
 _FILTER_OF_AGENTS = "algorithm.filter_groups compares whole rollouts, and the agents have their own scores: switch it off, and set credit.drop_zero_spread in the job"
 
 
-def _estimate(response_mask: Any, index: Sequence[str], **_: object) -> tuple[Any, Any]:
+def _estimate(response_mask: torch.Tensor, index: Sequence[str], **_: object) -> tuple[torch.Tensor, torch.Tensor]:
     out = torch.zeros_like(response_mask, dtype=torch.float32)
     for row, mask, key in zip(out, response_mask, index, strict=True):
         if key in _advantages:
@@ -205,7 +208,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                 )
                 self._checked.add(expansion)
 
-    def _put(self, partition: str, version: int, groups: list[tuple[dict[str, Any], list[list[Sample]]]]) -> None:
+    def _put(self, partition: str, version: int, groups: list[tuple[dict[str, object], list[list[Sample]]]]) -> None:
         workers, calls, added = itertools.cycle(self.agent_loop_workers), [], {}
         top_k = self._player.file.teacher_top_k if partition == "train" else None
         for prompt, group in groups:
@@ -240,7 +243,7 @@ _hooks.install(PPOTrainer, FocusManager)
 _updates.install(PPOTrainer, FocusManager)
 
 
-def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Any:
+def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> AgentLoopOutput:
     teacher = {} if top_k is None else _teacher.for_verl(sample.ids.data, sample.teacher, top_k)
     return AgentLoopOutput(
         prompt_ids=sample.prompt.tolist(),
@@ -274,6 +277,6 @@ def _extra(sample: Sample) -> dict[str, float]:
     return {name: value for name, value in sample.rewards.items() if name != "reward"}
 
 
-def _plain(config: Any, key: str) -> Any:
+def _plain(config: DictConfig, key: str) -> Any:
     section = OmegaConf.select(config, key)
     return OmegaConf.to_container(section, resolve=True) if section else {}

@@ -140,7 +140,9 @@ def planted(owner: object, name: str, right: str, wrong: str) -> contextlib.Abst
     source = textwrap.dedent(inspect.getsource(function))
     assert right in source, f"{name} has changed: plant the mix-up in its new text"
     defined: dict[str, object] = {}
-    exec(source.replace(right, wrong), function.__globals__, defined)  # noqa: S102
+    # The hints of the function may use names that are imported only for type checkers.
+    changed = "from __future__ import annotations\n" + source.replace(right, wrong)
+    exec(changed, function.__globals__, defined)  # noqa: S102
     return mock.patch.object(owner, name, defined[name])
 
 

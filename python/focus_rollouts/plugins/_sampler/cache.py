@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import torch
 from transformers import DynamicCache, DynamicLayer
 
+if TYPE_CHECKING:
+    from transformers import PreTrainedConfig
+
 _ROOM = 64  # tokens between two copies
 
 
-def empty_cache(config: Any) -> Any:
+def empty_cache(config: PreTrainedConfig) -> DynamicCache:
     """Returns the cache that `generate` would make, with faster layers for full attention."""
     cache = DynamicCache(config=config)
     cache.layers = [_RoomyLayer() if type(layer) is DynamicLayer else layer for layer in cache.layers]
@@ -23,7 +26,9 @@ class _RoomyLayer(DynamicLayer):  # type: ignore[misc, unused-ignore]
     _keys_with_room: torch.Tensor
     _values_with_room: torch.Tensor
 
-    def update(self, keys: torch.Tensor, values: torch.Tensor, *_: Any, **__: Any) -> tuple[torch.Tensor, torch.Tensor]:
+    def update(
+        self, keys: torch.Tensor, values: torch.Tensor, *_: object, **__: object
+    ) -> tuple[torch.Tensor, torch.Tensor]:
         start = self.get_seq_length()
         end = start + keys.size(2)
         if not start:

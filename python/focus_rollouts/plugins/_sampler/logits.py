@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from typing import Any
 
 import torch
 from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
@@ -12,7 +11,7 @@ from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 from .requests import Distribution, Request, Token
 
 
-def sampled(logits: Any, requests: Sequence[Request], *, masks: bool) -> list[Token]:
+def sampled(logits: torch.Tensor, requests: Sequence[Request], *, masks: bool) -> list[Token]:
     """Returns the next token of each request. logits: a row for each."""
     alike: dict[tuple[Distribution, int], list[int]] = {}
     for row, request in enumerate(requests):
@@ -28,12 +27,12 @@ def sampled(logits: Any, requests: Sequence[Request], *, masks: bool) -> list[To
     return [found[row] for row in range(len(requests))]
 
 
-def scored(logits: Any, ids: Any, top: int) -> list[Token]:
+def scored(logits: torch.Tensor, ids: torch.Tensor, top: int) -> list[Token]:
     """Returns the ids with their logprobs at temperature 1. logits: a row for each."""
     return _tokens(logits.float().log_softmax(-1), ids.to(logits.device), top)
 
 
-def _logprobs(logits: Any, how: Distribution) -> Any:
+def _logprobs(logits: torch.Tensor, how: Distribution) -> torch.Tensor:
     """Has the steps of transformers' `generate`, in their order."""
     scores = logits.float()
     if not how.temperature:
@@ -49,7 +48,7 @@ def _logprobs(logits: Any, how: Distribution) -> Any:
     return scores.log_softmax(-1)
 
 
-def _drawn(logprobs: Any, draws: Sequence[float]) -> Any:
+def _drawn(logprobs: torch.Tensor, draws: Sequence[float]) -> torch.Tensor:
     """Returns for each row the first id at which the sum of the probabilities exceeds its number from [0, 1)."""
     # A sum in float32 would lose the rare ids of a large vocabulary, and Apple's GPUs have no float64.
     sums = (logprobs.cpu() if logprobs.is_mps else logprobs).exp().cumsum(-1, dtype=torch.float64)
@@ -57,7 +56,7 @@ def _drawn(logprobs: Any, draws: Sequence[float]) -> Any:
     return ids[:, 0].clamp(max=sums.size(1) - 1).to(logprobs.device)  # NaN would give an id beyond the last
 
 
-def _tokens(logprobs: Any, ids: Any, top: int) -> list[Token]:
+def _tokens(logprobs: torch.Tensor, ids: torch.Tensor, top: int) -> list[Token]:
     own = logprobs.gather(1, ids[:, None])[:, 0].tolist()
     if any(map(math.isnan, own)):
         raise FloatingPointError(
@@ -71,6 +70,6 @@ def _tokens(logprobs: Any, ids: Any, top: int) -> list[Token]:
     return tokens
 
 
-def _kept(logprobs: Any) -> list[list[int]]:
+def _kept(logprobs: torch.Tensor) -> list[list[int]]:
     possible = logprobs > -math.inf
     return [ids.tolist() for ids in possible.nonzero()[:, 1].cpu().split(possible.sum(-1).tolist())]

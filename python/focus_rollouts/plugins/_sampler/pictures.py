@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import torch
 
 from ... import _pictures, _pixels
 from .requests import Refused, Request
 
+if TYPE_CHECKING:
+    from transformers import PreTrainedTokenizerBase, ProcessorMixin
 
-def expand(processor: Any, request: Request) -> None:
+
+def expand(processor: PreTrainedTokenizerBase | ProcessorMixin, request: Request) -> None:
     """Replaces the one token of each picture in the prompt by all its tokens, as vLLM does, and fills `request.shown`."""
     if not hasattr(processor, "image_processor") or not getattr(processor, "image_token", None):
         raise Refused(
@@ -35,7 +38,7 @@ def expand(processor: Any, request: Request) -> None:
     request.prompt = ids
 
 
-def _expanded(processor: Any, content: bytes) -> tuple[dict[str, Any], list[int]]:
+def _expanded(processor: PreTrainedTokenizerBase | ProcessorMixin, content: bytes) -> tuple[dict[str, Any], list[int]]:
     entry = _pictures._entry({"sha256": hashlib.sha256(content).hexdigest()}, _pictures.File(lambda: content))
     try:
         [image] = _pictures.decoded([entry])
@@ -48,7 +51,9 @@ def _expanded(processor: Any, content: bytes) -> tuple[dict[str, Any], list[int]
     return entry, ids
 
 
-def tensors(processor: Any, rows: Sequence[Sequence[int]], batch: Sequence[Request]) -> dict[str, Any]:
+def tensors(
+    processor: PreTrainedTokenizerBase | ProcessorMixin, rows: Sequence[Sequence[int]], batch: Sequence[Request]
+) -> dict[str, Any]:
     """Returns the model's arguments for the pictures of a batch, as the loss makes them. rows: the ids before their padding on the left."""
     made = _pixels.tensors(
         processor, [_pixels.Shown(ids, request.shown) for ids, request in zip(rows, batch, strict=True)]

@@ -13,7 +13,7 @@ import dataclasses
 import inspect
 import itertools
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -25,8 +25,12 @@ from . import stems
 from .cache import empty_cache
 from .stems import Ids
 
+if TYPE_CHECKING:
+    from peft import PeftConfig, PeftModel
+    from transformers import PreTrainedModel
 
-def can_share(model: Any) -> bool:
+
+def can_share(model: PreTrainedModel | PeftModel) -> bool:
     """Says whether the keys and values of a token are known to depend only on the ids up to it."""
     base = _base(model)
     adapters = model.peft_config.values() if is_peft_model(model) else ()
@@ -45,7 +49,7 @@ class _Known:
     starts: Sequence[int] = ()  # the column of the first id of each row
     layers: list[tuple[torch.Tensor, torch.Tensor]] = dataclasses.field(default_factory=list)
 
-    def move(self, rows: Sequence[Ids], cache: Any) -> list[int]:
+    def move(self, rows: Sequence[Ids], cache: DynamicCache) -> list[int]:
         """Puts what is known of each row into an empty cache, padded on the left, and returns the numbers of these ids.
 
         It gives up each layer that it has copied, so the memory never holds two caches.
@@ -69,13 +73,13 @@ class _Known:
 class Prefixes:
     """Makes the caches of one model, for which `can_share` holds."""
 
-    def __init__(self, model: Any) -> None:
+    def __init__(self, model: PreTrainedModel | PeftModel) -> None:
         self._decoder = _base(model).base_model
         parameters = inspect.signature(type(self._decoder).forward).parameters
         self.argument = "cache" if "cache" in parameters else "past_key_values"  # transformers has renamed it
         self._kept = _Known()
 
-    def cache(self, rows: Sequence[Sequence[int]]) -> Any:
+    def cache(self, rows: Sequence[Sequence[int]]) -> DynamicCache:
         """Returns a cache with all ids but the last of each row, padded on the left. It is empty if that would save nothing."""
         prefixes = [np.array(row[:-1], np.int32) for row in rows]
         known, self._kept = self._kept, _Known()
@@ -95,7 +99,7 @@ class Prefixes:
         known.move(prefixes, cache)
         return cache
 
-    def keep(self, rows: Sequence[Sequence[int]], starts: Sequence[int], cache: Any) -> None:
+    def keep(self, rows: Sequence[Sequence[int]], starts: Sequence[int], cache: DynamicCache) -> None:
         """Keeps the cache for the next turn. rows: the ids that it has, each from its column in `starts`."""
         # A sliding window has dropped the first columns. And on an accelerator, a reward model may need the memory.
         if not any(cache.is_sliding) and self._decoder.device.type == "cpu":
@@ -122,15 +126,15 @@ class Prefixes:
         return _Known(rows, starts, _layers(cache))
 
 
-def _layers(cache: Any) -> list[tuple[torch.Tensor, torch.Tensor]]:
+def _layers(cache: DynamicCache) -> list[tuple[torch.Tensor, torch.Tensor]]:
     return [(layer.keys, layer.values) for layer in cache.layers]
 
 
-def _base(model: Any) -> Any:
+def _base(model: PreTrainedModel | PeftModel) -> PreTrainedModel:
     return model.get_base_model() if is_peft_model(model) else model
 
 
-def _is_plain_lora(adapter: Any) -> bool:
+def _is_plain_lora(adapter: PeftConfig) -> bool:
     """Prompt tuning adds tokens, aLoRA looks for the last place of its tokens in a row, and replicated layers share a cache."""
     others = ("alora_invocation_tokens", "layer_replication")
     return adapter.peft_type == "LORA" and not any(getattr(adapter, name, None) for name in others)

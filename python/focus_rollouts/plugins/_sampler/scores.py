@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -15,23 +15,28 @@ from .logits import scored
 from .requests import Request, Token
 from .stems import common
 
+if TYPE_CHECKING:
+    from peft import PeftModel
+    from transformers import PreTrainedModel
+    from transformers.modeling_outputs import CausalLMOutputWithPast
+
 AT_ONCE = 256
 # TRL wraps the forward pass of each model that it trains. Its wrapper passes a plain call on.
 _PACKAGES = (*_head.KNOWN_PACKAGES, "trl")
 
 
-def score(model: Any, request: Request, inputs: dict[str, torch.Tensor]) -> None:
+def score(model: PreTrainedModel | PeftModel, request: Request, inputs: dict[str, torch.Tensor]) -> None:
     """Answers the request without a cache. inputs: those of the model for its prompt."""
     forward = functools.partial(model, **inputs, use_cache=False)
     request.tokens = _scored(model, forward, inputs["input_ids"][0], request.top)
     request.end("length")
 
 
-def score_together(model: Any, requests: Sequence[Request], argument: str) -> None:
+def score_together(model: PreTrainedModel | PeftModel, requests: Sequence[Request], argument: str) -> None:
     """Answers the requests, for a model that `can_share`. Each computes only what the one before it lacks. argument: the model's name for its cache."""
     cache = DynamicCache()  # without a config, it also keeps what is outside a sliding window
 
-    def forward(ids: torch.Tensor, start: int) -> Any:
+    def forward(ids: torch.Tensor, start: int) -> CausalLMOutputWithPast:
         if surplus := cache.get_seq_length() - start:
             cache.crop(-surplus)
         return model(input_ids=ids[None], **{argument: cache}, use_cache=True)
@@ -48,13 +53,17 @@ def score_together(model: Any, requests: Sequence[Request], argument: str) -> No
         before = request
 
 
-def _scored(model: Any, forward: Callable[[], Any], ids: torch.Tensor, top: int) -> list[Token]:
+def _scored(
+    model: PreTrainedModel | PeftModel, forward: Callable[[], CausalLMOutputWithPast], ids: torch.Tensor, top: int
+) -> list[Token]:
     """Returns each id but the first with its logprob. forward: the pass of the model over the ids."""
     chunks = zip(_logits_in_chunks(model, forward, ids), ids[1:].split(AT_ONCE), strict=True)
     return [token for logits, targets in chunks for token in scored(logits, targets, top)]
 
 
-def _logits_in_chunks(model: Any, forward: Callable[[], Any], ids: torch.Tensor) -> Iterable[torch.Tensor]:
+def _logits_in_chunks(
+    model: PreTrainedModel | PeftModel, forward: Callable[[], CausalLMOutputWithPast], ids: torch.Tensor
+) -> Iterable[torch.Tensor]:
     # Prompt tuning adds rows in front, so the positions count from the end.
     predictors = torch.arange(-len(ids), -1, device=ids.device)
     if len(predictors) > AT_ONCE and _head.separable(model, model, _PACKAGES):

@@ -12,13 +12,16 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ... import _caller
 from ..._warnings import warn
 from . import dialect
 from .dialect import Json
 from .requests import Engine, Queue, Refused, Request, SteppingEngine
+
+if TYPE_CHECKING:
+    from transformers import PreTrainedTokenizerBase
 
 _NOT_NOW = "the trainer is not waiting for rollouts"
 # A batch that is not full waits for more requests: for this share of the last batch's time, within these seconds.
@@ -42,7 +45,7 @@ class _Unavailable(Exception):
 class Server:
     """Listens from its creation to `close`, and takes requests for the model only within `serving`."""
 
-    def __init__(self, engine: Engine, tokenizer: Any, name: str) -> None:
+    def __init__(self, engine: Engine, tokenizer: PreTrainedTokenizerBase, name: str) -> None:
         self.key = secrets.token_urlsafe(32)
         self._engine = engine
         self._tokenizer = tokenizer
@@ -130,7 +133,7 @@ class Server:
             self._connections.add(connection)
             threading.Thread(target=self._talk, args=(connection, address), name="focus-sampler", daemon=True).start()
 
-    def _talk(self, connection: socket.socket, address: Any) -> None:
+    def _talk(self, connection: socket.socket, address: tuple[str, int]) -> None:
         with connection, contextlib.suppress(OSError):  # a job hangs up on a rollout that it has cancelled
             connection.settimeout(None)  # the script may have set a default
             _Handler(connection, address, self)  # type: ignore[arg-type]
@@ -214,5 +217,5 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(content)
 
-    def log_message(self, format: str, *args: Any) -> None:
+    def log_message(self, format: str, *args: object) -> None:
         """Leaves the trainer's output alone."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import time
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import torch
 from transformers import LogitsProcessorList, StoppingCriteriaList
@@ -17,6 +17,10 @@ from .prefixes import Prefixes, can_share
 from .requests import Queue, Refused, Request, Token
 from .scores import score, score_together
 
+if TYPE_CHECKING:
+    from peft import PeftModel
+    from transformers import PreTrainedModel, PreTrainedTokenizerBase, ProcessorMixin
+
 _UNLIMITED_WINDOW = 2**20  # for a model without positions, such as Mamba
 # A batch begins again to take in new requests, but only after it has run this many times as long as that costs.
 _RESTART_AFTER = 8
@@ -27,12 +31,12 @@ class TransformersEngine:
 
     def __init__(
         self,
-        model: Any,
-        processor: Any,
+        model: PreTrainedModel | PeftModel,
+        processor: PreTrainedTokenizerBase | ProcessorMixin,
         batch_size: int,
         *,
         masks: bool = False,
-        autocast: Callable[[], Any] = contextlib.nullcontext,
+        autocast: Callable[[], contextlib.AbstractContextManager[object]] = contextlib.nullcontext,
     ) -> None:
         config = model.config.get_text_config()
         self.window: int = getattr(config, "max_position_embeddings", None) or _UNLIMITED_WINDOW
@@ -115,7 +119,7 @@ class TransformersEngine:
             cache = self._prefixes.cache(rows)
             inputs[self._prefixes.argument] = cache
 
-        def stop(ids: Any, scores: Any, **_: Any) -> Any:
+        def stop(ids: torch.Tensor, scores: object, **_: object) -> torch.Tensor:
             nonlocal seconds_per_position
             elapsed = time.monotonic() - began
             if ids.size(1) == width + 1:
@@ -140,7 +144,7 @@ class TransformersEngine:
         if self._prefixes:  # the model has not read the last token of a reply
             self._prefixes.keep([_ids(request)[:-1] for request in batch], [width - len(row) for row in rows], cache)
 
-    def _advance(self, batch: Sequence[Request], logits: Any) -> Any:
+    def _advance(self, batch: Sequence[Request], logits: torch.Tensor) -> torch.Tensor:
         """Draws a token for each request that has not ended. Returns the scores that make `generate` take it."""
         running = [row for row, request in enumerate(batch) if not request.finish]
         requests = [batch[row] for row in running]

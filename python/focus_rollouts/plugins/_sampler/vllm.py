@@ -6,15 +6,28 @@ import contextlib
 import math
 import uuid
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from .requests import Queue, Request, Token
 
+if TYPE_CHECKING:
+    from vllm import LLM
+    from vllm.logprobs import Logprob
+    from vllm.outputs import RequestOutput
+
+
+class Colocated(Protocol):
+    """The fields of TRL's `VLLMGeneration` that describe a vLLM in the trainer's process."""
+
+    llm: LLM
+    max_num_seqs: int
+    return_sampling_mask: bool
+
 
 class VllmEngine:
-    """Drives vLLM step by step, so that requests can join a running batch. generation: TRL's `VLLMGeneration`."""
+    """Drives vLLM step by step, so that requests can join a running batch."""
 
-    def __init__(self, generation: Any) -> None:
+    def __init__(self, generation: Colocated) -> None:
         self._engine = generation.llm.llm_engine
         self.window: int = self._engine.model_config.max_model_len
         self.vocabulary: int = self._engine.model_config.get_vocab_size()
@@ -59,7 +72,7 @@ class VllmEngine:
         self._running[name] = request
         self._engine.add_request(name, {"prompt_token_ids": request.prompt}, _parameters(request))
 
-    def _take_replies(self, outputs: list[Any]) -> list[Any]:
+    def _take_replies(self, outputs: list[RequestOutput]) -> list[RequestOutput]:
         """Ends our requests with their outputs, and returns the outputs of the user's own requests."""
         others = [output for output in outputs if output.request_id not in self._running]
         for output in outputs:
@@ -86,7 +99,7 @@ def _parameters(request: Request) -> Any:
     )
 
 
-def _finish(request: Request, output: Any) -> None:
+def _finish(request: Request, output: RequestOutput) -> None:
     [reply] = output.outputs
     if reply.finish_reason not in ("stop", "length"):
         raise RuntimeError(f"vLLM has ended a reply with the reason {reply.finish_reason!r}")
@@ -100,7 +113,7 @@ def _finish(request: Request, output: Any) -> None:
     request.end(reply.finish_reason, reply.stop_reason)
 
 
-def _token(one: int, entries: Mapping[int, Any]) -> Token:
+def _token(one: int, entries: Mapping[int, Logprob]) -> Token:
     return Token(
         one,
         entries[one].logprob,

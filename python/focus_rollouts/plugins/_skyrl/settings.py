@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Any
+from typing import TYPE_CHECKING
 
 from .._jobfile import JobFile, Sampling
 from .._settings import (
@@ -16,6 +16,9 @@ from .._settings import (
     Only,
     flat,
 )
+
+if TYPE_CHECKING:
+    from skyrl.train.config import SamplingParams, SkyRLTrainConfig
 
 _TOKEN_LOSSES = [
     "regular",
@@ -121,15 +124,15 @@ KNOWN = Known(
 )
 
 
-def sampling(size: int, given: Any) -> Sampling:
+def sampling(size: int, given: SamplingParams) -> Sampling:
     return Sampling(size, given.max_generate_length, given.temperature, given.top_p, given.top_k, given.min_p)
 
 
-def wants_masks(cfg: Any) -> bool:
+def wants_masks(cfg: SkyRLTrainConfig) -> bool:
     return bool(getattr(cfg.generator.inference_engine, "enable_return_sample_support_set", False))  # since 0.5
 
 
-def split_batch_problems(cfg: Any) -> dict[str, object]:
+def split_batch_problems(cfg: SkyRLTrainConfig) -> dict[str, object]:
     """Returns the problems of a batch with divided rollouts. The start cannot know of a rewritten history."""
     algorithm = cfg.trainer.algorithm
     by_micro_batch = algorithm.loss_reduction == "token_mean_legacy"
@@ -139,7 +142,7 @@ def split_batch_problems(cfg: Any) -> dict[str, object]:
     }
 
 
-def follow(cfg: Any, file: JobFile) -> dict[str, object]:
+def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
     """Gives the job SkyRL's settings for advantages. Returns the problems, for `refuse`."""
     own, algorithm, gym = cfg.generator, cfg.trainer.algorithm, cfg.environment.skyrl_gym
     by_row = (

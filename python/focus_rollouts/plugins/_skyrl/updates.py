@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ...credit import CreditWarning
 from .._jobfile import JobFile
 from .._player import Player
 from .._settings import divisor_of_trees
 from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts
+
+if TYPE_CHECKING:
+    from skyrl.train.config import SkyRLTrainConfig
 
 
 def parts_of(output: Mapping[str, Any]) -> list[Part]:
@@ -22,7 +25,7 @@ def parts_of(output: Mapping[str, Any]) -> list[Part]:
     ]
 
 
-def factors(cfg: Any, file: JobFile, update: Sequence[Part]) -> list[float]:
+def factors(cfg: SkyRLTrainConfig, file: JobFile, update: Sequence[Part]) -> list[float]:
     """Returns a factor for the policy loss of each sequence. In plain groups, it is 1 for each trained one."""
     reduction = cfg.trainer.algorithm.loss_reduction
     if reduction == "prompt_mean":
@@ -37,14 +40,14 @@ def factors(cfg: Any, file: JobFile, update: Sequence[Part]) -> list[float]:
     return by_weight(update)
 
 
-def warn_of_divisor(cfg: Any, player: Player) -> None:
+def warn_of_divisor(cfg: SkyRLTrainConfig, player: Player) -> None:
     reduction = cfg.trainer.algorithm.loss_reduction
     if reduction == "seq_mean_token_sum_norm":  # sequence_mean is refused for trees
         text = divisor_of_trees(f"trainer.algorithm.loss_reduction={reduction}", "generator.n_samples_per_prompt")
         player.warn("loss-unweighted", text, CreditWarning)
 
 
-def warn_of_penalties(cfg: Any, player: Player) -> None:
+def warn_of_penalties(cfg: SkyRLTrainConfig, player: Player) -> None:
     """SkyRL's workers average these terms themselves, and take no weights for them."""
     algorithm = cfg.trainer.algorithm
     terms = {

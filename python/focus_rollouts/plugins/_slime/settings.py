@@ -6,6 +6,7 @@ import importlib.util
 import math
 import pathlib
 import re
+from argparse import Namespace
 from typing import Any
 
 from .._jobfile import JobFile, Sampling
@@ -99,7 +100,7 @@ KNOWN_OF_EVALUATION = Known(
 )
 
 
-def flags_of(args: Any) -> dict[str, Any]:
+def flags_of(args: Namespace) -> dict[str, Any]:
     """Returns slime's own flags, without those of Megatron and SGLang. It reads their source, because the parser imports both."""
     spec = importlib.util.find_spec("slime.utils.arguments")
     assert spec and spec.origin
@@ -110,7 +111,7 @@ def flags_of(args: Any) -> dict[str, Any]:
     return {name: value for name, value in vars(args).items() if name in names}
 
 
-def for_rewards(args: Any) -> dict[str, Any]:
+def for_rewards(args: Namespace) -> dict[str, Any]:
     """Returns what rewards get from slime. Its texts are left out, because they go to workers too and can hold keys."""
     numbers = {
         name: value
@@ -120,7 +121,7 @@ def for_rewards(args: Any) -> dict[str, Any]:
     return {"name": "slime", "max_steps": args.num_rollout, "args": numbers | {"hf_checkpoint": args.hf_checkpoint}}
 
 
-def follow(args: Any, file: JobFile) -> dict[str, object]:
+def follow(args: Namespace, file: JobFile) -> dict[str, object]:
     """Gives the job slime's settings for advantages. Returns the problems, for `refuse`."""
     found = KNOWN.problems(flags_of(args), file, lambda name: f"--{name.replace('_', '-')}")
     for dataset in args.eval_datasets or ():

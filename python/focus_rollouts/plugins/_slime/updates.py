@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import statistics
+from argparse import Namespace
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from slime.utils.types import Sample
 
 
-def missing(args: Any, sizes: Sequence[int]) -> list[int]:
+def missing(args: Namespace, sizes: Sequence[int]) -> list[int]:
     """Returns the number of blank sequences to add to each rollout. sizes: the sequences that each has.
 
     slime needs equally many micro-batches on all ranks. If sequences are too long to share one, it cannot make more.
@@ -20,7 +24,7 @@ def missing(args: Any, sizes: Sequence[int]) -> list[int]:
     return blanks
 
 
-def _unit(args: Any) -> int:
+def _unit(args: Namespace) -> int:
     """Returns a number of sequences whose multiples slime can schedule, whatever their lengths are."""
 
     def size(name: str) -> int:
@@ -35,7 +39,7 @@ def _unit(args: Any) -> int:
     return unit if args.use_dynamic_batch_size else unit * size("micro_batch_size")
 
 
-def log_each_rollout_once(samples: Sequence[Any]) -> None:
+def log_each_rollout_once(samples: Sequence[Sample]) -> None:
     """slime's curve `raw_reward` is a mean over sequences. So all but the last of a rollout get a value that does not move it."""
     last = {sample.rollout_id: sample for sample in samples}
     mean = statistics.fmean(sample.reward for sample in last.values())

@@ -5,11 +5,14 @@ from __future__ import annotations
 import math
 import statistics
 from collections.abc import Iterable, Sequence
-from typing import Any, cast
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
 from ...row import Row
+
+if TYPE_CHECKING:
+    from trl import GRPOConfig
 
 EPS = 1e-4  # TRL adds it to each standard deviation
 Rewards = Sequence[Sequence[Sequence[float]]]  # by group, rollout and function
@@ -26,7 +29,7 @@ def deviation(values: Iterable[float]) -> float:
     return statistics.stdev(known) if known[1:] else math.nan
 
 
-def needs_batch(args: Any) -> bool:
+def needs_batch(args: GRPOConfig) -> bool:
     """Says whether the advantage of a rollout depends on other groups than its own."""
     return bool(args.scale_rewards == "batch" or args.multi_objective_aggregation == "normalize_then_sum")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING
 
 from accelerate.utils import gather_object
 
@@ -17,12 +17,17 @@ from .peers import Peers
 from .sampler import has_several_machines
 from .script import Script
 
+if TYPE_CHECKING:
+    from trl import GRPOConfig
+
+    from .loss import RowsTrainer
+
 _PARTS = ("server", "queue", "environment", "replay", "methods", "reward")
 _SECTIONS = {"environment": "env", "reward": "reward"}  # of the job, for the parts that ranks can share
 _WORTH_ADVICE = 1.0  # seconds of a rollout
 
 
-def all_ranks_problems(args: Any, keys: Keys, workers: object) -> dict[str, object]:
+def all_ranks_problems(args: GRPOConfig, keys: Keys, workers: object) -> dict[str, object]:
     """Needs all ranks. Returns why they cannot share the calls, for `refuse`."""
     # The name of a table has the hash of its rows.
     named = [sorted(keys.objects), sorted(keys.tables)]
@@ -56,7 +61,7 @@ def advice(metrics: Mapping[str, float], keys: Keys) -> str:
 class AllRanks:
     """Connects the objects of each rank to the jobs that the main process starts with these keys."""
 
-    def __init__(self, trainer: Any, keys: Keys, script: Script | None) -> None:
+    def __init__(self, trainer: RowsTrainer, keys: Keys, script: Script | None) -> None:
         self._trainer = trainer
         self._keys = keys
         self._script = script
@@ -66,7 +71,7 @@ class AllRanks:
             keys.lines = [Line() for _ in range(trainer.accelerator.num_processes - 1)]
 
     @contextlib.contextmanager
-    def serving_with(self, peers: Peers, rows: list[dict[str, Any]]) -> Iterator[None]:
+    def serving_with(self, peers: Peers, rows: list[dict[str, object]]) -> Iterator[None]:
         """Needs all ranks. Lets each run objects while it waits. rows: those of all ranks."""
         try:
             if not all(peers.exchange(self._is_connected())):
@@ -104,7 +109,7 @@ class AllRanks:
         self._link.started()
 
     @contextlib.contextmanager
-    def _sharing_script(self, peers: Peers, rows: list[dict[str, Any]]) -> Iterator[None]:
+    def _sharing_script(self, peers: Peers, rows: list[dict[str, object]]) -> Iterator[None]:
         if not self._script:
             yield
         elif self._is_main:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import torch
@@ -13,6 +13,11 @@ from ... import _drift
 from ..._drift import Drift
 from .._modes import evaluating
 from .._samples import Sample
+
+if TYPE_CHECKING:
+    from trl import GRPOTrainer
+
+    from .width import Scores
 
 _PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1 and pad_to_multiple_of=None"
 # Each kind of row is judged by itself, so that many right rows of text do not hide a few whose pictures are lost.
@@ -29,7 +34,7 @@ _GO_ON = "To train all the same, pass check_logprobs=False to FocusTrainer."
 class Check:
     """All ranks make the same calls and reach the same verdict. stops: a gross difference is an error."""
 
-    def __init__(self, trainer: Any, warn: Callable[[str, str], None], *, stops: bool) -> None:
+    def __init__(self, trainer: GRPOTrainer, warn: Callable[[str, str], None], *, stops: bool) -> None:
         self._trainer = trainer
         self._warn = warn
         self._stops = stops
@@ -61,7 +66,7 @@ class Check:
         if not comparable:
             self._cannot_judge("the sampler's logprobs have another temperature than the trainer's")
 
-    def scores(self, model: Any, part: Mapping[str, Any], forward: Callable[[], Any]) -> Any:
+    def scores(self, model: torch.nn.Module, part: Mapping[str, Any], forward: Callable[[], Scores]) -> Scores:
         """Returns the result of `forward`, the pass of the loss over `part`. A gross difference is an error."""
         self._passes += 1
         if not self._is_fresh() or "gross" in self._told:
@@ -97,7 +102,7 @@ class Check:
             return np.zeros(len(row.mask), bool)
         return np.asarray(row.mask & np.isclose(sampling["temperature"], self._trainer.temperature))
 
-    def _of_all_ranks(self, part: Mapping[str, Any], scores: Any) -> NDArray[np.float64]:
+    def _of_all_ranks(self, part: Mapping[str, Any], scores: Scores) -> NDArray[np.float64]:
         logprobs, entropies = (None if one is None else one.detach().float().cpu().numpy() for one in scores[:2])
         assert logprobs is not None
         sums = np.zeros_like(self._sums)
@@ -148,7 +153,7 @@ def _problem(sums: NDArray[np.float64], limit: float) -> str:
     return ""
 
 
-def _own_limit(trainer: Any) -> float:
+def _own_limit(trainer: GRPOTrainer) -> float:
     """Returns the limit for a sampler that takes the trainer's weights as they are."""
     if getattr(trainer.model, "is_quantized", False):
         return _drift.QUANTISATION

@@ -77,7 +77,7 @@ class Episode:
             {"role": "tool", "name": name, "content": result if isinstance(result, list) else str(result)}
         )
 
-    def _typed(self, name: str, arguments: Any) -> Any:
+    def _typed(self, name: str, arguments: object) -> Any:
         """Lets the parser of transformers cast the arguments, as it does in TRL: "2" becomes 2 for an integer."""
         tokenizer = Internals(self._generation.trainer).tokenizer
         if not CASTS_ARGUMENTS or getattr(tokenizer, "response_template", None) is None:
@@ -98,7 +98,7 @@ class Episode:
             raise ValueError(f"Tool {name} not found.")
         return functions[name]
 
-    def __deepcopy__(self, memo: dict[int, Any]) -> Episode:
+    def __deepcopy__(self, memo: dict[int, object]) -> Episode:
         other = copy.copy(self)
         other.environment = copy.deepcopy(self.environment, memo)
         other.results = list(self.results)

@@ -7,11 +7,16 @@ import contextlib
 import dataclasses
 import random
 from collections.abc import Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from .internals import Internals
+
+if TYPE_CHECKING:
+    from trl import GRPOTrainer
+
+    from .loss import RowsTrainer
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,7 +38,7 @@ Results = tuple[list[list[Record]], dict[str, list[float]]]
 class Generation:
     """The rows stay here, and a task has only the place of its row. So columns keep their Python types."""
 
-    def __init__(self, trainer: Any, rows: list[dict[str, Any]], ranks: int = 1) -> None:
+    def __init__(self, trainer: RowsTrainer, rows: list[dict[str, Any]], ranks: int = 1) -> None:
         """ranks: how many processes call the functions."""
         self.trainer = trainer
         self._ranks = ranks
@@ -102,5 +107,5 @@ def _seeded(seed: str) -> Iterator[None]:
         yield
 
 
-def tools_of(trainer: Any, source: str | None) -> list[Any]:
+def tools_of(trainer: GRPOTrainer, source: str | None) -> list[Any]:
     return list(Internals(trainer).environment_tools[source] if trainer.environment_factories else trainer.tools)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from trl import GRPOTrainer
 from trl.chat_template_utils import _SUPPORTS_PARSE_RESPONSE_TOOLS as CASTS_ARGUMENTS
@@ -27,6 +27,10 @@ from trl.trainer.grpo_trainer import (
 from ... import _attention
 from .. import _releases
 from .width import Forward
+
+if TYPE_CHECKING:
+    import torch
+from .width import Scores
 
 __all__ = [
     "CASTS_ARGUMENTS",
@@ -68,7 +72,7 @@ class _Field:
     def __get__(self, view: Internals, _: type) -> Any:
         return getattr(view.trainer, self.name)
 
-    def __set__(self, view: Internals, value: Any) -> None:
+    def __set__(self, view: Internals, value: object) -> None:
         setattr(view.trainer, self.name, value)
 
 
@@ -88,15 +92,17 @@ class Internals:
     environment_pool = _Field("_environment_pool", needs="environment_factories")
     environment_tools = _Field("_env_tools", needs="environment_factories")
 
-    def __init__(self, trainer: Any) -> None:
+    def __init__(self, trainer: GRPOTrainer) -> None:
         self.trainer = trainer
 
-    def prompt_ids(self, prompt: Any, environment: str | None) -> list[int]:
+    def prompt_ids(self, prompt: object, environment: str | None) -> list[int]:
         self.trainer._batch_environments = [environment]
         [ids] = self.trainer._tokenize_prompts([prompt])[0]
         return list(ids)
 
-    def logprobs(self, model: Any, ids: Any, mask: Any, width: int, part: dict[str, Any]) -> Any:
+    def logprobs(
+        self, model: torch.nn.Module, ids: torch.Tensor, mask: torch.Tensor, width: int, part: Mapping[str, object]
+    ) -> torch.Tensor:
         """Returns those of the last `width` tokens. part: the inputs of the loss, with pictures and sampling masks."""
         given = {name: part[name] for name in part.keys() & forward_parameters()}
         return self.trainer._get_per_token_logps_and_entropies(model, ids, mask, width, **given)[0]
@@ -122,35 +128,41 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         if self._is_vlm and not forward_parameters() & {"images", "pixel_values"}:
             raise _refused("the loss takes neither images nor pixel_values")
 
-    def _prepare_inputs(self, inputs: Any) -> Any:
+    def _prepare_inputs(self, inputs: list[dict[str, object]]) -> Any:
         return self._parts_of_step(inputs)
 
-    def _compute_loss(self, model: Any, inputs: Any) -> Any:
+    def _compute_loss(self, model: torch.nn.Module, inputs: dict[str, Any]) -> torch.Tensor:
         usual = super()._compute_loss
         return self._loss_of_part(inputs, lambda: usual(model, inputs))
 
     def _get_per_token_logps_and_entropies(
-        self, model: Any, input_ids: Any, attention_mask: Any, logits_to_keep: int, *args: Any, **more: Any
-    ) -> Any:
+        self,
+        model: torch.nn.Module,
+        input_ids: torch.Tensor,
+        attention_mask: torch.Tensor,
+        logits_to_keep: int,
+        *args: object,
+        **more: object,
+    ) -> Scores:
         usual = super()._get_per_token_logps_and_entropies
         # A subclass may pass options by position.
         names = list(inspect.signature(GRPOTrainer._get_per_token_logps_and_entropies).parameters)
         options = dict(zip(names[names.index("logits_to_keep") + 1 :], args)) | more
         return self._scores(model, Forward(partial(usual, model), input_ids, attention_mask, logits_to_keep, options))
 
-    def _save_checkpoint(self, model: Any, trial: Any) -> None:
+    def _save_checkpoint(self, model: torch.nn.Module, trial: object) -> None:
         self._before_checkpoint(self._get_output_dir(trial=trial))
         super()._save_checkpoint(model, trial)
 
-    def _parts_of_step(self, inputs: list[dict[str, Any]]) -> Any:
+    def _parts_of_step(self, inputs: list[dict[str, object]]) -> Any:
         """Returns what `compute_loss` gets for these rows of the dataset."""
         raise NotImplementedError
 
-    def _loss_of_part(self, part: dict[str, Any], usual: Callable[[], Any]) -> Any:
+    def _loss_of_part(self, part: dict[str, Any], usual: Callable[[], torch.Tensor]) -> torch.Tensor:
         """Returns the loss of one forward pass. usual: TRL's own computation."""
         raise NotImplementedError
 
-    def _scores(self, model: Any, usual: Forward) -> Any:
+    def _scores(self, model: torch.nn.Module, usual: Forward) -> Scores:
         """Returns the logprobs and entropies of the responses, and the load-balancing loss."""
         raise NotImplementedError
 
@@ -164,11 +176,11 @@ class SentWeights(VLLMGeneration):  # type: ignore[misc, unused-ignore]
     def _init_vllm(self) -> None:
         """Starts nothing."""
 
-    def __iter__(self) -> Iterator[tuple[str, Any]]:
+    def __iter__(self) -> Iterator[tuple[str, torch.Tensor]]:
         yield from self._iter_named_params()
 
 
-def wake(generation: Any) -> None:
+def wake(generation: VLLMGeneration) -> None:
     """Wakes TRL's colocated vLLM."""
     # Sleep discards the weights, so a second batch of the same step needs them again.
     if generation._llm_weights_sleeping:
@@ -176,7 +188,7 @@ def wake(generation: Any) -> None:
     generation.llm.wake_up(tags=["kv_cache"])
 
 
-def sleep(generation: Any) -> None:
+def sleep(generation: VLLMGeneration) -> None:
     generation._llm_weights_sleeping = True
     generation.llm.sleep(level=2)
 

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from .._jobfile import refuse
 from .internals import SentWeights
+
+if TYPE_CHECKING:
+    from peft import PeftModel
+    from trl import GRPOTrainer
 
 # Options of LoraConfig whose effect is no change of the base model's weights, or one that TRL does not merge.
 _NOT_MERGED = ("lora_bias", "trainable_token_indices", "layer_replication", "alora_invocation_tokens")
@@ -17,7 +21,7 @@ class MergedLora(SentWeights):
     TRL adds the adapter to a copy of each weight. peft's `merge_adapter` would leave rounding errors in the frozen weights.
     """
 
-    def __init__(self, trainer: Any) -> None:
+    def __init__(self, trainer: GRPOTrainer) -> None:
         refuse("TRL", _problems(trainer.model))
         super().__init__(trainer.model, trainer.accelerator, trainer.processing_class)
 
@@ -31,7 +35,7 @@ class MergedLora(SentWeights):
             self.processing_class.save_pretrained(folder)
 
 
-def _problems(model: Any) -> dict[str, object]:
+def _problems(model: PeftModel) -> dict[str, object]:
     """Returns the reasons why merged weights would not be the model that is trained, for `refuse`."""
     configs, base = model.peft_config.values(), model.get_base_model()
     cannot = "the job's policy samples with merged weights, and focus cannot merge"

@@ -16,6 +16,7 @@ from ... import _pictures, _pixels
 from ..._replay import trl_mask
 from .._jobfile import refuse
 from .._metrics import handing_over
+from .._player import Player
 from .._samples import Sample
 from .check import Check
 from .dealing import BLANK, DealingTrainer, Pass
@@ -29,7 +30,7 @@ from .internals import (
 from .packing import Packed
 from .settings import parallelism_problems
 from .terms import Terms
-from .width import Forward, narrowed
+from .width import Forward, Scores, narrowed
 
 Tensors = dict[str, Any]
 
@@ -38,6 +39,7 @@ class RowsTrainer(DealingTrainer):
     """Turns the passes that a rank gets into tensors, and computes TRL's loss over all passes of a step."""
 
     _check: Check
+    _player: Player
     _part: Tensors | None = None  # the pass that is being computed
     _terms: Terms | None = None  # of the loss that is being computed, if its pass has factors
     _told_of_packing = False
@@ -48,14 +50,14 @@ class RowsTrainer(DealingTrainer):
         refuse("TRL", parallelism_problems(self.accelerator.parallelism_config))
         self._hand_over: dict[str, float] = {}  # these metrics of the newest generation are complete after `_deal`
 
-    def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
+    def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
         """Returns the rows for the prompts of all ranks. Only the main process needs to return them."""
         raise NotImplementedError
 
     def _between_generations(self) -> bool:
         return bool(Internals(self).micro_step % (self.args.steps_per_generation * self.num_iterations) == 0)
 
-    def _parts_of_step(self, inputs: list[dict[str, Any]]) -> list[Tensors]:
+    def _parts_of_step(self, inputs: list[dict[str, object]]) -> list[Tensors]:
         if not self.model.training:
             return self._deal(self._samples(inputs), 1, len(inputs))[0]  # the last batch may be smaller
         trl = Internals(self)
@@ -94,7 +96,7 @@ class RowsTrainer(DealingTrainer):
         finally:
             self.accelerator.sync_gradients = before
 
-    def _share_of_loss(self, model: Any, part: Tensors, *more: Any) -> Any:
+    def _share_of_loss(self, model: torch.nn.Module, part: Tensors, *more: bool) -> torch.Tensor:
         if "factors" not in part:
             return super().compute_loss(model, part, *more) * part["share"]
         terms = self._terms = Terms(self, part)
@@ -110,7 +112,7 @@ class RowsTrainer(DealingTrainer):
             )
         return loss * part["share"]
 
-    def _loss_of_part(self, part: Tensors, usual: Callable[[], Any]) -> Any:
+    def _loss_of_part(self, part: Tensors, usual: Callable[[], torch.Tensor]) -> torch.Tensor:
         with self._reading(part), self._unlogged() if part.get("unlogged") else contextlib.nullcontext():
             return usual()
 
@@ -135,10 +137,10 @@ class RowsTrainer(DealingTrainer):
         finally:
             self._part = None
 
-    def _scores(self, model: Any, usual: Forward) -> Any:
+    def _scores(self, model: torch.nn.Module, usual: Forward) -> Scores:
         part = self._part or {}
 
-        def forward() -> Any:
+        def forward() -> Scores:
             if "packed" in part:
                 return (*part["packed"].scores(model, self.accelerator, usual.responses), None)
             # A plain script keeps even the rounding of TRL. The noise of NEFTune depends on the width.
@@ -186,7 +188,7 @@ class RowsTrainer(DealingTrainer):
         return self._tensors(responses) | {"packed": Packed(rows)}
 
     def _tensors(self, rows: Sequence[Sample]) -> Tensors:
-        def padded(arrays: Sequence[NDArray[Any]], side: str = "right", value: int = 0) -> Any:
+        def padded(arrays: Sequence[NDArray[np.generic]], side: str = "right", value: int = 0) -> torch.Tensor:
             dtype = torch.float32 if arrays[0].dtype.kind == "f" else torch.long
             tensors = [torch.tensor(one, dtype=dtype) for one in arrays]
             return pad(tensors, value, side, self.pad_to_multiple_of).to(self.accelerator.device)
@@ -245,7 +247,7 @@ class RowsTrainer(DealingTrainer):
             made[name] = torch.cat([prompts, responses], dim=1)
         return {name: tensor.to(self.accelerator.device) for name, tensor in made.items()} | listed
 
-    def _logprobs(self, model: Any, part: Tensors) -> Any:
+    def _logprobs(self, model: torch.nn.Module, part: Tensors) -> torch.Tensor:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
         with (
             torch.no_grad(),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import collections
 import math
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..._agents import rollout_reward
 from ..._large import stored_info
@@ -15,6 +15,9 @@ from .._samples import sample_of
 from .advantages import deviation, mean
 from .generation import Record
 from .internals import Internals, redact_secrets
+
+if TYPE_CHECKING:
+    from trl import GRPOTrainer
 
 
 class Completion:
@@ -112,7 +115,7 @@ def _of_each_reward(everyone: Sequence[Completion]) -> dict[str, float]:
     }
 
 
-def add_to_table(trainer: Any, everyone: Sequence[Completion]) -> None:
+def add_to_table(trainer: GRPOTrainer, everyone: Sequence[Completion]) -> None:
     """Fills the table of `log_completions`. With the rewards of a job, it shows the last row of each rollout."""
     logs = Internals(trainer).logs
     for one in everyone:

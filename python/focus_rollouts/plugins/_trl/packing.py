@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import torch
@@ -15,10 +15,17 @@ from .. import _tree_attention
 from .._samples import Sample
 from .internals import METHODS_OF_THE_LOSS, Internals
 
+if TYPE_CHECKING:
+    from accelerate import Accelerator
+    from peft import PeftModel
+    from transformers import PreTrainedModel
+    from transformers.modeling_outputs import BaseModelOutputWithPast
+    from trl import GRPOTrainer
+
 _SUMS_OVER_ROWS = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
 
 
-def unpackable(trainer: Any, ours: type) -> str:
+def unpackable(trainer: GRPOTrainer, ours: type) -> str:
     """Returns why the trainer must compute single rows, or "" if it may pack. ours: the class whose loss can read a pack."""
     model, args = trainer.model, trainer.args
     adapters = model.peft_config.values() if is_peft_model(model) else ()
@@ -45,7 +52,7 @@ def unpackable(trainer: Any, ours: type) -> str:
     return _tree_attention.unsupported(_base(model)) or next((text for text, found in problems.items() if found), "")
 
 
-def bound_to_passes(trainer: Any) -> str:
+def bound_to_passes(trainer: GRPOTrainer) -> str:
     """Returns the setting with which the loss depends on which rows share a pass, or "" if rows may move."""
     settings = {
         f"loss_type={trainer.loss_type!r}": trainer.loss_type not in _SUMS_OVER_ROWS,
@@ -55,7 +62,7 @@ def bound_to_passes(trainer: Any) -> str:
     return next((name for name, found in settings.items() if found), "")
 
 
-def hindrance(trainer: Any) -> str:
+def hindrance(trainer: GRPOTrainer) -> str:
     """Returns what keeps the rows of a rollout from sharing one pack, or "" if nothing does."""
     if setting := bound_to_passes(trainer):
         return f"{setting} depends on the sequences of a forward pass, so only those share their prefixes"
@@ -79,7 +86,9 @@ class Packed:
                 own = self._pack.rows == number
                 self._support[own, : mask.shape[1]] = mask[self._columns[own]]
 
-    def scores(self, model: Any, accelerator: Any, width: int) -> tuple[torch.Tensor, torch.Tensor | None]:
+    def scores(
+        self, model: torch.nn.Module, accelerator: Accelerator, width: int
+    ) -> tuple[torch.Tensor, torch.Tensor | None]:
         """Returns the logprobs and entropies of the responses, of shape [rows, width]. Tokens that are not trained get 0."""
         base, device = _base(accelerator.unwrap_model(model)), accelerator.device
         predictors, targets, rows, columns = (
@@ -91,7 +100,7 @@ class Packed:
             given["support_ids"] = torch.as_tensor(self._support, device=device)[None]
 
         # TRL's output layer takes one label for each hidden state, and the token before a branch predicts several.
-        def one_for_each_term(_: Any, __: Any, output: Any) -> None:
+        def one_for_each_term(_: torch.nn.Module, __: object, output: BaseModelOutputWithPast) -> None:
             output.last_hidden_state = output.last_hidden_state[:, predictors]
 
         with base.base_model.register_forward_hook(one_for_each_term), accelerator.autocast():
@@ -103,7 +112,7 @@ class Packed:
         return as_rows(out.log_probs), None if out.entropy is None else as_rows(out.entropy)
 
 
-def _base(model: Any) -> Any:
+def _base(model: PreTrainedModel | PeftModel) -> PreTrainedModel:
     return model.get_base_model() if is_peft_model(model) else model
 
 

@@ -36,7 +36,7 @@ class Peers:
         self._failure = ""  # of another rank
         _all.add(self)
 
-    def exchange(self, value: Any) -> list[Any]:
+    def exchange(self, value: object) -> list[Any]:
         """Returns the values of all ranks, in their order."""
         if self._rank:
             self._send("value", value)

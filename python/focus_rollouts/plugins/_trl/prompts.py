@@ -5,11 +5,16 @@ from __future__ import annotations
 import json
 import pathlib
 import shutil
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from transformers.utils import get_json_schema
 
 from .internals import Internals
+
+if TYPE_CHECKING:
+    from trl import GRPOTrainer
+
+    from .loss import RowsTrainer
 
 # transformers also describes what a tool returns. A tool of focus has no such field, so the template puts it back.
 _WHOLE_SCHEMAS = """\
@@ -31,7 +36,7 @@ def images_of(row: dict[str, Any]) -> list[Any]:
     return [image for image in listed or () if image is not None]
 
 
-def write_template(trainer: Any, folder: str, prompt: Any) -> str:
+def write_template(trainer: GRPOTrainer, folder: str, prompt: object) -> str:
     """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL. Returns the template."""
     template = _for_text(Internals(trainer), prompt) if isinstance(prompt, str) else _for_messages(trainer)
     # The job refuses a variable that its template never reads. TRL ignores it, so a script keeps it when the model changes.
@@ -58,7 +63,7 @@ def _for_text(internals: Internals, prompt: str) -> str:
     )
 
 
-def _for_messages(trainer: Any) -> str:
+def _for_messages(trainer: GRPOTrainer) -> str:
     template = trainer.chat_template or trainer.processing_class.chat_template
     if not isinstance(template, str):
         template = Internals(trainer).tokenizer.get_chat_template(tools=trainer.tools or None)
@@ -70,7 +75,7 @@ def _literal(value: object) -> str:
     return repr(json.loads(json.dumps(value)))  # Jinja reads Python's None and escapes, but not those of JSON
 
 
-def warn_of_other_ids(trainer: Any, prompt: Any, source: str | None, ids: list[int]) -> bool:
+def warn_of_other_ids(trainer: RowsTrainer, prompt: object, source: str | None, ids: list[int]) -> bool:
     """Warns if TRL gives a prompt other ids than the job has, and says whether it has warned."""
     theirs = Internals(trainer).prompt_ids(prompt, source)
     if theirs == ids:

@@ -7,8 +7,8 @@ import collections
 import copy
 import itertools
 import math
-from collections.abc import Callable, Iterator
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import torch
 
@@ -25,6 +25,10 @@ from .internals import (
     prepare_multimodal_messages,
 )
 from .prompts import images_of
+
+if TYPE_CHECKING:
+    from transformers import PreTrainedTokenizerBase
+    from trl import GRPOTrainer
 
 RECORD = "focus_record"
 """The key beside a score that names its `Record`. Its value is a text, because a number would become a metric."""
@@ -87,7 +91,7 @@ async def score(generation: Generation, place: int, rollouts: list[Rollout]) -> 
     return results
 
 
-def _result(trainer: Any, rewards: tuple[float, ...]) -> dict[str, Any]:
+def _result(trainer: GRPOTrainer, rewards: tuple[float, ...]) -> dict[str, Any]:
     terms = [
         term
         for term in zip(trainer.reward_func_names, trainer.reward_weights.tolist(), rewards)
@@ -97,7 +101,7 @@ def _result(trainer: Any, rewards: tuple[float, ...]) -> dict[str, Any]:
     return {name: reward for name, _, reward in terms} | {"score": total}
 
 
-async def _call_each(trainer: Any, given: dict[str, Any], episodes: Episodes) -> list[list[float]]:
+async def _call_each(trainer: GRPOTrainer, given: dict[str, Any], episodes: Episodes) -> list[list[float]]:
     """Returns the rewards of each function. Async ones run last, and at the same time."""
     returned = {}
     waiting = {}
@@ -115,7 +119,7 @@ async def _call_each(trainer: Any, given: dict[str, Any], episodes: Episodes) ->
     return [_numbers(name, returned[i], len(given["prompts"])) for i, name in enumerate(trainer.reward_func_names)]
 
 
-def _call(function: Any, given: dict[str, Any], episodes: Episodes) -> Any:
+def _call(function: Callable[..., Any], given: Mapping[str, object], episodes: Episodes) -> Any:
     """Returns the rewards of a function, or an awaitable of them."""
     asked = asked_by(function)
     if not asked:
@@ -126,7 +130,7 @@ def _call(function: Any, given: dict[str, Any], episodes: Episodes) -> Any:
     return asyncio.gather(*results) if is_async_callable(function) else results
 
 
-def _numbers(name: str, returned: Any, count: int) -> list[float]:
+def _numbers(name: str, returned: Iterable[Any], count: int) -> list[float]:
     # A reward that was written for a job can explain its score.
     scores = [
         value.get("score", value.get("reward", value)) if isinstance(value, dict) else value for value in returned
@@ -139,7 +143,9 @@ def _numbers(name: str, returned: Any, count: int) -> list[float]:
     return numbers
 
 
-def _ask_model(trainer: Any, model: Any, tokenizer: Any, given: dict[str, Any]) -> Any:
+def _ask_model(
+    trainer: GRPOTrainer, model: torch.nn.Module, tokenizer: PreTrainedTokenizerBase, given: dict[str, Any]
+) -> Any:
     wholes = [prompt + completion for prompt, completion in zip(given["prompts"], given["completions"])]
     texts = [
         whole
@@ -158,12 +164,12 @@ def _prompt(generation: Generation, place: int, episode: Episode | None) -> Any:
     return prepare_multimodal_messages(prompt, images=images) if images else prompt
 
 
-def parses_replies(tokenizer: Any) -> bool:
+def parses_replies(tokenizer: PreTrainedTokenizerBase) -> bool:
     """Says whether TRL takes reasoning and calls out of the content of a reply."""
     return any(getattr(tokenizer, name, None) is not None for name in ("response_template", "response_schema"))
 
 
-def _completion(trainer: Any, prompt: Any, rollout: Rollout, tools: list[Any]) -> Any:
+def _completion(trainer: GRPOTrainer, prompt: object, rollout: Rollout, tools: list[Callable[..., object]]) -> Any:
     """Returns the text or the messages after the prompt. They end with a reply, because TRL drops a result that the model has not read."""
     if isinstance(prompt, str):
         return Internals(trainer).tokenizer.decode(rollout.ids, skip_special_tokens=True)
@@ -186,13 +192,17 @@ def _completion(trainer: Any, prompt: Any, rollout: Rollout, tools: list[Any]) -
     return messages
 
 
-def _have_run(shown: list[dict[str, Any]], results: list[dict[str, Any]], tools: list[Any]) -> bool:
+def _have_run(
+    shown: list[dict[str, object]], results: list[dict[str, object]], tools: list[Callable[..., object]]
+) -> bool:
     """Says whether the messages after a reply are these results. If it calls a tool of a context manager, none of its calls reaches the script."""
     known = {tool.__name__ for tool in tools} | {result["name"] for result in results}
     return all(message.get("name") in known for message in shown)
 
 
-def _parsed_replies(tokenizer: Any, rollout: Rollout, tools: list[Any]) -> Iterator[dict[str, Any]]:
+def _parsed_replies(
+    tokenizer: PreTrainedTokenizerBase, rollout: Rollout, tools: list[Callable[..., object]]
+) -> Iterator[dict[str, Any]]:
     end = 0
     for reply in rollout.replies:
         ids = reply.get("ids") or []

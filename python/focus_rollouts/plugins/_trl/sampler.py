@@ -8,7 +8,7 @@ import resource
 import shlex
 import socket
 from collections.abc import Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from accelerate.utils import gather_object
 
@@ -19,6 +19,11 @@ from .._sampler.transformers import TransformersEngine
 from .._sampler.vllm import VllmEngine
 from . import internals
 from .peers import Peers
+
+if TYPE_CHECKING:
+    from peft import PeftModel
+    from transformers import PreTrainedModel
+    from trl import GRPOConfig, GRPOTrainer
 
 _USUAL_CONNECTIONS = 512
 _USE_A_SERVER = (
@@ -34,11 +39,13 @@ def names_policy(file: JobFile) -> bool:
     return bool(file.section("policy").keys() - {*_OF_ANY_KIND})
 
 
-def samples_itself(args: Any, file: JobFile, workers: object) -> bool:
+def samples_itself(args: GRPOConfig, file: JobFile, workers: object) -> bool:
     return _is_default(args, file) and not any(_obstacles("", args, file, workers).values())
 
 
-def sampler_problems(model: Any, args: Any, file: JobFile, workers: object) -> dict[str, object]:
+def sampler_problems(
+    model: str | PreTrainedModel | PeftModel, args: GRPOConfig, file: JobFile, workers: object
+) -> dict[str, object]:
     """Returns why nothing can sample, for `refuse`. A job file without vLLM can always use the local engine."""
     if not _is_default(args, file) or not args.use_vllm and file.path != os.devnull:
         return {}
@@ -46,11 +53,11 @@ def sampler_problems(model: Any, args: Any, file: JobFile, workers: object) -> d
     return _obstacles(name or "MODEL", args, file, workers)
 
 
-def _is_default(args: Any, file: JobFile) -> bool:
+def _is_default(args: GRPOConfig, file: JobFile) -> bool:
     return bool(args.vllm_mode == "colocate") if args.use_vllm else not names_policy(file)
 
 
-def _obstacles(model: str, args: Any, file: JobFile, workers: object) -> dict[str, object]:
+def _obstacles(model: str, args: GRPOConfig, file: JobFile, workers: object) -> dict[str, object]:
     server = _USE_A_SERVER.format(model=shlex.quote(model))
     found = {
         f"the trainer's own model samples only on one machine, and this training has several. {server}": has_several_machines(
@@ -79,7 +86,7 @@ def _obstacles(model: str, args: Any, file: JobFile, workers: object) -> dict[st
     }
 
 
-def has_several_machines(args: Any) -> bool:
+def has_several_machines(args: GRPOConfig) -> bool:
     if local := os.environ.get("LOCAL_WORLD_SIZE"):  # accelerate and torchrun set it
         return bool(int(local) < args.world_size)
     return args.world_size > 1 and len(set(gather_object([socket.gethostname()]))) > 1
@@ -88,7 +95,7 @@ def has_several_machines(args: Any) -> bool:
 class Sampler:
     """Serves the model of a `GRPOTrainer`, or its colocated vLLM. Each rank is one replica, which starts when it is first needed."""
 
-    def __init__(self, trainer: Any, file: JobFile) -> None:
+    def __init__(self, trainer: GRPOTrainer, file: JobFile) -> None:
         self._trainer = trainer
         self._file = file
         self._server: Server | None = None

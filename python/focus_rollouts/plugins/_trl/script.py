@@ -8,9 +8,9 @@ import hashlib
 import itertools
 import json
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from inspect import Parameter, Signature
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from transformers.utils import get_json_schema
 
@@ -26,6 +26,11 @@ from .metrics import Completion, is_zero, metrics_of
 from .peers import Peers
 from .rewards import RECORD, Rollout, score
 
+if TYPE_CHECKING:
+    from trl import GRPOConfig
+
+    from .loss import RowsTrainer
+
 _NO_LIMIT = 2**30
 _STEPS_WITH_FOLDS = 100
 _TRUTHS = ("ground_truth", "answer", "solution")  # the viewer shows them
@@ -36,7 +41,12 @@ class Script:
 
     _generation: Generation
 
-    def __init__(self, tools: Any, environment_factory: Any, reward_funcs: Any = None) -> None:
+    def __init__(
+        self,
+        tools: Sequence[Callable[..., object]] | None,
+        environment_factory: Callable[[], object] | Mapping[str, Callable[[], object]] | None,
+        reward_funcs: object = None,
+    ) -> None:
         self._takes_episodes = any(map(asked_by, reward_funcs if isinstance(reward_funcs, list) else [reward_funcs]))
         sources: list[str | None] = [None] if tools or environment_factory else []
         if isinstance(environment_factory, dict):
@@ -84,7 +94,7 @@ class Script:
         vars(reward_funcs)["__signature__"] = Signature(parameters)
         return reward_funcs
 
-    async def _score(self, completions: Any, place: Any = None, **given: Any) -> list[Any]:
+    async def _score(self, completions: list[list[dict[str, Any]]], place: Any = None, **given: Any) -> list[Any]:
         generation = self._generation
         absent = [None] * len(completions)
         rollouts = map(
@@ -103,7 +113,7 @@ class Script:
             generation.errors.append(error)
         return absent
 
-    def begin(self, trainer: Any, rows: list[dict[str, Any]], ranks: int = 1) -> Generation:
+    def begin(self, trainer: RowsTrainer, rows: list[dict[str, object]], ranks: int = 1) -> Generation:
         """Lets the functions be called for the rows of a generation. ranks: how many processes call them."""
         self._generation = Generation(trainer, rows, ranks)
         for name, kind in self._episodes.items():
@@ -115,7 +125,9 @@ class Script:
         return self._generation
 
     @contextlib.contextmanager
-    def playing(self, trainer: Any, rows: list[dict[str, Any]], folder: str) -> Iterator[list[dict[str, Any]]]:
+    def playing(
+        self, trainer: RowsTrainer, rows: list[dict[str, object]], folder: str
+    ) -> Iterator[list[dict[str, Any]]]:
         """Yields the tasks for the rows of a generation, in the main process. folder: that of the job's tokenizer."""
         self.begin(trainer, rows, self.others.count if self.others else 1)
         if self._episodes and isinstance(self._generation.prompt(0), str):
@@ -226,7 +238,7 @@ class Script:
             )
 
 
-def _max_steps(args: Any, file: JobFile) -> int:
+def _max_steps(args: GRPOConfig, file: JobFile) -> int:
     """In TRL only the tokens limit a rollout. But each fold gives it all tokens again, so then the steps must end it."""
     if not file.compacts:
         return int(args.max_completion_length or 2**16)

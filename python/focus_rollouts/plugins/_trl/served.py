@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from trl import GRPOTrainer
 
 
-def served_adapter(trainer: Any) -> str | None:
+def served_adapter(trainer: GRPOTrainer) -> str | None:
     """Returns the name under which TRL has last loaded its adapter, or None if it sends whole weights."""
     if not trainer.use_vllm:
         return None
@@ -13,7 +16,7 @@ def served_adapter(trainer: Any) -> str | None:
     return name if isinstance(name, str) else None
 
 
-def model_keys(trainer: Any) -> dict[str, str]:
+def model_keys(trainer: GRPOTrainer) -> dict[str, str]:
     """Names the model that gets whole weights, because an earlier training may have left its adapter beside it.
 
     An adapter gets no key: its name changes with each step, and other keys would start another job.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING
 
 from transformers import PreTrainedModel, TrainingArguments
 from trl import GRPOConfig, GRPOTrainer
@@ -13,6 +13,10 @@ from .._jobfile import JobFile, Sampling
 from .._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
 from .advantages import needs_batch
 from .internals import METHODS_OF_GENERATION
+
+if TYPE_CHECKING:
+    from accelerate import ParallelismConfig
+    from peft import PeftModel
 
 _WITH_REWARDS_OF_A_JOB = [
     Only("reward_processing_classes", "it would not be used without reward_funcs"),
@@ -74,18 +78,18 @@ _KNOWN_IN_A_SCRIPT = Known(
 )
 
 
-def default_args(model: Any) -> Any:
+def default_args(model: str | PreTrainedModel | PeftModel) -> GRPOConfig:
     name = model if isinstance(model, str) else model.config.name_or_path
     return GRPOConfig(output_dir=name.rpartition("/")[2] + "-GRPO")
 
 
-def is_script(more: Mapping[str, Any]) -> bool:
+def is_script(more: Mapping[str, object]) -> bool:
     """Says whether the arguments of the trainer bring the rewards and the environment, in place of a job."""
     return any(more[name] not in (None, []) for name in ("reward_funcs", "tools", "environment_factory"))
 
 
 def script_problems(
-    trainer: type, args: Any, more: Mapping[str, Any], job: JobFile, file: JobFile, workers: object
+    trainer: type, args: GRPOConfig, more: Mapping[str, object], job: JobFile, file: JobFile, workers: object
 ) -> dict[str, object]:
     """Returns what does not go with the rewards of a script, for `refuse`. job: what the user has written, without the script."""
     rewards = more["reward_funcs"] if isinstance(more["reward_funcs"], list) else [more["reward_funcs"]]
@@ -109,13 +113,13 @@ def script_problems(
     }
 
 
-def parallelism_problems(config: Any) -> dict[str, object]:
+def parallelism_problems(config: ParallelismConfig | None) -> dict[str, object]:
     """config: accelerate's `ParallelismConfig`, or None."""
     text = "ranks with tensor parallelism need the same sequences, and each rank gets its own: set tp_size to 1, and shard with FSDP or ZeRO-3"
     return {text: getattr(config, "tp_size", 1) > 1}
 
 
-def scores_several_tasks(args: Any, rewards: Any) -> bool:
+def scores_several_tasks(args: GRPOConfig, rewards: object) -> bool:
     """Says whether TRL would give a reward function the completions of several tasks in one call."""
     functions = [
         one
@@ -131,14 +135,14 @@ def _chooses(job: JobFile, key: str) -> bool:
     return job.has(key) and (not section or not section.keys().isdisjoint({"kind", "path", "text"}))
 
 
-def settings_of(args: Any) -> dict[str, Any]:
+def settings_of(args: GRPOConfig) -> dict[str, object]:
     """Returns the fields that TRL's classes add to those of transformers. The fields of the user's subclass are for the user's code."""
     theirs = next(kind for kind in type(args).__mro__ if kind.__module__.startswith("trl."))
     general = {field.name for field in dataclasses.fields(TrainingArguments)}
     return {field.name: getattr(args, field.name) for field in dataclasses.fields(theirs) if field.name not in general}
 
 
-def follow(args: Any, more: Mapping[str, Any], file: JobFile) -> dict[str, object]:
+def follow(args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[str, object]:
     """Gives the job TRL's settings for advantages. Returns the problems, for `refuse`. more: other arguments of the trainer."""
     corrected = args.use_vllm and args.vllm_importance_sampling_correction
     how = Sampling(1, None, args.temperature, args.top_p, args.top_k, args.min_p)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -15,6 +15,10 @@ from .. import _releases
 from .._samples import Sample
 from .internals import METHODS_BEFORE_THE_LOSS, METHODS_OF_THE_LOSS, Internals
 
+if TYPE_CHECKING:
+    from accelerate import Accelerator
+    from trl import GRPOTrainer
+
 # Each term of these losses is a multiple of its advantage, and their divisors do not depend on the rows of a pass.
 _LOSSES = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
 _KNOWN_MODULES = ("trl.trainer.grpo_trainer", "transformers.trainer", "focus_rollouts.plugins.")
@@ -22,7 +26,7 @@ _KNOWN_MODULES = ("trl.trainer.grpo_trainer", "transformers.trainer", "focus_rol
 _CHECKED_TOKENS = 128
 
 
-def may_skip(trainer: Any) -> bool:
+def may_skip(trainer: GRPOTrainer) -> bool:
     """Says whether a sequence whose advantages are all 0 is known to have no effect on an update."""
     release = tuple(map(int, trl.__version__.split(".")[:2]))
     return all(
@@ -56,7 +60,7 @@ def needed(rows: Sequence[Sample]) -> list[Sample]:
     return kept
 
 
-def may_idle(accelerator: Any) -> bool:
+def may_idle(accelerator: Accelerator) -> bool:
     """Says whether a step that does not end an update may make no pass. FSDP and DeepSpeed expect one in each step."""
     return accelerator.distributed_type in (DistributedType.NO, DistributedType.MULTI_CPU, DistributedType.MULTI_GPU)
 
@@ -65,13 +69,13 @@ def _has_gradient(row: Sample) -> bool:
     return bool(np.any(row.mask) and np.any(row.advantages))
 
 
-def _has_separate_experts(model: Any) -> bool:
+def _has_separate_experts(model: torch.nn.Module) -> bool:
     """An expert with weights of its own has no gradient unless a token reaches it, and AdamW then leaves it out."""
     lists = (torch.nn.ModuleList, torch.nn.ModuleDict)
     return any(name.endswith("experts") and isinstance(module, lists) for name, module in model.named_modules())
 
 
-def _is_known(trainer: Any, name: str) -> bool:
+def _is_known(trainer: GRPOTrainer, name: str) -> bool:
     """Looks at all classes, because `super()` also reaches one that follows `FocusTrainer` among the bases."""
     owners = (trainer, *inspect.getmro(type(trainer)))
     methods = [vars(owner)[name] for owner in owners if name in vars(owner)]

@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import torch
 
@@ -18,6 +18,9 @@ from .._samples import Sample
 from .._updates import Part, by_rollout
 from .internals import Internals
 from .width import Scores
+
+if TYPE_CHECKING:
+    from trl import GRPOTrainer
 
 _MEANS_WITHIN_ROWS = ("grpo", "sapo")
 
@@ -78,7 +81,7 @@ class _Beta(float):
 class Terms:
     """Applies the factors and weights of a pass, during one computation of its loss."""
 
-    def __init__(self, trainer: Any, part: dict[str, Any]) -> None:
+    def __init__(self, trainer: GRPOTrainer, part: dict[str, Any]) -> None:
         self._trainer = trainer
         self._factors: Factors = part["factors"]
         self._mask = part["tool_mask"]

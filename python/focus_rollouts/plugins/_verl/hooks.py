@@ -3,25 +3,42 @@
 from __future__ import annotations
 
 import functools
-from typing import Any
+from typing import TYPE_CHECKING, Protocol
 
 from verl.utils.debug import marked_timer
 
 from .._jobfile import refuse
+from .._metrics import Means
+from .._player import Player
 from .images import image_problems
+from .updates import HasUpdates
+
+if TYPE_CHECKING:
+    from transfer_queue import KVBatchMeta
+    from verl.experimental.agent_loop import AgentLoopManager
+    from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 
 
-def install(trainer_class: Any, manager_class: Any) -> None:
+class Manager(HasUpdates, Protocol):
+    """The part of `FocusManager` that the hooks use."""
+
+    _player: Player
+    _metrics: dict[str, Means]  # by partition: train or val
+
+
+def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> None:
     """Wraps four methods of the trainer. They work as before if it has another manager."""
     fit, compute_metrics, validate = trainer_class.fit, trainer_class._compute_metrics, trainer_class._validate
     prepare_step = trainer_class.prepare_step
 
-    def played(trainer: Any, partition: str, prefix: str) -> Any:
+    def played(trainer: PPOTrainer, partition: str, prefix: str) -> dict[str, float]:
         manager = trainer.agent_loop_manager
         return manager._metrics[partition].take(prefix) if isinstance(manager, manager_class) else {}
 
     @functools.wraps(fit)
-    def tell_and_fit(trainer: Any, agent_loop_manager: Any, *args: Any, **more: Any) -> Any:
+    def tell_and_fit(
+        trainer: PPOTrainer, agent_loop_manager: AgentLoopManager, *args: object, **more: object
+    ) -> object:
         if isinstance(agent_loop_manager, manager_class):
             refuse("verl", image_problems(trainer, agent_loop_manager._player.file))
             agent_loop_manager._player.trainer = {
@@ -32,7 +49,7 @@ def install(trainer_class: Any, manager_class: Any) -> None:
         return fit(trainer, agent_loop_manager, *args, **more)
 
     @functools.wraps(prepare_step)
-    def prepare_and_time(trainer: Any, *args: Any, **more: Any) -> Any:
+    def prepare_and_time(trainer: PPOTrainer, *args: object, **more: object) -> object:
         if not isinstance(trainer.agent_loop_manager, manager_class):
             return prepare_step(trainer, *args, **more)
         # verl's own manager only submits the prompts here, so verl starts this timer later. The two times add up.
@@ -40,7 +57,9 @@ def install(trainer_class: Any, manager_class: Any) -> None:
             return prepare_step(trainer, *args, **more)
 
     @functools.wraps(compute_metrics)
-    def compute_and_add(trainer: Any, batch: Any, metrics: dict[str, Any], *args: Any, **more: Any) -> Any:
+    def compute_and_add(
+        trainer: PPOTrainer, batch: KVBatchMeta, metrics: dict[str, object], *args: object, **more: object
+    ) -> object:
         metrics.update(played(trainer, "train", ""))
         result = compute_metrics(trainer, batch, metrics, *args, **more)
         if isinstance(trainer.agent_loop_manager, manager_class):
@@ -48,7 +67,7 @@ def install(trainer_class: Any, manager_class: Any) -> None:
         return result
 
     @functools.wraps(validate)
-    def validate_and_add(trainer: Any, *args: Any, **more: Any) -> Any:
+    def validate_and_add(trainer: PPOTrainer, *args: object, **more: object) -> object:
         return validate(trainer, *args, **more) | played(trainer, "val", "val-aux/")
 
     trainer_class.fit = tell_and_fit

@@ -5,15 +5,18 @@ from __future__ import annotations
 import importlib.metadata
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .._jobfile import JobFile
+
+if TYPE_CHECKING:
+    from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 
 # The route of this vLLM has no content_parts, and this SGLang cannot return its prompt.
 _TOO_OLD = {"vllm": (0, 24, 0), "sglang": (0, 5, 12)}
 
 
-def image_problems(trainer: Any, file: JobFile) -> dict[str, object]:
+def image_problems(trainer: PPOTrainer, file: JobFile) -> dict[str, object]:
     """Returns the problems, for `refuse`. What is not certain here is left to the job, which asks the servers."""
     server = _server_without_images(trainer.config.actor_rollout_ref.rollout.get("name", ""))
     if not server or file.ignores_media:

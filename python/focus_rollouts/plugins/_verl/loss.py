@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import torch
 import transfer_queue as tq
@@ -14,10 +14,17 @@ from verl.utils.metric import Metric
 from verl.workers.utils.losses import ppo_loss
 from verl.workers.utils.padding import no_padding_2_padding
 
+if TYPE_CHECKING:
+    from transfer_queue import KVBatchMeta
+    from verl.trainer.ppo.v1.trainer_base import PPOTrainer
+    from verl.workers.config import ActorConfig
+
 _WEIGHTS = "focus_weights"
 
 
-def weigh(trainer: Any, batch: Any, factors: Mapping[str, float], weights: Mapping[str, torch.Tensor]) -> Any:
+def weigh(
+    trainer: PPOTrainer, batch: KVBatchMeta, factors: Mapping[str, float], weights: Mapping[str, torch.Tensor]
+) -> KVBatchMeta:
     """Multiplies the loss of each trained row by its factor, and its KL and entropy also by its weights."""
     if all(factor == 1 and weights[key].eq(weights[key].bool()).all() for key, factor in factors.items()):
         return batch
@@ -34,10 +41,14 @@ def weigh(trainer: Any, batch: Any, factors: Mapping[str, float], weights: Mappi
     return tq.kv_batch_put(keys=batch.keys, partition_id=batch.partition_id, fields=TensorDict(fields, len(batch)))
 
 
-def _weighted_loss(config: Any) -> Callable[..., Any]:
+def _weighted_loss(config: ActorConfig) -> Callable[..., Any]:
     """Returns verl's loss with weights. Ray sends an inner function by value, so the workers need not import focus."""
 
-    def loss_with_weights(model_output: Any, data: Any, dp_group: Any = None) -> Any:
+    def loss_with_weights(
+        model_output: Mapping[str, torch.Tensor],
+        data: TensorDict,
+        dp_group: torch.distributed.ProcessGroup | None = None,
+    ) -> Any:
         loss, metrics = ppo_loss(config, model_output, data, dp_group)
         if _WEIGHTS not in data:
             return loss, metrics
@@ -51,7 +62,7 @@ def _weighted_loss(config: Any) -> Callable[..., Any]:
             kl = kl_penalty(logprobs, padded["ref_log_prob"], config.kl_loss_type)
             terms.append(("kl_loss", config.kl_loss_coef, kl))
 
-        def average(values: Any) -> Any:
+        def average(values: torch.Tensor) -> torch.Tensor:
             return agg_loss(values, padded["response_mask"].bool(), config.loss_agg_mode, **config.global_batch_info)
 
         for name, coefficient, values in terms:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 import torch
 from verl.trainer.ppo.padding_utils import upsample_batch_to_divisible_size
@@ -15,14 +15,18 @@ from verl.utils.seqlen_balancing import (
     log_seqlen_unbalance,
 )
 
+if TYPE_CHECKING:
+    from transfer_queue import KVBatchMeta
+    from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 
-def mini_batch_size(trainer: Any) -> int:
+
+def mini_batch_size(trainer: PPOTrainer) -> int:
     """Returns the rollouts of one update, as the user has set them."""
     settings = trainer.config.actor_rollout_ref
     return int(settings.actor.ppo_mini_batch_size * settings.rollout.n)
 
 
-def spread(trainer: Any, batch: Any) -> None:
+def spread(trainer: PPOTrainer, batch: KVBatchMeta) -> None:
     """Spreads the padding that verl has put last. After a failed rollout, a few leftover rows would else get a whole update."""
     real = [not tag.get("is_padding") for tag in batch.tags]
     steps, rest = divmod(len(real), mini_batch_size(trainer))
@@ -44,7 +48,9 @@ def _spread_order(real: Sequence[bool], ranks: int, steps: int) -> list[int]:
     return order
 
 
-def filled(trainer: Any, batch: Any, updates: Sequence[list[int]], metrics: dict[str, float]) -> Any:
+def filled(
+    trainer: PPOTrainer, batch: KVBatchMeta, updates: Sequence[list[int]], metrics: dict[str, float]
+) -> KVBatchMeta:
     """Returns a batch with these updates, which are lists of places. Untrained rows and padding give them one size."""
     ranks = max(_ranks_of_workers(trainer)) + 1
     unit = math.lcm(ranks, _unit(trainer))
@@ -64,7 +70,7 @@ def filled(trainer: Any, batch: Any, updates: Sequence[list[int]], metrics: dict
     return batch
 
 
-def _unit(trainer: Any) -> int:
+def _unit(trainer: PPOTrainer) -> int:
     """Returns a number of rows whose multiples the actor and the reference can cut into micro-batches.
 
     They can cut the user's mini-batch, and also a micro-batch for each worker, however the workers divide the model.
@@ -80,7 +86,7 @@ def _unit(trainer: Any) -> int:
     return math.gcd(mini_batch_size(trainer), workers * math.lcm(*filter(None, sizes)))
 
 
-def _ranks_of_workers(trainer: Any) -> list[int]:
+def _ranks_of_workers(trainer: PPOTrainer) -> list[int]:
     """Returns the data-parallel rank of each worker."""
     group = trainer.actor_rollout_wg
     return list(group._dispatch_info.get("actor") or group._query_dispatch_info("actor"))

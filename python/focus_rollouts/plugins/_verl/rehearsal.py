@@ -6,7 +6,6 @@ import os
 import subprocess
 import sys
 from collections.abc import Mapping
-from typing import Any
 
 from ... import _program
 from ..._wire import JobError
@@ -16,7 +15,7 @@ from .._player import Player
 _REFUSED = 2
 
 
-def rehearse(player: Player, keys: Mapping[str, Any], tasks: str, program: Path | None) -> None:
+def rehearse(player: Player, keys: Mapping[str, object], tasks: str, program: Path | None) -> None:
     """Prints the report, and raises `JobError` if a check has failed. The servers keep their weights.
 
     tasks: a file of the trainer's tasks. The sources of a mixture play their own.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .._jobfile import JobFile, Sampling
 from .._settings import (
@@ -17,6 +17,9 @@ from .._settings import (
     Only,
     divisor_of_trees,
 )
+
+if TYPE_CHECKING:
+    from omegaconf import DictConfig
 
 _TOKEN_LOSSES = ["vanilla", "dppo_tv", "dppo_kl", "gpg", "clip_cov", "kl_cov", "dro", "cispo", "bypass_mode"]
 _ROLLOUT, _ACTOR, _BUFFER = (
@@ -170,7 +173,7 @@ def tree_warnings(settings: Mapping[str, Any]) -> Iterator[str]:
         yield divisor_of_trees(f"{averaging}={settings[averaging]}", f"{_ROLLOUT}.n")
 
 
-def split_batch_problems(config: Any) -> dict[str, object]:
+def split_batch_problems(config: DictConfig) -> dict[str, object]:
     """Returns the problems of a batch with divided rollouts. The start cannot know of a rewritten history."""
     loss = config.actor_rollout_ref.actor.policy_loss.loss_mode
     # The factors of `_verl.updates` follow loss_agg_mode, which sapo and geo_mean ignore.

@@ -7,7 +7,7 @@ import functools
 import math
 import statistics
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 import torch
 
@@ -16,6 +16,11 @@ from .._samples import Sample
 from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
 from . import loss, padding
 from .settings import split_batch_problems
+
+if TYPE_CHECKING:
+    from transfer_queue import KVBatchMeta
+    from verl.single_controller.ray import RayWorkerGroup
+    from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 
 # The other modes divide by the user's number of rollouts or by nothing, so they need no factor.
 _FACTORS = {"token-mean": by_weight, "seq-mean-token-mean": by_rollout}
@@ -52,7 +57,9 @@ class Updates:
             return {}
         return dict.fromkeys(("critic/score/mean", "critic/rewards/mean"), statistics.fmean(rewards.values()))
 
-    def balance(self, trainer: Any, batch: Any, metrics: dict[str, float], usual: Callable[[], Any]) -> Any:
+    def balance(
+        self, trainer: PPOTrainer, batch: KVBatchMeta, metrics: dict[str, float], usual: Callable[[], KVBatchMeta]
+    ) -> KVBatchMeta:
         """Returns the batch with its padding, in the order of its ranks and updates."""
         parts = [self._rows[key].part for key in batch.keys]
         rollouts = count_rollouts(parts)
@@ -69,7 +76,9 @@ class Updates:
         self._dealt = [[batch.keys[place] for place in update] for update in places]
         return padding.filled(trainer, batch, places, metrics)
 
-    def train(self, trainer: Any, batch: Any, usual: Callable[[Any], Any]) -> Any:
+    def train(
+        self, trainer: PPOTrainer, batch: KVBatchMeta, usual: Callable[[KVBatchMeta], KVBatchMeta]
+    ) -> KVBatchMeta:
         """Makes the updates that `balance` has dealt."""
         if not self._dealt:
             return usual(batch)
@@ -91,36 +100,44 @@ class Updates:
         return found
 
 
+class HasUpdates(Protocol):
+    """The part of `FocusManager` that the wrapped methods of verl's trainer use to make their updates."""
+
+    _updates: Updates
+
+
 class _SizedWorkers:
     """Stands for the workers during an update, because verl sets the size of a mini-batch right before it calls them."""
 
-    def __init__(self, workers: Any, size: int) -> None:
+    def __init__(self, workers: RayWorkerGroup, size: int) -> None:
         self._workers = workers
         self._size = size
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._workers, name)
 
-    def update_actor(self, batch: Any) -> Any:
+    def update_actor(self, batch: KVBatchMeta) -> Any:
         # global_batch_size stays the user's number of rollouts, by which the modes seq-mean-* divide.
         batch.extra_info["mini_batch_size"] = self._size
         batch.extra_info["dataloader_kwargs"]["shuffle"] = False  # it would move rows to other updates
         return self._workers.update_actor(batch)
 
 
-def install(trainer_class: Any, manager_class: Any) -> None:
+def install(trainer_class: type[PPOTrainer], manager_class: type[HasUpdates]) -> None:
     """Wraps two methods of the trainer, because verl has no hook between its choice of groups and the update."""
     balance, update = trainer_class._balance_batch, trainer_class._update_actor
 
     @functools.wraps(balance)
-    def deal_and_balance(trainer: Any, batch: Any, metrics: dict[str, float], *args: Any, **more: Any) -> Any:
+    def deal_and_balance(
+        trainer: PPOTrainer, batch: KVBatchMeta, metrics: dict[str, float], *args: object, **more: object
+    ) -> KVBatchMeta:
         usual = functools.partial(balance, trainer, batch, metrics, *args, **more)
         if not isinstance(trainer.agent_loop_manager, manager_class):
             return usual()
         return trainer.agent_loop_manager._updates.balance(trainer, batch, metrics, usual)
 
     @functools.wraps(update)
-    def update_as_dealt(trainer: Any, batch: Any, metrics: dict[str, float]) -> Any:
+    def update_as_dealt(trainer: PPOTrainer, batch: KVBatchMeta, metrics: dict[str, float]) -> KVBatchMeta:
         usual = functools.partial(update, trainer, metrics=metrics)
         if not isinstance(trainer.agent_loop_manager, manager_class):
             return usual(batch)
