@@ -13,13 +13,16 @@ from ..job import Path, Settings, _assignments
 
 _OF_ANY_KIND = ("chat_template_kwargs", "date", "history", "response_template", "template", "tokens", "tools", "window")
 _OF_ONE_SERVER = ("url", "urls", "urls_file", "dialect", "model", "version", "logprob_mode")
-_WHOLE_WINDOW = 2**24  # the policy lowers the limit of a reply to the room in its window
-_WHOLE_BATCH = 100_000  # the trainer's batch limits the rollouts, and the pool holds back what the servers cannot take
+# This limit of a reply stands for no limit. The policy lowers it to the room that is left in the context length.
+_WHOLE_WINDOW = 2**24
+# This concurrency stands for no limit. The trainer's batch limits the rollouts, and the pool of servers holds back the
+# requests that the servers cannot take.
+_WHOLE_BATCH = 100_000
 
 
 @dataclasses.dataclass(frozen=True)
 class Sampling:
-    """How a trainer wants a task to be played. A `top_k` below 1 and a `max_tokens` of None are no limit."""
+    """A trainer's group size and sampling parameters. A `top_k` below 1 and a `max_tokens` of None mean no limit."""
 
     size: int
     max_tokens: int | None
@@ -35,15 +38,15 @@ class Sampling:
 
 
 class JobFile:
-    """What a plug-in must know about a job before the servers run, and so before the job can start."""
+    """What a plug-in knows about a job before the job starts. The job cannot start until the trainer's servers run."""
 
     def __init__(self, path: Path | Keys, settings: Settings = (), program: Path | None = None) -> None:
-        self.keys = path if isinstance(path, Keys) else None  # it has the objects, if there are any
+        self.keys = path if isinstance(path, Keys) else None  # A `Keys` also holds the Python objects of the job.
         self.path = os.path.abspath(path.file if isinstance(path, Keys) else path)
-        if self.keys:  # the script may change its folder before the job starts
+        if self.keys:  # The script may change its working directory before the job starts.
             self.keys.file = self.path
         self.settings = self.keys.settings if self.keys else _assignments(settings)
-        # `focus help reference/formats` has its fields.
+        # `focus help reference/formats` lists the fields of the job's description.
         self._facts = _program.describe(program, self.path, self.settings)
         self._keys: dict[str, Any] = self._facts["keys"]
         refuse(
@@ -73,9 +76,10 @@ class JobFile:
         )
         self.teachers = [source["teacher"] for source in self._facts["sources"]]
         widths = {teacher.get("top_k", 0) if teacher else None for teacher in self.teachers}
-        # Trainers want a field for all rows or for none. So this is None unless all sources have teachers with the same top_k.
+        # A trainer wants a teacher's logprobs for all training sequences or for none. So `teacher_top_k` is None unless
+        # all sources have teachers with the same top_k.
         self.teacher_top_k: int | None = widths.pop() if len(widths) == 1 else None
-        # A split job has rows that train only a part of a rollout.
+        # A job is split if a training sequence can hold only a part of a rollout, as with trees and folds.
         self.split = self.tree or self._any_source("splits")
         self.compacts = self._any_source("compacts")
         self._credit: dict[str, Any] = {}
@@ -100,10 +104,15 @@ class JobFile:
         return any(source[fact] for source in self._facts["sources"])
 
     def follow_unscaled(self, setting: str) -> dict[str, object]:
-        """Makes the credit that of Dr. GRPO, because of this setting of the trainer. Returns a problem if the file has chosen another."""
+        """Gives the job Dr. GRPO's advantage estimator, which does not divide by the standard deviation.
+
+        Returns a problem for `refuse` if the job file has chosen an estimator that scales.
+        setting: the trainer's setting that asks for unscaled advantages.
+        """
         credit = self.section("credit")
         if credit.get("kind", self.section("search").get("kind")) == "pairs":
-            return {}  # this estimator, which that search has by default, is rloo for a tree and scales nothing
+            # The estimator `pairs`, which is the default of the search `pairs`, is RLOO for a tree and scales nothing.
+            return {}
         if "kind" not in credit and self._facts["begins_with_group"]:
             self._credit["credit.kind"] = "drgrpo"
         elif "kind" in credit and self._facts["credit"]["takes_base"] and "base" not in credit:
@@ -115,7 +124,11 @@ class JobFile:
         return {}
 
     def follow_overlong(self, setting: str, longest: int, buffer: int) -> dict[str, object]:
-        """Gives the credit DAPO's penalty for length, because of this setting of the trainer. Returns a problem if the file has another rule."""
+        """Gives the job DAPO's penalty for long rollouts. Returns a problem for `refuse` if the job file has another
+        rule.
+
+        setting: the trainer's setting that asks for the penalty.
+        """
         wanted = {"overlong": "soft", "soft_overlong": {"max": longest, "buffer": buffer}}
         self._credit |= {f"credit.{key}": value for key, value in wanted.items()}
         differs = any(self.section("credit").get(key, value) != value for key, value in wanted.items())
@@ -124,26 +137,37 @@ class JobFile:
         }
 
     def follow_arrays(self, how: Sampling, masks: object, experts: object, advice: str) -> dict[str, object]:
-        """Makes the job record what the trainer replays. advice: how to make the trainer use a mask that the file asks for."""
+        """Makes the job record the sampling masks and the routed experts, if the trainer replays them.
+
+        Returns a problem for `refuse` if the job records masks that the trainer would not use.
+        advice: tells the user how to make the trainer use the masks.
+        """
         unused = "sampling_mask" in self.arrays and how.truncates and not masks
         wanted = {"sampling_mask": masks and how.truncates, "routed_experts": experts}
         self.arrays += [name for name, on in wanted.items() if on and name not in self.arrays]
         return {f"the trainer would not use the sampling mask that the job records: {advice}": unused}
 
     def training(self, how: Sampling) -> dict[str, Any]:
-        """Returns the keys that a trainer sets. A tree keeps its shape."""
+        """Returns the job keys for training with the trainer's sampling parameters and group size.
+
+        A tree search keeps the shape that the job file gives it.
+        """
         search = self.section("search")
         sized = not self.tree or self._facts["begins_with_group"] and "size" not in search
         group = {"search.kind": search.get("kind", "group"), "search.size": how.size} if sized else {}
         return self._playing(how) | self._credit | ({"arrays": self.arrays} if self.arrays else {}) | group
 
     def evaluation(self, how: Sampling) -> dict[str, Any]:
-        """Returns the keys for independent rollouts from the root, of which the credit leaves none out."""
+        """Returns the job keys for an evaluation.
+
+        Its rollouts are independent and begin at the prompt, and the advantage estimator drops none of them.
+        """
         root = {"tasks.start.root": True} if self.starts else {}
         sections = {"": self._keys} | self._sources
         untaught = {f"{name}teacher": None for name, keys in sections.items() if keys.get("teacher")}
-        unvalued = {"value": None} if self._facts["value_in_python"] else {}  # or its model would be loaded twice
-        untrained = {"warnings.rows-repeat": "ignore"}  # the job of the training tells this cost
+        # An evaluation drops a value function in Python, because its model would otherwise be loaded twice.
+        unvalued = {"value": None} if self._facts["value_in_python"] else {}
+        untrained = {"warnings.rows-repeat": "ignore"}  # Only the training's job warns of repeated tokens.
         return (
             self._playing(how)
             | root
@@ -154,7 +178,10 @@ class JobFile:
         )
 
     def _playing(self, how: Sampling) -> dict[str, Any]:
-        """A lower limit of a reply in the file stays, and so does its limit of rollouts at a time."""
+        """Returns the job keys that training and evaluation have in common.
+
+        If the job file sets a lower limit of a reply, or `run.concurrency`, that setting stays.
+        """
         keys: dict[str, Any] = {
             "sampling": {
                 "temperature": how.temperature,
@@ -164,12 +191,13 @@ class JobFile:
             }
         }
         keys |= self._reply_limit(how.max_tokens or _WHOLE_WINDOW)
-        if self.arrays:  # only training needs them
+        if self.arrays:  # Only training needs sampling masks and routed experts.
             keys["arrays"] = []
-        # The limit is that of each worker, so with the whole batch the first of them would take all tasks.
-        # Commands need memory, and a service may not take so many sessions. For those, the job's default decides.
+        # run.concurrency applies to each worker. If it allowed the whole batch, the first worker would take all tasks.
+        # A job that starts processes or uses a service keeps its default too, because processes need memory, and a
+        # service may refuse so many sessions.
         light = not self._any_source("starts_processes") and not self._any_source("env_is_service")
-        # give_up_after would grow with it.
+        # run.give_up_after is set too, because its default would grow with run.concurrency.
         if light and not self.has_workers and not self.section("run").get("concurrency"):
             keys |= {
                 "run.concurrency": _WHOLE_BATCH,
@@ -181,11 +209,13 @@ class JobFile:
         """Returns the keys that keep each reply within so many tokens."""
         agent = self.section("agent")
         sources = self._sources or {"": {}}
-        # Tools make whole replies the steps, and only a running job knows its tools. These keys hold in both cases.
+        # With tools, a step is a whole reply and not a segment, but only a running job knows whether it has tools. The
+        # limits of replies are chosen so that they hold in both cases.
         described = zip(sources, self._facts["sources"], strict=True)
         in_steps = {name: sources[name] for name, facts in described if facts["segments_are_steps"]}
         has_one_reply = not any(part.get("env") for part in [self._keys, *sources.values()])
-        # A budget reserves the limit of each rollout. Without that limit, the same budget would pay for fewer rollouts.
+        # A search's budget reserves agent.max_rollout_tokens for each rollout. Without that key, the same budget would
+        # pay for fewer rollouts.
         has_budget = _mapping(self.section("search").get("budget")).get("generated_tokens")
         if in_steps == sources and (has_one_reply or has_budget):
             return {"agent.max_rollout_tokens": _lower(tokens, agent.get("max_rollout_tokens"))}
@@ -196,7 +226,10 @@ class JobFile:
         return keys
 
     def response_limit(self, tokens: int | None) -> dict[str, Any]:
-        """Returns the keys that keep the response of each row within so many tokens. A lower limit in the file stays."""
+        """Returns the job keys that limit the response of each training sequence to `tokens`.
+
+        A lower limit in the job file stays.
+        """
         if not tokens:
             return {}
         sources = {name: _mapping(source.get("agent")) for name, source in self._sources.items()}
@@ -216,9 +249,10 @@ class JobFile:
         template_kwargs: Mapping[str, object] | None,
         longest: int | None = None,
     ) -> dict[str, Any]:
-        """Returns the keys for the trainer's servers. Those of the file's policy that still make sense stay.
+        """Returns the job keys that make the trainer's servers the policy.
 
-        longest: the most tokens of a row that the trainer is sized for. The servers may allow fewer.
+        The keys of the job file's own `policy` stay if they also apply to these servers.
+        longest: the most tokens of a training sequence that the trainer is sized for. The servers may allow fewer.
         """
         own = self.section("policy")
         remote = self._facts["policy_is_service"]
@@ -240,13 +274,16 @@ def template_keys(template_kwargs: Mapping[str, object] | None) -> dict[str, Any
 
 
 def refuse(trainer: str, problems: Mapping[str, object]) -> None:
-    """Raises one error with all texts whose value is true."""
+    """Raises one `ValueError` that lists each problem whose value is true. The keys of `problems` are the messages."""
     if found := [text for text, holds in problems.items() if holds]:
         raise ValueError("\n  ".join([f"focus cannot generate rollouts for {trainer} with these settings:", *found]))
 
 
 def _lower(tokens: int, own: object) -> object:
-    """Returns the lower of two limits. A limit of the job that is no number stays, so that the program refuses it."""
+    """Returns the lower of the trainer's limit and the job's own.
+
+    If the job's limit is not a number, it is returned unchanged, so that the program refuses it.
+    """
     own = own or tokens
     return min(tokens, own) if isinstance(own, (int, float)) else own
 

@@ -13,7 +13,10 @@ HAND_OVER = "seconds/hand_over"
 
 @contextlib.contextmanager
 def handing_over(metrics: dict[str, float]) -> Iterator[None]:
-    """Adds the seconds of the block to the hand-over, under any prefix. In a mixture, the batch of each source has one."""
+    """Adds the duration of the block to each metric whose name ends with `seconds/hand_over`.
+
+    In a mixture, each source has such a metric.
+    """
     began = time.perf_counter()
     yield
     seconds = time.perf_counter() - began
@@ -23,7 +26,7 @@ def handing_over(metrics: dict[str, float]) -> Iterator[None]:
 
 
 class Means:
-    """Averages each metric over the batches that have it, by their numbers of groups."""
+    """Averages each metric over the batches that have it. A batch is weighted by its number of groups."""
 
     def __init__(self) -> None:
         self._values: dict[str, list[tuple[float, int]]] = collections.defaultdict(list)
@@ -36,16 +39,17 @@ class Means:
         return {prefix + name: statistics.fmean(*zip(*pairs)) for name, pairs in self._values.items()}
 
     def take(self, prefix: str = "") -> dict[str, float]:
-        """Returns the means since the last call."""
+        """Returns the mean of each metric since the last `take`, and forgets the batches."""
         means = self.means(prefix)
         self._values.clear()
         return means
 
 
 class Refills:
-    """Merges the batches of a step in which the trainer replaces groups.
+    """Merges the metrics of a step's batches, when the trainer asks for more batches to replace filtered groups.
 
-    The log gets the metrics of the last batch. But the step has waited for all of them, so it gets the means of their seconds.
+    The log gets the metrics of the last batch. Only the durations are means over all batches, because the step has
+    waited for all of them.
     """
 
     def __init__(self) -> None:

@@ -1,4 +1,4 @@
-"""Changes how a model computes, for the time of a block. Only `_trl` and its `_sampler` use this module."""
+"""Context managers that change how a transformers model computes. Only `_trl` and its `_sampler` use them."""
 
 from __future__ import annotations
 
@@ -13,12 +13,18 @@ if TYPE_CHECKING:
 
 
 def evaluating(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
-    """Switches off dropout, and gradient checkpointing, with which layers ignore their cache."""
+    """Puts the model into evaluation mode within a block.
+
+    That switches off dropout, and also gradient checkpointing, which would make the layers ignore their cache.
+    """
     return _replaced([module for module in model.modules() if module.training], "training", False)
 
 
 def without_sampling_defaults(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
-    """Hides the checkpoint's settings, such as a repetition penalty. `generate` would apply them."""
+    """Hides the checkpoint's generation settings within a block, because `generate` would apply them.
+
+    An example is a repetition penalty.
+    """
     owners = [module for module in model.modules() if "generation_config" in vars(module)]
     return _replaced(owners, "generation_config", GenerationConfig())
 

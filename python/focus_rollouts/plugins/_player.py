@@ -32,10 +32,12 @@ class _TrainersJob(Job):
         return self.trainer
 
     def _start_needs_loop(self) -> bool:
-        return False  # a plug-in makes only blocking calls
+        return False  # A plug-in makes only blocking calls, so it needs no event loop.
 
     def _warn_of_values(self, tables: object) -> None:
-        """Says nothing, because the trainer has made these rows, and not the user."""
+        """Gives no warning about the values in the tasks, because the trainer has made the tasks and the user has
+        not.
+        """
 
     def resume_with(self, version: int, adapter: str) -> None:
         self._json("POST /v1/resume", {"version": str(version), "adapter": adapter})
@@ -46,15 +48,17 @@ class _Running:
     job: _TrainersJob
     keys: Mapping[str, Any]
     version: int | None = None
-    borrowed: bool = False  # the servers are the trainer's
+    borrowed: bool = False  # True if the job samples on the trainer's servers.
     paused: bool = False
     adapter: str | None = None
 
 
 class Player:
-    """Starts a job when it is first needed, because the trainer's servers may sleep until then.
+    """Runs the jobs of a plug-in. A job starts when it is first needed, because the trainer's servers may sleep
+    until then.
 
-    A job on the trainer's servers is paused unless the trainer waits for it, so they can sleep or get weights at any other time.
+    A job on the trainer's servers is paused unless the trainer waits for it. At any other time, the servers are free
+    to sleep or to load weights.
     """
 
     def __init__(
@@ -65,14 +69,14 @@ class Player:
         file.has_workers = bool(self._workers)
         self.file, self.out, self._program = file, os.path.abspath(os.path.expanduser(out)), program
         self._running: dict[str, _Running] = {}
-        self.trainer: dict[str, Any] = {}  # what rewards get from the trainer; python/wire.md lists the keys
+        self.trainer: dict[str, Any] = {}  # Rewards get these facts about the training. python/wire.md lists the keys.
         self._starts = Starts(self.out) if file.starts or file.credits_in_python else None
-        self._warned: list[tuple[str, str]] = []  # codes and texts
+        self._warned: list[tuple[str, str]] = []  # The code and the text of each warning so far.
 
     def warn(self, code: str, text: str, category: type[Warning] = UserWarning) -> None:
-        """Gives a Python warning once, unless the user's job ignores the code or makes it a `JobError`.
+        """Gives a Python warning once, unless the user's job ignores its code or turns it into a `JobError`.
 
-        The runs of the jobs keep it, also those that start later.
+        The warning is also recorded in the run of each job, including the jobs that start later.
         """
         action = self.file.section("warnings").get(code, "show")
         if (code, text) in self._warned and action != "error":
@@ -91,17 +95,19 @@ class Player:
         state: Mapping[str, Any] | None = None,
         adapter: str | None = None,
     ) -> Job:
-        """Returns the job of this name, with these keys and weights.
+        """Returns the running job of this name, with these keys and weights. It starts or restarts the job if
+        necessary.
 
-        weights: the folder to load. None: the trainer has sent them to its servers.
-        state: what a job that starts goes on from.
-        adapter: the name under which the servers have the weights, if those are a LoRA adapter.
+        weights: the folder of the weights to load, or None if the trainer has sent them to its servers.
+        state: the saved state from which the job resumes, if it has to start.
+        adapter: the name of the LoRA adapter on the servers, if the weights are an adapter.
         """
         if name in self._running and (
             self._running[name].keys != keys or self._running[name].job.trainer != self.trainer
         ):
             self._make_way(name)
-        if self._workers and name != "train":  # evaluations have one queue, so they take turns
+        # All evaluations share one queue of workers, so only one of their jobs can run at a time.
+        if self._workers and name != "train":
             for other in self._running.keys() - {"train", name}:
                 self._make_way(other)
         if name not in self._running:
@@ -120,20 +126,25 @@ class Player:
         elif running.version != version or running.paused:
             self.rest(running.job)
             running.paused = False
-            # Within a step the trainer sends no weights, so a server that has restarted must not get their name.
+            # Within a step, the job resumes without a version. The trainer sends no weights then, so a server that has
+            # restarted must not be labelled with the current version.
             running.job.resume(None if running.version == version else version)
         running.version = version
         return running.job
 
     def rest(self, job: Job) -> None:
-        """Gives the servers back to the trainer, until the next call of `job`."""
+        """Pauses a job that uses the trainer's servers, until `Player.job` is called for it again."""
         for running in self._running.values():
             if running.job is job and running.borrowed and not running.paused:
                 job.pause()
                 running.paused = True
 
     def play(self, job: Job, tasks: Sequence[Mapping[str, object]]) -> tuple[list[list[Row]], dict[str, float]]:
-        """Returns a group for each task and metrics, as `received` does. Then the job rests. In a mixture, the column `data_source` names the source."""
+        """Generates a group for each task, and returns the groups and their metrics.
+
+        Afterwards the job gives the servers back to the trainer. In a mixture, the column `data_source` names the
+        source of each task.
+        """
         sources = [str(task.get("data_source") or "") if self.file.mixed else "" for task in tasks]
         if self.file.mixed and not all(sources):
             raise ValueError(
@@ -150,7 +161,7 @@ class Player:
                 for name in set(sources)
             }
             threads.shutdown(wait=False)
-            _caller.wait_for(list(calls.values()))  # objects run in this thread
+            _caller.wait_for(list(calls.values()))  # The job's Python objects run in this thread while it waits.
         batches = {name: call.result() for name, call in calls.items()}
         self._played(job)
         groups = {}
@@ -171,7 +182,7 @@ class Player:
             self._running.popitem()[1].job.close()
 
     def _make_way(self, name: str) -> None:
-        """Ends a job. Its workers stay for the one that takes its place."""
+        """Closes a job, and keeps its workers connected for the job that replaces it."""
         job = self._running.pop(name).job
         if self._workers:
             with contextlib.suppress(JobError):  # a job that has ended keeps its workers anyway
@@ -181,7 +192,8 @@ class Player:
     def _start(
         self, name: str, keys: Mapping[str, object], version: int, state: Mapping[str, Any] | None
     ) -> _TrainersJob:
-        # Trainers reuse their folder with other settings, which one run cannot hold.
+        # Each job gets a new folder. Trainers reuse their output folder with other settings, and one run cannot hold
+        # two sets of settings.
         out = next(
             path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}"))
         )
@@ -218,7 +230,10 @@ class Player:
 
 
 def received(batch: Batch, prefix: str = "focus/") -> tuple[list[list[Row]], dict[str, float]]:
-    """Returns the groups as `_views.viewed_rows` gives them, and the metrics under their names in the trainer's log."""
+    """Returns the groups of a batch, and its metrics under their names in the trainer's log.
+
+    The lists in the training sequences are views of the batch, not copies.
+    """
     metrics = {prefix + name: value for name, value in ({HAND_OVER: 0.0} | batch.metrics).items()}
     with handing_over(metrics):
         groups = batch._viewed()

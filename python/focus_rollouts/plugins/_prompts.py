@@ -1,4 +1,4 @@
-"""The pictures in the prompts of verl and slime, which have the form that qwen-vl-utils reads."""
+"""Converts the images in the prompts of verl and slime, which have the form that qwen-vl-utils reads."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ _RESIZING = ("min_pixels", "max_pixels", "resized_height", "resized_width")
 
 
 def task_prompt(trainer: str, prompt: object) -> object:
-    """Returns the prompt with each picture in one field of its part."""
+    """Returns a trainer's prompt as the prompt of a task.
+
+    An image that has its bytes is passed as those bytes, and a setting that would resize an image is refused.
+    """
     if not isinstance(prompt, list):
         return prompt
     return [_message(trainer, message) for message in prompt]
@@ -27,5 +30,6 @@ def _part(trainer: str, part: object) -> object:
         return part
     advice = "would have no effect: resize the image, or give the setting to the servers and the processor"
     refuse(trainer, {f"{name} of an image in the data {advice}": part.get(name) for name in _RESIZING})
-    # verl adds the decoded picture to Hugging Face's {bytes, path}. The bytes need no encoding.
+    # verl adds the decoded image to Hugging Face's fields `bytes` and `path`. The task takes the bytes, which need not
+    # be encoded again.
     return {"type": "image", "image": part["bytes"]} if part.get("bytes") else part

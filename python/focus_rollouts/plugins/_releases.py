@@ -15,7 +15,10 @@ Minor = tuple[int, int]
 
 
 class Library(NamedTuple):
-    """The releases from `oldest` to `newest` are tested, and those below `needed` cannot work."""
+    """The releases of one library that a plug-in works with.
+
+    The releases from `oldest` to `newest` are tested, and a release below `needed` cannot work.
+    """
 
     name: str
     needed: Minor
@@ -31,7 +34,8 @@ TRL = (Library("trl", (1, 20), (1, 20), (1, 21)), Library("transformers", (5, 0)
 VERL = (Library("verl", (0, 9), (0, 9), (0, 9)),)
 SKYRL = (Library("skyrl", (0, 3), (0, 3), (0, 5)),)
 SLIME = (Library("slime", (0, 3), (0, 3), (0, 3)),)
-_INSTALL_SLIME = "pip install git+https://github.com/THUDM/slime@v0.3.1"  # the name on PyPI is another project's
+# The package `slime` on PyPI is another project.
+_INSTALL_SLIME = "pip install git+https://github.com/THUDM/slime@v0.3.1"
 
 
 @contextlib.contextmanager
@@ -54,7 +58,9 @@ def checked(libraries: Sequence[Library]) -> Iterator[None]:
 
 
 def refusal(libraries: Sequence[Library], reason: str) -> str:
-    """Returns the text of an error that a tested release does not have."""
+    """Returns the message for an installed release that the plug-in cannot use, with the command that installs a
+    tested one.
+    """
     return f"the plug-in of focus cannot use {_named(libraries)}: {reason}. Run:\n    {_command(libraries)}"
 
 
@@ -69,7 +75,10 @@ def _command(libraries: Sequence[Library]) -> str:
 
 
 def _version(library: Library) -> str:
-    """Returns "" if it is unknown. The module comes first, because a clone on the path can hide pip's copy."""
+    """Returns the version of a library, or "" if it is unknown.
+
+    The module's `__version__` is preferred to pip's record, because a clone on the path can hide the installed copy.
+    """
     try:
         own = getattr(importlib.import_module(library.name), "__version__", None)
         return str(own or importlib.metadata.version(library.name))

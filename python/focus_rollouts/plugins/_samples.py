@@ -1,4 +1,6 @@
-"""Rows as trainers want them: a prompt, a response, and the advantage of each token."""
+"""Converts training sequences into the form that trainers want: a prompt, a response, and an advantage for each
+token.
+"""
 
 from __future__ import annotations
 
@@ -32,33 +34,40 @@ _TYPES = {
 
 @dataclasses.dataclass(frozen=True, eq=False)
 class Sample:
-    """One row. The arrays after `prompt` have one entry for each token of the response.
+    """One training sequence. The arrays after `prompt` have one entry for each token of the response.
 
-    They may be read-only views of the batch. A plug-in makes lists only of those that its trainer takes as lists.
+    The arrays may be read-only views of the batch. A plug-in converts an array to a list only if its trainer needs a
+    list.
     """
 
     prompt: NDArray[np.int32]
     response: NDArray[np.int32]
     mask: NDArray[np.bool_]
     logprobs: NDArray[np.float32]
-    advantages: NDArray[np.float32]  # times weight and importance
-    weight: float = 0.0  # the sum over the trained tokens
+    advantages: NDArray[np.float32]  # Each advantage is already multiplied by its token's weight and importance ratio.
+    weight: float = 0.0  # The sum of the weights of the trained tokens.
     reward: float = 0.0
     rewards: dict[str, float] = dataclasses.field(default_factory=dict)
-    agents: dict[str, float | None] = dataclasses.field(default_factory=dict)  # their rewards, if each has its own
+    # The reward of each agent, if the agents have their own rewards.
+    agents: dict[str, float | None] = dataclasses.field(default_factory=dict)
     turns: int = 0
-    sampled: int = 0  # the tokens of the whole rollout
+    sampled: int = 0  # The number of tokens that the model has sampled in the whole rollout.
     truncated: bool = False
-    ends_cut: bool = False  # a row of the rollout ends in the middle of a reply
-    scored: bool = False  # the reward is the rollout's own
-    experts: NDArray[Any] | None = None  # for each token of prompt and response but the last
+    ends_cut: bool = False  # True if a training sequence of the rollout ends with a truncated reply.
+    scored: bool = False  # True if `reward` is the rollout's own reward, and not a mean that stands in for it.
+    # The routed experts of each token of the prompt and the response, except for the last token.
+    experts: NDArray[Any] | None = None
     kept: Sets | None = None  # the sampling mask of the response
-    teacher: dict[str, Any] = dataclasses.field(default_factory=dict)  # its arrays, for prompt and response
-    pictures: Entries = ()  # with positions in prompt and response together
-    spans: Sequence[_sampling.Span] | None = None  # the parameters of `logprobs`, with positions as in `pictures`
-    weights: NDArray[np.float32] | None = None  # times the mask; None if each trained token has the weight 1
+    # The teacher's arrays, which cover the prompt and the response.
+    teacher: dict[str, Any] = dataclasses.field(default_factory=dict)
+    pictures: Entries = ()  # The images of the sequence. Their positions count from the start of the prompt.
+    # The sampling parameters under which the logprobs were computed. Their positions count from the start of the
+    # prompt.
+    spans: Sequence[_sampling.Span] | None = None
+    # The weight of each token, which is 0 for an untrained token. It is None if each trained token has the weight 1.
+    weights: NDArray[np.float32] | None = None
     group: str = ""
-    number: int = 0  # of the rollout within its group
+    number: int = 0  # The number of the rollout within its group.
 
     def __post_init__(self) -> None:
         for name, dtype in _TYPES.items():
@@ -77,7 +86,7 @@ class Sample:
 
     @property
     def sampling(self) -> _sampling.Parameters | None:
-        """The parameters of each of `logprobs`."""
+        """The sampling parameters of each token of the response, or None if they are unknown."""
         if self.spans is None:
             return None
         return _sampling.expanded(self.spans, len(self.prompt) + len(self.response))[len(self.prompt) :]
@@ -92,20 +101,24 @@ class Sample:
         return listed
 
     def untrained(self) -> Sample:
-        """Returns the same row without a trained token."""
+        """Returns a copy of the sequence in which no token is trained."""
         return dataclasses.replace(self, mask=np.zeros_like(self.mask), weight=0.0)
 
 
 def blank(reward: float = 0.0, length: int = 1) -> Sample:
-    """Returns a row without a trained token, for a place that a trainer cannot leave empty. length: of its response."""
+    """Returns a sequence without a trained token, for a place in a batch that a trainer cannot leave empty.
+
+    length: the number of tokens of its response.
+    """
     zeros = np.zeros(length, np.float32)
     return Sample(np.zeros(1, np.int32), zeros.astype(np.int32), zeros.astype(bool), zeros, zeros, reward=reward)
 
 
 def with_a_picture(empty: Sample, batch: Iterable[Sample]) -> Sample:
-    """Returns a blank row whose prompt is a picture of the batch, if that has one.
+    """Returns the blank sequence `empty` with an image of the batch as its prompt, if the batch has an image.
 
-    So the vision tower runs for it too. Sharded ranks would wait forever for one that leaves it out.
+    The vision tower then runs for the blank sequence too. With a sharded model, the other ranks would wait forever
+    for a rank that skips the tower.
     """
     other = next((s for s in batch if s.pictures), None)
     if other is None:
@@ -115,7 +128,10 @@ def with_a_picture(empty: Sample, batch: Iterable[Sample]) -> Sample:
 
 
 def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list[Sample]:
-    """Gives blank rows the arrays that the rows of their batch have, because trainers want them for all rows or for none."""
+    """Gives blank sequences routed experts and a sampling mask, if the other sequences of the batch have them.
+
+    Trainers want these arrays for all sequences or for none.
+    """
     experts, kept = next((replayed(row) for group in batch for row in group if row.get("arrays")), (None, None))
     if experts is not None:  # trainers refuse a token that names one expert twice
         experts = np.indices((1, *experts.shape[1:]), experts.dtype)[-1]
@@ -125,17 +141,20 @@ def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list
 
 
 def scored(group: Sequence[Row]) -> list[list[Sample]]:
-    """Returns the trainable rows of each rollout that has a reward.
+    """Returns the trainable sequences of each rollout of a group that has a reward.
 
-    A rollout that the credit leaves out has one blank row, so that the trainer still logs its reward. In a tree, a
-    rollout without a reward can own tokens that it shares with others. It is kept, and logged with the group's mean.
+    A rollout that the advantage estimator leaves out gets one blank sequence, so that the trainer still logs its
+    reward. In a tree, a rollout without a reward can own tokens that it shares with other rollouts. Such a rollout
+    is kept, and is logged with the mean reward of its group.
     """
     found: list[list[Sample]] = []
     ends = [rollout_reward(row) for row in group if row["is_last_row"] and row["kind"] != "value-probe"]
     known = [reward for reward in ends if reward is not None]
     for rows in rollouts(group) if group else ():
         last = rows[-1]
-        whole, agents = rollout_reward(last), agent_rewards(last)  # for the log: the advantages are those of each agent
+        # The reward of the whole rollout is only for the trainer's log. The advantages come from the rewards of the
+        # agents, if they have their own.
+        whole, agents = rollout_reward(last), agent_rewards(last)
         trained = list(filter(trainable, rows))
         if whole is None and not trained or last["kind"] == "value-probe":
             continue
@@ -167,7 +186,9 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
 
 
 def agents_differ(group: Sequence[Sequence[Sample]], tolerance: float = 0.0) -> bool:
-    """Says whether the rewards of one agent differ between the rollouts of a group, by more than this standard deviation."""
+    """Says whether the rewards of any one agent have a standard deviation above `tolerance`, over the rollouts of a
+    group.
+    """
     for name in {name for rows in group for name in rows[0].agents}:
         rewards = [reward for rows in group if (reward := rows[0].agents.get(name)) is not None]
         if len(rewards) > 1 and statistics.stdev(rewards) > tolerance:
@@ -176,12 +197,19 @@ def agents_differ(group: Sequence[Sequence[Sample]], tolerance: float = 0.0) -> 
 
 
 def has_agent_scores(group: Sequence[Sequence[Sample]]) -> bool:
-    """Says whether the rewards of whole rollouts do not show what a group teaches, as when one player wins what the other loses."""
+    """Says whether the agents of a group have their own rewards.
+
+    The rewards of whole rollouts can then be equal although the group teaches something, as when one player wins
+    what the other loses.
+    """
     return any(rows[0].agents for rows in group)
 
 
 def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
-    """Returns the reward with which a blank row does not move the mean that the trainer logs."""
+    """Returns the mean reward of a batch's rollouts.
+
+    A blank sequence with this reward does not move the mean that the trainer logs.
+    """
     rewards = [rollout[0].reward for group in groups for rollout in group]
     if not rewards:
         raise RuntimeError("no rollout of the batch has a reward: `focus inspect` on the run says why")
@@ -189,7 +217,10 @@ def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
 
 
 def _ends_cut(row: Row) -> bool:
-    """A row with a fold in place has two ends: its last reply to the task, and its notes."""
+    """Says whether a training sequence ends with a truncated reply.
+
+    A sequence with a fold in place has two ends that count: its last reply to the task, and its notes.
+    """
     ends = {"fold" in turn: turn["finish"] for turn in stored_info(row)["turns"]}
     return "length" in ends.values()
 
@@ -202,19 +233,21 @@ def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:
             part["extra"] if isinstance(part.get("extra"), dict) else {},
             **({} if agents else {part["name"]: part["value"]}),
         )
-    # A value of the row would be that of one agent.
+    # If the agents have their own rewards, each is listed under the agent's name. The value stored with a sequence
+    # belongs to only one agent.
     found.update({f"agents/{name}": reward for name, reward in agents.items()})
     return {name: float(value) for name, value in found.items() if isinstance(value, (int, float))}
 
 
 def sample_of(row: Row) -> Sample:
-    """Returns the tokens of a trainable row, without what belongs to its whole rollout."""
+    """Converts a trainable sequence into a `Sample`. The fields that describe the whole rollout keep their defaults."""
     n = row["prompt_len"]
     ids = np.asarray(row["token_ids"], np.int32)
     mask = np.asarray(row["loss_mask"], np.int8).view(np.bool_)[n:]
     logprobs = np.asarray(old_logprobs(row), np.float32)[n:]
     weights = np.asarray(row["weights"], np.float32)[n:] * mask
-    # This is `row.weighted`. The product is rounded once, as when a trainer makes a tensor of that list.
+    # The advantages are computed as in `row.weighted`. The product is rounded to float32 only once, as it is when a
+    # trainer makes a tensor from the list that `row.weighted` returns.
     advantages = np.asarray(row["advantages"])[n:] * weights.astype(np.float64)
     if row["anchor_logprobs"]:
         advantages *= np.exp(logprobs - np.asarray(row["logprobs"], np.float64)[n:])

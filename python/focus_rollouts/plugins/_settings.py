@@ -1,6 +1,6 @@
 """Decides which settings of a trainer are allowed. Each is followed, harmless or limited, and any other is refused.
 
-A plug-in replaces the code that reads some of the trainer's settings. Without these lists, such a setting would have
+A plug-in replaces the code that reads some of the trainer's settings. Without a check, such a setting would have
 no effect, and nothing would say so.
 """
 
@@ -28,7 +28,12 @@ SHARED_TOKENS = "the sequence that trains a shared token of a tree would decide 
 
 @dataclasses.dataclass(frozen=True)
 class Only:
-    """Settings that may be empty or have one of `values`. jobs: the limit holds for all jobs, for trees and folds, for trees, or for a credit in Python."""
+    """Settings of a trainer that must be empty or have one of `values`.
+
+    advice: what the error says about any other value.
+    jobs: the jobs to which the limit applies. "split" means jobs with trees or folds, and "turns" means jobs with an
+    advantage estimator in Python.
+    """
 
     names: str
     advice: str
@@ -38,10 +43,13 @@ class Only:
 
 @dataclasses.dataclass(frozen=True)
 class Known:
-    """The settings of one trainer. In a text of names, `a.b:` begins a section and `*` stands for any text.
+    """The settings of one trainer that its plug-in knows.
 
-    followed: the plug-in reads them. It may still refuse some combinations.
-    harmless: the trainer applies them itself, or they change no rollout, reward or advantage.
+    Each list of names is one string, in which a word such as `a.b:` begins a section and `*` stands for any text.
+
+    followed: the settings that the plug-in reads. It may still refuse some combinations.
+    harmless: the settings that the trainer applies itself, or that change no rollout, reward or advantage.
+    limited: the settings of which only some values are allowed.
     """
 
     followed: str
@@ -49,7 +57,7 @@ class Known:
     limited: Sequence[Only]
 
     def unknown(self, names: Sequence[str]) -> list[str]:
-        """Returns the names that are in no list."""
+        """Returns the names of the settings that are neither followed nor harmless nor limited."""
         listed = [
             pattern
             for text in (self.followed, self.harmless, *(only.names for only in self.limited))
@@ -60,7 +68,10 @@ class Known:
     def problems(
         self, settings: Mapping[str, object], file: JobFile, spelled: Callable[[str], str] = str
     ) -> dict[str, object]:
-        """Returns a text for each setting that is not allowed with this job. spelled: how the user writes a name."""
+        """Returns a message for each setting that is not allowed with this job.
+
+        spelled: turns the name of a setting into the form that the user writes, such as a flag.
+        """
         given = {name: value for name, value in settings.items() if value not in (None, "", [], {}, ())}
         found = []
         for only in self.limited:
@@ -81,12 +92,18 @@ class Known:
 
 
 def divisor_of_trees(averaging: str, size: str) -> str:
-    """Returns the warning for a mean over sequences. A plug-in does not know the planned rollouts of a tree."""
+    """Returns the warning that a loss which averages over sequences divides a tree by the trainer's group size.
+
+    A plug-in cannot correct that, because it does not know how many rollouts a tree has planned.
+    """
     return f"{averaging} divides the loss of a tree by {size}, whatever the size of the tree: for a mean over rollouts, set that to the tree's planned rollouts"
 
 
 def flat(section: Mapping[str, object], prefix: str = "") -> dict[str, Any]:
-    """Returns the values of nested settings by their dotted names. Hydra's names of classes are no settings."""
+    """Returns the values of nested settings by their dotted names.
+
+    It leaves out Hydra's `_target_`, which names a class and is not a setting.
+    """
     found: dict[str, Any] = {}
     for key, value in section.items():
         if isinstance(value, Mapping):
@@ -103,7 +120,7 @@ def _patterns(text: str) -> Iterator[str]:
             section = f"{word[:-1]}."
         else:
             yield section + word
-            yield f"{section}{word}.*"  # its value may be a dictionary
+            yield f"{section}{word}.*"  # The value of a setting may be a dictionary with keys of its own.
 
 
 def _among(name: str, patterns: Sequence[str]) -> bool:

@@ -1,4 +1,8 @@
-"""Keeps the starts of tasks and the states of their credit for trainers that bring their own rows, whose checkpoints have no place for the state of a job."""
+"""Saves what a job remembers about each task: its start in a reverse curriculum, and the state of its advantage
+estimator.
+
+It serves trainers that bring their own tasks, because their checkpoints have no place for the state of a job.
+"""
 
 from __future__ import annotations
 
@@ -8,20 +12,27 @@ from typing import Any
 
 from ..job import Job
 
-# The parts of a job's state that the file keeps. Each has an entry for a task.
+# starts.jsonl keeps these parts of a job's state. Each part has its entries by task.
 PARTS = ("starts", "successes", "credit_states")
 Parts = dict[str, dict[str, Any]]
 
 
 class Starts:
-    """A file with one line for each play: the version of the weights, and the entries that it has changed. None removes an entry."""
+    """The file starts.jsonl.
+
+    A line has the version of the weights of one batch, and the entries of the job's state that the batch has
+    changed. The value None removes an entry.
+    """
 
     def __init__(self, folder: str) -> None:
         self._path = os.path.join(folder, "starts.jsonl")
         self._known: Parts | None = None
 
     def restore(self, job: Job, version: int) -> None:
-        """Gives a new job the starts of the steps that led to these weights. A trainer that starts again plays the later steps anew."""
+        """Gives a new job the state that was saved before this version of the weights.
+
+        Later lines are dropped, because a resumed trainer generates those steps again.
+        """
         if self._known is None:
             lines = [line for line in self._lines() if json.loads(line)["version"] < version]
             plays = [json.loads(line) for line in lines]
@@ -46,7 +57,8 @@ class Starts:
         if not os.path.exists(self._path):
             return []
         with open(self._path, encoding="utf-8") as file:
-            return [line for line in file if line.endswith("\n")]  # a kill may have cut the last one
+            # A killed process may have left an incomplete last line.
+            return [line for line in file if line.endswith("\n")]
 
 
 def _changes(before: dict[str, object], now: dict[str, object]) -> dict[str, object]:

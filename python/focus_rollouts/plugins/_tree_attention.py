@@ -26,12 +26,13 @@ BLOCK = 256
 # Gemma 2 caps its scores and gpt-oss has sinks. scaled_dot_product_attention can do neither.
 MODELS = tuple(kind for kind in hf.MODELS if kind not in ("gemma2", "gpt_oss"))
 _NAME = "focus_tree"
-# Nearly each block has another number of keys, and cuDNN would build and keep a graph for each shape.
+# Attention avoids cuDNN, which would build and keep a graph for each shape. Nearly every block has a different number
+# of keys.
 _WITHOUT_CUDNN = [SDPBackend.FLASH_ATTENTION, SDPBackend.EFFICIENT_ATTENTION, SDPBackend.OVERRIDEABLE, SDPBackend.MATH]
 
 
 def unsupported(model: PreTrainedModel) -> str:
-    """Returns why this attention cannot stand in for that of `model`, or "" if it can."""
+    """Returns why the attention for packs cannot replace the model's own attention, or "" if it can."""
     config = model.config
     if config.model_type not in MODELS:
         return f"packing is not known to be correct for the model type {config.model_type}"
@@ -55,7 +56,8 @@ def inputs(model: PreTrainedModel, packed: Pack, device: torch.device) -> dict[s
     return {
         "input_ids": torch.as_tensor(packed.ids, device=device)[None],
         "position_ids": torch.as_tensor(packed.positions, device=device)[None],
-        # transformers makes no mask if it gets one with four dimensions. This one is empty, so a layer that reads it fails.
+        # transformers builds no attention mask of its own if it gets a mask with four dimensions. The mask is empty, so
+        # that a layer which reads it fails.
         "attention_mask": torch.empty((1, 1, 0, 0), dtype=torch.bool, device=device),
         _NAME: _of_each_layer(model.config, packed, device),
     }
@@ -99,7 +101,10 @@ def _of_each_layer(config: PreTrainedConfig, packed: Pack, device: torch.device)
 
 
 class _Blockwise(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
-    """All tensors have the shape [1, heads, N, size of a head]."""
+    """Computes attention and its gradient one block of queries at a time.
+
+    All tensors have the shape [1, heads, N, size of a head].
+    """
 
     @staticmethod
     def forward(
@@ -146,21 +151,27 @@ def _attend(
     **more: Any,
 ) -> tuple[torch.Tensor, None]:
     device = query.device.type
-    if torch.is_autocast_enabled(device):  # it is off in the backward pass
+    if torch.is_autocast_enabled(device):  # The inputs are cast here, because autocast is off in the backward pass.
         query, key, value = (x.to(torch.get_autocast_dtype(device)) for x in (query, key, value))
     out = _Blockwise.apply(query, key, value, more[_NAME][module.layer_idx], scaling)  # type: ignore[no-untyped-call, unused-ignore]
     return out.transpose(1, 2), None
 
 
 def _attentions(model: PreTrainedModel) -> list[torch.nn.Module]:
-    """FSDP's activation checkpointing wraps them, and its backward pass calls only the inner module."""
+    """Returns the attention module of each layer, without the wrapper of FSDP's activation checkpointing.
+
+    The backward pass of that wrapper calls only the inner module.
+    """
     return [
         getattr(layer.self_attn, "_checkpoint_wrapped_module", layer.self_attn) for layer in model.base_model.layers
     ]
 
 
 class _Switch:
-    """Wraps the method `forward` of an attention layer, and selects the attention above for the calls with a pack."""
+    """Wraps the method `forward` of an attention layer.
+
+    A call with a pack uses the attention for packs, and any other call uses the model's own.
+    """
 
     def __init__(self, module: torch.nn.Module) -> None:
         self._config, self.__wrapped__ = module.config, module.forward

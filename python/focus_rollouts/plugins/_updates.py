@@ -18,12 +18,12 @@ from collections.abc import Hashable, Iterable, Sequence
 
 @dataclasses.dataclass(frozen=True)
 class Part:
-    """A training sequence, as a part of a rollout."""
+    """What the rules for updates need to know about one training sequence, which is all or a part of a rollout."""
 
     group: str
-    number: int  # of the rollout within its group
-    tokens: int  # the trained ones
-    weight: float  # the sum over those tokens
+    number: int  # The number of the rollout within its group.
+    tokens: int  # The number of trained tokens.
+    weight: float  # The sum of the weights of the trained tokens.
 
     @property
     def rollout(self) -> tuple[str, int]:
@@ -35,14 +35,18 @@ def count_rollouts(parts: Iterable[Part]) -> int:
 
 
 def count_as_groups(parts: Iterable[Part], size: int) -> int:
-    """Returns the rollouts that plain groups would have in place of these trees, whose own number depends on the replies."""
+    """Returns how many rollouts there would be if each tree were a plain group of `size` rollouts.
+
+    The real number of a tree's rollouts depends on the replies.
+    """
     return size * len({part.group for part in parts})
 
 
 def deal(parts: Sequence[Part], updates: int) -> list[list[int]]:
-    """Returns the places of the trained sequences of each update. There are fewer updates if there are fewer trained rollouts.
+    """Assigns the trained sequences to updates, and returns their indexes for each update.
 
-    The groups keep their order. To even out their lengths would let the replies choose the update that trains them.
+    There are fewer updates than asked for if there are fewer trained rollouts. The groups keep their order. If they
+    were balanced by length, the replies would decide which update trains them.
     """
     groups: dict[Hashable, list[int]] = collections.defaultdict(list)
     rollouts: dict[Hashable, list[int]] = collections.defaultdict(list)
@@ -58,14 +62,20 @@ def deal(parts: Sequence[Part], updates: int) -> list[list[int]]:
 
 
 def by_weight(parts: Sequence[Part]) -> list[float]:
-    """Returns a factor for each sequence, with which a loss that is divided by their tokens is divided by their weights."""
+    """Returns a factor for the loss of each sequence.
+
+    It turns a division by the number of trained tokens into a division by the sum of their weights.
+    """
     weight = sum(part.weight for part in parts)
     factor = sum(part.tokens for part in parts) / weight if weight else 1.0
     return [factor] * len(parts)
 
 
 def by_rollout(parts: Sequence[Part]) -> list[float]:
-    """Returns a factor for each sequence, with which the means within the sequences of a rollout add up to the mean within it."""
+    """Returns each sequence's share of the trained tokens of its rollout.
+
+    With these factors, the mean losses of a rollout's sequences add up to the mean over the whole rollout.
+    """
     tokens: collections.Counter[tuple[str, int]] = collections.Counter()
     for part in parts:
         tokens[part.rollout] += part.tokens

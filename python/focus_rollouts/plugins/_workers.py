@@ -14,7 +14,10 @@ Workers = Mapping[str, Any]
 
 
 def check(workers: Workers) -> None:
-    """Refuses at once what the first job would refuse only after the trainer has started its servers."""
+    """Refuses a wrong `workers` setting at once.
+
+    The first job would refuse it only after the trainer has started its servers.
+    """
     if not workers:
         return
     port = str(workers.get("listen", "")).rpartition(":")[2]
@@ -38,7 +41,7 @@ def check(workers: Workers) -> None:
 
 
 def for_training(workers: Workers) -> dict[str, Any]:
-    """Returns the arguments of the `Job`."""
+    """Returns the arguments of `Job` that connect the training's job to its workers."""
     return {
         "listen": workers.get("listen") or "",
         "queue": workers.get("queue") or "",
@@ -47,7 +50,11 @@ def for_training(workers: Workers) -> dict[str, Any]:
 
 
 def for_evaluation(workers: Workers) -> dict[str, Any]:
-    """A worker plays one job, and the training's job stays. So evaluations get the next port, or the queue's name with -eval."""
+    """Returns the arguments of `Job` that connect an evaluation to its own workers.
+
+    A worker serves one job, and the training's job keeps running. So evaluations listen on the next port, or use the
+    queue's name with `-eval`.
+    """
     given = for_training(workers)
     if given["listen"]:
         host, _, port = given["listen"].rpartition(":")

@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from skyrl.train.generators.base import GeneratorInput
     from transformers import ProcessorMixin
 
-_WORKERS = "focus.workers."  # begins the keys of the command line that are not SkyRL's
+_WORKERS = "focus.workers."  # Arguments of the command line with this prefix are for focus, and not for SkyRL.
 
 
 class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
@@ -75,7 +75,8 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
             _updates.warn_of_penalties(cfg, self._player)
         if file.tree:
             _updates.warn_of_divisor(cfg, self._player)
-        if wants_masks(cfg):  # SkyRL's own generator gets them from a route of its own
+        # focus asks vLLM for the sampling masks. SkyRL's own generator gets them from a separate route.
+        if wants_masks(cfg):
             engine = cfg.generator.inference_engine
             engine.engine_init_kwargs = {**engine.engine_init_kwargs, "return_sampling_mask": True}
         super().__init__(cfg)
@@ -110,7 +111,8 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         phase, step = batch["batch_metadata"].training_phase, batch["batch_metadata"].global_step or 0
         given = zip(batch["trajectory_ids"], batch["prompts"], batch["env_classes"], batch["env_extras"], strict=True)
         own = self._cfg.generator
-        turns = {"max_turns": own.max_turns} if own.max_turns > 1 else {}  # SkyRL's environments read it
+        # SkyRL's environments read the column max_turns.
+        turns = {"max_turns": own.max_turns} if own.max_turns > 1 else {}
         tasks = {
             name.instance_id: {**extras, **turns, "prompt": prompt, "env_class": env}
             for name, prompt, env, extras in given
@@ -138,7 +140,9 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
                 "zero_variance_filter": algorithm.zero_variance_filter,
             }
             refuse("SkyRL", {f"trainer.algorithm.{name} {why}": value for name, value in filters.items()})
-        lost = [[blank(mean_reward(groups))]] if phase == "train" else []  # training needs a row of each prompt
+        # A group without a scored rollout gets a blank sequence, because SkyRL's training needs a sequence for each
+        # prompt.
+        lost = [[blank(mean_reward(groups))]] if phase == "train" else []
         rollouts = [
             (TrajectoryID(uid, i), completed(rows, played))
             for uid, group in zip(uids, groups)
@@ -208,7 +212,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return metrics | self.generator.evaluated.take("eval/all/")
 
     def _tell_length(self) -> None:
-        """Gives rewards the length of the training."""
+        """Tells the job's rewards how many steps and epochs the training has."""
         self.generator._player.trainer = {
             "max_steps": self.total_training_steps,
             "steps_per_epoch": len(self.train_dataloader or ()),
@@ -218,7 +222,10 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     def handle_dynamic_sampling(
         self, generator_output: dict[str, Any], uids: list[str]
     ) -> tuple[dict[str, Any], list[str], bool]:
-        """Collects groups whose rewards differ, and says whether more are needed. SkyRL's own filter counts rows, so it would cut groups apart."""
+        """Collects the groups whose rewards differ, and says whether more are needed.
+
+        SkyRL's own filter counts sequences, so it would cut groups apart.
+        """
         state = self.dynamic_sampling_state = self.dynamic_sampling_state or {"sample_batch_count": 0, "groups": []}
         names = [name for name, column in generator_output.items() if isinstance(column, list)]
         rows = [dict(zip(names, values)) for values in zip(*(generator_output[name] for name in names), strict=True)]
@@ -237,7 +244,8 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
             return generator_output, uids, True
         self.dynamic_sampling_state = None
         kept = [row for group in state["groups"][: self.cfg.trainer.train_batch_size] for row in group]
-        if "rollout_sample_support" in names:  # the rounds may differ in their largest set
+        # The largest sampling mask may have a different size in each round of sampling.
+        if "rollout_sample_support" in names:
             longest = max(row["rollout_sample_support"].top_k for row in kept)
             kept = [
                 row | {"rollout_sample_support": dataclasses.replace(row["rollout_sample_support"], top_k=longest)}
@@ -252,7 +260,9 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> TrainingInputBatch:
         self._focus_advantages = generator_output["focus_advantages"]
         self._focus_parts = _updates.parts_of(generator_output)
-        if count_rollouts(self._focus_parts) < len(self._focus_parts):  # a chat template can divide rollouts too
+        # Even without folds or trees, a chat template that rewrites the history divides a rollout into several
+        # sequences.
+        if count_rollouts(self._focus_parts) < len(self._focus_parts):
             refuse("SkyRL", split_batch_problems(self.cfg))
             _updates.warn_of_penalties(self.cfg, self.generator._player)
         with handing_over(self.all_metrics):
@@ -262,10 +272,10 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     def _execute_forward_pass(
         self, model: str, data: TrainingInputBatch, key: str, mini_batch_boundaries: list[tuple[int, int]] | None
     ) -> torch.Tensor:
-        """Returns the old logprobs of each row.
+        """Returns the old logprobs of each training sequence.
 
-        SkyRL pads each update until its ranks divide it, and leaves that padding among the results. With folds or
-        trees, the rows of all later updates would get the logprobs of other rows.
+        SkyRL pads each update to a multiple of its ranks, and leaves that padding among the results. With folds or
+        trees, the sequences of all later updates would then get the logprobs of other sequences.
         """
         usual = functools.partial(super()._execute_forward_pass, model, data, key)
         if not (self.cfg.trainer.recompute_old_logprobs_per_minibatch and mini_batch_boundaries):
@@ -279,7 +289,10 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     def _normalize_advantages(
         self, data: TrainingInputBatch, mini_batch_boundaries: list[tuple[int, int]], *args: Any, **more: Any
     ) -> TrainingInputBatch:
-        """SkyRL averages its policy loss here, by dividing the advantages of each update."""
+        """Multiplies the advantages by the factors for folds and trees.
+
+        SkyRL averages its policy loss in this method, by dividing the advantages of each update.
+        """
         data = super()._normalize_advantages(data, mini_batch_boundaries, *args, **more)
         advantages = data["advantages"]
         for start, stop in mini_batch_boundaries:
@@ -288,7 +301,10 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return data
 
     def _pixels(self, out: dict[str, Any]) -> dict[str, Any]:
-        """Returns the tensors of the pictures. They are made this late so that groups that a filter drops cost none."""
+        """Returns the tensors of the batch's images.
+
+        They are made after SkyRL's filters, so that a dropped group costs no image processing.
+        """
         if not any(out["focus_pictures"]):
             return {}
         trainer, engine = self.cfg.trainer, self.cfg.generator.inference_engine
@@ -311,13 +327,14 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
 
     @functools.cached_property
     def _processor(self) -> ProcessorMixin:
-        # As SkyRL loads the model.
+        # SkyRL loads the model with trust_remote_code too.
         return AutoProcessor.from_pretrained(self.cfg.trainer.policy.model.path, trust_remote_code=True)
 
     def compute_advantages_and_returns(self, data: TrainingInputBatch) -> TrainingInputBatch:
-        data = super().compute_advantages_and_returns(data)  # for its metrics of rewards
+        # SkyRL's own method is called only for the reward metrics that it logs.
+        data = super().compute_advantages_and_returns(data)
         advantages = torch.zeros_like(data["advantages"])
-        # SkyRL's padding comes last.
+        # The sequences that SkyRL adds as padding come last, so they keep the advantage 0.
         for row, mask, own in zip(advantages, data["response_mask"], self._focus_advantages):
             row[mask.bool()] = row.new_tensor(own)
         data["advantages"] = data["returns"] = advantages
@@ -332,7 +349,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
 
 
 def _run(cfg: SkyRLTrainConfig, job: str, workers: Workers, variables: dict[str, str]) -> None:
-    os.environ.update(variables)  # a task of Ray does not get those of its caller
+    os.environ.update(variables)  # A Ray task does not inherit the environment variables of its caller.
     FocusExp(cfg, job, workers=workers).run()
 
 

@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from slime.rollout.data_source import DataSource
     from slime.utils.eval_config import EvalDatasetConfig
 
-# The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.
+# The running jobs are kept in this global, because slime's hook is a plain function and slime pickles its arguments.
 _started: dict[int, _Rounds] = {}
 
 
@@ -89,10 +89,14 @@ class _Rounds:
         out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
         self.player = Player(self.file, out, getattr(args, "focus_program", None), getattr(args, "focus_workers", None))
         self.trained = 0
-        self.told = for_rewards(args)  # once, because a change would start a new job
+        # The facts for rewards are read only once, because a change of them would restart the job.
+        self.told = for_rewards(args)
 
     def train(self, number: int, data_source: DataSource) -> RolloutFnTrainOutput:
-        """With DAPO's filter, plays more prompts until enough groups have different rewards."""
+        """Generates the samples of one round of training.
+
+        With DAPO's filter, it takes more prompts until enough groups have different rewards.
+        """
         args = self.args
         how = Sampling(
             args.n_samples_per_prompt,
@@ -114,7 +118,8 @@ class _Rounds:
             )
             with handing_over(metrics):
                 groups = [scored(group) for group in played]
-                lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
+                # Blank sequences replace failed rollouts, because slime plans its steps by the number of rollouts.
+                lost = [[blank(mean_reward(groups))]] * how.size
                 kept += [
                     (places, [completed(rows, played) for rows in (group + lost)[: how.size]])
                     for places, group in zip(given, groups)
@@ -128,7 +133,11 @@ class _Rounds:
     def _converted(
         self, kept: list[tuple[list[SlimeSample], list[list[Sample]]]], played: list[list[Row]]
     ) -> list[list[SlimeSample]]:
-        """Returns slime's samples for each group. kept: its places and its rollouts. played: the last batch."""
+        """Returns slime's samples for each group.
+
+        kept: for each group, the samples that slime has given for its prompt, and its rollouts.
+        played: the groups of the last batch.
+        """
         rollouts = [rows for _, group in kept for rows in group]
         for rows, missing in zip(rollouts, _updates.missing(self.args, [len(rows) for rows in rollouts])):
             rows[:0] = completed([blank(rows[0].reward)] * missing, played)
@@ -141,15 +150,20 @@ class _Rounds:
         return samples
 
     def _trained(self, place: SlimeSample, sample: Sample, shown: list[Sample]) -> SlimeSample:
-        """shown: the rows of the batch that have pictures."""
-        if not sample.trained and sample.experts is None:  # a picture would need its experts too
+        """Returns slime's sample for one training sequence, with its images and its teacher's logprobs.
+
+        shown: the sequences of the batch that have images.
+        """
+        # A blank sequence with routed experts gets no image, because the image's tokens would need experts too.
+        if not sample.trained and sample.experts is None:
             sample = with_a_picture(sample, shown)
         pixels = _pixels.for_slime(self._processor, sample.shown) if sample.pictures else {}
         return _filled(place, sample, **self._teacher(sample), **pixels)
 
     @functools.cached_property
     def _processor(self) -> Any:
-        return load_processor(self.args.hf_checkpoint, trust_remote_code=True)  # as slime's data source does
+        # slime's data source loads the processor in the same way.
+        return load_processor(self.args.hf_checkpoint, trust_remote_code=True)
 
     def _teacher(self, sample: Sample) -> dict[str, Any]:
         return _teacher.for_slime(sample.teacher, len(sample.response)) if all(self.file.teachers) else {}
@@ -186,13 +200,19 @@ class _Rounds:
         return RolloutFnEvalOutput(data=data, metrics=logged)
 
     def _tell(self, skips: bool | None) -> None:
-        """skips: whether the rewards of an evaluation get no special tokens. None follows the training."""
+        """Tells the job's rewards about the training.
+
+        skips: whether rewards get their texts without special tokens. None takes the setting of the training.
+        """
         self.player.trainer = self.told | {
             "skip_special_tokens": self.args.rollout_skip_special_tokens if skips is None else skips
         }
 
     def _policy(self, longest: int | None, variables: Mapping[str, object] | None) -> dict[str, Any]:
-        """Asks the router each time, because slime replaces engines that died."""
+        """Returns the job keys for slime's engines.
+
+        It asks slime's router for them each time, because slime replaces engines that have died.
+        """
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with direct.open(
             f"http://{self.args.sglang_router_ip}:{self.args.sglang_router_port}/workers", timeout=60
@@ -210,14 +230,21 @@ class _Rounds:
 
 
 def _has_spread(group: list[list[Sample]]) -> bool:
-    """Decides as slime's check_reward_nonzero_std does, with one reward for each rollout that has one."""
+    """Says whether the rewards of a group differ, by the rule of slime's check_reward_nonzero_std.
+
+    Each rollout with a reward counts once.
+    """
     if has_agent_scores(group):
         return agents_differ(group, 1e-6)
     return len(group) > 1 and statistics.stdev(rows[0].reward for rows in group) > 1e-6
 
 
 def _task(prompt: object, label: object, metadata: Mapping[str, object], file: JobFile) -> dict[str, Any]:
-    """Each key of the metadata is a column too. A solved conversation is only where the job names it, because only there is it hidden."""
+    """Returns the task for one of slime's prompts.
+
+    Each key of the metadata also becomes a column. A solved conversation for a reverse curriculum stays only in the
+    place that the job names, because the job hides it only there.
+    """
     solved = {str(start.get("column")) for start in file.starts}
     columns = {key: value for key, value in metadata.items() if f"metadata.{key}" not in solved}
     return {
@@ -230,7 +257,10 @@ def _task(prompt: object, label: object, metadata: Mapping[str, object], file: J
 def _held_out(
     row: Mapping[str, object], dataset: EvalDatasetConfig, media: Mapping[str, str] | None, file: JobFile
 ) -> dict[str, Any]:
-    """media: the column of each kind, as in --multimodal-keys."""
+    """Returns the task for a row of an evaluation's dataset.
+
+    media: the column for each kind of media, as in --multimodal-keys.
+    """
     prompt = _build_messages(row, dataset.input_key, True, media) if media else row[dataset.input_key]
     tools = {"tools": row[dataset.tool_key]} if dataset.tool_key in row else {}
     return _task(
@@ -239,7 +269,7 @@ def _held_out(
 
 
 def _filled(place: SlimeSample, sample: Sample, **more: object) -> SlimeSample:
-    """Returns a copy of slime's sample with one row of its rollout."""
+    """Returns a copy of slime's sample `place`, filled with one training sequence of its rollout."""
     advantage, *others = np.unique(sample.advantages[sample.mask]).tolist() or [0.0]
     refuse("slime", {ONE_ADVANTAGE: others})
     return dataclasses.replace(

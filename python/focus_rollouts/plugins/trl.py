@@ -82,8 +82,8 @@ class _Generated(NamedTuple):
     """What the main process hands to all ranks."""
 
     metrics: dict[str, float]
-    policy: dict[str, Any]  # as the job describes it
-    comparable: bool  # see Check.can_compare
+    policy: dict[str, Any]  # The field `policy` of the job's description.
+    comparable: bool  # True if each trained token has a logprob at the trainer's temperature.
 
 
 class FocusTrainer(RowsTrainer):
@@ -187,7 +187,9 @@ class FocusTrainer(RowsTrainer):
                 and (type(pack_tokens) is not int or pack_tokens < 0),
             },
         )
-        if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
+        # The job has its own tasks, so these empty prompts only drive TRL's loop. An epoch of them is a whole number of
+        # optimizer steps.
+        if self._own_tasks:
             train_dataset = Dataset.from_dict(
                 {
                     "prompt": [""]
@@ -196,7 +198,8 @@ class FocusTrainer(RowsTrainer):
             )
         if not self._script:
             more["reward_funcs"] = _never_called
-        own_sampler = samples_itself(args, file, workers)  # before vLLM starts, which can change LOCAL_WORLD_SIZE
+        # The sampler is chosen before vLLM starts, because vLLM can change LOCAL_WORLD_SIZE.
+        own_sampler = samples_itself(args, file, workers)
         can_share = args.world_size > 1 and bool(self._keys.objects) and not has_several_machines(args)
         super().__init__(model, args=args, train_dataset=train_dataset, **more)
         reason = "pack_tokens is 0" if pack_tokens == 0 else unpackable(self, RowsTrainer)
@@ -216,7 +219,8 @@ class FocusTrainer(RowsTrainer):
             self._warn("loss-unweighted", _QUANTILE)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
-        self._undealt: list[Sample] = []  # the rows of a generation, which only the main process has
+        # The sequences of the newest generation, until they are dealt out to the ranks. Only the main process has them.
+        self._undealt: list[Sample] = []
         # The states of the job before and after the newest generation.
         self._before: dict[str, Any] | None = None
         self._after: dict[str, Any] | None = None
@@ -252,7 +256,8 @@ class FocusTrainer(RowsTrainer):
         if self._own_tasks and self.accelerator.is_main_process:
             folder = pathlib.Path(output_dir, f"{PREFIX_CHECKPOINT_DIR}-{self.state.global_step}")
             folder.mkdir(parents=True, exist_ok=True)
-            # After a resume, TRL plays the tasks of a generation again if it was not trained to its end.
+            # After a resume, TRL repeats a generation that was not trained to its end. The job's state from before that
+            # generation is then saved.
             (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
 
     def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
@@ -264,14 +269,18 @@ class FocusTrainer(RowsTrainer):
         self._note(mode, metrics)
         if mode == "train":
             self._check.begin(policy, own_sampler=bool(self._sampler), comparable=comparable)
-        # TRL (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
-        # rollout is trained if it ends after a whole tool call whose result does not fit, or after its last step.
+        # TRL masks a completion only if its last token does not end a reply (`is_truncated` in grpo_trainer.py). So a
+        # rollout is still trained if it ends after its last step, or after a whole tool call whose result does not fit.
         if self.mask_truncated_completions:
             samples = [s.untrained() if s.ends_cut else s for s in samples]
         return [s for s in samples if s.trained or self._whole_rollouts]
 
     def _serve_and_generate(self, mode: str, size: int, rows: list[dict[str, object]]) -> _Generated:
-        """Needs all ranks. If the generation is interrupted, the jobs of a script end."""
+        """Generates the rollouts for these rows of the dataset.
+
+        All ranks must call it. If the generation is interrupted, the jobs that run the script's own functions are
+        closed.
+        """
         work = functools.partial(self._generate_rows, mode, size, rows)
         try:
             if self._sampler or self._all_ranks:
@@ -279,7 +288,8 @@ class FocusTrainer(RowsTrainer):
             else:
                 generated = from_main_process(self.accelerator, self.args.ddp_timeout, work)
         except BaseException:
-            if self._script:  # its open rollouts would go on, with the rows and environments of the next generation
+            # The job's open rollouts would otherwise go on, with the rows and environments of the next generation.
+            if self._script:
                 self._player.close()
             raise
         if self._may_advise_all_ranks and (text := advice(generated.metrics, self._keys)):
@@ -300,7 +310,10 @@ class FocusTrainer(RowsTrainer):
             return generated
 
     def _generate_rows(self, mode: str, size: int, rows: list[dict[str, object]]) -> _Generated:
-        """Generates for the rows of all ranks. The samples stay in this process, which deals them out later."""
+        """Generates the rollouts for the dataset rows of all ranks.
+
+        The training sequences stay in this process, which deals them out later.
+        """
         with self._script.playing(self, rows, self._folder) if self._script else contextlib.nullcontext(rows) as tasks:
             job, groups, metrics = self._play(mode, size, tasks)
         with handing_over(metrics):
@@ -316,7 +329,10 @@ class FocusTrainer(RowsTrainer):
         return _Generated(metrics, job.describe()["policy"], comparable)
 
     def _send_weights(self) -> None:
-        """Needs all ranks, because each may have only a part of the weights."""
+        """Gives the sampler the weights of the current step.
+
+        All ranks must call it, because each may have only a part of the weights.
+        """
         if self._sent == self.state.global_step:
             return
         if self.use_vllm:
@@ -336,12 +352,15 @@ class FocusTrainer(RowsTrainer):
         args, file = self.args, self._player.file
         how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
         keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))
-        keys |= file.response_limit(args.max_completion_length)  # in TRL, it counts all turns and tool results together
-        if "sampling_mask" in file.arrays:  # an evaluation has a loss too
+        # In TRL, max_completion_length counts all turns and tool results together.
+        keys |= file.response_limit(args.max_completion_length)
+        # An evaluation needs the sampling masks too, because TRL computes a loss for it.
+        if "sampling_mask" in file.arrays:
             keys["arrays"] = file.arrays
         if self._script:
             keys |= self._script.settings(file, mode)
-        # _warn_of_repeats counts what is left after packing.
+        # With packing, the job's warning rows-repeat is off. `_warn_of_repeats` warns of the repeats that packing
+        # leaves.
         if not self._why_repeated and not file.has("warnings.rows-repeat"):
             keys["warnings.rows-repeat"] = "ignore"
         own = self._own_tasks and mode == "train"
@@ -366,12 +385,17 @@ class FocusTrainer(RowsTrainer):
         return job, groups, metrics
 
     def _warn(self, code: str, text: str) -> None:
-        """Only the main process shows the warning, but each rank that calls this raises it if the job makes it an error."""
+        """Shows a warning in the main process.
+
+        If the job makes the warning an error, each rank that calls this method raises it.
+        """
         if self.accelerator.is_main_process or self._player.file.section("warnings").get(code) == "error":
             self._player.warn(code, text)
 
     def _explain_repeats(self, job: Job) -> None:
-        """Adds to the job's warning, which advises packing, what only the trainer knows."""
+        """Tells the user once why the trainer does not pack, after the job has given the warning rows-repeat, which
+        advises packing.
+        """
         if self._why_repeated and not self._explained and any(one["code"] == "rows-repeat" for one in job.warnings()):
             self._explained = True
             self._player.warn(
@@ -380,10 +404,12 @@ class FocusTrainer(RowsTrainer):
             )
 
     def _for_rewards(self) -> dict[str, Any]:
-        """Returns what decides the arguments that TRL would pass to a reward."""
+        """Returns the facts about the training from which the job builds the arguments that TRL would pass to a
+        reward.
+        """
         told = {"max_steps": self.state.max_steps, "parses_replies": parses_replies(Internals(self).tokenizer)}
         batches = self.callback_handler.train_dataloader
-        # TRL's epochs are then not those of the tasks.
+        # Rewards get no epochs if TRL's epochs do not count passes over the tasks.
         if self._own_tasks or batches is None or not has_length(batches):
             return told
         return told | {
@@ -401,7 +427,10 @@ class FocusTrainer(RowsTrainer):
         return ({"policy.kind": "tinylm", "policy.model": self._folder} if embedded else {}) | template_keys(variables)
 
     def _note(self, mode: str, metrics: dict[str, float]) -> None:
-        """Gives TRL's log the metrics. The hand-over follows when the rows have been dealt."""
+        """Adds the metrics of a generation to TRL's log.
+
+        The metric `seconds/hand_over` is held back until the sequences have been dealt out to the ranks.
+        """
         log = Internals(self).metrics[mode]
         self._hand_over = {name: value for name, value in metrics.items() if name.endswith(HAND_OVER)}
         for name, value in metrics.items():

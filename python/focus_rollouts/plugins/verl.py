@@ -46,8 +46,9 @@ if TYPE_CHECKING:
 
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
 
-# verl passes an estimator only rewards, masks and the column uid. Both run in the trainer's process, so the manager
-# writes the key of each row into that column, and keeps the advantages of the step here. Rewards stay what they are.
+# `_advantages` has the job's advantages of the current step, by the key of each training sequence. verl passes an
+# estimator only rewards, masks and the column uid, so FocusManager writes the key into that column. The manager and the
+# estimator both run in the trainer's process. The rewards are not changed.
 _advantages: dict[str, torch.Tensor] = {}
 _FILTER_OF_AGENTS = "algorithm.filter_groups compares whole rollouts, and the agents have their own scores: switch it off, and set credit.drop_zero_spread in the job"
 
@@ -107,7 +108,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
         self._metrics = {"train": Means(), "val": Means()}
-        self._checked: set[tuple[int, ...]] = set()  # the width, height and ids of pictures
+        # The width, height and token ids of each image that has been checked.
+        self._checked: set[tuple[int, ...]] = set()
 
     def generate_sequences(self, prompts: Any) -> None:
         """Returns when the training sequences of all `prompts` are in the queue. verl calls it again within a step to replace groups."""
@@ -126,7 +128,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             self._step = step
             _advantages.clear()
             self._updates.clear()
-        if self._must_rehearse:  # only now are the servers sure to be awake, with the trainer's weights
+        # Only at the first generation are the servers sure to be awake, with the trainer's weights.
+        if self._must_rehearse:
             self._rehearse()
         job = self._player.job(partition, self._keys(partition), version)
         groups, metrics = self._player.play(
@@ -156,11 +159,14 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self._must_rehearse = False
 
     def _as_verl_scores(self, group: list[list[Sample]]) -> list[list[Sample]]:
-        """Returns the rollouts with what verl's reward manager would have given them, because verl's filter of groups decides by it."""
+        """Returns the rollouts with the rewards and metrics that verl's reward manager would have given them. verl's
+        filter of groups decides by these values.
+        """
         refuse("verl", {_FILTER_OF_AGENTS: self._filtered_by and has_agent_scores(group)})
         rewards = [rows[0].reward + (self._buffer.penalty(rows[0].sampled) if self._buffer else 0) for rows in group]
         values = [_metric(self._filtered_by, rows[0], reward) for rows, reward in zip(group, rewards)]
-        # A rollout of a tree may have no reward. It gets the value of another one, which adds no spread.
+        # A rollout of a tree may have no reward. It gets the metric of another rollout, so that it adds no variance to
+        # its group.
         usual = next((value for value in values if value), {})
         return [
             [dataclasses.replace(s, reward=reward, rewards=s.rewards | (value or usual)) for s in rows]
@@ -189,7 +195,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         return hf_processor(model.tokenizer_path or model.path, trust_remote_code=model.trust_remote_code)
 
     def _check_pictures(self, sample: Sample) -> None:
-        """Compares verl's processor with the servers, once for each size. verl itself does not, and without a processor it drops pictures."""
+        """Checks that verl's processor gives an image the same tokens as the servers, once for each size of image.
+        verl does not check that, and without a processor it drops the images.
+        """
         for entry in sample.pictures:
             refuse(
                 "verl",
@@ -265,7 +273,10 @@ def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Age
 
 
 def _metric(name: str | None, sample: Sample, shaped: float) -> dict[str, float]:
-    """Returns the value that algorithm.filter_groups.metric names, if the rollout has it. In verl, a bare number is also `acc`."""
+    """Returns the value that algorithm.filter_groups.metric names, if the rollout has it.
+
+    In verl, a reward that returns only a number also counts as `acc`.
+    """
     names = {"score": sample.reward, "seq_reward": shaped, "seq_final_reward": shaped} | (
         {} if len(sample.rewards) > 1 else {"acc": sample.reward}
     )
@@ -273,7 +284,9 @@ def _metric(name: str | None, sample: Sample, shaped: float) -> dict[str, float]
 
 
 def _extra(sample: Sample) -> dict[str, float]:
-    """Leaves out the name under which verl's validation lists the whole reward."""
+    """Returns a rollout's named rewards, except for one named `reward`. verl's validation uses that name for the
+    whole reward.
+    """
     return {name: value for name, value in sample.rewards.items() if name != "reward"}
 
 

@@ -10,7 +10,7 @@ from transformers import DynamicCache, DynamicLayer
 if TYPE_CHECKING:
     from transformers import PreTrainedConfig
 
-_ROOM = 64  # tokens between two copies
+_ROOM = 64  # The cache grows by room for so many tokens, so it is copied only once in so many steps.
 
 
 def empty_cache(config: PreTrainedConfig) -> DynamicCache:
@@ -21,7 +21,11 @@ def empty_cache(config: PreTrainedConfig) -> DynamicCache:
 
 
 class _RoomyLayer(DynamicLayer):  # type: ignore[misc, unused-ignore]
-    """Its keys and values are the first columns of larger tensors. So it must not be reordered, as beam search would do."""
+    """A layer of the cache with spare room for new tokens.
+
+    Its keys and values are the first columns of larger tensors, so it must not be reordered, as beam search would
+    do.
+    """
 
     _keys_with_room: torch.Tensor
     _values_with_room: torch.Tensor

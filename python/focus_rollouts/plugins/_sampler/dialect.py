@@ -57,7 +57,7 @@ def _read(prompt: list[int], params: Mapping[str, Any], engine: Engine) -> Reque
     for name, neutral in _NEUTRAL.items():
         if params.get(name, neutral) != neutral:
             raise Refused(f"{name} must be {neutral}")
-    # By this refusal the probe recognises a vLLM that returns masks.
+    # The job's probe of a server recognises a vLLM that returns sampling masks by this refusal.
     if engine.masks and not (how.temperature and how.top_k):
         raise Refused("a sampling mask needs a temperature and top_k")
     request.check_window(engine.window)
@@ -65,7 +65,7 @@ def _read(prompt: list[int], params: Mapping[str, Any], engine: Engine) -> Reque
 
 
 def write_completion(request: Request, weights: str) -> Json:
-    """Returns the answer of /v1/completions. weights: their name."""
+    """Returns the answer of /v1/completions. weights: the name of the weights' version."""
     tokens = list(request.tokens)
     unscored = request.prompt[:1] if request.scores else []
     logprobs = {
@@ -78,8 +78,8 @@ def write_completion(request: Request, weights: str) -> Json:
 
 
 def write_generate(request: Request, weights: str) -> Json:
-    """Returns the answer of /inference/v1/generate. weights: their name."""
-    tokens = list(request.tokens)  # after an abort, the engine may add one more
+    """Returns the answer of /inference/v1/generate. weights: the name of the weights' version."""
+    tokens = list(request.tokens)  # The tokens are copied, because the engine may add one more after an abort.
     if not request.scores:
         return _answer(request, tokens, weights, {"content": [{"logprob": token.logprob} for token in tokens]})
     scores = [

@@ -1,4 +1,4 @@
-"""Turns logits into tokens. The only random numbers are those of each request."""
+"""Turns logits into tokens. Each request has its own random numbers, and no global generator is used."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .requests import Distribution, Request, Token
 
 
 def sampled(logits: torch.Tensor, requests: Sequence[Request], *, masks: bool) -> list[Token]:
-    """Returns the next token of each request. logits: a row for each."""
+    """Samples the next token of each request. `logits` has one row for each request."""
     alike: dict[tuple[Distribution, int], list[int]] = {}
     for row, request in enumerate(requests):
         alike.setdefault((request.distribution, request.top), []).append(row)
@@ -28,12 +28,14 @@ def sampled(logits: torch.Tensor, requests: Sequence[Request], *, masks: bool) -
 
 
 def scored(logits: torch.Tensor, ids: torch.Tensor, top: int) -> list[Token]:
-    """Returns the ids with their logprobs at temperature 1. logits: a row for each."""
+    """Returns the token ids with their logprobs at temperature 1. `logits` has one row for each id."""
     return _tokens(logits.float().log_softmax(-1), ids.to(logits.device), top)
 
 
 def _logprobs(logits: torch.Tensor, how: Distribution) -> torch.Tensor:
-    """Has the steps of transformers' `generate`, in their order."""
+    """Returns the logprobs after temperature, top-k, top-p and min-p, in the order in which transformers' `generate`
+    applies them.
+    """
     scores = logits.float()
     if not how.temperature:
         return scores.log_softmax(-1)
@@ -49,7 +51,10 @@ def _logprobs(logits: torch.Tensor, how: Distribution) -> torch.Tensor:
 
 
 def _drawn(logprobs: torch.Tensor, draws: Sequence[float]) -> torch.Tensor:
-    """Returns for each row the first id at which the sum of the probabilities exceeds its number from [0, 1)."""
+    """Draws one token id for each row of logprobs.
+
+    It is the first id at which the cumulative probability exceeds the row's random number from [0, 1).
+    """
     # A sum in float32 would lose the rare ids of a large vocabulary, and Apple's GPUs have no float64.
     sums = (logprobs.cpu() if logprobs.is_mps else logprobs).exp().cumsum(-1, dtype=torch.float64)
     ids = torch.searchsorted(sums, sums.new_tensor(draws)[:, None] * sums[:, -1:], right=True)

@@ -54,7 +54,10 @@ def _expanded(processor: PreTrainedTokenizerBase | ProcessorMixin, content: byte
 def tensors(
     processor: PreTrainedTokenizerBase | ProcessorMixin, rows: Sequence[Sequence[int]], batch: Sequence[Request]
 ) -> dict[str, Any]:
-    """Returns the model's arguments for the pictures of a batch, as the loss makes them. rows: the ids before their padding on the left."""
+    """Returns the model's arguments for the images of a batch, made in the same way as for the loss.
+
+    rows: the token ids of each request, without the padding on the left.
+    """
     made = _pixels.tensors(
         processor, [_pixels.Shown(ids, request.shown) for ids, request in zip(rows, batch, strict=True)]
     )

@@ -43,16 +43,20 @@ def can_share(model: PreTrainedModel | PeftModel) -> bool:
 
 @dataclasses.dataclass
 class _Known:
-    """The keys and values of some rows, for each layer. They have the shape [rows, heads, columns, size of a head]."""
+    """The attention keys and values that have been computed for some rows of token ids.
+
+    Each layer has two tensors of the shape [rows, heads, columns, size of a head].
+    """
 
     rows: Sequence[Ids] = ()
     starts: Sequence[int] = ()  # the column of the first id of each row
     layers: list[tuple[torch.Tensor, torch.Tensor]] = dataclasses.field(default_factory=list)
 
     def move(self, rows: Sequence[Ids], cache: DynamicCache) -> list[int]:
-        """Puts what is known of each row into an empty cache, padded on the left, and returns the numbers of these ids.
+        """Copies the known prefix of each row into an empty cache, padded on the left, and returns the lengths of
+        the prefixes.
 
-        It gives up each layer that it has copied, so the memory never holds two caches.
+        It drops each layer that it has copied, so that the memory never holds two caches.
         """
         places, lengths = stems.matches(rows, self.rows)
         width = max(lengths)
@@ -71,12 +75,16 @@ class _Known:
 
 
 class Prefixes:
-    """Makes the caches of one model, for which `can_share` holds."""
+    """Builds caches in which shared prefixes are computed only once.
+
+    The model must be one for which `can_share` is true.
+    """
 
     def __init__(self, model: PreTrainedModel | PeftModel) -> None:
         self._decoder = _base(model).base_model
         parameters = inspect.signature(type(self._decoder).forward).parameters
-        self.argument = "cache" if "cache" in parameters else "past_key_values"  # transformers has renamed it
+        # The model's argument for its cache has different names in different releases of transformers.
+        self.argument = "cache" if "cache" in parameters else "past_key_values"
         self._kept = _Known()
 
     def cache(self, rows: Sequence[Sequence[int]]) -> DynamicCache:
@@ -100,8 +108,13 @@ class Prefixes:
         return cache
 
     def keep(self, rows: Sequence[Sequence[int]], starts: Sequence[int], cache: DynamicCache) -> None:
-        """Keeps the cache for the next turn. rows: the ids that it has, each from its column in `starts`."""
-        # A sliding window has dropped the first columns. And on an accelerator, a reward model may need the memory.
+        """Keeps the cache of a finished batch, so that the next turn of its rollouts can reuse it.
+
+        rows: the token ids that the cache holds.
+        starts: the column of the cache in which each row begins.
+        """
+        # A cache with a sliding window is not kept, because it has dropped its first columns. A cache on an accelerator
+        # is not kept, because a reward model may need the memory.
         if not any(cache.is_sliding) and self._decoder.device.type == "cpu":
             self._kept = _Known([np.array(row, np.int32) for row in rows], starts, _layers(cache))
 
@@ -109,10 +122,13 @@ class Prefixes:
         self._kept = _Known()
 
     def _extended(self, known: _Known, rows: Sequence[Ids]) -> _Known:
-        """Computes in one pass what `known` lacks of the rows, and uses it up."""
+        """Returns the keys and values of the rows, and computes those that `known` lacks in one forward pass.
+
+        `known` must not be used afterwards.
+        """
         if not stems.cost(rows, known.rows):
             return known
-        cache = DynamicCache()  # without a config, it also keeps what is outside a sliding window
+        cache = DynamicCache()  # A cache without a config also keeps the tokens outside a sliding window.
         lengths = known.move(rows, cache)
         rests = [torch.from_numpy(row[length:]).long() for row, length in zip(rows, lengths, strict=True)]
         ids = torch.nn.utils.rnn.pad_sequence(rests, batch_first=True)
@@ -135,6 +151,10 @@ def _base(model: PreTrainedModel | PeftModel) -> PreTrainedModel:
 
 
 def _is_plain_lora(adapter: PeftConfig) -> bool:
-    """Prompt tuning adds tokens, aLoRA looks for the last place of its tokens in a row, and replicated layers share a cache."""
+    """Says whether an adapter is a LoRA with which prompts can share a cache.
+
+    Prompt tuning adds tokens, aLoRA searches each prompt for the last place of its invocation tokens, and replicated
+    layers share one layer of the cache.
+    """
     others = ("alora_invocation_tokens", "layer_replication")
     return adapter.peft_type == "LORA" and not any(getattr(adapter, name, None) for name in others)

@@ -50,7 +50,9 @@ class Request:
 
     def __post_init__(self) -> None:
         self.tokens: list[Token] = []
-        self.shown: list[dict[str, Any]] = []  # as the column `pictures`, once the prompt has all their tokens
+        # The images, as entries of the column `pictures`. They are set when the prompt has got all tokens of its
+        # images.
+        self.shown: list[dict[str, Any]] = []
         self.finish = ""
         self.detail: int | str | None = None
         self.ended = threading.Event()
@@ -66,9 +68,9 @@ class Request:
         return (int.from_bytes(digest) >> 11) / (1 << 53)
 
     def end(self, finish: str, detail: int | str | None = None) -> None:
-        """Lets the answer go out. Only the first call counts.
+        """Ends the request, so that the server sends its answer. Only the first call counts.
 
-        finish: stop, length or abort as in vLLM. With refused or unavailable, the answer is an error.
+        finish: "stop", "length" or "abort", as in vLLM. With "refused" or "unavailable", the answer is an error.
         detail: the stop id, the stop string, or the text of the error.
         """
         with self._ending:
@@ -79,7 +81,7 @@ class Request:
 
 
 class Queue:
-    """Has each request from its arrival to its end. Several threads may use it."""
+    """Holds each request from its arrival to its end. Several threads may use it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -99,7 +101,10 @@ class Queue:
 
 
 class Engine(Protocol):
-    """A model that answers requests. Its logprobs are those after temperature and truncation."""
+    """A model that answers requests.
+
+    It returns the logprobs after temperature, top-k, top-p and min-p have been applied.
+    """
 
     window: int
     vocabulary: int
@@ -107,10 +112,10 @@ class Engine(Protocol):
     masks: bool
 
     def run(self, queue: Queue) -> None:
-        """Works on pending requests. Those that it does not end go on in the next call."""
+        """Works on the pending requests. The next call continues each request that has not ended."""
 
     def forget(self) -> None:
-        """Drops what it has computed with the present weights."""
+        """Drops what the engine has cached with the current weights."""
 
 
 @runtime_checkable

@@ -21,20 +21,29 @@ if TYPE_CHECKING:
     from transformers.modeling_outputs import CausalLMOutputWithPast
 
 AT_ONCE = 256
-# TRL wraps the forward pass of each model that it trains. Its wrapper passes a plain call on.
+# TRL counts as a known package, because its wrapper around the forward pass of a trained model leaves a plain call
+# unchanged.
 _PACKAGES = (*_head.KNOWN_PACKAGES, "trl")
 
 
 def score(model: PreTrainedModel | PeftModel, request: Request, inputs: dict[str, torch.Tensor]) -> None:
-    """Answers the request without a cache. inputs: those of the model for its prompt."""
+    """Computes the logprobs of a request's prompt without a cache, and ends the request.
+
+    inputs: the model's arguments for that prompt.
+    """
     forward = functools.partial(model, **inputs, use_cache=False)
     request.tokens = _scored(model, forward, inputs["input_ids"][0], request.top)
     request.end("length")
 
 
 def score_together(model: PreTrainedModel | PeftModel, requests: Sequence[Request], argument: str) -> None:
-    """Answers the requests, for a model that `can_share`. Each computes only what the one before it lacks. argument: the model's name for its cache."""
-    cache = DynamicCache()  # without a config, it also keeps what is outside a sliding window
+    """Computes the logprobs of several prompts, and ends their requests.
+
+    Each prompt reuses the prefix that it shares with the prompt before it, so `can_share` must be true for the
+    model.
+    argument: the name of the model's argument for its cache.
+    """
+    cache = DynamicCache()  # A cache without a config also keeps the tokens outside a sliding window.
 
     def forward(ids: torch.Tensor, start: int) -> CausalLMOutputWithPast:
         if surplus := cache.get_seq_length() - start:

@@ -29,8 +29,8 @@ _PATIENCE = 0.05
 _LEAST_WAIT = 0.01
 _LONGEST_WAIT = 0.5
 _WARN_AFTER = 60.0
-# With this, the job spreads a group over the ranks, as TRL does. Otherwise it would keep the group with its prompt,
-# on a rank that has room only for its own share of the batch.
+# The server reports that it has no prefix cache, so that the job spreads a group over the ranks, as TRL does. Otherwise
+# the job would send a whole group to one rank, which has room only for its own share of the batch.
 _METRICS = 'vllm:cache_config_info{enable_prefix_caching="False"} 1\n'
 _BLOCKED = (
     "the trainer's model has waited a minute for your code, with which it shares a thread. "
@@ -43,7 +43,10 @@ class _Unavailable(Exception):
 
 
 class Server:
-    """Listens from its creation to `close`, and takes requests for the model only within `serving`."""
+    """An HTTP server for an engine.
+
+    It listens from its creation until `close`, but takes requests for the model only within `serving`.
+    """
 
     def __init__(self, engine: Engine, tokenizer: PreTrainedTokenizerBase, name: str) -> None:
         self.key = secrets.token_urlsafe(32)
@@ -65,9 +68,11 @@ class Server:
 
     @contextlib.contextmanager
     def serving(self) -> Iterator[None]:
-        """Lets the engine work in the thread that waits for a job, in turns with the job's objects, which may use the same model.
+        """Lets the engine answer requests within a block.
 
-        That wait raises the errors of the engine. No request outlives the block, because the weights change after it.
+        The engine works in the thread that waits for a job, so that wait raises the engine's errors. It takes turns
+        with the job's Python objects, which may use the same model. No request outlives the block, because the
+        weights change after it.
         """
         batch_size = self._engine.batch_size
         try:
@@ -76,7 +81,8 @@ class Server:
                 yield
         finally:
             self._serves = False
-            # An engine lowers its size when the memory runs out. The next generation has other prompts.
+            # The batch size is restored, because the next generation has other prompts. An engine lowers it when the
+            # memory runs out.
             self._engine.batch_size = batch_size
             self._engine.forget()
             for request in self._queue.pending():
@@ -92,7 +98,10 @@ class Server:
                 yield
 
     def _step(self, _: float) -> bool:
-        """Returns after each step, so that the tool of a reply that has ended does not wait for the other replies."""
+        """Runs one step of the engine, and says whether requests are still pending.
+
+        It returns after each step, so that the tool call of a finished reply need not wait for the other replies.
+        """
         self._run_engine()
         return bool(self._queue.pending())
 
@@ -120,7 +129,7 @@ class Server:
             self._acceptor.join()
         self._listener.close()
         for connection in self._connections.copy():
-            with contextlib.suppress(OSError):  # the client was faster
+            with contextlib.suppress(OSError):  # The client may have closed the connection already.
                 connection.shutdown(socket.SHUT_RDWR)
 
     def _accept(self) -> None:
@@ -135,7 +144,7 @@ class Server:
 
     def _talk(self, connection: socket.socket, address: tuple[str, int]) -> None:
         with connection, contextlib.suppress(OSError):  # a job hangs up on a rollout that it has cancelled
-            connection.settimeout(None)  # the script may have set a default
+            connection.settimeout(None)  # The script may have set a default timeout for sockets.
             _Handler(connection, address, self)  # type: ignore[arg-type]
         self._connections.discard(connection)
 
@@ -188,7 +197,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if not hmac.compare_digest(
             self.headers.get("Authorization", "").encode(), f"Bearer {self.server.key}".encode()
         ):
-            self.close_connection = True  # its body is not read
+            self.close_connection = True  # The connection cannot be reused, because the request's body is not read.
             self._send(401, {"error": "the key is missing or wrong"})
             return
         self._send(*self._answer())
@@ -218,4 +227,4 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(content)
 
     def log_message(self, format: str, *args: object) -> None:
-        """Leaves the trainer's output alone."""
+        """Logs nothing, so that requests do not appear in the trainer's output."""

@@ -1,4 +1,7 @@
-"""Chooses the shared beginnings that the sampler computes before the rest of its prompts. A poor choice costs only time."""
+"""Chooses the stems of a batch: the shared prefixes that the sampler computes before the rest of its prompts.
+
+A poor choice costs only time.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +17,16 @@ PASS = 64  # an estimate of what one more forward pass costs, in tokens
 
 
 def distinct(rows: Iterable[Ids]) -> list[Ids]:
-    """Returns each row once, in an order in which it shares most with its neighbours."""
+    """Returns each row of token ids once, sorted so that a row shares its longest prefix with a neighbour."""
     found = {row.tobytes(): row for row in rows}
     return [found[key] for key in sorted(found)]
 
 
 def matches(rows: Sequence[Ids], known: Sequence[Ids]) -> tuple[list[int], list[int]]:
-    """Returns for each row the place of the known one that begins most like it, and the number of their common ids."""
+    """Finds for each row the known row with the longest common prefix.
+
+    Returns the indexes of those known rows, and the lengths of the prefixes.
+    """
     order = sorted(range(len(known)), key=lambda place: known[place].tobytes())
     keys = [known[place].tobytes() for place in order]
     places, lengths = [], []
@@ -34,20 +40,29 @@ def matches(rows: Sequence[Ids], known: Sequence[Ids]) -> tuple[list[int], list[
 
 
 def cost(rows: Sequence[Ids], known: Sequence[Ids]) -> int:
-    """Returns the cost of one pass that computes what the known rows lack, with its padding."""
+    """Returns the cost in tokens of one forward pass over the parts of `rows` that `known` lacks, including the
+    padding.
+    """
     _, lengths = matches(rows, known)
     widest = max(len(row) - length for row, length in zip(rows, lengths, strict=True))
     return PASS + len(rows) * widest if widest else 0
 
 
 def stages(rows: Sequence[Ids]) -> list[Sequence[Ids]]:
-    """Returns the rows of each pass, such as a system prompt, the prompts of the groups, and `rows`, which must be `distinct`."""
+    """Returns the rows that each of several forward passes computes, such as a system prompt, then the prompts of
+    the groups, and last `rows` themselves.
+
+    `rows` must be a result of `distinct`.
+    """
     stems = _stems(rows)
     return [*stages(stems), rows] if stems else [rows]
 
 
 def _stems(rows: Sequence[Ids]) -> list[Ids]:
-    """Returns the common beginning of each run of neighbours, or nothing if one pass over the rows is cheaper."""
+    """Divides sorted rows into runs of neighbours, and returns the common prefix of each run.
+
+    It returns none if one forward pass over the whole rows is cheaper.
+    """
     lengths = np.array([len(row) for row in rows])
     shared = np.array([common(a, b) for a, b in itertools.pairwise(rows)], int)
     lowest, best = len(rows) * lengths.max(), []
@@ -65,6 +80,6 @@ def _stems(rows: Sequence[Ids]) -> list[Ids]:
 
 
 def common(a: Ids, b: Ids) -> int:
-    """Returns the number of ids with which both begin."""
+    """Returns the length of the common prefix of two rows of token ids."""
     n = min(len(a), len(b))
     return int(np.append(a[:n] != b[:n], True).argmax())

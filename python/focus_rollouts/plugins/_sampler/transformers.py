@@ -21,13 +21,16 @@ if TYPE_CHECKING:
     from peft import PeftModel
     from transformers import PreTrainedModel, PreTrainedTokenizerBase, ProcessorMixin
 
-_UNLIMITED_WINDOW = 2**20  # for a model without positions, such as Mamba
-# A batch begins again to take in new requests, but only after it has run this many times as long as that costs.
+_UNLIMITED_WINDOW = 2**20  # This is the context length of a model without positions, such as Mamba.
+# A batch restarts to take in new requests, but only after it has run this many times as long as a restart takes.
 _RESTART_AFTER = 8
 
 
 class TransformersEngine:
-    """Runs one batch at a time. Between two batches it keeps nothing in the model or on an accelerator."""
+    """An engine that samples one batch at a time with a transformers model.
+
+    Between two batches it keeps nothing in the model or on an accelerator.
+    """
 
     def __init__(
         self,
@@ -63,10 +66,14 @@ class TransformersEngine:
             except torch.OutOfMemoryError:
                 if len(batch) == 1:
                     raise
-                self.batch_size = (len(batch) + 1) // 2  # the requests keep their tokens
+                # The next batch is half as large. The requests keep the tokens that they have sampled.
+                self.batch_size = (len(batch) + 1) // 2
 
     def warm_up(self) -> None:
-        """Samples two tokens. A first pass can compile kernels for longer than the probe would wait."""
+        """Samples two tokens before the job starts.
+
+        The first forward pass can compile kernels for longer than the job's probe of the server would wait.
+        """
         queue = Queue()
         queue.add(Request(self._tokenizer.encode("Count: 1 2 3"), 2, 0))
         self.run(queue)
@@ -101,7 +108,7 @@ class TransformersEngine:
         return {name: tensor.to(self._model.device) for name, tensor in inputs.items()}
 
     def _score(self, requests: Sequence[Request]) -> None:
-        # A single request would only pay the memory of a cache.
+        # A single request is scored without a cache, which would cost memory and save nothing.
         if self._prefixes and len(requests) > 1:
             score_together(self._model, requests, self._prefixes.argument)
             return
@@ -109,7 +116,11 @@ class TransformersEngine:
             score(self._model, request, self._inputs([request]))
 
     def _generate(self, batch: Sequence[Request], queue: Queue) -> None:
-        """`generate` runs the model. It is greedy, and gets scores in which only the drawn token of each row is possible."""
+        """Samples a batch with transformers' `generate`.
+
+        The engine draws each token itself. `generate` runs greedily, and gets scores in which only the drawn token
+        of each row is possible.
+        """
         inputs = self._inputs(batch)
         width = inputs["input_ids"].size(1)
         began = time.monotonic()

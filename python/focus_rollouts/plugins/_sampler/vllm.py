@@ -33,11 +33,13 @@ class VllmEngine:
         self.vocabulary: int = self._engine.model_config.get_vocab_size()
         self.batch_size: int = generation.max_num_seqs
         self.masks = bool(generation.return_sampling_mask)
-        self._running: dict[str, Request] = {}  # by their names in vLLM
+        self._running: dict[str, Request] = {}  # The requests that vLLM is working on, by their ids in vLLM.
 
     @contextlib.contextmanager
     def stepping(self) -> Iterator[None]:
-        """Takes our replies out of each step of vLLM, also if a reward causes that step with `llm.generate`."""
+        """Takes the job's replies out of each step of vLLM within a block, even if a reward causes that step with
+        `llm.generate`.
+        """
         usual = self._engine.step
         try:
             self._engine.step = lambda: self._take_replies(usual())
@@ -48,7 +50,7 @@ class VllmEngine:
             self._running.clear()
 
     def run(self, queue: Queue) -> None:
-        """Takes one step, within `stepping`."""
+        """Gives vLLM the new requests, and lets it take one step. It must be called within `stepping`."""
         known = set(self._running.values())
         for request in queue.pending():
             if request not in known:
@@ -73,7 +75,7 @@ class VllmEngine:
         self._engine.add_request(name, {"prompt_token_ids": request.prompt}, _parameters(request))
 
     def _take_replies(self, outputs: list[RequestOutput]) -> list[RequestOutput]:
-        """Ends our requests with their outputs, and returns the outputs of the user's own requests."""
+        """Ends the job's requests that have an output, and returns the outputs of the user's own requests to vLLM."""
         others = [output for output in outputs if output.request_id not in self._running]
         for output in outputs:
             if request := self._running.pop(output.request_id, None):

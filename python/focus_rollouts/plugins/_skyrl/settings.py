@@ -129,11 +129,15 @@ def sampling(size: int, given: SamplingParams) -> Sampling:
 
 
 def wants_masks(cfg: SkyRLTrainConfig) -> bool:
-    return bool(getattr(cfg.generator.inference_engine, "enable_return_sample_support_set", False))  # since 0.5
+    # SkyRL has this setting from 0.5 on.
+    return bool(getattr(cfg.generator.inference_engine, "enable_return_sample_support_set", False))
 
 
 def split_batch_problems(cfg: SkyRLTrainConfig) -> dict[str, object]:
-    """Returns the problems of a batch with divided rollouts. The start cannot know of a rewritten history."""
+    """Returns the settings that do not work if a rollout has several training sequences, for `refuse`.
+
+    They are checked for each batch, because a rewritten history cannot be foreseen at the start.
+    """
     algorithm = cfg.trainer.algorithm
     by_micro_batch = algorithm.loss_reduction == "token_mean_legacy"
     return {

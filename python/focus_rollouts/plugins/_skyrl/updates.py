@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 def parts_of(output: Mapping[str, Any]) -> list[Part]:
-    """Reads the output of the generator. SkyRL's filters may have cleared the masks of whole rows."""
+    """Returns a `Part` for each sequence in the generator's output.
+
+    A sequence whose mask SkyRL's filters have cleared gets the weight 0.
+    """
     rows = zip(output["trajectory_ids"], output["loss_masks"], output["focus_weights"], strict=True)
     return [
         Part(name.instance_id, name.repetition_id, sum(mask), weight if any(mask) else 0.0)
@@ -26,7 +29,10 @@ def parts_of(output: Mapping[str, Any]) -> list[Part]:
 
 
 def factors(cfg: SkyRLTrainConfig, file: JobFile, update: Sequence[Part]) -> list[float]:
-    """Returns a factor for the policy loss of each sequence. In plain groups, it is 1 for each trained one."""
+    """Returns a factor for the policy loss of each sequence of an update.
+
+    Without folds or trees, the factor of each trained sequence is 1.
+    """
     reduction = cfg.trainer.algorithm.loss_reduction
     if reduction == "prompt_mean":
         groups = itertools.groupby(update, lambda part: part.group)
@@ -48,7 +54,10 @@ def warn_of_divisor(cfg: SkyRLTrainConfig, player: Player) -> None:
 
 
 def warn_of_penalties(cfg: SkyRLTrainConfig, player: Player) -> None:
-    """SkyRL's workers average these terms themselves, and take no weights for them."""
+    """Warns if the loss has a KL or entropy term.
+
+    SkyRL's workers average these terms themselves, and take no weights for them.
+    """
     algorithm = cfg.trainer.algorithm
     terms = {
         "use_kl_loss": algorithm.use_kl_loss and algorithm.kl_loss_coef,

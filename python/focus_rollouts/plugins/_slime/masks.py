@@ -1,4 +1,7 @@
-"""With top-p, slime's loss needs the ids that were kept. The SGLang 0.5.15 of slime's image cannot give them to a job."""
+"""Checks that SGLang can return sampling masks, which slime's loss needs with top-p.
+
+The SGLang 0.5.15 in slime's container image cannot return them to a job.
+"""
 
 from __future__ import annotations
 
@@ -13,13 +16,19 @@ _NO_MASKS = (
 
 
 def mask_problems(args: Namespace) -> dict[str, object]:
-    """Returns the problems, for `refuse`. The job itself finds out what an external engine lacks."""
+    """Returns a problem for `refuse` if top-p needs sampling masks that the installed SGLang lacks.
+
+    The job itself checks an external engine.
+    """
     starts_engines = not getattr(args, "rollout_external_engine_addrs", None)
     return {_NO_MASKS: args.rollout_top_p < 1 and starts_engines and _sglang_lacks_masks()}
 
 
 def _sglang_lacks_masks() -> bool:
-    """Reads the fields of a request in the source, because the version of a patched SGLang does not tell them."""
+    """Says whether the installed SGLang lacks the request field `return_sampling_mask`.
+
+    It searches the source, because the version of a patched SGLang does not tell which fields it has.
+    """
     try:
         spec = importlib.util.find_spec("sglang")
     except ValueError:  # a stand-in for the package has no source

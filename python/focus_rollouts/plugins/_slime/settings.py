@@ -101,7 +101,10 @@ KNOWN_OF_EVALUATION = Known(
 
 
 def flags_of(args: Namespace) -> dict[str, Any]:
-    """Returns slime's own flags, without those of Megatron and SGLang. It reads their source, because the parser imports both."""
+    """Returns the values of slime's own flags, without Megatron's and SGLang's flags.
+
+    It finds their names in slime's source, because slime's parser imports both libraries.
+    """
     spec = importlib.util.find_spec("slime.utils.arguments")
     assert spec and spec.origin
     names = {
@@ -112,7 +115,11 @@ def flags_of(args: Namespace) -> dict[str, Any]:
 
 
 def for_rewards(args: Namespace) -> dict[str, Any]:
-    """Returns what rewards get from slime. Its texts are left out, because they go to workers too and can hold keys."""
+    """Returns the facts about the training that rewards get from slime.
+
+    Flags with text values are left out, except for hf_checkpoint, because the facts also go to workers and a text
+    can hold an API key.
+    """
     numbers = {
         name: value
         for name, value in vars(args).items()
@@ -126,7 +133,7 @@ def follow(args: Namespace, file: JobFile) -> dict[str, object]:
     found = KNOWN.problems(flags_of(args), file, lambda name: f"--{name.replace('_', '-')}")
     for dataset in args.eval_datasets or ():
         found |= KNOWN_OF_EVALUATION.problems(vars(dataset), file, "{} of an evaluation".format)
-    # slime switches it off for single rollouts.
+    # slime itself switches grpo_std_normalization off for groups of one rollout.
     if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:
         found |= file.follow_unscaled("--disable-grpo-std-normalization")
     how = Sampling(1, None, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)

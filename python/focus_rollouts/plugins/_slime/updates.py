@@ -12,9 +12,11 @@ if TYPE_CHECKING:
 
 
 def missing(args: Namespace, sizes: Sequence[int]) -> list[int]:
-    """Returns the number of blank sequences to add to each rollout. sizes: the sequences that each has.
+    """Returns the number of blank sequences to add to each rollout. `sizes` has the number of sequences of each
+    rollout.
 
-    slime needs equally many micro-batches on all ranks. If sequences are too long to share one, it cannot make more.
+    slime needs equally many micro-batches on all ranks. If the sequences are too long to share a micro-batch, slime
+    cannot make the numbers equal by itself.
     """
     blanks = [0] * len(sizes)
     if max(sizes) == 1 or args.debug_rollout_only:
@@ -32,7 +34,9 @@ def _unit(args: Namespace) -> int:
 
     unit: int = args.actor_num_nodes * args.actor_num_gpus_per_node
     stages = size("pipeline_model_parallel_size")
-    if not args.megatron_config_path:  # that file can give the actor other sizes, but all of them divide the GPUs
+    # The file of --megatron-config-path can give the actor other parallel sizes. The unit then stays the number of
+    # GPUs, which all of those sizes divide.
+    if not args.megatron_config_path:
         unit //= stages * size("tensor_model_parallel_size") * size("context_parallel_size")
     if size("virtual_pipeline_model_parallel_size") > 1:
         unit *= getattr(args, "microbatch_group_size_per_vp_stage", None) or stages
@@ -40,7 +44,10 @@ def _unit(args: Namespace) -> int:
 
 
 def log_each_rollout_once(samples: Sequence[Sample]) -> None:
-    """slime's curve `raw_reward` is a mean over sequences. So all but the last of a rollout get a value that does not move it."""
+    """Makes slime's metric `raw_reward`, which is a mean over sequences, count each rollout once.
+
+    All sequences but the last of a rollout get the mean reward, which does not move the metric.
+    """
     last = {sample.rollout_id: sample for sample in samples}
     mean = statistics.fmean(sample.reward for sample in last.values())
     for sample in samples:

@@ -1,4 +1,4 @@
-"""The advantages of TRL that no credit of a job gives."""
+"""Computes TRL's advantages over a whole batch, which no advantage estimator of a job can give."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from ...row import Row
 if TYPE_CHECKING:
     from trl import GRPOConfig
 
-EPS = 1e-4  # TRL adds it to each standard deviation
-Rewards = Sequence[Sequence[Sequence[float]]]  # by group, rollout and function
+EPS = 1e-4  # TRL adds this number to each standard deviation.
+Rewards = Sequence[Sequence[Sequence[float]]]  # Rewards are indexed by group, rollout and reward function.
 
 
 def mean(values: Iterable[float]) -> float:
-    """Leaves out NaN, as `deviation` does."""
+    """Returns the mean of the values that are not NaN, or NaN if there are none."""
     known = [value for value in values if not math.isnan(value)]
     return statistics.fmean(known) if known else math.nan
 
@@ -68,6 +68,6 @@ def set_advantage(rows: Iterable[Row], advantage: float) -> None:
     """Gives each trained token of a rollout outside a tree this advantage."""
     for row in rows:
         weights = np.asarray(row["loss_mask"], np.float32)
-        # These are views, as the other lists of a plug-in's rows are.
+        # The advantages and weights are stored as views of arrays, like the other lists in a plug-in's sequences.
         row["advantages"] = cast(list[float], (advantage * weights).data)
         row["weights"] = cast(list[float], weights.data)

@@ -23,13 +23,17 @@ if TYPE_CHECKING:
     from .loss import RowsTrainer
 
 _PARTS = ("server", "queue", "environment", "replay", "methods", "reward")
-_SECTIONS = {"environment": "env", "reward": "reward"}  # of the job, for the parts that ranks can share
-_WORTH_ADVICE = 1.0  # seconds of a rollout
+# `_SECTIONS` has the job's section for each part of a rollout's time that the ranks can share.
+_SECTIONS = {"environment": "env", "reward": "reward"}
+_WORTH_ADVICE = 1.0  # all_ranks is advised only if the ranks could share so many seconds of each rollout.
 
 
 def all_ranks_problems(args: GRPOConfig, keys: Keys, workers: object) -> dict[str, object]:
-    """Needs all ranks. Returns why they cannot share the calls, for `refuse`."""
-    # The name of a table has the hash of its rows.
+    """Returns why the ranks cannot share the calls of rewards and environments, for `refuse`.
+
+    All ranks must call it.
+    """
+    # It is enough to compare the names of the tables of tasks, because each name contains a hash of the table's rows.
     named = [sorted(keys.objects), sorted(keys.tables)]
     differs = args.world_size > 1 and any(other != named for other in gather_object([named]))
     return {
@@ -44,7 +48,7 @@ def all_ranks_problems(args: GRPOConfig, keys: Keys, workers: object) -> dict[st
 def advice(metrics: Mapping[str, float], keys: Keys) -> str:
     """Returns the text of a warning if objects that all ranks could run take most of a rollout's time, or else ""."""
     shareable = [part for part, section in _SECTIONS.items() if keys.has_object_in(section)]
-    # Each source of a mixture has its own account.
+    # Each source of a mixture has its own metrics of time, under its own prefix.
     accounts = [found[1] for name in metrics if (found := re.fullmatch("(.*seconds)/reward/mean", name))]
     for account in accounts:
         means = {part: metrics.get(f"{account}/{part}/mean", 0.0) for part in _PARTS}
@@ -72,14 +76,17 @@ class AllRanks:
 
     @contextlib.contextmanager
     def serving_with(self, peers: Peers, rows: list[dict[str, object]]) -> Iterator[None]:
-        """Needs all ranks. Lets each run objects while it waits. rows: those of all ranks."""
+        """Lets each rank run the job's Python objects while it waits within the block. All ranks must call it.
+
+        rows: the dataset rows of all ranks.
+        """
         try:
             if not all(peers.exchange(self._is_connected())):
                 self._connect(peers)
             with self._sharing_script(peers, rows):
                 yield
         except BaseException:
-            self.close()  # the calls that still wait must not meet the rows of the next generation
+            self.close()  # Calls that still wait must not run with the rows of the next generation.
             raise
         if self._link:
             self._link.forget_values()

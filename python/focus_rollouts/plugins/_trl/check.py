@@ -1,4 +1,4 @@
-"""Compares the logprobs in TRL's loss with those of the sampler, from each generation to the next update."""
+"""Compares the logprobs in TRL's loss with the sampler's logprobs, from each generation to the next update."""
 
 from __future__ import annotations
 
@@ -20,42 +20,49 @@ if TYPE_CHECKING:
     from .width import Scores
 
 _PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1 and pad_to_multiple_of=None"
-# Each kind of row is judged by itself, so that many right rows of text do not hide a few whose pictures are lost.
+# Sequences with images, packed sequences and single sequences are judged separately. Otherwise many correct sequences
+# of text would hide a few whose images are lost.
 _WITH_PICTURES, _PACKED, _SINGLE = range(3)
 _CAUSES = (
     [_drift.PICTURES, _drift.WEIGHTS],
     ["the attention within a pack is wrong on this model or device: set pack_tokens=0", _drift.WEIGHTS],
     [_drift.WEIGHTS, _PADDING],
 )
-_LEAST_NOISE = 0.05  # the share of a difference by which two passes must vary, if noise is to explain it
+# Noise explains a difference from the sampler only if two forward passes differ by more than this share of it.
+_LEAST_NOISE = 0.05
 _GO_ON = "To train all the same, pass check_logprobs=False to FocusTrainer."
 
 
 class Check:
-    """All ranks make the same calls and reach the same verdict. stops: a gross difference is an error."""
+    """Checks that the trainer computes the same logprobs as the sampler. All ranks make the same calls and reach the
+    same verdict.
+
+    stops: makes a gross difference an error, and not only a warning.
+    """
 
     def __init__(self, trainer: GRPOTrainer, warn: Callable[[str, str], None], *, stops: bool) -> None:
         self._trainer = trainer
         self._warn = warn
         self._stops = stops
         self._told: set[str] = set()
-        self._fresh_at: int | None = None  # the optimizer step whose weights have sampled
-        self._sums = np.zeros((len(_CAUSES), len(Drift._fields)))  # a Drift for each kind of row
+        self._fresh_at: int | None = None  # The optimizer step whose weights have sampled the newest generation.
+        self._sums = np.zeros((len(_CAUSES), len(Drift._fields)))  # The fields of a `Drift`, for each kind of sequence.
         self._passes = 0
         self._limit = _drift.QUANTISATION
         self._doubt = ""
-        self._is_noisy = False  # as with dropout, so the comparison needs a pass of its own
+        # True if the model has noise, such as dropout. The comparison then needs a forward pass of its own.
+        self._is_noisy = False
 
     def can_compare(self, samples: Sequence[Sample]) -> bool:
         """Says whether each trained token has a logprob at the trainer's temperature. It needs no other rank."""
         return all(np.count_nonzero(self._comparable(row)) == row.trained for row in samples)
 
     def begin(self, policy: Mapping[str, Any], *, own_sampler: bool, comparable: bool) -> None:
-        """Notes a generation.
+        """Starts the comparison for a new generation.
 
-        policy: as the job describes it.
-        own_sampler: the trainer's process has sampled.
-        comparable: the answer of `can_compare` for the rows of all ranks.
+        policy: the field `policy` of the job's description.
+        own_sampler: true if the model in the trainer's process has sampled.
+        comparable: the answer of `can_compare` for the sequences of all ranks.
         """
         self._fresh_at = self._trainer.state.global_step
         self._sums[:] = 0
@@ -67,7 +74,10 @@ class Check:
             self._cannot_judge("the sampler's logprobs have another temperature than the trainer's")
 
     def scores(self, model: torch.nn.Module, part: Mapping[str, Any], forward: Callable[[], Scores]) -> Scores:
-        """Returns the result of `forward`, the pass of the loss over `part`. A gross difference is an error."""
+        """Calls `forward`, which is the forward pass of the loss over `part`, and returns its result.
+
+        Until the weights change, it also compares the logprobs with the sampler's, and may raise `ValueError`.
+        """
         self._passes += 1
         if not self._is_fresh() or "gross" in self._told:
             return forward()
@@ -79,7 +89,7 @@ class Check:
                 return scores
             # Dropout and other noise have many names, so only a second pass can tell whether the model has any.
             first = scores[0].detach()
-            del scores  # frees the activations
+            del scores  # Deleting the first result frees its activations before the second pass.
             noise = ((forward()[0].detach() - first).abs() * part["tool_mask"]).sum()
             self._is_noisy = self._trainer.accelerator.reduce(noise, "sum").item() > _LEAST_NOISE * found[:, 0].sum()
         if self._is_noisy:
@@ -145,7 +155,9 @@ class Check:
 
 
 def _problem(sums: NDArray[np.float64], limit: float) -> str:
-    """Describes the first kind of row that is above the limit, or returns ""."""
+    """Describes the first kind of sequence whose logprobs differ by more than the limit, or returns "" if there is
+    none.
+    """
     for numbers, causes in zip(sums, _CAUSES, strict=True):
         drift = Drift(*numbers)
         if drift.exceeds(limit):
@@ -154,7 +166,7 @@ def _problem(sums: NDArray[np.float64], limit: float) -> str:
 
 
 def _own_limit(trainer: GRPOTrainer) -> float:
-    """Returns the limit for a sampler that takes the trainer's weights as they are."""
+    """Returns how far the logprobs may differ if the sampler uses the trainer's weights unchanged."""
     if getattr(trainer.model, "is_quantized", False):
         return _drift.QUANTISATION
     types = {weight.dtype for weight in trainer.model.parameters()}
@@ -163,7 +175,10 @@ def _own_limit(trainer: GRPOTrainer) -> float:
 
 
 def _doubt(policy: Mapping[str, Any]) -> str:
-    """Returns why the logprobs may be those of no model, as in a dry run with scripted replies, or ""."""
+    """Returns why the sampler's logprobs may not come from a model, as with scripted replies.
+
+    It returns "" if there is no such reason.
+    """
     can = policy.get("capabilities", {})
     if can.get("server_version", "").endswith("+fake"):
         return "`focus fake-server` has no model"

@@ -1,4 +1,8 @@
-"""Deals the rows of a generation out to TRL's steps and ranks. The main process decides, and each rank gets only its rows."""
+"""Deals the training sequences of a generation out to TRL's steps and ranks.
+
+The main process decides, and each rank gets only its own sequences. A step is one of TRL's steps of gradient
+accumulation. A run is a range of consecutive steps that all belong to the same update of the weights.
+"""
 
 from __future__ import annotations
 
@@ -22,20 +26,23 @@ from .skipping import may_idle, may_skip, needed
 from .terms import Averaging, Factors, parts_of
 
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
-_FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat
-# TRL's metrics take a response of one token for a value of the whole sequence, and ignore its mask.
+# Up to so many repeated tokens for each rollout cause no warning, as in the job's warning rows-repeat.
+_FEW_REPEATS = 4096
+# The blank sequence has a response of two tokens. TRL's metrics would take a response of one token for a value of the
+# whole sequence, and ignore its mask.
 BLANK = blank(length=2)
 
 
 @dataclasses.dataclass(frozen=True)
 class Pass:
-    """The rows of one forward pass of a rank, and what its loss must know of the other rows."""
+    """The training sequences of one forward pass on one rank, with the numbers that scale its loss within the batch."""
 
     rows: list[Sample]
-    is_pack: bool  # otherwise the rank packs these rows only if that is cheaper
+    is_pack: bool  # True if the sequences must be packed. Otherwise the rank packs them only if that is cheaper.
     divisor: float  # TRL's `num_items_in_batch`
-    settings: dict[str, Any]  # `share`, and optionally `factors` and `unlogged`
-    as_in_trl: bool  # each row is a whole rollout with one advantage, in a batch of the size that TRL expects
+    settings: dict[str, Any]  # More inputs of the loss: `share`, and optionally `factors` and `unlogged`.
+    # True if each sequence is a whole rollout with one advantage, and the batch has the size that TRL expects.
+    as_in_trl: bool
 
 
 Steps = list[list[Pass]]
@@ -43,25 +50,33 @@ Steps = list[list[Pass]]
 
 
 class DealingTrainer(Hooked):
-    """Follows the rules of `_updates`.
+    """A trainer that assigns training sequences to steps and ranks by the rules of `_updates`.
 
-    A step with more rows than the batch size of a device makes several passes, equally many on each rank.
-    Packing moves rows between passes and ranks, but never to another update of the weights.
-    Rows without a gradient are left out after the updates and their divisors are settled.
+    A step with more sequences than the batch size of a device makes several forward passes, equally many on each
+    rank. Packing moves sequences between passes and ranks, but never to another update of the weights. Sequences
+    without a gradient are left out only after the updates and their divisors are settled.
     """
 
-    model: Any  # its type in transformers allows None, which every script that uses the model would have to rule out
-    _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
-    _deals_whole_rollouts = False  # that holds for the batch that is being dealt, which has no rewritten history
+    # `model` is Any, because its type in transformers allows None, which every script that uses the model would have to
+    # rule out.
+    model: Any
+    _whole_rollouts = False  # True if the job makes each rollout one sequence with one advantage, as TRL does.
+    # True if each rollout of the current batch really is one sequence. A rewritten history can divide a rollout.
+    _deals_whole_rollouts = False
     _trains_trees = False
-    _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
+    # The most tokens of a pack. 0 switches packing off, and None is the batch size of a device times the longest
+    # sequence.
+    _pack_tokens: int | None = 0
     _warns_of_repeats = True
 
     def _warn(self, code: str, text: str) -> None:
         raise NotImplementedError
 
     def _own_passes(self, samples: list[Sample], steps: int, size: int) -> Steps:
-        """Needs all ranks, but reads `samples` only in the main process."""
+        """Returns the forward passes of each step of this rank.
+
+        All ranks must call it, but only the main process reads `samples`.
+        """
         whole = self._whole_rollouts and self._is_plain(samples)
         whole, count = broadcast_object_list([whole, len(samples)])
         self._deals_whole_rollouts = whole
@@ -75,10 +90,15 @@ class DealingTrainer(Hooked):
         )
 
     def _plan(self, samples: list[Sample], orders: Sequence[list[int]], steps: int, size: int) -> list[Steps]:
-        """Returns the steps of each rank. orders: how each rank would shuffle its rows, if the batch is one of TRL's."""
+        """Returns the forward passes of each step, for each rank.
+
+        orders: how each rank would shuffle its sequences in TRL. It is empty unless the batch has the form of a
+        batch of TRL.
+        """
         ranks = self.accelerator.num_processes
         plain = self._is_plain(samples)
-        skips = self.model.training and may_skip(self)  # an evaluation is there for the metrics of all rows
+        # An evaluation skips no sequence, because it must compute the metrics of all of them.
+        skips = self.model.training and may_skip(self)
         runs = self._within_updates(steps)
         length = len(runs[0])
         # TRL divides each update by an equal part of the tokens of the whole generation.
@@ -96,13 +116,14 @@ class DealingTrainer(Hooked):
             return [self._steps_of_trl(own, weight, steps, size) for own in as_in_trl]
         limit = self._pack_tokens or size * max((len(s.prompt) + len(s.response) for s in samples), default=1)
         empty = with_a_picture(BLANK, samples)
-        # In a plain batch, all steps make as many passes as the fullest one.
+        # In a batch without folds or trees, all steps make as many forward passes as the fullest step.
         fewest = math.ceil(len(samples) / (ranks * steps * size)) if plain else 1
         plan: list[Steps] = [[] for _ in range(ranks)]
         for together, kept in zip(of_runs, computed, strict=True):
             averaging = None if plain else Averaging(together, ranks * length, self.loss_type)
             keeps_all = len(kept) == len(together)
-            # A pack that is cut in two, only so that each step has one, would compute its prompt twice.
+            # If sequences were skipped, some steps may get no pack. A pack that is cut in two, only so that each step
+            # has one, would compute its prompt twice.
             of_ranks = self._packs(together, limit, length) if keeps_all else self._packs(kept, limit, 1)
             for rank, packs in enumerate(of_ranks):
                 if keeps_all:
@@ -116,7 +137,8 @@ class DealingTrainer(Hooked):
                     step = []
                     for rows in passes:
                         settings = self._scale(rows, len(passes), size, averaging, empty)
-                        # Without any row, the log must still have its keys. TRL logs 0 too if all rollouts are masked.
+                        # A pass without sequences is left out of the log, unless the whole run has none. The log must
+                        # then still get its keys, and TRL also logs 0 if all rollouts are masked.
                         settings["unlogged"] = bool(kept) and not rows
                         step.append(Pass(rows or [empty], bool(packs), weight / len(passes), settings, bool(as_in_trl)))
                     plan[rank].append(step)
@@ -125,7 +147,7 @@ class DealingTrainer(Hooked):
     def _scale(
         self, rows: list[Sample], count: int, size: int, averaging: Averaging | None, empty: Sample
     ) -> dict[str, Any]:
-        """Returns what multiplies the loss of one of the `count` passes of a step."""
+        """Returns the factors for the loss of one forward pass, in a step that has `count` passes."""
         share = 1 / count if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
         if averaging:
             return {"share": share, "factors": averaging.factors(rows or [empty], share, count)}
@@ -137,7 +159,10 @@ class DealingTrainer(Hooked):
         return {"share": share}
 
     def _in_last_steps(self, passes: list[list[Sample]], steps: int) -> list[list[list[Sample]]]:
-        """Returns the passes of each step of a run. The last step always has one, because DDP adds up the gradients of the ranks in it."""
+        """Distributes forward passes over the steps of a run, beginning with the last step.
+
+        The last step always gets a pass, because DDP adds up the gradients of the ranks in it.
+        """
         idle: list[list[Sample]] = [] if may_idle(self.accelerator) else [[]]
         return [passes[step::steps] or idle for step in reversed(range(steps))]
 
@@ -152,34 +177,46 @@ class DealingTrainer(Hooked):
         return rows
 
     def _in_turn(self, samples: Sequence[Sample], runs: Sequence[range]) -> list[list[Sample]]:
-        """Returns the rows of each run of steps, chosen at random as in TRL."""
+        """Returns the sequences for each run of steps, chosen at random as in TRL."""
         ranks, steps = self.accelerator.num_processes, runs[-1].stop
         rows = self._shuffled(samples)
         return [[s for at, s in enumerate(rows) if at // ranks % steps in run] for run in runs]
 
     def _in_whole_groups(self, samples: Sequence[Sample], runs: int) -> list[list[Sample]]:
-        """Returns the rows of each run of steps. TRL makes its steps also if no rollout is left for them."""
+        """Returns the sequences for each run of steps, and keeps rollouts and groups together.
+
+        A run may get no sequence, because TRL makes its steps even if no rollout is left for them.
+        """
         dealt = [self._shuffled(samples[place] for place in places) for places in deal(parts_of(samples), runs)]
         return dealt + [[] for _ in range(runs - len(dealt))]
 
     def _by_length(
         self, rows: list[Sample], rank: int, step: int, steps: int, size: int, fewest: int, empty: Sample
     ) -> list[list[Sample]]:
-        """Returns the rows of each pass of a rank, in one of the steps that share `rows`. A pass has none on all ranks or on no rank."""
+        """Returns the sequences of each forward pass of one rank, in one of the steps that share `rows`.
+
+        Sequences of similar length share a pass. A pass is empty on all ranks or on no rank.
+        """
         ranks = self.accelerator.num_processes
         own = sorted(rows[rank::ranks][step::steps], key=lambda s: len(s.response))
-        most = len(rows[::ranks][step::steps])  # those of the first rank
+        most = len(rows[::ranks][step::steps])  # The first rank has the most sequences.
         passes = max(1, fewest, math.ceil(most / size))
         cuts = itertools.pairwise(most * i // passes for i in range(passes + 1))
         return [_filled(own[start:stop] or [empty], stop - start) if stop > start else [] for start, stop in cuts]
 
     def _within_updates(self, steps: int) -> list[range]:
-        """Returns runs of steps that no update of the weights divides, in any iteration or epoch."""
+        """Divides the steps of a generation into runs.
+
+        All steps of a run belong to the same update of the weights, in every iteration and epoch.
+        """
         length = math.gcd(steps, self.args.gradient_accumulation_steps)
         return [range(first, first + length) for first in range(0, steps, length)]
 
     def _packs(self, rows: list[Sample], limit: int, steps: int) -> list[list[list[Sample]]]:
-        """Returns the rows of each pack of each rank. All ranks get none if the rows must stay in their passes, or are cheaper there."""
+        """Returns the sequences of each pack, for each rank.
+
+        No rank gets a pack if packing is off, would change the loss, or would be slower.
+        """
         ranks = self.accelerator.num_processes
         if self._pack_tokens == 0 or bound_to_passes(self):
             return [[] for _ in range(ranks)]
@@ -196,7 +233,10 @@ class DealingTrainer(Hooked):
         return found.cheaper(parts, ranks, self.model.config.hidden_size, self.accelerator.device.type)
 
     def _warn_of_repeats(self, found: Sorted, computed: int, limit: int, steps: int) -> None:
-        """Stands in for the job's warning, which cannot know what the packs save."""
+        """Warns once if the model computes shared tokens many times despite packing.
+
+        It replaces the job's warning rows-repeat, because the job cannot know what the packs save.
+        """
         ranks = self.accelerator.num_processes
         fewest = found.fewest(ranks, steps)
         run = self._within_updates(self.args.steps_per_generation)[0]
@@ -206,7 +246,7 @@ class DealingTrainer(Hooked):
         ample = found.ample_limit(limit, ranks, steps)
         if self._cheaper(found, found.passes(ample, ranks, steps), ranks):
             advice = f"A pack is limited to {limit} tokens: set pack_tokens={ample} if the memory allows it"
-        elif computed >= 3 * fewest:  # the job's own threshold
+        elif computed >= 3 * fewest:  # The job's warning rows-repeat has the same threshold.
             advice = "Packs promise no clear gain in time, even with a higher pack_tokens. If the chat template rewrites the history, consider policy.history"
         else:
             return
@@ -217,7 +257,11 @@ class DealingTrainer(Hooked):
         )
 
     def _in_order_of_trl(self, samples: Sequence[Sample], order: list[int], steps: int, size: int) -> list[Sample]:
-        """Returns the rows of a rank, in an order that gives each update the rows that it has in TRL. They begin `samples`."""
+        """Returns the sequences of one rank, in an order that gives each update the sequences that it would get in
+        TRL.
+
+        The rank's sequences are the first ones of `samples`.
+        """
         own = [samples[place] for place in order]
         if not self.model.training:
             return own
@@ -235,13 +279,16 @@ class DealingTrainer(Hooked):
         return [row for _, row in sorted(enumerate(own), key=key)]
 
     def _of_all_ranks(self, of_ranks: Sequence[list[Sample]], runs: Sequence[range], size: int) -> list[list[Sample]]:
-        """Returns the rows of each run of steps, in random order."""
+        """Returns the sequences that all ranks together have in each run of steps, in random order."""
         return [
             self._shuffled(row for own in of_ranks for row in own[run.start * size : run.stop * size]) for run in runs
         ]
 
     def _steps_of_trl(self, own: list[Sample], weight: float, steps: int, size: int) -> Steps:
-        """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
+        """Gives each forward pass the sequences that it would get in TRL, unless packing moves them.
+
+        That matters because metrics such as `entropy`, and the loss `bnpo`, are means within a pass.
+        """
         found: Steps = []
         for together in self._within_updates(steps):
             rows = own[together.start * size : together.stop * size]
@@ -251,7 +298,10 @@ class DealingTrainer(Hooked):
         return found
 
     def _packs_of_size(self, rows: Sequence[Sample], size: int) -> list[list[Sample]]:
-        """Returns packs of `size` rows each, or none if single rows are cheaper. So no other rank needs to know."""
+        """Returns packs of `size` sequences each, or no pack if unpacked sequences are cheaper.
+
+        The passes have the same size either way, so each rank can decide alone.
+        """
         if self._pack_tokens == 0:
             return []
         found = Sorted(rows)
@@ -261,5 +311,8 @@ class DealingTrainer(Hooked):
 
 
 def _filled(rows: list[Sample], count: int) -> list[Sample]:
-    """Adds untrained rows. TRL's metrics gather a number for each row, so a pass needs equally many rows on all ranks."""
+    """Pads a pass to `count` sequences with untrained copies.
+
+    TRL's metrics gather a number for each sequence, so a pass needs equally many sequences on all ranks.
+    """
     return rows + [rows[0].untrained()] * (count - len(rows))

@@ -12,14 +12,16 @@ from ..._shared_loop import outside_of_loop
 from .generation import Generation
 from .internals import CASTS_ARGUMENTS, Internals
 
-_ONE_CALL = {"start_anchor": "\n", "fields": {"tool_calls": {"content": "json"}}}  # a response template
+# A response template of transformers that parses one tool call from JSON.
+_ONE_CALL = {"start_anchor": "\n", "fields": {"tool_calls": {"content": "json"}}}
 
 
 class Episode:
     """The job's environment. It relays calls, as python/wire.md describes, so `call` must stay its only tool."""
 
     _focus_relays: ClassVar[list[dict[str, Any]]]
-    # The worker must reach them from the class. Otherwise it takes a tool of a notebook for code that the model has written.
+    # The Python worker must be able to reach the tools from this class. Otherwise it takes a tool that was defined in a
+    # notebook for code that the model has written.
     _tools: ClassVar[tuple[Any, ...]]
     _current: ClassVar[Callable[[], Generation]]
     branching: ClassVar[str]
@@ -32,7 +34,8 @@ class Episode:
         self._borrowed = False
 
     def reset(self, place: int | None = None) -> Any:
-        if place is None:  # the job tries the task that each source of a mixture must have
+        # The job's check at the start resets with the placeholder task that each source of a mixture must have.
+        if place is None:
             return None
         self._generation = type(self)._current()
         self._source = self._generation.source(place)
@@ -44,7 +47,7 @@ class Episode:
         try:
             self.environment = self._generation.take_environment(self._source)
             self._borrowed = True
-            # Otherwise the rollouts of a group would share a board.
+            # The columns are copied, or the rollouts of a group would share a mutable value such as a game's board.
             observation = self.environment.reset(**copy.deepcopy(columns))
             self.prompt = _with_observation(self.prompt, observation)
         except Exception as error:
@@ -68,9 +71,10 @@ class Episode:
         except Exception as error:
             self.failures += 1
             self._note(name, {"error": str(error)})
-            raise  # the job decides whether the model reads it, or whether a service is down
+            raise  # The job decides whether the model reads the error, or whether it is an outage.
         self._note(name, result)
-        return result if isinstance(result, dict) or _is_blocks(result) else str(result)  # a dict can name a mistake
+        # A dict stays a dict, because the job can read from it that the model has made a mistake.
+        return result if isinstance(result, dict) or _is_blocks(result) else str(result)
 
     def _note(self, name: str, result: object) -> None:
         self.results[-1].append(
@@ -111,7 +115,9 @@ class Episode:
 
 
 def _is_blocks(result: object) -> bool:
-    """Tells texts and pictures from a list of data, such as the rows of a query."""
+    """Says whether a tool's result is a list of text and image blocks, and not a list of data such as the rows of a
+    query.
+    """
     if not isinstance(result, list) or not result:
         return False
     return all(

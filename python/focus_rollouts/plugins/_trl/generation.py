@@ -21,44 +21,54 @@ if TYPE_CHECKING:
 
 @dataclasses.dataclass(frozen=True)
 class Record:
-    """What the reward functions have got and said for one rollout."""
+    """The arguments and the results of a script's reward functions for one rollout."""
 
     prompt: Any
     completion: Any
-    rewards: list[float]  # of each function; NaN if it does not apply
-    extra: dict[str, Any]  # from log_extra
+    rewards: list[float]  # The reward from each function, or NaN if the function does not apply.
+    extra: dict[str, Any]  # The columns that the reward functions have passed to `log_extra`.
     calls: int
     failures: int
 
 
 Results = tuple[list[list[Record]], dict[str, list[float]]]
-"""The records of each row, and the values from log_metric."""
+"""The records for each row of the dataset, and the values that reward functions have passed to `log_metric`."""
 
 
 class Generation:
-    """The rows stay here, and a task has only the place of its row. So columns keep their Python types."""
+    """The dataset rows of one batch, with the environments and the reward results that belong to them.
+
+    The rows stay in this process, and a task has only the index of its row. So the columns keep their Python types.
+    """
 
     def __init__(self, trainer: RowsTrainer, rows: list[dict[str, Any]], ranks: int = 1) -> None:
-        """ranks: how many processes call the functions."""
+        """ranks: how many processes call the script's rewards, tools and environments."""
         self.trainer = trainer
         self._ranks = ranks
         self.rows = rows
         self.records: list[list[Record]] = [[] for _ in rows]
-        self.logged: dict[str, list[float]] = collections.defaultdict(list)  # from log_metric
-        self.errors: list[Exception] = []  # TRL lets them end the training, so the trainer raises the first one
+        # The values that the reward functions have passed to `log_metric`, by name.
+        self.logged: dict[str, list[float]] = collections.defaultdict(list)
+        # The errors from the script's functions. In TRL such an error ends the training, so the trainer raises the
+        # first.
+        self.errors: list[Exception] = []
         pools = Internals(trainer).environment_pool if trainer.environment_factories else {}
         self.idle = {name: list(pool) for name, pool in pools.items()}
 
     def results(self) -> Results:
-        """Returns what the functions have said on this rank, unless one of them has failed."""
+        """Returns the results of the reward functions on this rank.
+
+        If one of the script's functions has failed, it raises that error.
+        """
         self.raise_error()
         return self.records, dict(self.logged)
 
     def add(self, results: Results) -> None:
-        """Takes the `results` of another rank."""
+        """Adds the results of the reward functions on another rank."""
         records, logged = results
         for own, theirs in zip(self.records, records, strict=True):
-            if own and theirs:  # a score names its record by a number that counts from 0 on each rank
+            # A score names its record by an index that counts from 0 on each rank, so only one rank may score a group.
+            if own and theirs:
                 raise RuntimeError("two ranks have scored the same group")
             own += theirs
         for name, values in logged.items():
@@ -84,12 +94,15 @@ class Generation:
         return name
 
     def take_environment(self, source: str | None) -> Any:
-        """Returns an object that no rollout uses. As in TRL, it is made once and reset often, because it may hold a connection."""
+        """Returns an environment that no rollout is using.
+
+        As in TRL, an environment is made once and reset often, because it may hold a connection.
+        """
         if self.idle[source]:
             return self.idle[source].pop(0)
         pool = Internals(self.trainer).environment_pool[source]
-        # All rollouts of a group draw the same numbers. With those, their environments would choose the same port or folder.
-        # So would those of two ranks.
+        # Each new environment gets its own seed, which also differs between ranks. All rollouts of a group draw the
+        # same random numbers, so their environments would otherwise choose the same port or folder.
         number = len(pool) * self._ranks + self.trainer.accelerator.process_index
         with _seeded(f"{self.trainer.args.seed} {source} {number}"):
             pool.append(self.trainer.environment_factories[source]())
@@ -98,7 +111,7 @@ class Generation:
 
 @contextlib.contextmanager
 def _seeded(seed: str) -> Iterator[None]:
-    """Gives a block its own random numbers, so that it changes none of those that follow."""
+    """Seeds `random` and NumPy within a block, and restores their states afterwards."""
     with contextlib.ExitStack() as stack:
         stack.callback(random.setstate, random.getstate())
         stack.callback(np.random.set_state, np.random.get_state(legacy=False))

@@ -48,9 +48,9 @@ __all__ = [
 ]
 
 METHODS_OF_THE_LOSS = ("compute_loss", "_compute_loss", "_get_per_token_logps_and_entropies")
-# These get the advantages before the loss does.
+# These methods of TRL's trainer see the advantages before the loss does.
 METHODS_BEFORE_THE_LOSS = ("training_step", "_prepare_inputs")
-# The job does the work of these, so it would ignore a subclass that overrides one.
+# The job does the work of these methods of TRL's trainer, so a subclass that overrides one would have no effect.
 METHODS_OF_GENERATION = (
     "_generate_and_score_completions",
     "_generate",
@@ -63,7 +63,10 @@ _USED_METHODS = (*METHODS_OF_THE_LOSS, "_prepare_inputs", "_save_checkpoint", "_
 
 
 class _Field:
-    """An attribute of the trainer. Some exist only if `needs`, a public attribute, is set."""
+    """Reads and writes one private attribute of TRL's trainer.
+
+    The trainer must have that attribute only if its public attribute `needs` is set.
+    """
 
     def __init__(self, name: str, needs: str = "args") -> None:
         self.name = name
@@ -103,7 +106,10 @@ class Internals:
     def logprobs(
         self, model: torch.nn.Module, ids: torch.Tensor, mask: torch.Tensor, width: int, part: Mapping[str, object]
     ) -> torch.Tensor:
-        """Returns those of the last `width` tokens. part: the inputs of the loss, with pictures and sampling masks."""
+        """Returns the logprobs of the last `width` tokens of each sequence.
+
+        part: the inputs of the loss, with images and sampling masks.
+        """
         given = {name: part[name] for name in part.keys() & forward_parameters()}
         return self.trainer._get_per_token_logps_and_entropies(model, ids, mask, width, **given)[0]
 
@@ -112,7 +118,10 @@ class Internals:
 
 
 class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
-    """Hands the private methods that the plug-in overrides to the four hooks at the end of this class."""
+    """A `GRPOTrainer` that forwards four private methods of TRL to hooks.
+
+    A subclass implements the hooks, and so needs none of TRL's private names.
+    """
 
     def __init__(self, *args: Any, **more: Any) -> None:
         _require(GRPOTrainer, _USED_METHODS)
@@ -174,7 +183,7 @@ class SentWeights(VLLMGeneration):  # type: ignore[misc, unused-ignore]
     """Yields the names and weights that TRL would send to vLLM."""
 
     def _init_vllm(self) -> None:
-        """Starts nothing."""
+        """Replaces TRL's start of vLLM, because only the weights are needed."""
 
     def __iter__(self) -> Iterator[tuple[str, torch.Tensor]]:
         yield from self._iter_named_params()
@@ -194,7 +203,10 @@ def sleep(generation: VLLMGeneration) -> None:
 
 
 def forward_parameters() -> set[str]:
-    """Returns the inputs that TRL's forward pass takes. For pictures, 1.20 has tensors and 1.21 has `images`."""
+    """Returns the names of the parameters of TRL's forward pass.
+
+    TRL 1.20 takes images as tensors, and 1.21 takes them as `images`.
+    """
     return set(inspect.signature(GRPOTrainer._get_per_token_logps_and_entropies).parameters)
 
 

@@ -11,14 +11,16 @@ if TYPE_CHECKING:
     from peft import PeftModel
     from trl import GRPOTrainer
 
-# Options of LoraConfig whose effect is no change of the base model's weights, or one that TRL does not merge.
+# These options of LoraConfig cannot be saved as merged weights. Their effect is not a change of the base model's
+# weights, or TRL does not merge it.
 _NOT_MERGED = ("lora_bias", "trainable_token_indices", "layer_replication", "alora_invocation_tokens")
 
 
 class MergedLora(SentWeights):
-    """Has the weights that TRL would send to vLLM.
+    """The weights of a LoRA model with its adapter merged in, as TRL would send them to vLLM.
 
-    TRL adds the adapter to a copy of each weight. peft's `merge_adapter` would leave rounding errors in the frozen weights.
+    TRL adds the adapter to a copy of each weight. peft's `merge_adapter` would leave rounding errors in the frozen
+    weights.
     """
 
     def __init__(self, trainer: GRPOTrainer) -> None:
@@ -26,7 +28,10 @@ class MergedLora(SentWeights):
         super().__init__(trainer.model, trainer.accelerator, trainer.processing_class)
 
     def save(self, folder: str) -> None:
-        """Needs all ranks, because each may have only a part of the weights."""
+        """Saves the merged model into a folder.
+
+        All ranks must call it, because each may have only a part of the weights.
+        """
         writes = self.accelerator.is_main_process
         # A sharded weight is freed when the next one is gathered, so each is copied at once.
         weights = {name: weight.detach().to("cpu", copy=True) for name, weight in self if writes}
@@ -45,7 +50,7 @@ def _problems(model: PeftModel) -> dict[str, object]:
         f"{cannot} into a quantized model: remove quantization_config, or set use_vllm=True": getattr(
             base, "is_quantized", False
         ),
-        # The one tensor of both layers would get the adapter of only one of them.
+        # Tied input and output embeddings share one tensor, which would get the adapter of only one of the two layers.
         f"{cannot} an adapter on tied embeddings: remove them from target_modules": base.config.get_text_config().tie_word_embeddings
         and any(hasattr(layer, "lora_A") for layer in embeddings),
     } | {

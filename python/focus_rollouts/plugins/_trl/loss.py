@@ -1,4 +1,4 @@
-"""Lets TRL's loss take any number of rows, with an advantage for each token."""
+"""Lets TRL's loss take any number of training sequences, with an advantage for each token."""
 
 from __future__ import annotations
 
@@ -40,18 +40,20 @@ class RowsTrainer(DealingTrainer):
 
     _check: Check
     _player: Player
-    _part: Tensors | None = None  # the pass that is being computed
-    _terms: Terms | None = None  # of the loss that is being computed, if its pass has factors
+    _part: Tensors | None = None  # The inputs of the forward pass that is being computed.
+    # Weights the terms of the loss that is being computed. It is None unless the pass has factors.
+    _terms: Terms | None = None
     _told_of_packing = False
 
     def __init__(self, *args: Any, **more: Any) -> None:
         super().__init__(*args, **more)
-        # Also the launcher or the model can set it.
+        # Tensor parallelism is checked again, because the launcher or the model can also switch it on.
         refuse("TRL", parallelism_problems(self.accelerator.parallelism_config))
-        self._hand_over: dict[str, float] = {}  # these metrics of the newest generation are complete after `_deal`
+        # The metrics `seconds/hand_over` of the newest generation. `_deal` adds its own time and then logs them.
+        self._hand_over: dict[str, float] = {}
 
     def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
-        """Returns the rows for the prompts of all ranks. Only the main process needs to return them."""
+        """Returns the training sequences for the prompts of all ranks. Only the main process needs to return them."""
         raise NotImplementedError
 
     def _between_generations(self) -> bool:
@@ -88,7 +90,10 @@ class RowsTrainer(DealingTrainer):
 
     @contextlib.contextmanager
     def _before_the_last_pass(self) -> Iterator[None]:
-        """With sync_gradients, each pass would make DeepSpeed step the optimizer, and TRL adapt `entropy_coef`."""
+        """Switches off `sync_gradients` within a block, for the forward passes of a step before its last one.
+
+        Otherwise each pass would make DeepSpeed step the optimizer, and make TRL adapt `entropy_coef`.
+        """
         before = self.accelerator.sync_gradients
         self.accelerator.sync_gradients = False
         try:
@@ -122,7 +127,8 @@ class RowsTrainer(DealingTrainer):
         log = Internals(self).metrics["train" if self.model.training else "eval"]
         before = {name: len(values) for name, values in log.items()}
         yield
-        for name in log.keys() - {"entropy_coef", "policy_loss"}:  # these two are true without a token
+        # `entropy_coef` and `policy_loss` stay in the log, because they are right even for a pass without a token.
+        for name in log.keys() - {"entropy_coef", "policy_loss"}:
             if name in before:
                 del log[name][before[name] :]
             else:
@@ -130,7 +136,10 @@ class RowsTrainer(DealingTrainer):
 
     @contextlib.contextmanager
     def _reading(self, part: Tensors) -> Iterator[None]:
-        """Hands the part to the method below, to which TRL passes only the tensors that it knows."""
+        """Makes the inputs of a pass available to `_scores` within a block.
+
+        TRL itself passes on only the tensors that it knows.
+        """
         self._part = part
         try:
             yield
@@ -143,18 +152,22 @@ class RowsTrainer(DealingTrainer):
         def forward() -> Scores:
             if "packed" in part:
                 return (*part["packed"].scores(model, self.accelerator, usual.responses), None)
-            # A plain script keeps even the rounding of TRL. The noise of NEFTune depends on the width.
+            # The pass keeps TRL's width for a script without folds or trees, so that even the rounding is the same as
+            # in TRL. It also does with NEFTune, whose noise depends on the width.
             if part.get("whole_rollouts", self._whole_rollouts) or self.args.neftune_noise_alpha:
                 return usual.run()
             return narrowed(usual, self.pad_to_multiple_of or 1)
 
-        # A pass without gradients may be that of the reference model.
+        # A pass without gradients is not checked, because it may be a pass of the reference model.
         is_checked = "samples" in part and torch.is_grad_enabled()
         scores = self._check.scores(model, part, forward) if is_checked else forward()
         return self._terms.weighted(scores) if self._terms else scores
 
     def _deal(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
-        """Returns the parts of each step of this rank. Needs all ranks, but reads `samples` only in the main process."""
+        """Returns the inputs of the forward passes of each step of this rank.
+
+        All ranks must call it, but only the main process reads `samples`.
+        """
         with handing_over(self._hand_over):
             dealt = [list(map(self._inputs, passes)) for passes in self._own_passes(samples, steps, size)]
         log = Internals(self).metrics["train" if self.model.training else "eval"]
@@ -166,12 +179,13 @@ class RowsTrainer(DealingTrainer):
         part = self._packed_pass(one.rows) if one.is_pack else self._pass(one.rows)
         part |= one.settings
         part["num_items_in_batch"] = torch.tensor(one.divisor, device=self.accelerator.device)
-        if one.as_in_trl:  # with one advantage for each row, TRL's metrics of whole sequences count each row once
+        # With one advantage for each sequence, TRL's metrics of whole sequences count each sequence once.
+        if one.as_in_trl:
             part["advantages"] = part["advantages"][:, 0]
         return part
 
     def _pass(self, rows: Sequence[Sample]) -> Tensors:
-        """Returns a pass of exactly these rows, packed if that is cheaper."""
+        """Returns the inputs of a forward pass over exactly these sequences, packed if that is cheaper."""
         return self._packed_pass(rows) if self._packs_of_size(rows, len(rows)) else self._tensors(rows)
 
     def _packed_pass(self, rows: Sequence[Sample]) -> Tensors:
@@ -183,7 +197,8 @@ class RowsTrainer(DealingTrainer):
                 "focus: FocusTrainer packs sequences with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single sequences and the model's own attention.",
                 file=sys.stderr,
             )
-        # The pack has the prompts and sampling masks. Padded for hundreds of rows, they would take much memory.
+        # Only the pack holds the prompts and sampling masks. As padded tensors for hundreds of sequences, they would
+        # take much memory.
         responses = [dataclasses.replace(s, prompt=s.prompt[-1:], kept=None) for s in rows]
         return self._tensors(responses) | {"packed": Packed(rows)}
 
@@ -215,7 +230,8 @@ class RowsTrainer(DealingTrainer):
         if self.model.training and self.args.gradient_accumulation_steps % (
             self.args.steps_per_generation * self.num_iterations
         ):
-            # The weights change before all rows are trained.
+            # The old logprobs are needed, because the weights change before all sequences of the generation are
+            # trained.
             part["old_per_token_logps"] = self._logprobs(self.model, part)
         if self.beta and self.ref_model is not None:
             part["ref_per_token_logps"] = self._logprobs(self.ref_model, part)
@@ -226,8 +242,11 @@ class RowsTrainer(DealingTrainer):
         return part
 
     def _pictures(self, rows: Sequence[Sample]) -> Tensors:
-        """Returns the arguments for pictures that TRL's loss hands to the model. Without pictures there are none."""
-        # It also checks the processor against the ids.
+        """Returns the arguments for images that TRL's loss hands to the model.
+
+        It returns none if the sequences have no images.
+        """
+        # `_pixels.tensors` also checks that the processor agrees with the token ids of the images.
         made = _pixels.tensors(self.processing_class, [s.shown for s in rows])
         if not made:
             return {}
@@ -235,7 +254,7 @@ class RowsTrainer(DealingTrainer):
             "images": [_pictures.decoded(s.pictures) for s in rows],
             "num_images": [len(s.pictures) for s in rows],
         }
-        if "images" in forward_parameters():  # TRL makes the tensors itself
+        if "images" in forward_parameters():  # From 1.21 on, TRL makes the tensors of the images itself.
             return listed
         for name in made.keys() & _pixels.FOR_EACH_TOKEN:  # a response has pictures too, if tools return them
             prompts = pad(

@@ -39,18 +39,23 @@ class Completion:
         self.record: Record | None = None
 
     def take(self, record: Record, names: Sequence[str]) -> None:
-        """Takes what the functions of a script know better than the rows."""
+        """Takes the rewards and the counts of tool calls from the record of a script's functions, which is more
+        exact than the training sequences.
+        """
         self.record = record
         self.rewards = list(zip(names, record.rewards))
         self.calls = record.calls
         self.failures = record.failures
 
     def first_row(self) -> Row:
-        """Returns the row with the prompt of the task. The questions of a context manager can stand before it."""
+        """Returns the training sequence that has the task's prompt.
+
+        Sequences with a context manager's own calls of the model can come before it.
+        """
         return next((row for row in self.rows if row["kind"] == "task"), self.rows[0])
 
     def advantage(self) -> float:
-        """Returns the mean over the trained tokens."""
+        """Returns the rollout's mean advantage over its trained tokens."""
         samples = [sample_of(row) for row in self.rows if trainable(row)]
         weight = sum(s.weight for s in samples)
         return sum(float(s.advantages.sum(dtype=float)) for s in samples) / weight if weight else 0.0
@@ -63,7 +68,10 @@ def completions_of(group: Sequence[Row]) -> list[Completion]:
 
 
 def metrics_of(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
-    """Returns the metrics of one generation. Its `num_tokens` lacks those of earlier ones."""
+    """Returns the metrics of one generation.
+
+    Its `num_tokens` counts only this generation, whereas TRL logs a running total.
+    """
     everyone = [one for group in groups for one in group]
     metrics: dict[str, float] = {"num_tokens": sum(one.first_row()["prompt_len"] + one.length for one in everyone)}
     if not everyone:
@@ -91,7 +99,10 @@ def metrics_of(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
 
 
 def metrics_of_job(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
-    """Leaves out what has no value. TRL would log None, which the callbacks of a training with a job do not expect."""
+    """Returns the metrics of a generation whose rewards come from a job, without the metrics that have no value.
+
+    TRL would log those as None, which the callbacks of such a training do not expect.
+    """
     known = {name: value for name, value in metrics_of(groups).items() if not math.isnan(value)}
     return {"reward_std": 0.0} | known if "reward" in known else known
 
@@ -101,7 +112,10 @@ def is_zero(spread: float) -> bool:
 
 
 def _of_each_reward(everyone: Sequence[Completion]) -> dict[str, float]:
-    """Functions of one name, such as two lambdas, get the mean of their metrics."""
+    """Returns the mean and the standard deviation of each reward function.
+
+    Functions with the same name, such as two lambdas, get the mean of their metrics.
+    """
     columns: dict[str, dict[int, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
     for one in everyone:
         earlier: collections.Counter[str] = collections.Counter()
@@ -125,7 +139,8 @@ def add_to_table(trainer: GRPOTrainer, everyone: Sequence[Completion]) -> None:
             ids, n = one.rows[-1]["token_ids"], one.rows[-1]["prompt_len"]
             prompt, completion = Internals(trainer).tokenizer.batch_decode([list(ids[:n]), list(ids[n:])])
         extra = one.record.extra if one.record else {}
-        for column in sorted(extra.keys() - logs["extra"].keys()):  # a function may log it only for some tasks
+        # A reward function may log a column only for some tasks.
+        for column in sorted(extra.keys() - logs["extra"].keys()):
             logs["extra"][column].extend([None] * len(logs["prompt"]))
         for column, values in logs["extra"].items():
             values.append(redact_secrets(extra.get(column)))

@@ -1,4 +1,4 @@
-"""Gives TRL's loss the logprobs of single rows from one forward pass over their prefix tree."""
+"""Computes the logprobs of several training sequences for TRL's loss, in one forward pass over their prefix tree."""
 
 from __future__ import annotations
 
@@ -26,7 +26,10 @@ _SUMS_OVER_ROWS = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
 
 
 def unpackable(trainer: GRPOTrainer, ours: type) -> str:
-    """Returns why the trainer must compute single rows, or "" if it may pack. ours: the class whose loss can read a pack."""
+    """Returns why the trainer cannot pack its sequences, or "" if it can.
+
+    ours: the trainer class whose loss can read a pack.
+    """
     model, args = trainer.model, trainer.args
     adapters = model.peft_config.values() if is_peft_model(model) else ()
     overridden = [
@@ -39,7 +42,7 @@ def unpackable(trainer: GRPOTrainer, ours: type) -> str:
         f"{type(trainer).__name__} overrides {', '.join(overridden)}": overridden,
         "the load-balancing loss counts a shared token in each sequence, unless router_aux_loss_coef is 0": trainer.aux_loss_enabled,
         "the noise of neftune_noise_alpha depends on the length of the input": args.neftune_noise_alpha,
-        # Prompt tuning adds tokens, and aLoRA looks for the last place of its tokens in a row.
+        # Prompt tuning adds tokens, and aLoRA searches each sequence for the last place of its invocation tokens.
         "the adapter is not LoRA or DoRA": any(
             one.peft_type != "LORA" or getattr(one, "alora_invocation_tokens", None) for one in adapters
         ),
@@ -53,7 +56,10 @@ def unpackable(trainer: GRPOTrainer, ours: type) -> str:
 
 
 def bound_to_passes(trainer: GRPOTrainer) -> str:
-    """Returns the setting with which the loss depends on which rows share a pass, or "" if rows may move."""
+    """Returns the setting that makes the loss depend on which sequences share a forward pass.
+
+    It returns "" if sequences may move between passes.
+    """
     settings = {
         f"loss_type={trainer.loss_type!r}": trainer.loss_type not in _SUMS_OVER_ROWS,
         "top_entropy_quantile": trainer.top_entropy_quantile < 1,
@@ -63,14 +69,14 @@ def bound_to_passes(trainer: GRPOTrainer) -> str:
 
 
 def hindrance(trainer: GRPOTrainer) -> str:
-    """Returns what keeps the rows of a rollout from sharing one pack, or "" if nothing does."""
+    """Returns what keeps the sequences of a rollout from sharing one pack, or "" if nothing does."""
     if setting := bound_to_passes(trainer):
         return f"{setting} depends on the sequences of a forward pass, so only those share their prefixes"
     return ""
 
 
 class Packed:
-    """The rows of one pass as a pack. At least one of them must have a trained token."""
+    """The training sequences of one forward pass, as a pack. At least one of them must have a trained token."""
 
     def __init__(self, rows: Sequence[Sample]) -> None:
         [self._pack] = pack(map(_as_row, rows))
@@ -99,7 +105,8 @@ class Packed:
         if self._support is not None:
             given["support_ids"] = torch.as_tensor(self._support, device=device)[None]
 
-        # TRL's output layer takes one label for each hidden state, and the token before a branch predicts several.
+        # The hook repeats a hidden state for each token that it predicts. TRL's output layer takes one label for each
+        # hidden state, and the token before a branch predicts several tokens.
         def one_for_each_term(_: torch.nn.Module, __: object, output: BaseModelOutputWithPast) -> None:
             output.last_hidden_state = output.last_hidden_state[:, predictors]
 
@@ -117,7 +124,10 @@ def _base(model: PreTrainedModel | PeftModel) -> PreTrainedModel:
 
 
 def _as_row(sample: Sample) -> Any:
-    """Returns a row for `pack` with only ids and a mask, because TRL's tensors have the other numbers."""
+    """Returns a sequence in the form that `pack` takes.
+
+    Only its ids and its mask are real, because TRL's tensors have the logprobs and advantages.
+    """
     ids = sample.ids
     unused = dict.fromkeys(("logprobs", "advantages", "weights"), np.broadcast_to(np.float32(0), len(ids)))
     return {

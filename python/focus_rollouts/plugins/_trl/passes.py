@@ -1,4 +1,4 @@
-"""Chooses the rows of each packed forward pass. A poor choice costs only time."""
+"""Chooses which training sequences share a packed forward pass. A poor choice costs only time."""
 
 from __future__ import annotations
 
@@ -11,16 +11,22 @@ from numpy.typing import NDArray
 
 from .._samples import Sample
 
-# Estimates, in the work of one token outside attention. They favour single rows, which are the trainer's usual way.
+# These constants estimate what packs cost. The unit is the work for one token outside attention. They favour unpacked
+# sequences, which are the trainer's usual way.
 _OF_A_PACK = 512
 _TINY_HIDDEN_SIZE = 128
 _OF_A_PACKED_TOKEN = 1.1
-_PACKED_ATTENTION = 2  # it needs a mask, and is computed again in the backward pass
-_GAIN_ON_AN_ACCELERATOR = 2  # no GPU has checked these estimates, and a pack gives up flash attention
+_PACKED_ATTENTION = 2  # Packed attention needs a mask, and is computed again in the backward pass.
+# On an accelerator, packs must be estimated to be this many times as fast as unpacked sequences. The estimates are not
+# measured on a GPU, and a pack cannot use flash attention.
+_GAIN_ON_AN_ACCELERATOR = 2
 
 
 class Sorted:
-    """Rows in the order of their ids, so that each shares most with its neighbours. A slice of them is a pass."""
+    """Training sequences, sorted by their token ids, so that each shares its longest prefix with a neighbour.
+
+    A slice of them is one pack.
+    """
 
     def __init__(self, rows: Sequence[Sample]) -> None:
         paths = sorted(((_inputs(row), row) for row in rows), key=lambda path: path[0].tobytes())
@@ -30,28 +36,34 @@ class Sorted:
         self._sums = np.append(0, np.cumsum(self._lengths - self._shared))
 
     def tokens(self, part: slice) -> int:
-        """Returns the tokens of a pack."""
+        """Returns the number of tokens in a pack. A shared prefix counts once."""
         return int(self._shared[part.start] + self._sums[part.stop] - self._sums[part.start])
 
     def computed(self, parts: Sequence[slice]) -> int:
-        """Returns the tokens of these packs, or those of single rows if there are none."""
+        """Returns the number of tokens in these packs.
+
+        Without packs, it returns the total length of the unpacked sequences.
+        """
         return sum(map(self.tokens, parts)) if parts else int(self._lengths.sum())
 
     def fewest(self, ranks: int, steps: int) -> int:
-        """Returns the tokens of packs that have no limit."""
+        """Returns the number of tokens that the model would compute if the size of a pack had no limit."""
         return self.computed(self.passes(max(1, self.computed([])), ranks, steps))
 
     def ample_limit(self, limit: int, ranks: int, steps: int) -> int:
-        """Raises `limit` until the packs have nearly the fewest tokens."""
+        """Returns a pack size of at least `limit`, with which the model computes at most 20 % more tokens than with
+        packs of any size.
+        """
         enough = 1.2 * self.fewest(ranks, steps)
         while limit < self.computed([]) and self.computed(self.passes(limit, ranks, steps)) > enough:
             limit = 1024 * math.ceil(1.2 * limit / 1024)
         return limit
 
     def passes(self, limit: int, ranks: int, steps: int) -> list[slice]:
-        """Returns packs of at most `limit` tokens, the largest first: equally many for each rank, and one or more for each step.
+        """Returns packs of at most `limit` tokens, the largest first.
 
-        A longer row gets its own pack. If there are too few rows, the list is empty.
+        Each rank gets equally many packs, and at least one for each step. A sequence above the limit gets its own
+        pack. If there are too few sequences to fill the packs, the list is empty.
         """
         parts = self._cheapest(limit)
         count = ranks * max(steps, math.ceil(len(parts) / ranks))
@@ -64,7 +76,10 @@ class Sorted:
         return sorted(parts, key=self.tokens, reverse=True)
 
     def cheaper(self, parts: Sequence[slice], ranks: int, hidden_size: int, device: str) -> bool:
-        """Says whether these packs take less time than single rows. The ranks take them in turn, and wait for the slowest."""
+        """Says whether these packs are estimated to take less time than unpacked sequences.
+
+        The ranks take the packs in turn, and wait for the slowest rank.
+        """
         # In a layer of size d, a token takes about 24 d² operations, and the attention of n tokens takes 2 d n².
         attention = 1 / (12 * hidden_size)
         single = self._lengths.sum() + attention * (self._lengths**2).sum()
@@ -80,7 +95,10 @@ class Sorted:
         return bool(gain * sum(max(packed[at : at + ranks]) for at in range(0, len(packed), ranks)) < single / ranks)
 
     def _cheapest(self, limit: int) -> list[slice]:
-        """Cuts where rows share least. A pack that is filled to the limit would end within a rollout, whose history is then computed twice."""
+        """Divides the sequences into packs at the places where neighbours share the fewest tokens.
+
+        A pack that is filled to the limit could end within a rollout, whose history would then be computed twice.
+        """
         costs = np.zeros(len(self.rows) + 1)
         starts = [0]
         first = 0
@@ -88,7 +106,8 @@ class Sorted:
             while first < stop - 1 and self.tokens(slice(first, stop)) > limit:
                 first += 1
             tokens = self._shared[first:stop] + self._sums[stop] - self._sums[first:stop]
-            # The last term prefers few packs of like sizes, among cuts with nearly the same tokens.
+            # Among divisions with nearly the same number of tokens, the last term of the cost prefers few packs of
+            # similar sizes.
             options = costs[first:stop] + tokens + (limit + tokens**2 / limit) / 100
             costs[stop] = options.min()
             starts.append(first + int(options.argmin()))
@@ -105,7 +124,7 @@ class Sorted:
 
 
 def _inputs(row: Sample) -> NDArray[np.int32]:
-    """Returns the ids before the last trained token, as `pack` takes them."""
+    """Returns the token ids before the last trained token, which are the ids that `pack` puts into a pack."""
     trained = np.flatnonzero(row.mask)
     return row.ids[: len(row.prompt) + trained[-1] if len(trained) else 0]
 

@@ -26,18 +26,23 @@ _all: weakref.WeakSet[Peers] = weakref.WeakSet()
 
 
 class Peers:
-    """All ranks make the same calls. Each call raises `JobError` if another rank has failed or is gone."""
+    """One rank's connections to the other ranks of its machine.
+
+    All ranks make the same calls, and a call raises `JobError` if another rank has failed or is gone.
+    """
 
     def __init__(self, rank: int, count: int) -> None:
         self._rank = rank
         self.count = count
-        self.answer: Callable[[], Any] = lambda: None  # what this rank says to `ask`
-        self.links: dict[int, Connection] = {}  # by rank: the main process has all others, and they have only it
-        self._failure = ""  # of another rank
+        self.answer: Callable[[], Any] = lambda: None  # Computes this rank's answer when the main process calls `ask`.
+        # The connections, by rank. The main process has one to each other rank, and the other ranks have only one to
+        # it.
+        self.links: dict[int, Connection] = {}
+        self._failure = ""  # The error message of another rank that has failed.
         _all.add(self)
 
     def exchange(self, value: object) -> list[Any]:
-        """Returns the values of all ranks, in their order."""
+        """Sends this rank's value to all ranks, and returns the values of all ranks in the order of the ranks."""
         if self._rank:
             self._send("value", value)
             return list(self._receive(0))
@@ -48,7 +53,8 @@ class Peers:
     def send_socket(self, fd: int) -> None:
         """Gives a socket to the main process, which calls `receive_sockets`."""
         self._send("value", None)
-        with contextlib.suppress(OSError), _as_socket(os.dup(self.links[0].fileno())) as own:  # as in `_send`
+        # An error is ignored, because the next read says why the main process is gone.
+        with contextlib.suppress(OSError), _as_socket(os.dup(self.links[0].fileno())) as own:
             socket.send_fds(own, [b"."], [fd])
 
     def receive_sockets(self) -> list[socket.socket]:
@@ -56,7 +62,10 @@ class Peers:
         return [self._receive_socket(rank) for rank in sorted(self.links)]
 
     def in_main_process(self, work: Callable[[], T]) -> T | None:
-        """Calls `work` in the main process. The others wait as they would for a job, so that their models sample and their objects run."""
+        """Calls `work` in the main process.
+
+        The other ranks wait as they would for a job, so that their models sample and their Python objects run.
+        """
         if self._rank:
             while _caller.wait(self.links[0]) and self._receive(0) == _QUESTION:
                 self._send("value", self.answer())
@@ -67,7 +76,10 @@ class Peers:
         return result
 
     def ask(self) -> list[Any]:
-        """Returns the `answer` of each other rank, or nothing after a failure. Only `work` of `in_main_process` calls it."""
+        """Returns the `answer` of each other rank, or an empty list after a failure.
+
+        Only the main process calls it, from within `in_main_process`.
+        """
         if self._failure:
             return []
         self._send("value", _QUESTION)
@@ -81,7 +93,11 @@ class Peers:
         self._send("error", self._failure or f"rank {self._rank} has failed with {type(error).__name__}: {error}")
 
     def _raise_failures(self, _: float) -> None:
-        """Without this, the job would go on with the other replicas. A waiting rank sends nothing but its error."""
+        """Raises the error of another rank that has failed.
+
+        The job would otherwise go on with the remaining replicas. A waiting rank sends nothing but its error, so any
+        message from it is one.
+        """
         for rank, link in self.links.items():
             if link.poll():
                 self._receive(rank)
@@ -118,7 +134,11 @@ def _as_socket(fd: int) -> socket.socket:
 
 
 def _close_in_fork() -> None:
-    """A pool of processes that a reward has started would keep the links open, and so hide the end of its rank."""
+    """Closes the connections between the ranks in a forked process.
+
+    A pool of processes that a reward has started would otherwise keep them open, and so hide that its rank has
+    ended.
+    """
     for peers in _all:
         peers.close()
 
@@ -128,7 +148,10 @@ os.register_at_fork(after_in_child=_close_in_fork)
 
 @contextlib.contextmanager
 def connected(rank: int, count: int) -> Iterator[Peers]:
-    """Needs all ranks. An error within the block reaches the others."""
+    """Connects the ranks within a block.
+
+    All ranks must call it. An error within the block is sent to the other ranks.
+    """
     peers = Peers(rank, count)
     try:
         if count > 1:

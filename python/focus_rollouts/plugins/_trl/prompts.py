@@ -37,9 +37,13 @@ def images_of(row: dict[str, Any]) -> list[Any]:
 
 
 def write_template(trainer: GRPOTrainer, folder: str, prompt: object) -> str:
-    """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL. Returns the template."""
+    """Writes a chat template and the ids that end a reply in TRL into the job's copy of the tokenizer.
+
+    The template is for plain text if `prompt` is a string, and otherwise for messages. Returns the template.
+    """
     template = _for_text(Internals(trainer), prompt) if isinstance(prompt, str) else _for_messages(trainer)
-    # The job refuses a variable that its template never reads. TRL ignores it, so a script keeps it when the model changes.
+    # The template is made to read each variable of chat_template_kwargs. The job refuses a variable that its template
+    # never reads. TRL ignores such a variable, so scripts keep it when they change the model.
     template = (
         "".join("{%- set focus_unused = " + name + " -%}{{ '' }}" for name in trainer.args.chat_template_kwargs or ())
         + template
@@ -72,7 +76,8 @@ def _for_messages(trainer: GRPOTrainer) -> str:
 
 
 def _literal(value: object) -> str:
-    return repr(json.loads(json.dumps(value)))  # Jinja reads Python's None and escapes, but not those of JSON
+    # Jinja reads None and escapes as Python writes them, but not as JSON does.
+    return repr(json.loads(json.dumps(value)))
 
 
 def warn_of_other_ids(trainer: RowsTrainer, prompt: object, source: str | None, ids: list[int]) -> bool:

@@ -1,4 +1,6 @@
-"""Gives the ranks what the main process has made. They can wait for longer than the timeout of a collective operation."""
+"""Sends results from the main process to the other ranks, which can wait longer than the timeout of a collective
+operation.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,8 @@ if TYPE_CHECKING:
     from accelerate import Accelerator
 
 T = TypeVar("T")
-# In seconds. A script that makes the process group itself can have a shorter timeout than `ddp_timeout`.
+# The most seconds between two heartbeats. A script that makes the process group itself can have a shorter timeout than
+# `ddp_timeout`.
 _LONGEST_PAUSE = 30
 
 
@@ -66,7 +69,11 @@ def _receive() -> Any:
 
 @contextlib.contextmanager
 def _heartbeats(device: torch.device, pause: float) -> Iterator[None]:
-    """Sends from another thread, because the user's rewards and tools run in this one. The last heartbeat ends before the block does."""
+    """Sends heartbeats to the waiting ranks within a block.
+
+    Another thread sends them, because the user's rewards and tools run in the calling thread. The last heartbeat
+    ends before the block does.
+    """
     done = threading.Event()
 
     def send() -> None:

@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 RECORD = "focus_record"
 """The key beside a score that names its `Record`. Its value is a text, because a number would become a metric."""
 
-Episodes = Callable[[], list[scoring.Episode]]  # makes new ones, because a function may change them
+# Makes new episodes for each reward function, because a function may change the episodes that it gets.
+Episodes = Callable[[], list[scoring.Episode]]
 
 
 class Rollout(NamedTuple):
@@ -43,12 +44,16 @@ class Rollout(NamedTuple):
     ids: list[int]
     replies: list[dict[str, Any]]
     messages: list[dict[str, Any]]
-    episode: Episode | None  # None without tools and environment
-    sample: Any = None  # that of the wire, if a function takes a `scoring.Episode`
+    episode: Episode | None  # None if the script has neither tools nor an environment.
+    # The rollout as the job sends it to Python. It is set only if a reward function takes a `scoring.Episode`.
+    sample: Any = None
 
 
 async def score(generation: Generation, place: int, rollouts: list[Rollout]) -> list[dict[str, Any]]:
-    """Returns the job's results for rollouts of one row: the weighted sum, and the value of each function."""
+    """Calls the reward functions for the rollouts of one dataset row.
+
+    The result for each rollout has the weighted sum, and the value from each function.
+    """
     trainer = generation.trainer
     prompts = [_prompt(generation, place, one.episode) for one in rollouts]
     tools = tools_of(trainer, generation.source(place))
@@ -102,7 +107,7 @@ def _result(trainer: GRPOTrainer, rewards: tuple[float, ...]) -> dict[str, Any]:
 
 
 async def _call_each(trainer: GRPOTrainer, given: dict[str, Any], episodes: Episodes) -> list[list[float]]:
-    """Returns the rewards of each function. Async ones run last, and at the same time."""
+    """Calls each reward function and returns its rewards. The async functions run last, and concurrently."""
     returned = {}
     waiting = {}
     for i, function in enumerate(trainer.reward_funcs):
@@ -131,7 +136,7 @@ def _call(function: Callable[..., Any], given: Mapping[str, object], episodes: E
 
 
 def _numbers(name: str, returned: Iterable[Any], count: int) -> list[float]:
-    # A reward that was written for a job can explain its score.
+    # A reward that was written for a job can return a dict, with its number under `score` or `reward`.
     scores = [
         value.get("score", value.get("reward", value)) if isinstance(value, dict) else value for value in returned
     ]
@@ -170,7 +175,10 @@ def parses_replies(tokenizer: PreTrainedTokenizerBase) -> bool:
 
 
 def _completion(trainer: GRPOTrainer, prompt: object, rollout: Rollout, tools: list[Callable[..., object]]) -> Any:
-    """Returns the text or the messages after the prompt. They end with a reply, because TRL drops a result that the model has not read."""
+    """Returns the text or the messages after the prompt, as TRL passes them to a reward.
+
+    The messages end with a reply, because TRL drops a tool result that the model has not read.
+    """
     if isinstance(prompt, str):
         return Internals(trainer).tokenizer.decode(rollout.ids, skip_special_tokens=True)
     replies = collections.deque(_parsed_replies(Internals(trainer).tokenizer, rollout, tools))
@@ -195,7 +203,10 @@ def _completion(trainer: GRPOTrainer, prompt: object, rollout: Rollout, tools: l
 def _have_run(
     shown: list[dict[str, object]], results: list[dict[str, object]], tools: list[Callable[..., object]]
 ) -> bool:
-    """Says whether the messages after a reply are these results. If it calls a tool of a context manager, none of its calls reaches the script."""
+    """Says whether the messages after a reply are results of the script's own tools.
+
+    If a reply calls a tool of a context manager, none of the reply's calls reaches the script.
+    """
     known = {tool.__name__ for tool in tools} | {result["name"] for result in results}
     return all(message.get("name") in known for message in shown)
 

@@ -35,7 +35,10 @@ _USE_THE_CPU = "Or sample on the CPU, with set={'policy.kind': 'tinylm'}"
 
 
 def names_policy(file: JobFile) -> bool:
-    """Says whether the job chooses what samples. The window and the keys for the chat template do not."""
+    """Says whether the job chooses its own policy.
+
+    Keys that apply to any policy, such as the context length and the chat template, do not count as a choice.
+    """
     return bool(file.section("policy").keys() - {*_OF_ANY_KIND})
 
 
@@ -77,7 +80,7 @@ def _obstacles(model: str, args: GRPOConfig, file: JobFile, workers: object) -> 
     )
     return found | {
         f"the transformers model cannot sample under FSDP or ZeRO-3: set use_vllm=True, or use a server. {server}": sharded,
-        # These two are limits of vLLM's dialect.
+        # The limits on the temperature and on top_k come from vLLM's API, which the trainer's own model imitates.
         f"the trainer's own model needs a temperature from 0.01 to 2. {_USE_THE_CPU}": args.temperature
         and not 0.01 <= args.temperature <= 2,
         f"the trainer's own model records a sampling mask only with top_k: set it. {_USE_THE_CPU}": "sampling_mask"
@@ -103,22 +106,29 @@ class Sampler:
 
     @contextlib.contextmanager
     def serving_with(self, peers: Peers) -> Iterator[None]:
-        """Needs all ranks. Lets each of them sample for the job of the main process."""
+        """Lets the model on each rank sample for the job of the main process, within a block.
+
+        All ranks must call it.
+        """
         server = self._started()
-        server.key = peers.exchange(server.key)[0]  # a job has one key for all replicas
+        server.key = peers.exchange(server.key)[0]  # A job has one API key for all replicas.
         with self.serving():
             self._other_urls = peers.exchange(server.url)[1:]
             yield
 
     def keys(self, tokenizer: str) -> dict[str, Any]:
-        """Returns the job's keys for these servers. tokenizer: its folder."""
+        """Returns the job keys that make the servers of all ranks the policy.
+
+        tokenizer: the folder of the tokenizer.
+        """
         args = self._trainer.args
         keys = self._file.served([self._started().url, *self._other_urls], tokenizer, args.chat_template_kwargs)
         connections = max(_USUAL_CONNECTIONS, args.generation_batch_size)
         files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-        if files != resource.RLIM_INFINITY:  # training and evaluation each keep theirs open
+        # The jobs for training and for evaluation each keep their connections open, so each gets a third of the limit.
+        if files != resource.RLIM_INFINITY:
             connections = min(connections, files // 3)
-        # A request may wait for any time, such as while a reward is at a breakpoint.
+        # Requests get no timeout, because one may wait for any time, such as while a reward is stopped at a breakpoint.
         keys["policy"] |= {
             "api_key_env": self._variable(),
             "admin_key_env": "",
@@ -130,7 +140,10 @@ class Sampler:
 
     @contextlib.contextmanager
     def serving(self) -> Iterator[None]:
-        """Lets the model sample. A job that starts within the block gets the key."""
+        """Lets the model sample within a block.
+
+        A job that starts within the block gets the server's API key from the environment.
+        """
         server = self._started()
         with contextlib.ExitStack() as stack:
             if self._trainer.use_vllm and self._trainer.vllm_generation.enable_sleep_mode:

@@ -33,11 +33,15 @@ if TYPE_CHECKING:
 
 _NO_LIMIT = 2**30
 _STEPS_WITH_FOLDS = 100
-_TRUTHS = ("ground_truth", "answer", "solution")  # the viewer shows them
+# These columns of ground truth are copied into a task, so that the viewer shows them.
+_TRUTHS = ("ground_truth", "answer", "solution")
 
 
 class Script:
-    """Has the objects of the job. It is made before the trainer, so that wrong settings are refused before a model is loaded."""
+    """The rewards, tools and environments that a script has passed to the trainer, as Python objects for a job.
+
+    It is made before the trainer, so that wrong settings are refused before a model is loaded.
+    """
 
     _generation: Generation
 
@@ -58,8 +62,9 @@ class Script:
         self._has_warned = False
         self._tasks = itertools.count()
         self._template = ""
-        self.first_step: int | None = None  # since the jobs were last closed
-        self.others: Peers | None = None  # the ranks that call the functions too, during a generation
+        self.first_step: int | None = None  # The first optimizer step since the jobs were last closed.
+        # The other ranks, while they also call the script's functions in a generation.
+        self.others: Peers | None = None
 
     def objects(self) -> dict[str, Any]:
         """Returns the sections of the job that run the script's code."""
@@ -81,7 +86,10 @@ class Script:
         return keys
 
     def _reward(self) -> Any:
-        """Returns the job's reward. The job sends only what its signature names."""
+        """Returns the job's reward, which calls the script's reward functions.
+
+        The job passes it only the arguments that its signature names.
+        """
 
         async def reward_funcs(**given: Any) -> list[Any]:
             return await self._score(**given)
@@ -114,7 +122,10 @@ class Script:
         return absent
 
     def begin(self, trainer: RowsTrainer, rows: list[dict[str, object]], ranks: int = 1) -> Generation:
-        """Lets the functions be called for the rows of a generation. ranks: how many processes call them."""
+        """Prepares the script's functions for the dataset rows of a generation.
+
+        ranks: how many processes call the functions.
+        """
         self._generation = Generation(trainer, rows, ranks)
         for name, kind in self._episodes.items():
             kind._tools = tuple(tools_of(trainer, name))
@@ -128,20 +139,24 @@ class Script:
     def playing(
         self, trainer: RowsTrainer, rows: list[dict[str, object]], folder: str
     ) -> Iterator[list[dict[str, Any]]]:
-        """Yields the tasks for the rows of a generation, in the main process. folder: that of the job's tokenizer."""
+        """Yields the tasks for the dataset rows of a generation. Only the main process calls it.
+
+        folder: the folder of the job's tokenizer.
+        """
         self.begin(trainer, rows, self.others.count if self.others else 1)
         if self._episodes and isinstance(self._generation.prompt(0), str):
             raise ValueError(
                 "with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]"
             )
         template = prompts.write_template(trainer, folder, self._generation.prompt(0))
-        if template != self._template:  # a job reads it only at its start
+        # The jobs must restart, because a job reads the chat template only at its start.
+        if template != self._template:
             trainer._player.close()
         self._template = template
         try:
             yield [self._task(place) for place in range(len(rows))]
         except JobError:
-            self._add_results_of_others()  # one of them may have the error that has stopped the job
+            self._add_results_of_others()  # Another rank may have the error that has stopped the job.
             raise
         else:
             self._add_results_of_others()
@@ -153,15 +168,20 @@ class Script:
             self._generation.add(results)
 
     def _task(self, place: int) -> dict[str, Any]:
-        """Leaves out the other columns, because the job would give a meaning to some, such as `system` and `choices`."""
+        """Returns the task for one row of the dataset.
+
+        It leaves out most columns, because the job would give a meaning to some of them, such as `system` and
+        `choices`.
+        """
         generation = self._generation
         trainer, row = generation.trainer, generation.rows[place]
         task: dict[str, Any] = {name: row[name] for name in _TRUTHS if isinstance(row.get(name), (str, int, float))}
         prompt = generation.prompt(place)
-        # Otherwise a text in JSON would be read as messages.
+        # A text becomes a user message. Otherwise the job would read a text in JSON as a list of messages.
         task["prompt"] = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else prompt
         name = hashlib.sha256(json.dumps(task, default=lambda _: None).encode()).hexdigest()[:16]
-        # The id seeds `random` in tools and in `reset`, which must draw other numbers in the next epoch.
+        # With tools or environments, each task gets a new id. The id seeds `random` in tools and in `reset`, which must
+        # draw other numbers in the next epoch.
         if self._episodes:
             name += f"-{trainer.state.global_step}-{next(self._tasks)}"
         task |= {"id": name, "place": place}
@@ -172,7 +192,10 @@ class Script:
         return task
 
     def settings(self, file: JobFile, mode: str) -> dict[str, Any]:
-        """Returns the keys with which the job plays the present generation as TRL would. Those of the user stay."""
+        """Returns the job keys with which the current generation runs as it would in TRL.
+
+        In training, the keys that the user has set stay.
+        """
         trainer = self._generation.trainer
         args = trainer.args
         keys: dict[str, Any] = {
@@ -180,16 +203,18 @@ class Script:
             "agent.max_parse_failures": 1,
             "agent.max_steps": _max_steps(args, file),
         }
-        # A new job counts the draws of each task from 0. With the same seed, a resumed training would repeat the noise of its first epoch.
+        # The seed depends on the step at which the job starts. A new job counts the draws of each task from 0, so with
+        # the same seed a resumed training would repeat the random numbers of its first epoch.
         if self.first_step is None:
             self.first_step = trainer.state.global_step
         keys |= {"seed": args.seed + (self.first_step << 32), "policy.history": "keep", "policy.date": self._today}
         keys["warnings.reward-constant"] = (
-            "ignore"  # its advice is to choose another text, and here TRL's rules choose it
+            "ignore"  # The warning advises giving the reward another text, but here TRL's rules choose the text.
         )
         if not file.credits_in_python:
             keys["credit.eps"] = EPS
-        if not self._episodes:  # no text comes from a tool
+        # Without tools, no text comes from a tool, so the job can tokenize exactly as transformers does.
+        if not self._episodes:
             keys["policy.tokens"] = "hf-exact"
         if not Internals(trainer).reads_pictures and not file.mixed:
             keys["tasks.columns.pictures"] = "none"
@@ -239,12 +264,18 @@ class Script:
 
 
 def _max_steps(args: GRPOConfig, file: JobFile) -> int:
-    """In TRL only the tokens limit a rollout. But each fold gives it all tokens again, so then the steps must end it."""
+    """Returns the most turns of a rollout.
+
+    In TRL, only the tokens limit a rollout. But each fold renews the limit of tokens, so with folds the number of
+    turns must end the rollout.
+    """
     if not file.compacts:
         return int(args.max_completion_length or 2**16)
     return max(_STEPS_WITH_FOLDS, 2 * int(args.max_tool_calling_iterations or 0) + 2)
 
 
 def _branching(environment: object) -> str:
-    """A copy may share a file or a connection with its original, so it needs the word of the class."""
+    """Returns how a tree branches an environment: "copy" if its class asks for that, and otherwise "replay". A copy
+    could share a file or a connection with its original.
+    """
     return "copy" if getattr(type(environment), "branching", None) == "copy" else "replay"

@@ -17,9 +17,10 @@ def served_adapter(trainer: GRPOTrainer) -> str | None:
 
 
 def model_keys(trainer: GRPOTrainer) -> dict[str, str]:
-    """Names the model that gets whole weights, because an earlier training may have left its adapter beside it.
+    """Returns the job key that names the server's model, if TRL sends it whole weights.
 
-    An adapter gets no key: its name changes with each step, and other keys would start another job.
+    The name is needed because an earlier training may have left its adapter on the server. An adapter gets no key,
+    because its name changes with each step, and a change of keys would restart the job.
     """
     name = trainer.vllm_generation.vllm_client.model
     if served_adapter(trainer) or not isinstance(name, str):

@@ -91,7 +91,11 @@ def is_script(more: Mapping[str, object]) -> bool:
 def script_problems(
     trainer: type, args: GRPOConfig, more: Mapping[str, object], job: JobFile, file: JobFile, workers: object
 ) -> dict[str, object]:
-    """Returns what does not go with the rewards of a script, for `refuse`. job: what the user has written, without the script."""
+    """Returns the settings that conflict with a script's own rewards, tools and environments, for `refuse`.
+
+    job: the job as the user has written it.
+    file: the job with the script's objects added.
+    """
     rewards = more["reward_funcs"] if isinstance(more["reward_funcs"], list) else [more["reward_funcs"]]
     shards_rewards = args.world_size > 1 and getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
     doubled = [key for key in ("reward", "env", "mix") if _chooses(job, key)] + [
@@ -114,7 +118,7 @@ def script_problems(
 
 
 def parallelism_problems(config: ParallelismConfig | None) -> dict[str, object]:
-    """config: accelerate's `ParallelismConfig`, or None."""
+    """Returns a problem for `refuse` if tensor parallelism is on."""
     text = "ranks with tensor parallelism need the same sequences, and each rank gets its own: set tp_size to 1, and shard with FSDP or ZeRO-3"
     return {text: getattr(config, "tp_size", 1) > 1}
 
@@ -130,13 +134,19 @@ def scores_several_tasks(args: GRPOConfig, rewards: object) -> bool:
 
 
 def _chooses(job: JobFile, key: str) -> bool:
-    """Says whether a job chooses the code of a section. A key such as env.outages only adjusts that of the script."""
+    """Says whether the job names its own code for a section, such as `env`.
+
+    A key such as env.outages does not count, because it only adjusts the script's code.
+    """
     section = job.section(key)
     return job.has(key) and (not section or not section.keys().isdisjoint({"kind", "path", "text"}))
 
 
 def settings_of(args: GRPOConfig) -> dict[str, object]:
-    """Returns the fields that TRL's classes add to those of transformers. The fields of the user's subclass are for the user's code."""
+    """Returns the settings that TRL's config adds to transformers' `TrainingArguments`.
+
+    It leaves out the fields of a user's subclass, which are for the user's own code.
+    """
     theirs = next(kind for kind in type(args).__mro__ if kind.__module__.startswith("trl."))
     general = {field.name for field in dataclasses.fields(TrainingArguments)}
     return {field.name: getattr(args, field.name) for field in dataclasses.fields(theirs) if field.name not in general}
@@ -146,7 +156,7 @@ def follow(args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[
     """Gives the job TRL's settings for advantages. Returns the problems, for `refuse`. more: other arguments of the trainer."""
     corrected = args.use_vllm and args.vllm_importance_sampling_correction
     how = Sampling(1, None, args.temperature, args.top_p, args.top_k, args.min_p)
-    top_k = (args.top_k or 0) > 0  # without it a set can have nearly all ids
+    top_k = (args.top_k or 0) > 0  # Without top_k, a sampling mask can hold nearly the whole vocabulary.
     embedded = not args.use_vllm and file.section("policy").get("kind", "tinylm") == "tinylm"
     known = _KNOWN_IN_A_SCRIPT if is_script(more) else KNOWN
     by_default = embedded and top_k and not is_script(more)  # without vLLM, TRL's loss has no sampling mask

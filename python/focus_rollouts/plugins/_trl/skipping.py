@@ -19,10 +19,12 @@ if TYPE_CHECKING:
     from accelerate import Accelerator
     from trl import GRPOTrainer
 
-# Each term of these losses is a multiple of its advantage, and their divisors do not depend on the rows of a pass.
+# Each term of these losses is a multiple of its advantage, and their divisors do not depend on the sequences of a
+# forward pass.
 _LOSSES = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
 _KNOWN_MODULES = ("trl.trainer.grpo_trainer", "transformers.trainer", "focus_rollouts.plugins.")
-# With so many trained tokens, the check of logprobs finds a lost prompt also at its highest limit.
+# At least so many trained tokens are kept for the check of logprobs. With them it finds a lost prompt even at its
+# highest tolerance.
 _CHECKED_TOKENS = 128
 
 
@@ -31,11 +33,11 @@ def may_skip(trainer: GRPOTrainer) -> bool:
     release = tuple(map(int, trl.__version__.split(".")[:2]))
     return all(
         [
-            release <= _releases.TRL[0].newest,  # a later one may have another term
+            release <= _releases.TRL[0].newest,  # A later release of TRL may have another term in its loss.
             trainer.loss_type in _LOSSES,
             trainer.beta == 0,
             not Internals(trainer).has_entropy_bonus,
-            trainer.top_entropy_quantile == 1,  # all tokens of a pass decide its threshold
+            trainer.top_entropy_quantile == 1,  # All tokens of a pass decide the threshold of top_entropy_quantile.
             not trainer.aux_loss_enabled,
             not trainer.args.neftune_noise_alpha,  # the longest row of a pass decides the size of the noise
             not _has_separate_experts(trainer.model),
@@ -45,10 +47,14 @@ def may_skip(trainer: GRPOTrainer) -> bool:
 
 
 def needed(rows: Sequence[Sample]) -> list[Sample]:
-    """Returns the rows that the model must compute: those with a gradient, and the first of the others as a sample."""
+    """Returns the sequences that the model must compute.
+
+    These are all sequences with a gradient, and enough of the others for the check of logprobs.
+    """
     kept = [row for row in rows if _has_gradient(row)]
     others = [row for row in rows if not _has_gradient(row)]
-    # Without a picture, the vision tower would have no gradient in place of 0, and AdamW would leave it out.
+    # One sequence with an image is kept. Otherwise the vision tower would have no gradient in place of a gradient of 0,
+    # and AdamW would skip it.
     pictured = next((at for at, row in enumerate(others) if row.pictures), None)
     if pictured is not None and not any(row.pictures for row in kept):
         kept.append(others.pop(pictured))
@@ -70,13 +76,19 @@ def _has_gradient(row: Sample) -> bool:
 
 
 def _has_separate_experts(model: torch.nn.Module) -> bool:
-    """An expert with weights of its own has no gradient unless a token reaches it, and AdamW then leaves it out."""
+    """Says whether each expert of the model has its own weights.
+
+    Such an expert has no gradient unless a token reaches it, and AdamW then skips it.
+    """
     lists = (torch.nn.ModuleList, torch.nn.ModuleDict)
     return any(name.endswith("experts") and isinstance(module, lists) for name, module in model.named_modules())
 
 
 def _is_known(trainer: GRPOTrainer, name: str) -> bool:
-    """Looks at all classes, because `super()` also reaches one that follows `FocusTrainer` among the bases."""
+    """Says whether only TRL, transformers and focus define a method of the trainer.
+
+    It looks at all base classes, because `super()` also reaches a class that follows `FocusTrainer` among the bases.
+    """
     owners = (trainer, *inspect.getmro(type(trainer)))
     methods = [vars(owner)[name] for owner in owners if name in vars(owner)]
     return all(str(getattr(method, "__module__", "")).startswith(_KNOWN_MODULES) for method in methods)

@@ -31,18 +31,21 @@ def parts_of(samples: Sequence[Sample]) -> list[Part]:
 
 @dataclasses.dataclass(frozen=True)
 class Factors:
-    """What multiplies the terms of one pass, besides the weights of its tokens."""
+    """The factors for the terms of the loss in one forward pass. The weights of the tokens apply in addition."""
 
-    rows: list[float]  # for the policy gradient and KL
+    rows: list[float]  # The factor of each sequence, for the policy gradient and the KL term.
     entropy: float
-    balance: float  # for the load-balancing loss
-    changes_kl: bool  # in any pass of the run, so it is the same on all ranks
+    balance: float  # The factor of the load-balancing loss.
+    # True if factors or weights change the KL term in any pass of the run of steps. So it is the same on all ranks.
+    changes_kl: bool
 
 
 class Averaging:
-    """Knows the rows of a run of gcd(steps_per_generation, gradient_accumulation_steps) steps, which no update divides.
+    """Computes the factors that turn TRL's means within forward passes into means over a run of steps.
 
-    steps: those of the run, summed over the ranks.
+    A run has gcd(steps_per_generation, gradient_accumulation_steps) steps, so all of them belong to one update.
+    rows: the training sequences of the run.
+    steps: the number of steps of the run, summed over the ranks.
     """
 
     def __init__(self, rows: Sequence[Sample], steps: int, loss_type: str) -> None:
@@ -52,13 +55,17 @@ class Averaging:
         self._changes_kl = loss_type in (*_MEANS_WITHIN_ROWS, "bnpo") or any(s.weights is not None for s in rows)
 
     def factors(self, rows: Sequence[Sample], share: float, passes: int) -> Factors:
-        """Returns those of one of the `passes` of a step. share: what multiplies its whole loss."""
+        """Returns the factors for one forward pass, in a step that has `passes` of them.
+
+        share: the factor of the pass's whole loss.
+        """
         tokens = sum(s.trained for s in rows)
-        # This turns a mean over the pass into its part of the mean over the run. Passes are sorted by length, so
-        # without it a token of short notes would count many times as much as one of a long conversation.
+        # `of_mean` turns a mean over the pass into its part of the mean over the run. Passes are sorted by length, so
+        # without this factor a token of short notes would count many times as much as a token of a long conversation.
         of_mean = tokens / (self._weight_of_a_step * share) if tokens and self._weight_of_a_step else 0.0
         if self._loss_type in _MEANS_WITHIN_ROWS:
-            of_rows = [self._within_rollout.get(id(s), 0.0) for s in rows]  # padding is in no rollout
+            # A sequence that only pads the pass is in no rollout, and gets the factor 0.
+            of_rows = [self._within_rollout.get(id(s), 0.0) for s in rows]
         else:
             of_rows = [of_mean if self._loss_type == "bnpo" else 1.0] * len(rows)
         balance = 1 / (passes * share) if share else 0.0
@@ -66,7 +73,10 @@ class Averaging:
 
 
 class _Beta(float):
-    """TRL's coefficient of KL. It must stay a number, because TRL compares it with 0."""
+    """TRL's coefficient of the KL term, which also applies the tokens' weights when TRL multiplies the term by it.
+
+    It must stay a number, because TRL compares it with 0.
+    """
 
     weights: torch.Tensor
     applied = False
@@ -103,11 +113,14 @@ class Terms:
         try:
             yield
         finally:
-            if self._trainer.beta is self._beta:  # the loss of a subclass may adapt it
+            if self._trainer.beta is self._beta:  # The loss of a subclass may have set a new `beta`, which then stays.
                 self._trainer.beta = usual
 
     def weighted(self, scores: Scores) -> Scores:
-        """Changes only gradients, because TRL also logs these values and chooses tokens by them."""
+        """Applies the factors and weights to the gradients of the entropies and of the load-balancing loss.
+
+        Their values stay the same, because TRL also logs them and chooses tokens by their entropy.
+        """
         logprobs, entropies, balance = scores
         if entropies is not None and Internals(self._trainer).has_entropy_bonus:
             if self._trainer.use_adaptive_entropy and self._trainer.model.training:
@@ -119,7 +132,10 @@ class Terms:
         return logprobs, entropies, balance
 
     def missed(self) -> list[str]:
-        """Returns the terms that the loss has computed without their weights, as that of a subclass may."""
+        """Returns the names of the terms that the loss has computed without their weights.
+
+        That can happen in the loss of a subclass.
+        """
         terms = {
             "KL": self._beta and self._factors.changes_kl and not self._beta.applied,
             "the entropy bonus": Internals(self._trainer).has_entropy_bonus and not self._weighed_entropy,
@@ -127,7 +143,10 @@ class Terms:
         return [name for name, missed in terms.items() if missed]
 
     def _weigh_measured_entropy(self, entropies: torch.Tensor) -> None:
-        """Adds to the sums whose quotient TRL compares with `entropy_target`. TRL itself adds each token once."""
+        """Applies the tokens' weights to the mean entropy that TRL compares with `entropy_target`.
+
+        TRL itself adds each token once to the sums for that mean, so this method adds the rest of each weight.
+        """
         mask = self._mask
         if self._trainer.top_entropy_quantile < 1:
             mask = self._trainer.get_high_entropy_mask(entropies, mask, 1 - self._trainer.top_entropy_quantile)

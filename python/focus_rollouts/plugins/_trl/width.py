@@ -50,7 +50,7 @@ def narrowed(wide: Forward, multiple: int) -> Scores:
 
     moves = (ends - width).clamp(min=0)
     scored = width - prompts + int(moves.max())
-    # So many of the scored columns of each row belong to its prompt.
+    # `leads` counts for each row how many of the scored columns belong to its prompt.
     leads = moves.max() - moves
     ids = _windows(wide.ids, moves, width)
     options = dict(wide.options)
@@ -76,7 +76,10 @@ def _windows(rows: torch.Tensor, starts: torch.Tensor, width: int) -> torch.Tens
 
 
 def _moved_sets(sets: torch.Tensor, leads: torch.Tensor, ids: torch.Tensor) -> torch.Tensor:
-    """Returns the sampling masks of the scored ids. An id of a prompt must be in its set, or its logprob would be NaN."""
+    """Returns the sampling masks for the scored columns of a narrowed pass.
+
+    A scored token of a prompt is put into its own mask, because its logprob would otherwise be NaN.
+    """
     moved = _windows(sets, -leads, ids.size(1))
     of_prompt = torch.arange(ids.size(1), device=ids.device) < leads[:, None]
     moved[..., 0] = torch.where(of_prompt, ids, moved[..., 0])

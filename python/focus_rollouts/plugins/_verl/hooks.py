@@ -27,7 +27,10 @@ class Manager(HasUpdates, Protocol):
 
 
 def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> None:
-    """Wraps four methods of the trainer. They work as before if it has another manager."""
+    """Wraps four methods of verl's trainer, to give the manager facts about the training and to log its metrics.
+
+    The methods are unchanged for a trainer with another class of manager.
+    """
     fit, compute_metrics, validate = trainer_class.fit, trainer_class._compute_metrics, trainer_class._validate
     prepare_step = trainer_class.prepare_step
 
@@ -52,7 +55,8 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> No
     def prepare_and_time(trainer: PPOTrainer, *args: object, **more: object) -> object:
         if not isinstance(trainer.agent_loop_manager, manager_class):
             return prepare_step(trainer, *args, **more)
-        # verl's own manager only submits the prompts here, so verl starts this timer later. The two times add up.
+        # FocusManager generates within `prepare_step`, so that time is added to verl's timer `gen`. verl's own manager
+        # only submits the prompts there, so verl starts the timer later.
         with marked_timer("gen", trainer.timing_raw, color="red"):
             return prepare_step(trainer, *args, **more)
 

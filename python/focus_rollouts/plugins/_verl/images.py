@@ -12,12 +12,16 @@ from .._jobfile import JobFile
 if TYPE_CHECKING:
     from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 
-# The route of this vLLM has no content_parts, and this SGLang cannot return its prompt.
+# Servers up to these releases take no images from focus. vLLM's route lacks `content_parts`, and SGLang cannot return
+# the ids of its prompt.
 _TOO_OLD = {"vllm": (0, 24, 0), "sglang": (0, 5, 12)}
 
 
 def image_problems(trainer: PPOTrainer, file: JobFile) -> dict[str, object]:
-    """Returns the problems, for `refuse`. What is not certain here is left to the job, which asks the servers."""
+    """Returns a problem for `refuse` for each dataset with images that the installed server is too old for.
+
+    Uncertain cases are left to the job, which asks the servers.
+    """
     server = _server_without_images(trainer.config.actor_rollout_ref.rollout.get("name", ""))
     if not server or file.ignores_media:
         return {}

@@ -25,7 +25,10 @@ _WEIGHTS = "focus_weights"
 def weigh(
     trainer: PPOTrainer, batch: KVBatchMeta, factors: Mapping[str, float], weights: Mapping[str, torch.Tensor]
 ) -> KVBatchMeta:
-    """Multiplies the loss of each trained row by its factor, and its KL and entropy also by its weights."""
+    """Multiplies the loss of each trained sequence by its factor.
+
+    The KL and entropy terms are also multiplied by the weights of the tokens.
+    """
     if all(factor == 1 and weights[key].eq(weights[key].bool()).all() for key, factor in factors.items()):
         return batch
     stored = tq.kv_batch_get(keys=batch.keys, partition_id=batch.partition_id, select_fields=["advantages"])

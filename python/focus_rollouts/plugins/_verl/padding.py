@@ -27,16 +27,23 @@ def mini_batch_size(trainer: PPOTrainer) -> int:
 
 
 def spread(trainer: PPOTrainer, batch: KVBatchMeta) -> None:
-    """Spreads the padding that verl has put last. After a failed rollout, a few leftover rows would else get a whole update."""
+    """Spreads the padding sequences, which verl puts last, evenly over the updates.
+
+    After a failed rollout, a few leftover sequences would otherwise get a whole update.
+    """
     real = [not tag.get("is_padding") for tag in batch.tags]
     steps, rest = divmod(len(real), mini_batch_size(trainer))
     ranks = max(_ranks_of_workers(trainer)) + 1
-    if not all(real) and not rest and len(real) % (ranks * steps) == 0:  # otherwise verl does not update the actor
+    # A batch that cannot be divided evenly is left alone, because verl does not update the actor with it.
+    if not all(real) and not rest and len(real) % (ranks * steps) == 0:
         batch.reorder(_spread_order(real, ranks, steps))
 
 
 def _spread_order(real: Sequence[bool], ranks: int, steps: int) -> list[int]:
-    """Returns a new order of a batch that has the rows of one rank after the other. Each row stays on its rank."""
+    """Returns a new order of a batch, in which the real sequences are spread evenly over the updates.
+
+    The batch lists the sequences of one rank after the other, and each sequence stays on its rank.
+    """
     own, order, turns = len(real) // ranks, [], itertools.cycle(range(steps))
     for start in range(0, len(real), own):
         dealt: list[list[int]] = [[] for _ in range(steps)]
@@ -51,7 +58,10 @@ def _spread_order(real: Sequence[bool], ranks: int, steps: int) -> list[int]:
 def filled(
     trainer: PPOTrainer, batch: KVBatchMeta, updates: Sequence[list[int]], metrics: dict[str, float]
 ) -> KVBatchMeta:
-    """Returns a batch with these updates, which are lists of places. Untrained rows and padding give them one size."""
+    """Returns the batch, padded and reordered so that verl makes exactly these updates.
+
+    updates: the indexes of each update's sequences. Untrained sequences and padding give all updates the same size.
+    """
     ranks = max(_ranks_of_workers(trainer)) + 1
     unit = math.lcm(ranks, _unit(trainer))
     needed = max(len(batch) / len(updates), *map(len, updates))
@@ -71,10 +81,10 @@ def filled(
 
 
 def _unit(trainer: PPOTrainer) -> int:
-    """Returns a number of rows whose multiples the actor and the reference can cut into micro-batches.
+    """Returns a number of sequences whose multiples the actor and the reference model can cut into micro-batches.
 
-    They can cut the user's mini-batch, and also a micro-batch for each worker, however the workers divide the model.
-    So they can cut the greatest common divisor, which needs less padding.
+    Both can cut the user's mini-batch. They can also cut a batch with one micro-batch for each worker, however the
+    workers divide the model. So they can cut the greatest common divisor of the two sizes, which needs less padding.
     """
     settings = trainer.config.actor_rollout_ref
     sizes = [

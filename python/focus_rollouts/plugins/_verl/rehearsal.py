@@ -1,4 +1,6 @@
-"""Runs `focus doctor JOB` for a trainer that starts its own servers, so that no script can do it beforehand."""
+"""Runs `focus doctor JOB` from within verl. verl starts its own servers, so the user cannot rehearse the job
+beforehand.
+"""
 
 from __future__ import annotations
 
@@ -16,9 +18,10 @@ _REFUSED = 2
 
 
 def rehearse(player: Player, keys: Mapping[str, object], tasks: str, program: Path | None) -> None:
-    """Prints the report, and raises `JobError` if a check has failed. The servers keep their weights.
+    """Prints the report of `focus doctor`, and raises `JobError` if a check has failed. The servers keep their
+    weights.
 
-    tasks: a file of the trainer's tasks. The sources of a mixture play their own.
+    tasks: a file with the trainer's tasks. It is not used for a mixture, whose sources have their own tasks.
     """
     file = player.file
     given = {} if file.mixed else {"tasks.path": os.path.abspath(os.path.expanduser(tasks))}
@@ -29,7 +32,8 @@ def rehearse(player: Player, keys: Mapping[str, object], tasks: str, program: Pa
         check=False,
     )
     if done.returncode == _REFUSED:
-        # Only the trainer may be able to read its tasks. If the job itself is wrong, its start is refused next.
+        # A refusal is only a warning, because the tasks may be in a form that only the trainer can read. If the job
+        # itself is wrong, it is refused when it starts.
         player.warn(
             "rehearsal-skipped",
             "the rehearsal could not open the job, for the reason above, so the training starts without it",

@@ -174,7 +174,10 @@ def tree_warnings(settings: Mapping[str, Any]) -> Iterator[str]:
 
 
 def split_batch_problems(config: DictConfig) -> dict[str, object]:
-    """Returns the problems of a batch with divided rollouts. The start cannot know of a rewritten history."""
+    """Returns the settings that do not work if a rollout has several training sequences, for `refuse`.
+
+    They are checked for each batch, because a rewritten history cannot be foreseen at the start.
+    """
     loss = config.actor_rollout_ref.actor.policy_loss.loss_mode
     # The factors of `_verl.updates` follow loss_agg_mode, which sapo and geo_mean ignore.
     averages_itself = loss not in (*_TOKEN_LOSSES, "gspo")

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from verl.single_controller.ray import RayWorkerGroup
     from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 
-# The other modes divide by the user's number of rollouts or by nothing, so they need no factor.
+# Only these values of loss_agg_mode need factors. The others divide by the user's number of rollouts, or by nothing.
 _FACTORS = {"token-mean": by_weight, "seq-mean-token-mean": by_rollout}
 
 
@@ -30,16 +30,17 @@ _FACTORS = {"token-mean": by_weight, "seq-mean-token-mean": by_rollout}
 class _Row:
     part: Part
     reward: float
-    weights: torch.Tensor  # for each token of the response
+    weights: torch.Tensor  # The weight of each token of the response.
 
 
 class Updates:
-    """Knows the rows of one step of verl by their keys, and which update trains them."""
+    """Knows the training sequences of one step of verl by their keys, and which update trains each of them."""
 
     def __init__(self, file: JobFile) -> None:
         self._file = file
         self._rows: dict[str, _Row] = {}
-        self._dealt: list[list[str]] = []  # empty if the batch is left to verl
+        # The keys of each update's sequences. The list is empty if verl divides the batch itself.
+        self._dealt: list[list[str]] = []
 
     def add(self, key: str, sample: Sample) -> None:
         group, session, _ = key.rsplit("_", 2)
@@ -51,7 +52,9 @@ class Updates:
         self._rows.clear()
 
     def mean_rewards(self, keys: Iterable[str]) -> dict[str, float]:
-        """Returns verl's curves as means over rollouts. In its own means, a rollout counts once more for each fold."""
+        """Returns verl's metrics of the mean reward, with each rollout counted once. verl's own means count a
+        rollout once more for each fold.
+        """
         rewards = {row.part.rollout: row.reward for key in keys if (row := self._rows.get(key))}
         if not rewards:
             return {}
@@ -119,7 +122,7 @@ class _SizedWorkers:
     def update_actor(self, batch: KVBatchMeta) -> Any:
         # global_batch_size stays the user's number of rollouts, by which the modes seq-mean-* divide.
         batch.extra_info["mini_batch_size"] = self._size
-        batch.extra_info["dataloader_kwargs"]["shuffle"] = False  # it would move rows to other updates
+        batch.extra_info["dataloader_kwargs"]["shuffle"] = False  # Shuffling would move sequences to other updates.
         return self._workers.update_actor(batch)
 
 
