@@ -38,8 +38,8 @@ func (s *scheduler) admit(ctx context.Context, req *wire.Request) ([]*turn, erro
 	}
 }
 
-// tryAdmit returns the turns of a request, an error, or a channel that is closed when it is time to try again.
-// It holds s.mu, which the functions below it need.
+// tryAdmit returns the turns of a request, an error, or a channel that is closed when it is time to try again. It holds
+// s.mu during all the other methods of this file that it calls.
 func (s *scheduler) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan struct{}, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,7 +95,8 @@ func (s *scheduler) joinAsRetry(choices []*turn) {
 	s.counts.add(tally.CountRetries)
 }
 
-// newChoices returns the turns of a request, prompt by prompt. messages and known are those of its first prompt.
+// newChoices returns the new turns of a request, prompt by prompt. messages is the history of its first prompt, and
+// known is the last node of that history that the forest has.
 func (s *scheduler) newChoices(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
 	var choices []*turn
 	for i := range max(1, len(req.Prompts)) {
@@ -111,7 +112,8 @@ func (s *scheduler) newChoices(req *wire.Request, messages []wire.Message, known
 		}
 		turns, err := s.newTurnsOfPrompt(own, messages, known)
 		if err != nil {
-			// A branch finds no turn of its parent for the first prompt either, and must get the same error.
+			// The refusal is recorded under the first prompt. That prompt gets no turn either, so a branch fails to
+			// find it in the parent, and must then get the same error.
 			if i > 0 {
 				return nil, s.recordRefusal(choices[0], err)
 			}
@@ -126,7 +128,7 @@ func (s *scheduler) newChoices(req *wire.Request, messages []wire.Message, known
 	return choices, nil
 }
 
-// newTurnsOfPrompt returns the n turns of one prompt, which is rendered once.
+// newTurnsOfPrompt returns a turn for each reply that a request wants to one prompt. The prompt is rendered once.
 func (s *scheduler) newTurnsOfPrompt(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
 	first, err := s.newTurn(req, messages, known)
 	if err != nil {
@@ -165,12 +167,14 @@ func (s *scheduler) newTurn(req *wire.Request, messages []wire.Message, known *n
 	return t, nil
 }
 
-// setPrompt renders the prompt of a turn, or takes it from the parent. The nodes below known are new.
+// setPrompt renders the prompt of a turn, or takes it from the parent during a replay. known is the last node of the
+// turn's history that the forest has already.
 func (s *scheduler) setPrompt(t *turn, known *node, messages []wire.Message) error {
 	if s.replayer.isReplaying() {
 		return s.replayTurn(t, known, messages)
 	}
-	// The ids of the anchor may hold the tools as the parent described them, for example with another folder.
+	// A branch keeps the tools of the turn that it continues. The token ids of that turn may describe the tools as the
+	// parent did, for example with another folder.
 	if t.anchor != nil && s.replayer.isBranch() {
 		t.req.Tools = t.anchor.req.Tools
 	}
@@ -206,8 +210,9 @@ func (s *scheduler) replayTurn(t *turn, known *node, messages []wire.Message) er
 	return nil
 }
 
-// recordRefusal returns the refusal for the error of a prompt, and keeps it for branches. They must get it too: a
-// program that has compacted after "prompt is too long" would otherwise take another way.
+// recordRefusal returns the refusal for a prompt that cannot be rendered or is too long, and keeps it for branches. A
+// branch must get the same refusal, because a program that has compacted after "prompt is too long" would otherwise act
+// differently. If the policy has failed, recordRefusal ends the session.
 func (s *scheduler) recordRefusal(t *turn, err error) error {
 	if isPolicyFailure(err) {
 		s.life.fail(err)

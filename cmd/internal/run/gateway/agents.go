@@ -6,13 +6,14 @@ import (
 	"strconv"
 )
 
-// This file decides which conversation the rewards read, and which agent each turn belongs to. All functions take
-// the turns in the order of their requests.
+// This file decides which conversation the rewards read, and which agent each turn belongs to. All functions take the
+// turns in the order of their requests.
 
 // findMainTurn returns the last turn of the main conversation, which is the one that rewards read. It is nil if
 // no reply is trained.
 func findMainTurn(turns []*turn) *turn {
-	// A reply that was lost or thrown away is never the program's answer. Of the others, the highest rank counts.
+	// A reply that was lost or thrown away is never the program's answer. Of the trained replies, those with the
+	// highest [mainChoice.rank] are the candidates.
 	var candidates []*turn
 	for _, t := range turns {
 		switch {
@@ -39,33 +40,33 @@ func compareParallelTurns(a, b *turn) int {
 	return cmp.Or(
 		// A program may ask for a title of the session beside its last turn. Such a request offers no tools.
 		boolToInt(len(a.req.Tools) > 0)-boolToInt(len(b.req.Tools) > 0),
-		// It also has fewer messages than the conversation that has done the work.
+		// A request for a title also has fewer messages than the conversation that has done the work.
 		a.Turn.Covers-b.Turn.Covers,
 		// Of the choices of one request, most programs take the first.
 		b.choice-a.choice,
-		// Nothing tells the two apart, as in a vote. The id decides, because it does not depend on timing.
+		// Nothing tells the two turns apart, as in a vote. The reply id decides, because it does not depend on timing.
 		cmp.Compare(a.id, b.id),
 	)
 }
 
-// waitingCaller returns the turn that has started the conversation of last as a subagent, and still waits for its
-// result. Without such a turn, it returns last.
+// waitingCaller returns the turn that has called a subagent and still waits for its result, if the turn last belongs to
+// that subagent. Otherwise it returns last.
 //
-// For example, the main agent calls the tool "task", and the limit of turns ends the program while the subagent
-// works. The subagent was asked last, but its "I found the file" is no answer to the task.
+// For example, the main agent calls the tool "task", and the limit of turns ends the program while the subagent works.
+// The subagent was asked last, but its "I found the file" is no answer to the task.
 func waitingCaller(turns []*turn, last *turn) *turn {
 	start := last
 	for start.before() != nil {
 		start = start.before()
 	}
-	// If the program has gone on with one choice, the calls of the others are not open either.
+	// If the program has gone on with one choice of a request, the tool calls of the other choices wait for no result.
 	hasSuccessor := map[*turn]bool{}
 	for _, t := range turns {
 		if before := t.before(); before != nil {
 			hasSuccessor[before.firstOfPrompt()] = true
 		}
 	}
-	// The first such turn is taken, because a subagent can have started a subagent of its own.
+	// The earliest turn with an open call is taken, because a subagent can have started a subagent of its own.
 	for _, t := range turns {
 		callIsOpen := t.hasCalls() && !hasSuccessor[t.firstOfPrompt()]
 		canBeMain := t.isTrained() && !t.isFold && t.req.Agent == last.req.Agent && t.mainRank >= last.mainRank
@@ -76,7 +77,7 @@ func waitingCaller(turns []*turn, last *turn) *turn {
 	return last
 }
 
-// groupByAgent gives each turn the first turn of its agent, its depth and its context version.
+// groupByAgent finds out which turns belong to one agent. It sets firstOfAgent, depth and contextVersion in each turn.
 func groupByAgent(turns []*turn) {
 	for _, t := range turns {
 		t.firstOfAgent = t
@@ -84,7 +85,8 @@ func groupByAgent(turns []*turn) {
 		if first := t.firstOfPrompt(); first.firstOfAgent != nil {
 			t.firstOfAgent = first.firstOfAgent
 		}
-		// A subagent can start with a copy of its caller's history. Its other name makes it another agent.
+		// A subagent can start with a copy of its caller's history. It is still another agent, because its headers give
+		// it another name.
 		before := t.before()
 		if before == nil || before.firstOfAgent == nil || !t.hasSameHeaders(before) {
 			continue
@@ -134,7 +136,8 @@ func nameAgents(turns []*turn, main *turn) {
 	}
 }
 
-// hasOwnName reports whether the name of t tells it from the main agent. main may be nil.
+// hasOwnName reports whether the turn has the header X-Focus-Agent, or a model name that the main agent does not use.
+// main may be nil.
 func (t *turn) hasOwnName(main *turn) bool {
 	return main != nil && (t.req.AgentHeader != "" || t.req.Name() != main.req.Name())
 }
@@ -144,8 +147,9 @@ func (t *turn) hasSameHeaders(other *turn) bool {
 	return t.req.Agent == other.req.Agent && t.req.AgentHeader == other.req.AgentHeader
 }
 
-// numberAgents returns the numbers of the subagents without a name, by their first turns and from 1.
-// A branch adds the highest number of its parent to them, so that two agents never share one.
+// numberAgents numbers the subagents that have no name, from 1. The keys of the result are their first turns. It also
+// returns the highest number among the replayed turns. A branch adds that to the new numbers, so that two agents never
+// share one.
 func numberAgents(turns []*turn, main *turn) (numbers map[*turn]int, highestOfParent int) {
 	var firstTurns []*turn
 	for _, t := range turns {

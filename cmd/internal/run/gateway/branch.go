@@ -6,11 +6,12 @@ import (
 	"focus/rollout"
 )
 
-// Record is what a branch needs of a finished rollout beside its turns. It can be written as JSON.
+// Record is what a branch needs to know about a finished rollout, in addition to its turns. It can be written as JSON.
 type Record struct {
 	// Turns has an entry for each turn of the rollout.
 	Turns []TurnRecord
-	// Refused has the errors of the requests that were too long or could not be rendered, by their position.
+	// Refused has the errors of the requests that were too long or could not be rendered. The keys come from
+	// [turn.position].
 	Refused map[string]*wire.Error
 	// Others has the requests for other models from before the last branch point.
 	Others []OtherRecord `json:",omitempty"`
@@ -18,24 +19,29 @@ type Record struct {
 
 // TurnRecord is what a branch needs of one turn. The log of a run stores it under these field names.
 type TurnRecord struct {
-	// ID is that of the reply, and Anchor that of the reply which its prompt continues.
+	// ID is the id of the turn's reply. Anchor is the id of the earlier reply that the turn's prompt continues, or
+	// empty.
 	ID, Anchor string
-	// Asked orders the requests. Named says that a header has named the agent.
+	// Asked is the time of the request on the session's clock. Named says that a header has named a subagent.
 	Asked int
 	Named bool `json:",omitempty"`
 	// Point says that a branch can keep the turns before this one, and sample this one again.
 	Point bool `json:",omitempty"`
-	// Shape stands for the schema, prefill, tool_choice and template variables of the request.
+	// Shape is a hash of the request's schema, prefill, tool_choice and template variables.
 	Shape string `json:",omitempty"`
-	// Opening counts the ids of the reply that are in its prompt. ChangesHeader is as in a turn.
+	// Opening counts the tokens of the reply that stand in its prompt, as a prefill does. ChangesHeader says that these
+	// tokens have changed the end of the prompt that the chat template wrote.
 	Opening       int  `json:",omitempty"`
 	ChangesHeader bool `json:",omitempty"`
-	// These are as in [agent.Taken].
+	// Stop, Rest and Dropped copy the fields of [agent.Taken] that say how a stop string or a limit of calls has cut
+	// the reply.
 	Stop, Rest []byte `json:",omitempty"`
 	Dropped    int    `json:",omitempty"`
-	// AsSampled is empty if it is the content of the message.
+	// AsSampled is the text of the reply with its outer blanks. It is empty if it equals the content of the turn's
+	// message.
 	AsSampled []byte `json:",omitempty"`
-	// Scores has the logprobs that the program got, unless they are those of the turn.
+	// Scores has the logprobs that the program got, if the policy had to score the reply for them. It is nil if the
+	// program got the logprobs from sampling, or none.
 	Scores *policy.Scores `json:",omitempty"`
 }
 
@@ -45,8 +51,9 @@ type Past struct {
 	*Record
 }
 
-// markBranchPoints finds the turns before which a branch can start, and gives each turn the number of those up to it.
-// A replay must be able to bring the program to exactly that moment. The turns are in the order of their requests.
+// markBranchPoints finds the turns before which a branch can start, and gives each turn the number of branch points so
+// far. A replay must be able to bring the program to exactly the moment of a branch point. The turns are in the order
+// of their requests.
 func markBranchPoints(turns []*turn) {
 	// blocking has the earlier turns that allow no branch point until a later request builds on them.
 	blocking := map[*turn]bool{}
@@ -54,10 +61,10 @@ func markBranchPoints(turns []*turn) {
 	points := 0
 	for i, t := range turns {
 		// While two requests are open, timing decides what the program has done, and a replay has another timing.
-		earlierOnesEnded := lastReplyAt < t.requestedAt
-		nextOneWaited := i+1 == len(turns) || turns[i+1].requestedAt > t.repliedAt
+		earlierRequestsEnded := lastReplyAt < t.requestedAt
+		nextRequestWaited := i+1 == len(turns) || turns[i+1].requestedAt > t.repliedAt
 		isMainDecision := t.agent == "" && !t.isFold && t.isTrained()
-		t.isBranchPoint = t.workspaceRecorded && isMainDecision && earlierOnesEnded && nextOneWaited && len(blocking) == 0
+		t.isBranchPoint = t.workspaceRecorded && isMainDecision && earlierRequestsEnded && nextRequestWaited && len(blocking) == 0
 		if t.isBranchPoint {
 			points++
 		}

@@ -11,7 +11,7 @@ import (
 	"focus/rollout"
 )
 
-// limitCalls changes a new reply so that it has no call that its request forbids.
+// limitCalls changes a new reply so that it has no tool call that its request forbids.
 func (m *Model) limitCalls(t *turn, taken *agent.Taken) {
 	shape := &t.req.Shape
 	// A lenient parser can skip a malformed call, so the first call need not be the first attempt.
@@ -24,12 +24,12 @@ func (m *Model) limitCalls(t *turn, taken *agent.Taken) {
 	}
 }
 
-// endAtCall drops all that follows attempt i of a reply, its first call. The program never sees those ids, so they
-// have not earned its reward, and are not trained.
+// endAtCall cuts a reply behind its first valid tool call, which is attempt i. The program never sees the later tokens,
+// so they have not earned its reward, and are not trained.
 func (m *Model) endAtCall(t *turn, taken *agent.Taken, i int) {
 	first := taken.Attempts[i]
 	turn := taken.Turn
-	// A call that the prefill has whole leaves no sampled id. A turn needs one.
+	// If the prefill holds the whole call, no sampled token would be left. One is kept, because a turn cannot be empty.
 	kept := max(1, first.Span.End)
 	taken.Dropped += len(turn.Sampled()) - kept
 	taken.Stop = ""
@@ -45,9 +45,10 @@ func (m *Model) endAtCall(t *turn, taken *agent.Taken, i int) {
 
 	taken.Status = turn.Status
 	taken.Attempts = turn.Attempts
-	// The ids of a chat API have all text before the calls.
+	// With exact tokens, text can follow the call, and must go too. The tokens that stand for a chat API's reply have
+	// all text before the calls.
 	if m.abilities.ExactTokens {
-		reply := m.beginning(t, turn, kept)
+		reply := m.truncatedReply(t, turn, kept)
 		taken.Message.Content = parser.ContentBefore(m.reader, reply)
 		reply.KeepBlanks = true
 		taken.AsSampled = parser.ContentBefore(m.reader, reply)
@@ -57,7 +58,8 @@ func (m *Model) endAtCall(t *turn, taken *agent.Taken, i int) {
 	taken.Action = rollout.Calls{Calls: taken.Message.ToolCalls, Content: taken.Message.Content}
 }
 
-// turnCallsIntoText gives the program a reply with a forbidden call as text, as it gets one with a malformed call.
+// turnCallsIntoText changes a reply with a forbidden tool call into plain text. The program gets a reply with a
+// malformed call in the same form.
 func (m *Model) turnCallsIntoText(t *turn, taken *agent.Taken) {
 	text, _ := m.textOf(taken.Turn, t.replyStart())
 	text = t.beforeStop(text, taken.Stop)
@@ -79,21 +81,23 @@ func (m *Model) turnCallsIntoText(t *turn, taken *agent.Taken) {
 	taken.Turn.Attempts = taken.Attempts
 }
 
-// idsDiffer reports whether the ids of the reply of t are not a whole reply with what the program got. The next
-// prompt is then rendered from the messages.
+// idsDiffer reports whether the token ids of a turn fail to form a complete reply with just what the program got, as
+// after a cut behind the first call. The next prompt is then rendered from the messages.
 func (m *Model) idsDiffer(t *turn) bool {
 	shape := &t.req.Shape
 	wasCut := shape.OneCall && t.hasCalls() && t.Turn.Matched < 0
 	if !m.abilities.ExactTokens {
-		// The ids of a chat API would lack their end, or hold a call without a result, which the API refuses.
+		// With a chat API, the tokens of a cut reply lack their end, and a forbidden call would have no result, which
+		// the API refuses.
 		return wasCut || t.Status == rollout.ParseMalformed && (shape.Calls != "" || shape.Allowed != nil)
 	}
 	// Some formats close their list of calls with a marker, which a reply that ends at its first call lacks.
-	return wasCut && len(m.reader.Parse(m.beginning(t, t.Turn, len(t.Turn.Sampled()))).Message.ToolCalls) != 1
+	return wasCut && len(m.reader.Parse(m.truncatedReply(t, t.Turn, len(t.Turn.Sampled()))).Message.ToolCalls) != 1
 }
 
-// beginning returns the opening of the reply of t and the first n sampled ids, as if the model had stopped there.
-func (m *Model) beginning(t *turn, turn *rollout.Turn, n int) parser.Reply {
+// truncatedReply returns the input for the parser as if the model had stopped after n sampled tokens. The text begins
+// with the opening of the reply, such as a prefill.
+func (m *Model) truncatedReply(t *turn, turn *rollout.Turn, n int) parser.Reply {
 	start := t.replyStart()
 	text, _ := m.abilities.Decode(turn.Context.Truncate(turn.PrefixLen + n).From(start))
 	end, _ := m.abilities.Decode(turn.Context.From(turn.Context.Len() - boolToInt(turn.Matched >= 0)))
@@ -105,8 +109,8 @@ func (m *Model) beginning(t *turn, turn *rollout.Turn, n int) parser.Reply {
 	return reply
 }
 
-// numberCalls gives the calls of a new reply ids that its agent has not used. Other agents do not count, because
-// the order of their turns depends on timing.
+// numberCalls gives the tool calls of a new reply call ids that its agent has not used yet. The calls of other agents
+// do not count, because the order of their turns depends on timing.
 func (m *Model) numberCalls(t *turn) {
 	if !m.uniqueCallIDs || t.isReplayed() || len(t.Message.ToolCalls) == 0 {
 		return

@@ -7,7 +7,7 @@ import (
 	"focus/cmd/internal/run/gateway/wire"
 )
 
-// A request with n above 1, or with several prompts, has one turn for each reply. They are its choices.
+// A request with n above 1, or with several prompts, has one turn for each reply. These turns are called its choices.
 
 // choicesOfPrompt returns t and the other choices of its request that have the same prompt, in their order.
 func (t *turn) choicesOfPrompt() []*turn {
@@ -16,7 +16,7 @@ func (t *turn) choicesOfPrompt() []*turn {
 	return t.choices[first : first+n]
 }
 
-// firstOfPrompt returns the first of [turn.choicesOfPrompt]. That can be t.
+// firstOfPrompt returns the first choice of the turn's request that has the same prompt. That can be the turn itself.
 func (t *turn) firstOfPrompt() *turn { return t.choicesOfPrompt()[0] }
 
 // isPassedOver reports whether the program has gone on with another choice for the same prompt, and not with t.
@@ -33,11 +33,12 @@ func (f *forest) steps() (n int) {
 	return n
 }
 
-// spentBefore returns how much of the rollout's tokens the turn of g must take as spent. Each choice gets the limit
-// that it would have if the choices were sampled one after the other, so no limit depends on timing.
+// spentBefore returns how many of the rollout's tokens count as spent when this generation starts to sample. Each
+// choice of a request gets the limit that it would have if the choices were sampled one after the other, so no limit
+// depends on timing.
 //
-// Say 250 tokens are left, and a reply may have 100. Two choices start at once. The third waits for the first, and
-// for the second too unless the first has left enough for it.
+// Say 250 tokens are left, and a reply may have 100. Two choices start at once. The third waits for the first. It also
+// waits for the second, unless the first has left enough tokens.
 func (g generation) spentBefore() int {
 	t := g.turn
 	spent := g.request.Spent
@@ -58,21 +59,21 @@ func (g generation) spentBefore() int {
 	return spent
 }
 
-// spentTokens returns how much a reply takes of the rollout's tokens.
+// spentTokens returns how many tokens a reply takes from the rollout's budget.
 func spentTokens(taken *agent.Taken) int {
 	// How far a server samples beyond a stop string is not the model's choice, so those ids use up no budget.
 	return len(taken.Turn.Sampled())
 }
 
-// answerEmpty gives a choice for which the earlier ones have left no token an empty reply that is cut. An error would
-// also keep the earlier replies from the program, and the long ones that have caused it would not be trained.
+// answerEmpty gives a choice an empty, truncated reply, because the earlier choices of its request have used up the
+// tokens. An error would also keep the earlier replies from the program, and those long replies would not be trained.
 func (t *turn) answerEmpty() {
 	t.err = nil
 	t.reply = wire.Reply{ID: t.id, Finish: wire.Length, PromptTokens: t.prompt.Tokens.Len()}
 }
 
-// canRepeatChoices reports whether t is the first choice of a request whose replies a retry can get. It cannot if
-// one was cancelled after the client had left.
+// canRepeatChoices reports whether the turn is the first choice of a request whose replies a retry can get. A retry
+// cannot get them if one generation has ended with an error, as when it was cancelled after the client had left.
 func (t *turn) canRepeatChoices() bool {
 	lost := func(c *turn) bool { return c.repliedAt > 0 && c.err != nil }
 	return t.choice == 0 && !slices.ContainsFunc(t.choices, lost)

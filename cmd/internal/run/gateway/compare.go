@@ -15,8 +15,8 @@ import (
 	"focus/rollout"
 )
 
-// outcome says what the program has done to the last reply in the history of a request. The summary of a run
-// counts the turns under these names.
+// outcome says what the program has done to the last reply in the history of a request. The summary of a run counts
+// the turns under these names.
 type outcome string
 
 const (
@@ -24,8 +24,8 @@ const (
 	outcomeFirst outcome = "first"
 	// outcomeSame means that the reply came back as it was sent. The JSON of its calls may be written anew.
 	outcomeSame outcome = "same"
-	// outcomeTolerated means that the reply came back without its reasoning, with that in its text, or with
-	// other outer blanks.
+	// outcomeTolerated means that the reply came back without its reasoning, with the reasoning as a part of its text,
+	// or with other outer blanks.
 	outcomeTolerated outcome = "tolerated"
 	// outcomeExtended means that the program has appended text to the reply.
 	outcomeExtended outcome = "extended"
@@ -33,18 +33,19 @@ const (
 	outcomePartial outcome = "partial"
 	// outcomeChanged means that the reply differs in any other way.
 	outcomeChanged outcome = tally.HistoryChanged
-	// outcomeForked means that the reasoning is missing, and that the job hides it from the model too.
+	// outcomeForked means that the reply came back without its reasoning, and that the job says dropped_reasoning:
+	// fork.
 	outcomeForked outcome = "forked"
 	// outcomeMoved means that the reply stands behind other messages than those it replied to.
 	outcomeMoved outcome = tally.HistoryMoved
-	// outcomeGiven means that the model never sampled the message.
+	// outcomeGiven means that the program has written the assistant message itself, so the model never sampled it.
 	outcomeGiven outcome = "given"
 	// outcomeCompacted means that the request is a fold, or follows one.
 	outcomeCompacted outcome = "compacted"
 )
 
-// compare says how an assistant message of a request differs from that of a node. The result is outcomeSame,
-// outcomeTolerated or outcomeChanged. With the first two, the model sees the ids that it sampled.
+// compare says how an assistant message that the program has sent differs from the message of a node. The result is
+// outcomeSame, outcomeTolerated or outcomeChanged. With the first two, the model sees the token ids that it sampled.
 func (m *Model) compare(n *node, returned *wire.Message) outcome {
 	sent := &n.message
 	split := withoutThinkText(sent, returned)
@@ -57,7 +58,8 @@ func (m *Model) compare(n *node, returned *wire.Message) outcome {
 	return outcomeTolerated
 }
 
-// reasoningChanged reports whether the model must not see the reasoning of a node.
+// reasoningChanged reports whether the program has changed the reasoning of a reply, so that the model must not see the
+// reasoning that it sampled.
 func (m *Model) reasoningChanged(n *node, returned *wire.Message) bool {
 	reasoning := strings.TrimSpace(returned.Reasoning)
 	if reasoning == "" {
@@ -115,7 +117,7 @@ func sameObject(a, b gjson.Result) bool {
 	return maps.EqualFunc(fieldsA, fieldsB, sameValue)
 }
 
-// countKeys counts a repeated key each time.
+// countKeys counts the keys of a JSON object. A repeated key counts each time.
 func countKeys(object gjson.Result) int {
 	n := 0
 	object.ForEach(func(_, _ gjson.Result) bool {

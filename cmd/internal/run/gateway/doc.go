@@ -2,10 +2,11 @@
 // and Responses from the job's policy, by token ids, and records each reply as a turn. Package wire has the formats.
 //
 // A program sends its whole history with each request. A session keeps all histories as a forest of
-// messages, with one root for each list of tools, and finds the replies of its own in them.
+// messages, with one root for each list of tools, and finds the model's earlier replies in them.
 //
-// A turn is one request with its reply. Its anchor is the earlier turn whose ids its prompt continues. A row is
-// a chain of such turns, and becomes one training sequence. A fold is a turn that compacts a conversation.
+// A turn is one request with its reply. Its anchor is the earlier turn whose token ids its prompt continues. A row is
+// a chain of such turns, and becomes one training sequence. A fold is a turn that compacts a conversation. Where a
+// comment says "ids" alone, it means token ids.
 //
 // # The parts of a session
 //
@@ -53,8 +54,8 @@
 //  1. The ids that are sent are the ids that are stored, whatever the matching decides. A wrong match can
 //     only give a context that the program did not ask for, or one more row.
 //  2. A reply that comes back keeps its ids if it is the same, or differs only in missing reasoning, its
-//     reasoning as <think> text, outer blanks or the spelling of JSON. Ids of ours in it name the reply; without
-//     them its content does. The newest such reply is the anchor. The next prompt is its context, and the ids of
+//     reasoning as <think> text, outer blanks or the spelling of JSON. A reply id in it names the reply; without
+//     one, its content does. The newest such reply is the anchor. The next prompt is its context, and the ids of
 //     what follows.
 //  3. A reply that comes back with more text, or with only its first calls, keeps the ids that fit. Any
 //     other change makes it plain text, and starts a new row. A reply in another history, as after a
@@ -72,10 +73,12 @@
 //     text opens the next one of the same agent.
 //  9. Each turn has a name: its header X-Focus-Agent, or else its model name. A row has one name. Turns of one
 //     name that build on each other are one conversation, and so are the steps of an agent without history.
-//     The main one is that of player.main, or the one that was asked last among those that are no subagent and
-//     no side request. If the program was cut short while a call of an earlier one was open, it is that one.
-//     Rewards read it. The rollout is counted as uncertain if another one could be meant.
-//  10. Each conversation has its own reservation in the pool. It gives that up when it seems to have ended.
+//     Rewards read the main conversation. That is the one that player.main names, or else the one that was asked
+//     last, without subagents and side requests. If the program was cut short while an earlier conversation waited
+//     for the result of a call, that conversation is the main one. The rollout is counted as uncertain if another
+//     conversation could be meant.
+//  10. Each conversation has its own reservation in the KV cache of a server. It gives that up when it seems
+//     to have ended.
 //  11. A request waits for an update of the weights or an outage. An error of the policy ends the session,
 //     and is never a reward. A prompt that is too long is refused, so that the program can compact. Any other
 //     refusal leaves the rollout without a reward, unless the template has refused the model's own reply.

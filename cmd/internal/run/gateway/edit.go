@@ -9,8 +9,8 @@ import (
 	"focus/rollout"
 )
 
-// editedNode returns the node for a reply of t that came back with more text or with fewer calls. Such a node
-// keeps the sampled ids that still fit. The result is nil after any other edit.
+// editedNode returns the node for a turn's reply that the program has sent back with more text or with fewer tool
+// calls. Such a node keeps the sampled token ids that still fit. The result is nil after any other edit.
 func (m *Model) editedNode(t *turn, returned wire.Message) *node {
 	returned = *withoutThinkText(&t.replyNode.message, &returned)
 	if m.reasoningChanged(t.replyNode, &returned) {
@@ -25,12 +25,14 @@ func (m *Model) editedNode(t *turn, returned wire.Message) *node {
 	if addedText == "" {
 		return m.partialNode(t, returned)
 	}
-	// The ids of the text can only be appended. Behind a call, also a malformed one, they would be in the wrong place.
+	// The tokens of the added text can only be appended to the reply. Behind a tool call, also a malformed one, they
+	// would be in the wrong place.
 	newText, ok := m.afterStop(t, addedText)
 	if !ok || len(returned.ToolCalls) > 0 || len(sent.ToolCalls) > 0 || t.Status != rollout.ParseNone && newText != "" {
 		return nil
 	}
-	// Every text begins with an empty reply. That shows nothing, unless a stop text has made the reply empty.
+	// Any text begins with an empty reply, so that proves no edit. The exception is a reply that is empty because it
+	// began with a stop string.
 	if sentText == "" && t.Stop == "" {
 		return nil
 	}
@@ -60,7 +62,8 @@ func (m *Model) partialNode(t *turn, returned wire.Message) *node {
 	return newEditedNode(t, returned, forModel, outcomePartial, ids)
 }
 
-// newEditedNode returns an anchor that stands in place of the reply of t.
+// newEditedNode returns the node that stands for the edited reply of a turn. Later prompts continue the given token
+// ids.
 func newEditedNode(t *turn, returned wire.Message, forModel rollout.Message, edit outcome, ids rollout.Tokens) *node {
 	n := t.lastMessage.newChild(returned, forModel)
 	n.source = t
@@ -69,9 +72,9 @@ func newEditedNode(t *turn, returned wire.Message, forModel rollout.Message, edi
 	return n
 }
 
-// extendedIDs returns the prompt and the reply of t, followed by the ids of two texts: the one between its last
-// id and its stop text, and addedText. It returns false if these texts have no safe ids, or if the reply has no
-// ids and nothing is added.
+// extendedIDs returns the token ids of a turn's prompt and reply, with addedText appended. If the turn has text between
+// its last token and its stop string, that text is appended first. The result is false if the texts cannot be encoded
+// safely, or if the reply has no tokens and nothing is added.
 func (m *Model) extendedIDs(t *turn, addedText string) (rollout.Tokens, bool) {
 	ids := t.Turn.Context
 	reply := t.Turn.Sampled()
@@ -97,8 +100,8 @@ func (m *Model) extendedIDs(t *turn, addedText string) (rollout.Tokens, bool) {
 	return ids.Append(added...), true
 }
 
-// encodePlainText returns the ids of a text of the program. It returns false if they would mean anything else
-// to the model than that text.
+// encodePlainText returns the token ids of a text that the program wrote. It returns false if the model would read them
+// as anything but plain text, such as a special token.
 func (m *Model) encodePlainText(text string) ([]rollout.TokenID, bool) {
 	ids := m.abilities.Encode(text)
 	decoded, ends := m.abilities.Decode(ids)
@@ -116,15 +119,15 @@ func (m *Model) encodePlainText(text string) ([]rollout.TokenID, bool) {
 	return ids, true
 }
 
-// looksLikeMarker reports whether the text of one id has something between brackets.
+// looksLikeMarker reports whether the text of one token stands between brackets, as <tool_call> and [INST] do.
 func looksLikeMarker(token string) bool {
 	return len(token) > 2 && strings.ContainsAny(token[:1], "<[") && strings.ContainsAny(token[len(token)-1:], ">]")
 }
 
-// shortenedIDs returns the prompt and the reply of t up to the end of its first kept calls. It returns false
-// unless the parser reads these ids as a whole reply with just those calls.
+// shortenedIDs returns the token ids of a turn's prompt and reply up to the end of its first tool calls, of which it
+// keeps so many. It returns false unless the parser reads these ids as a whole reply with just those calls.
 func (m *Model) shortenedIDs(t *turn, kept int) (rollout.Tokens, bool) {
-	// Only if each attempt is a call does its position tell where that call ends.
+	// The parser's attempts say where each call ends. They match the calls one to one only if no attempt was malformed.
 	if m.parser == nil || !m.abilities.ExactTokens || len(t.Attempts) != len(t.Message.ToolCalls) || t.Turn.Matched < 0 {
 		return rollout.Tokens{}, false
 	}
@@ -133,7 +136,7 @@ func (m *Model) shortenedIDs(t *turn, kept int) (rollout.Tokens, bool) {
 		end = t.Attempts[kept-1].Span.End
 	}
 	// Some formats close their list of calls with a marker, so a reply that is cut behind a call is malformed.
-	parsed := m.reader.Parse(m.beginning(t, t.Turn, end))
+	parsed := m.reader.Parse(m.truncatedReply(t, t.Turn, end))
 	sameText := strings.TrimSpace(parsed.Message.Content) == strings.TrimSpace(t.Message.Content)
 	ok := end > 0 && parsed.Action.Kind() != rollout.ActionInvalid && sameText &&
 		slices.EqualFunc(parsed.Message.ToolCalls, t.Message.ToolCalls[:kept], sameCall)

@@ -6,10 +6,12 @@ import (
 	"focus/rollout"
 )
 
-// This file notes in each turn what [rollout.State.Episode] cannot read from the log, whose order is that of the
-// rows. All functions take the turns in the order of their requests, after they have got their rows.
+// This file stores in each turn its place in time and its thread. [rollout.State.Episode] cannot read these from the
+// rollout, which lists the turns row by row. All functions take the turns in the order of their requests, after the
+// turns have got their rows.
 
-// placeInEpisode sets Thread, Aside and Round of the turns that the session has sampled.
+// placeInEpisode sets the fields Thread, Aside and Round of [rollout.Conversation] in the turns that the session has
+// sampled.
 func (c *mainChoice) placeInEpisode(main *turn) {
 	starts := threadStarts(c.turns)
 	aside := map[*turn]bool{}
@@ -42,7 +44,8 @@ func (c *mainChoice) placeInEpisode(main *turn) {
 	}
 }
 
-// thread returns the [rollout.Conversation].Thread of the conversation that t starts.
+// thread returns the number under which the episode lists the conversation that this turn starts; see
+// [rollout.Conversation].Thread.
 func (t *turn) thread() int {
 	if !t.isReplayed() {
 		return 1 + t.row
@@ -53,8 +56,8 @@ func (t *turn) thread() int {
 	return 1 + t.row // the parent went on with another choice
 }
 
-// threadStarts returns, for the first turn of each agent, the turn at which its episode begins. That is an earlier
-// one if the program has thrown its history away, and goes on from the task.
+// threadStarts maps the first turn of each agent to the turn at which the agent's episode begins. That is usually the
+// same turn. It is an earlier turn if the program has thrown its history away, and goes on from the task.
 func threadStarts(turns []*turn) map[*turn]*turn {
 	lastOf := map[*turn]*turn{}
 	for _, t := range turns {
@@ -86,25 +89,28 @@ func threadStarts(turns []*turn) map[*turn]*turn {
 	return starts
 }
 
-// goesOnAfter reports whether t, whose request has no reply of ours, continues the episode from first to last.
+// goesOnAfter reports whether a turn continues the episode that runs from first to last, although its request holds no
+// earlier reply as an assistant message.
 func (t *turn) goesOnAfter(last, first *turn) bool {
 	if t.appendsReplyAsText(last) {
 		return true
 	}
-	// The very same question after a single reply is a vote.
+	// A program that repeats exactly its first request after a single reply takes a vote, and does not go on.
 	saysMore := t.lastMessage.depth() > first.lastMessage.depth()
 	return t.repeatsPromptOf(first) && (saysMore || last.isRestartedBy(t))
 }
 
-// repeatsPromptOf reports whether the request of t begins with all messages of that of first, and has its tools.
+// repeatsPromptOf reports whether the turn's request begins with all messages of the request of first, and offers tools
+// with the same names.
 func (t *turn) repeatsPromptOf(first *turn) bool {
 	prompt := first.lastMessage.modelHistory.From(0)
 	request := t.lastMessage.modelHistory.From(0)
 	return len(request) >= len(prompt) && sameToolNames(t, first) && slices.EqualFunc(request[:len(prompt)], prompt, rollout.Message.SameContent)
 }
 
-// isAside reports whether the conversation that t starts beside the main one is a subagent or a side request. The
-// author of a program, who names the turn of a mistake, often does not know of those.
+// isAside reports whether a turn starts the conversation of a subagent, or a side request such as one for a title. The
+// author of a program often does not know of these conversations, and does not count them when the program names the
+// turn of a mistake.
 func (c *mainChoice) isAside(t *turn, later []*turn, main *turn) bool {
 	switch {
 	case t.isSubagent():
@@ -114,14 +120,15 @@ func (c *mainChoice) isAside(t *turn, later []*turn, main *turn) bool {
 	case c.startsInCallOf(main, t):
 		return true
 	case len(later) > 0 && later[0].requestedAt > t.repliedAt && later[0].repeatsReply(t):
-		// It is a stage of a pipeline, such as a planner.
+		// The next request shows this reply, so the conversation is a stage of a pipeline, such as a planner.
 		return false
 	}
 	// A request for a title may quote the task, but it has none of the agent's tools.
-	return c.isSide(t) || len(t.req.Tools) == 0 && len(main.req.Tools) > 0
+	return c.isSideRequest(t) || len(t.req.Tools) == 0 && len(main.req.Tools) > 0
 }
 
-// isSpareChoice reports whether another choice of the same request stands for it in the conversation.
+// isSpareChoice reports whether the turn is one of several choices of a request, and the conversation has another of
+// them in its place.
 func (t *turn) isSpareChoice(main *turn) bool {
 	if t.used || t == main {
 		return false

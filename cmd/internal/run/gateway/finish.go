@@ -82,19 +82,21 @@ func (b *rolloutBuilder) classify(turns []*turn) {
 	markFolds(turns)
 	for i, t := range turns {
 		t.unusedReason = t.whyUnused(turns[i+1:])
-		// Such a request only looks like a first one. The summary must warn that the program rewrites its history.
+		// A request that pastes an earlier reply into a user message only looks like a first request. The summary must
+		// warn that the program rewrites its history.
 		if t.outcome == outcomeFirst && slices.ContainsFunc(turns[:i], t.appendsReplyAsText) {
 			t.outcome = outcomeChanged
 		}
-		// The parent has counted its own turns.
+		// The parent of a branch has counted the replayed turns already.
 		if !t.isReplayed() {
 			b.countTurn(t)
 		}
 	}
 }
 
-// appendsReplyAsText reports whether the last message of t is that of an earlier turn with the reply of that turn
-// behind it. Some programs keep their whole history in one message: "Q" becomes "Q Thought: … Observation: …".
+// appendsReplyAsText reports whether the last message of a turn is the last message of an earlier turn, with the
+// earlier reply appended. Some programs keep their whole history in one message: "Q" becomes "Q Thought: … Observation:
+// …".
 func (t *turn) appendsReplyAsText(earlier *turn) bool {
 	if t.lastMessage.parent != earlier.lastMessage.parent || len(strings.TrimSpace(earlier.reply.Text)) < shortestQuote {
 		return false
@@ -103,7 +105,7 @@ func (t *turn) appendsReplyAsText(earlier *turn) bool {
 	return begins && strings.Contains(added, strings.TrimSpace(earlier.reply.Text))
 }
 
-// countTurn counts a turn by its outcome, and its sampled ids by whether they are trained.
+// countTurn counts a turn by its [outcome], and its sampled tokens by whether they are trained.
 func (b *rolloutBuilder) countTurn(t *turn) {
 	tally.GroupTurns.Of(string(t.outcome)).Add(b.counts, 1)
 	if t.prompt.Rewrote {
@@ -122,8 +124,9 @@ func (b *rolloutBuilder) countTurn(t *turn) {
 	}
 }
 
-// taskTextIn returns the text by which the requests that have the task are found. The name of a picture's file can
-// stand in the middle of the [taskText].
+// taskTextIn returns the text that shows that a request holds the task. For a task with pictures, that is the prompt
+// that the command got, if any request has it. That prompt has the names of the picture files in the middle of the
+// [taskText].
 func (b *rolloutBuilder) taskTextIn(turns []*turn) string {
 	if b.taskPrompt != "" && slices.ContainsFunc(turns, func(t *turn) bool { return t.mentions(b.taskPrompt) }) {
 		return b.taskPrompt

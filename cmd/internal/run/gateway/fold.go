@@ -12,9 +12,11 @@ import (
 // So the conversations on both sides of a compaction are one agent. The turns are in the order of their requests.
 func markFolds(turns []*turn) {
 	for i, t := range turns {
-		// Codex 0.177.3 says in a header that a request is a compaction. For other programs it must be inferred.
+		// Codex 0.177.3 says in a header that a request is a compaction. For other programs, the requests around it
+		// must show that.
 		declared := t.req.Compaction
-		// The turn after a fold holds the word "summary", and the next request for one may quote it.
+		// The turn after a fold is not taken for another fold. Its request holds the word "summary", and the next
+		// request for a summary may quote its reply.
 		followsFold := t.predecessor != nil && t.predecessor.foldAccepted
 		if !declared && (followsFold || !t.mayBeSummary()) {
 			continue
@@ -22,17 +24,17 @@ func markFolds(turns []*turn) {
 		summarized := t.predecessor
 		next := t.turnAfterSummary(turns[i+1:])
 		if summarized == nil && i > 0 {
-			// Some programs put the whole conversation into one message, so the request has no reply of ours.
-			// Then the turn just before is the one that is summarized.
+			// Some programs put the whole conversation into one message, so the request for the summary holds no reply
+			// of the model. Then the turn just before is the one that is summarized.
 			previous := turns[i-1]
-			goesOn := next != nil && (previous.isRestartedBy(next) || t.standsBefore(previous, next))
+			goesOn := next != nil && (previous.isRestartedBy(next) || t.summaryOpens(previous, next))
 			if previous.hasSameHeaders(t) && (declared || goesOn) {
 				summarized = previous
 			}
 		}
-		// An inferred fold needs both sides. A planner whose plan opens the conversation of a worker has nothing
-		// before it, and a final answer has nothing after it.
-		if !declared && (summarized == nil || next == nil || !t.leadsBack(summarized, next)) {
+		// A fold that the program has not declared needs a conversation before it and one after it. A planner whose
+		// plan opens the conversation of a worker has nothing before it, and a final answer has nothing after it.
+		if !declared && (summarized == nil || next == nil || !t.resumesAgent(summarized, next)) {
 			continue
 		}
 		t.isFold = true
@@ -58,9 +60,10 @@ func (t *turn) mayBeSummary() bool {
 // summaryWords matches an instruction that asks for a summary.
 var summaryWords = regexp.MustCompile(`(?i)summar|sum up|compact|condens|compress|recap|hand-?off|(your|take|write|down) notes`)
 
-// leadsBack reports whether the agent of summarized goes on with the reply of t in next. Otherwise that reply is a
-// draft, and next is the second stage of a pipeline, which has a role of its own.
-func (t *turn) leadsBack(summarized, next *turn) bool {
+// resumesAgent reports whether the turn next belongs to the same agent as the turn summarized, so that the reply of t
+// between them is a summary. Otherwise that reply is a draft, and next is the second stage of a pipeline, which has a
+// role of its own.
+func (t *turn) resumesAgent(summarized, next *turn) bool {
 	if summarized.req.Name() != next.req.Name() {
 		return false
 	}
@@ -75,13 +78,15 @@ func (t *turn) leadsBack(summarized, next *turn) bool {
 	return t.asksForSummary(summarized) && (sameTools || keepsSystem)
 }
 
-// asksForSummary reports whether the instruction of t, or a system prompt of its own, has one of the [summaryWords].
+// asksForSummary reports whether the last message of a request has one of the [summaryWords]. Its system prompt counts
+// too, unless the summarized conversation has the same one.
 func (t *turn) asksForSummary(summarized *turn) bool {
 	ownSystem := t.systemText() != summarized.systemText()
 	return summaryWords.MatchString(t.lastMessage.message.Content) || ownSystem && summaryWords.MatchString(t.systemText())
 }
 
-// beforeSummary returns a text of the request of t up to the last summary, which the next one replaces there.
+// beforeSummary cuts a text of the turn's request where the agent's last summary begins. The next summary replaces the
+// last one, so only the text before it stays the same.
 func (t *turn) beforeSummary(text string) string {
 	for earlier := t.predecessor; earlier != nil; earlier = earlier.predecessor {
 		if earlier.foldAccepted {
@@ -92,24 +97,27 @@ func (t *turn) beforeSummary(text string) string {
 	return text
 }
 
-// standsBefore reports whether next has the summary of t in its first message, and keeps the reply of previous or
-// the beginning of that message. LangChain's SummarizationMiddleware does the first, and a program that adds its
-// summary to the system prompt the second.
-func (t *turn) standsBefore(previous, next *turn) bool {
-	goesOn := next.predecessor == previous || previous.endsUnderWay() && next.opensLike(previous)
+// summaryOpens reports whether the reply of t is a summary that stands in the first message of next, while next goes on
+// from the turn previous. next must keep either the reply of previous, as LangChain's SummarizationMiddleware does, or
+// the beginning of the first message, as a program does that adds the summary to its system prompt.
+func (t *turn) summaryOpens(previous, next *turn) bool {
+	goesOn := next.predecessor == previous || previous.endsMidConversation() && next.opensLike(previous)
 	return goesOn && t.asksForSummary(previous) && strings.Contains(next.firstText(), strings.TrimSpace(t.reply.Text))
 }
 
-// opensLike reports whether the first message of t begins with that of an earlier turn, up to the summary in that one.
+// opensLike reports whether the first message of a turn begins with the first message of an earlier turn. A summary at
+// the end of the earlier message is left out.
 func (t *turn) opensLike(earlier *turn) bool {
 	return strings.HasPrefix(t.firstText(), earlier.beforeSummary(earlier.firstText()))
 }
 
-// restartsIn reports whether the requests alone show that t is a summary, after which the program begins again with
-// next. Otherwise a model could hide its earlier turns from the reward by empty notes, or by a call in their place.
-func (t *turn) restartsIn(next *turn) bool {
+// isSummaryBefore reports whether the form of the requests shows that t is a summary, after which the program begins
+// again with next. The test needs no long quote of the reply. Otherwise a model could hide its earlier turns from the
+// reward with empty notes, or with a tool call in their place.
+func (t *turn) isSummaryBefore(next *turn) bool {
 	if t.predecessor == nil {
-		// The request retells the conversation. [markFolds] checks that next restarts the one before it.
+		// The request holds no reply of the model, so it retells the conversation as text. [markFolds] checks that next
+		// restarts the conversation before it.
 		text := strings.TrimSpace(t.reply.Text)
 		hasText := func(m rollout.Message) bool { return strings.Contains(m.Content, text) }
 		// A short text is in any history by chance.
@@ -136,12 +144,13 @@ func (t *turn) turnAfterSummary(later []*turn) *turn {
 		if u.requestedAt < t.repliedAt || !u.hasSameHeaders(t) || u != u.firstOfPrompt() {
 			continue
 		}
-		// A request with an anchor continues a conversation.
+		// A request that continues the token ids of an earlier turn starts no new conversation.
 		if u.anchor == nil {
-			if isNextRequest && t.restartsIn(u) {
+			if isNextRequest && t.isSummaryBefore(u) {
 				return u
 			}
-			// Any other reply with a call is a step of the task.
+			// A reply with a tool call is a step of the task, unless the form of the requests or a header says that it
+			// is a summary.
 			if t.hasCalls() && !t.req.Compaction {
 				return nil
 			}
@@ -172,11 +181,14 @@ func (t *turn) seemsToFollowSummary(summary *turn) bool {
 // same message, which is usually the system prompt. The stages of a pipeline have different system prompts.
 func (t *turn) isRestartedBy(next *turn) bool {
 	sameStart := t.lastMessage.modelHistory.At(0).SameContent(next.lastMessage.modelHistory.At(0))
-	return t.endsUnderWay() && sameStart
+	return t.endsMidConversation() && sameStart
 }
 
-// endsUnderWay reports whether t is the last turn of a conversation that was more than one question.
-func (t *turn) endsUnderWay() bool { return !t.continued && (t.predecessor != nil || t.hasCalls()) }
+// endsMidConversation reports whether no request continues the turn, although it has an earlier turn or a tool call,
+// and so is more than a single question and answer.
+func (t *turn) endsMidConversation() bool {
+	return !t.continued && (t.predecessor != nil || t.hasCalls())
+}
 
 // shortestQuote is the length in bytes below which a text, such as "ok", can come again by chance.
 const shortestQuote = 8
@@ -199,8 +211,8 @@ func (t *turn) quotes(text string) bool {
 	return quoted >= shortestQuote && 2*quoted >= total
 }
 
-// newMessagesContain reports whether a message behind the anchor of t contains a text. Assistant messages do not
-// count: a reply that comes back as a reply is history, and no quote.
+// newMessagesContain reports whether a text is in the new messages of a request, which follow the last reply that kept
+// its token ids. Assistant messages do not count: a reply that comes back as a reply is history, and no quote.
 func (t *turn) newMessagesContain(text string) bool {
 	for n := t.lastMessage; n != nil && n != t.lastMessage.anchor; n = n.parent {
 		if n.message.Role != rollout.RoleAssistant && strings.Contains(n.message.Content, text) {

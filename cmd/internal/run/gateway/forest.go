@@ -44,16 +44,18 @@ type node struct {
 	// has its reasoning here, even if the program never got that.
 	modelHistory rollout.List[rollout.Message]
 
-	// source is the turn that an assistant message comes from, or nil.
+	// source is the turn whose reply an assistant message is, or is an edit of. It is nil for any other message.
 	source *turn
-	// isReply says that the message is the reply of source as it was sent. For any other assistant message,
-	// outcome says what the program has done.
+	// isReply says that the message is the reply of source, as the gateway sent it. For any other assistant message,
+	// outcome says what the program has done to it.
 	isReply bool
 	outcome outcome
 
-	// anchor is the newest node with ids on the path to here, which can be this node.
+	// anchor is the last node on the path from the root whose token ids a prompt can continue. It can be this node, or
+	// nil.
 	anchor *node
-	// ids are the prompt of source and the part of its reply that came back. Only an anchor has them.
+	// ids are the token ids of the prompt of source, and of the part of its reply that the program has sent back. Only
+	// a node that is its own anchor has them.
 	ids rollout.Tokens
 }
 
@@ -62,7 +64,7 @@ func (n *node) newChild(message wire.Message, forModel rollout.Message) *node {
 	return &node{parent: n, message: message, modelHistory: n.modelHistory.Append(forModel), anchor: n.anchor}
 }
 
-// makeAnchor gives a new node the ids that the next prompt continues.
+// makeAnchor stores in a new node the token ids that the next prompt continues.
 func (n *node) makeAnchor(ids rollout.Tokens) {
 	m := n.modelMessage()
 	m.Sampled = ids.From(n.source.replyStart())
@@ -77,7 +79,7 @@ func (n *node) depth() int { return n.modelHistory.Len() }
 // modelMessage returns the message of n as the model sees it.
 func (n *node) modelMessage() rollout.Message { return n.modelHistory.At(n.depth() - 1) }
 
-// root is the start of the histories with one list of tools.
+// root is the start of all histories that have one list of tools.
 type root struct {
 	node  *node
 	tools []rollout.ToolSchema
@@ -202,7 +204,8 @@ func replyOf(id string, taken *agent.Taken) wire.Reply {
 	case taken.Turn.Finish != rollout.FinishStop:
 		reply.Finish = wire.Length
 	}
-	// Each call gets an id of ours. When the call comes back, that id tells which of two equal replies it is from.
+	// Each tool call gets an id that contains the id of the reply. When the call comes back, that id tells which of two
+	// equal replies it is from.
 	for i, call := range message.ToolCalls {
 		call.ID = wire.CallID(id, i)
 		reply.Calls = append(reply.Calls, call)

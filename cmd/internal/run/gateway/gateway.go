@@ -20,8 +20,8 @@ import (
 const (
 	// MaxBody is the most bytes of a body, also after it was unpacked.
 	MaxBody = 64 << 20
-	// MaxBodyWithPictures holds in its place if the policy may take pictures. A screenshot of 1280×720 that no format
-	// can compress has 3.7 MB in base64, so 70 of them fit.
+	// MaxBodyWithPictures replaces MaxBody if the policy may take pictures. A screenshot of 1280×720 that no format can
+	// compress has 3.7 MB in base64, so 70 of them fit.
 	MaxBodyWithPictures = 256 << 20
 	// MaxMessages is the most messages of a request.
 	MaxMessages = 50_000
@@ -76,14 +76,16 @@ const (
 	sessionPathPrefix = "/s/"
 )
 
-// keyOf signs the random id of a session. So the gateway knows the key of an ended session without keeping it.
+// keyOf returns the API key of a session, which is its random id with a signature. So the gateway knows the key of an
+// ended session without keeping it.
 func (g *Gateway) keyOf(id string) string {
 	mac := hmac.New(sha256.New, g.secret)
 	mac.Write([]byte(id))
 	return keyPrefix + id + "-" + hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
-// authenticate returns the id of the session that the key of a request opens, if its path names no other.
+// authenticate returns the id of the session whose API key a request has. It fails if the key is wrong, or if the path
+// names another session.
 func (g *Gateway) authenticate(r *http.Request) (id string, ok bool) {
 	// A client can send both Authorization and X-Api-Key, with our key in only one of them.
 	for _, key := range []string{wire.Key(r.Header), r.Header.Get("X-Api-Key")} {
@@ -100,7 +102,7 @@ func (g *Gateway) authenticate(r *http.Request) (id string, ok bool) {
 // route hands a request to its session. If onlyID is not empty, all other sessions are refused.
 func (g *Gateway) route(w http.ResponseWriter, r *http.Request, onlyID string) {
 	route := wire.RouteOf(r)
-	// The answers to these say nothing about a session, so they need no key.
+	// The answers to a HEAD request and to a request for a WebSocket say nothing about a session, so they need no key.
 	if route.Kind == wire.Hello || route.Kind == wire.Upgrade {
 		route.ServeWithoutPolicy(w, r, wire.Model{})
 		return

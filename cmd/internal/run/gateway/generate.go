@@ -18,7 +18,7 @@ type generation struct {
 	player       *agent.Agent
 	request      *agent.Request
 	conversation *conversation
-	// reservedTokens is the most ids that it may sample.
+	// reservedTokens is the most tokens that the generation may sample.
 	reservedTokens int
 	// mayBeBranchPoint says that the session has an earlier turn, and that no other generation is running.
 	mayBeBranchPoint bool
@@ -112,7 +112,8 @@ func (s *scheduler) endGeneration(g generation) {
 	s.budget.release(g.reservedTokens)
 }
 
-// withdraw removes a turn that got no reply. It turns the error of the generation into what the program is told.
+// withdraw removes a turn that got no reply, and decides what the error of its generation means for the program and the
+// session.
 func (s *scheduler) withdraw(ctx context.Context, t *turn) {
 	s.forest.removeTurn(t)
 	switch {

@@ -18,7 +18,8 @@ func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route
 	route.IgnoredFields = s.model.ignoredFields
 	route.Pictures = &s.pictureStore
 	if route.Kind == wire.Stored {
-		// The id may be that of another model's response, which the real API would know. That must not become a 0.
+		// The request may name a response of another model, which the real API would know. So a failure counts as a
+		// refusal, and the rollout gets no reward in place of a 0.
 		if err := s.responses.Serve(w, r, &s.pictureStore); err != nil {
 			route.API.WriteError(w, s.life.refuse(err))
 		}
@@ -63,7 +64,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 	s.serveReply(r.Context(), w, req)
 }
 
-// read returns the request in a body.
+// read reads and parses the body of a request, and checks its size.
 func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route) (*wire.Request, error) {
 	body, err := readInTime(s.life.ctx, w, r, s.model.maxBody())
 	if err != nil {
@@ -176,7 +177,8 @@ func readInTime(ctx context.Context, w http.ResponseWriter, r *http.Request, lim
 	return body, err
 }
 
-// serveTokenCount answers with the length of the prompt, rendered as a new conversation.
+// serveTokenCount answers a request for a count of tokens with the length of its prompt, which is rendered as a new
+// conversation.
 func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
 	if err := s.prepare(req); err != nil {
 		req.API.WriteError(w, s.life.refuse(err))

@@ -53,7 +53,8 @@ func (f *forest) addMessages(t *turn, known *node) {
 	}
 }
 
-// shareTexts returns a copy of a history that uses the strings of the forest, so that each text is in memory once.
+// shareTexts returns a copy of a history whose messages share their strings with the forest, so that each text is in
+// memory once.
 func shareTexts(history []wire.Message, known *node) []wire.Message {
 	texts := map[string]string{}
 	for n := known; n != nil; n = n.parent {
@@ -81,9 +82,9 @@ func (f *forest) newNode(parent *node, messages []wire.Message) *node {
 	return parent.newChild(m, forModel)
 }
 
-// modelCallID returns the id under which the model knows a call of the last reply in a history, which ends at n.
-// The program knows the call by an id of ours, but the prompt has the id that the model wrote. An id that the
-// reply does not have stays as it is.
+// modelCallID translates the id of a tool call from the one that the gateway gave the program to the one that the model
+// wrote, which the prompt has. It looks in the last reply of a history that ends at the node n. An id that this reply
+// does not have stays as it is.
 func modelCallID(n *node, history []wire.Message, id string) string {
 	for _, m := range slices.Backward(history) {
 		if m.Role != rollout.RoleAssistant {
@@ -98,10 +99,10 @@ func modelCallID(n *node, history []wire.Message, id string) string {
 	return id
 }
 
-// newAssistantNode returns the node for an assistant message that equals none of the replies that were given
-// after parent. It finds the turn that the message comes from, so that both count as one agent.
+// newAssistantNode returns the node for an assistant message that equals no reply that the model gave at this place. It
+// finds the turn that the message comes from, so that the old turn and the new one count as one agent.
 func (f *forest) newAssistantNode(parent *node, m wire.Message) *node {
-	// named is the turn that an id of ours in the message names.
+	// named is the turn whose reply id the message carries, for example in the id of a tool call.
 	named := f.turnByID[m.ReplyID]
 	if named != nil && !named.hasReply() {
 		named = nil
@@ -176,7 +177,7 @@ func (f *forest) turnWithText(m *wire.Message) *turn {
 	return nil
 }
 
-// link sets the anchor, the predecessor and the outcome of a new turn. It walks the history back to the anchor,
+// link sets the anchor, the predecessor and the outcome of a new turn. It walks the turn's history back to the anchor,
 // and marks each reply on the way as used.
 func (f *forest) link(t *turn, messages []wire.Message) {
 	anchor := t.lastMessage.anchor
@@ -214,8 +215,8 @@ func (f *forest) link(t *turn, messages []wire.Message) {
 	}
 }
 
-// unusedTurnOf returns the newest turn of the agent of req that replied to n, and that no request builds on.
-// It may be nil.
+// unusedTurnOf returns the newest turn of the request's agent that replied to this message, and whose reply no later
+// request builds on. It may be nil.
 func (n *node) unusedTurnOf(req *wire.Request) *turn {
 	for _, t := range slices.Backward(n.turns) {
 		if t.hasReply() && !t.used && t.req.SameAgent(req) {

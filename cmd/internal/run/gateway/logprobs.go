@@ -45,7 +45,7 @@ func (s *sampler) listTokens(ctx context.Context, t *turn, taken *agent.Taken) (
 	if len(positions) == 0 {
 		return nil, nil
 	}
-	// The ids from first to end are scored. The first id of a prompt has no logprob.
+	// The policy scores the tokens at the positions from first to end. The first token of a prompt has no logprob.
 	first, end := max(1, positions[0]), 0
 	if s.model.needsScores(&t.req, sampled) {
 		end = positions[len(positions)-1] + 1
@@ -82,20 +82,23 @@ func (s *sampler) listTokens(ctx context.Context, t *turn, taken *agent.Taken) (
 	return tokens, nil
 }
 
-// needsScores reports whether the logprobs that came with a reply are not enough for its request.
+// needsScores reports whether a request asks for other logprobs than the ones that came with the sampled reply, so that
+// the policy must score the reply.
 func (m *Model) needsScores(req *wire.Request, t *rollout.Turn) bool {
 	if req.Alternatives > 0 || req.Echo {
 		return true
 	}
-	// A program gets the model's own logprobs, as from vLLM by default. Those of the sampling are all 0 at
-	// temperature 0, so a program that asks again when the model is unsure would act otherwise in an evaluation.
+	// A program gets the model's raw logprobs, as from vLLM by default. The logprobs after the sampling parameters are
+	// all 0 at temperature 0, so a program that asks again when the model is unsure would act differently in an
+	// evaluation.
 	untruncated := t.LogprobMode == rollout.LogprobsTempered || !t.Sampling.Truncates()
 	areOwn := t.LogprobMode == rollout.LogprobsRaw || t.Sampling.Temperature == 1 && untruncated
 	return (t.Logprobs == nil || !areOwn) && m.abilities.Score != nil
 }
 
-// score sets t.scores for the ids from first to end. The weights may have changed since a parent or an earlier
-// try of this rollout has asked, and the program must see the same numbers. So their records go before the policy.
+// score sets the turn's scores for the tokens at the positions from first to end. It prefers the scores that a parent
+// or an earlier try of this rollout has recorded, because the weights may have changed since, and the program must see
+// the same numbers.
 func (s *sampler) score(ctx context.Context, t *turn, sampled *rollout.Turn, first, end int) error {
 	k := t.req.Alternatives
 	if t.isReplayed() {
@@ -133,7 +136,8 @@ func (s *sampler) score(ctx context.Context, t *turn, sampled *rollout.Turn, fir
 	return nil
 }
 
-// scoresFit reports whether there are numbers for n ids, and for k alternatives of each.
+// scoresFit reports whether the scores have a finite logprob for each of n tokens, and for k alternatives of each
+// token.
 func scoresFit(s *policy.Scores, n, k int) bool {
 	if s == nil || len(s.Logprobs) != n || len(s.TopIDs) != n*k || len(s.TopLogprobs) != n*k {
 		return false
@@ -150,7 +154,8 @@ func finite(logprobs []float32) (out []float32) {
 	return out
 }
 
-// listedPositions returns the positions of the tokens that the API lists, in the context of the turn.
+// listedPositions returns the positions of the tokens whose logprobs the API lists. They count from the start of the
+// prompt.
 func (m *Model) listedPositions(t *turn, taken *agent.Taken) (positions []int) {
 	var inReply []int
 	if t.isPlain() {
@@ -177,8 +182,9 @@ func (m *Model) contentPositions(t *turn, taken *agent.Taken) (positions []int) 
 		content = m.continuation(t, taken)
 	}
 	text, ends := m.possibleContent(&t.req, taken, content)
-	// The parser gives no positions, so the content is searched. It is at the end, since reasoning may hold the
-	// same words. Texts between calls are joined with newlines, and then each line is searched alone.
+	// The parser gives no positions, so the content is searched in the reply's text. The search runs from the end,
+	// because the reasoning may hold the same words. The parser joins texts between tool calls with newlines, and then
+	// each line is searched alone.
 	pieces := []string{content}
 	if !strings.Contains(text, content) {
 		pieces = strings.Split(content, "\n")
@@ -207,8 +213,8 @@ func (m *Model) contentPositions(t *turn, taken *agent.Taken) (positions []int) 
 	return positions
 }
 
-// possibleContent returns the text of a reply, and where each id ends in it. Each byte that cannot be content is
-// replaced by one that no text has. Otherwise the content "end" would be found in <|im_end|>.
+// possibleContent returns the text of a reply, and where each token ends in it. It blanks out the stop string, markers
+// and tool calls with a byte that no text has. Otherwise the content "end" would be found in <|im_end|>.
 func (m *Model) possibleContent(req *wire.Request, taken *agent.Taken, content string) (string, []int) {
 	ids := taken.Turn.Sampled()
 	whole, ends := m.abilities.Decode(ids)

@@ -7,7 +7,7 @@ import (
 	"focus/rollout"
 )
 
-// path is one way in which the history of a request fits the forest.
+// path is one way in which the history of a request matches the messages in the forest.
 type path struct {
 	// end is the node of the last message that the forest has already.
 	end *node
@@ -15,7 +15,8 @@ type path struct {
 	retried *turn
 }
 
-// locate returns the history of a request, or that of its first prompt, and how it fits the forest.
+// locate returns the messages of a request, and the best way in which they match the forest. For a Completions request,
+// they are the parts of its first prompt.
 func (f *forest) locate(req *wire.Request) ([]wire.Message, path) {
 	if req.API == wire.Completions {
 		messages := f.splitPrompt(req.Prompts[0])
@@ -56,7 +57,8 @@ func (f *forest) match(root *node, messages []wire.Message, req *wire.Request) p
 	return best
 }
 
-// rank returns the numbers by which paths are compared. The first number that differs decides, and higher is better.
+// rank returns the numbers by which the paths of one request are compared. The first number that differs decides, and
+// higher is better.
 func (p path) rank(req *wire.Request) []int {
 	anchor := p.end.anchor
 	isRetry := boolToInt(p.retried != nil)
@@ -65,7 +67,7 @@ func (p path) rank(req *wire.Request) []int {
 	}
 	t := anchor.source
 	return []int{
-		// The deepest anchor keeps the most ids, and so the longest row.
+		// The path with the latest anchor keeps the most token ids, and so gives the longest row.
 		anchor.depth(),
 		// A retry must find its turn. Otherwise the same reply would be sampled twice.
 		isRetry,
@@ -74,7 +76,8 @@ func (p path) rank(req *wire.Request) []int {
 		// A program cannot continue a reply that it never got. A reply with a waiter counts as delivered, because
 		// the next request can come before the handler has noted the delivery.
 		boolToInt(t.delivered || t.waiters > 0),
-		// If those subagents have no names, the second one takes the reply that the first has left over.
+		// If two subagents with equal histories have no names, the second one takes the reply that the first has not
+		// continued.
 		boolToInt(!t.continued),
 		// A program that has asked twice has most likely thrown the older reply away.
 		t.choices[0].requestedAt,
@@ -83,7 +86,7 @@ func (p path) rank(req *wire.Request) []int {
 	}
 }
 
-// matches reports whether m is the message of a node.
+// matches reports whether a message of a request is the message of a node, apart from differences that are tolerated.
 func (f *forest) matches(n *node, m *wire.Message) bool {
 	if n.message.Role != m.Role {
 		return false
@@ -92,7 +95,8 @@ func (f *forest) matches(n *node, m *wire.Message) bool {
 	if m.Role != rollout.RoleAssistant || n.isReply && n.source.isPlain() {
 		return n.message.SameContent(m.Message) && n.message.ToolCallID == m.ToolCallID
 	}
-	// An id of ours goes before the content. Two replies may both call ls, but the id of the call names one of them.
+	// A reply id in the message counts more than the content. Two replies may both call ls, but the id of the call
+	// names one of them.
 	if named := f.turnByID[m.ReplyID]; n.isReply && named != nil && named != n.source {
 		return false
 	}

@@ -56,22 +56,25 @@ func (r Rules) Validate() error {
 
 // Model is the policy, the parser and the limits with which sessions take their turns.
 type Model struct {
-	// textAgent takes the turns of requests without tools, and toolAgent those of requests with tools.
+	// textAgent samples the replies to requests without tools, and toolAgent the replies to requests with tools.
 	// toolAgentErr says why toolAgent is nil. That is an error only if a program offers tools.
 	textAgent, toolAgent *agent.Agent
 	toolAgentErr         error
-	// plainAgent takes the turns of Completions.
+	// plainAgent samples the replies to requests of the Completions API.
 	plainAgent *agent.Agent
-	// parser is that of toolAgent, and givenParser that of the job, or nil.
+	// parser reads the replies of toolAgent, and is nil without that agent. givenParser is the parser that the job
+	// names, or nil.
 	parser, givenParser parser.Parser
-	// uniqueCallIDs is copied from the agent's configuration.
+	// uniqueCallIDs says that the tool calls of an agent are renumbered so that no id repeats.
 	uniqueCallIDs bool
-	// reader knows the model's markers around reasoning, and reads its calls if any parser does.
+	// reader is the parser that the gateway uses itself. It knows the model's markers around reasoning, and it reads
+	// the model's tool calls if any parser can.
 	reader    parser.Parser
 	policy    policy.Policy
 	abilities policy.Abilities
 	maxTurns  int
-	// mainName, volatile, forkOnDroppedReasoning and ignoredFields are the [Rules].
+	// mainName, volatile, forkOnDroppedReasoning and ignoredFields hold the keys main, volatile, dropped_reasoning and
+	// ignore_fields of the [Rules].
 	mainName               string
 	volatile               replay.Rule
 	forkOnDroppedReasoning bool
@@ -83,13 +86,13 @@ type Model struct {
 	*pictureProof
 }
 
-// noEnv stands for the environment, which is the program's own.
+// noEnv is the environment that [agent.New] requires. It is never called, because the program runs its own tools.
 type noEnv struct{ env.Env }
 
 func (noEnv) Abilities() env.Abilities { return env.Abilities{} }
 
-// NewModel takes the policy, parser, sampling parameters, seed and limits of c. MaxSteps limits all turns
-// of a rollout, also those of subagents.
+// NewModel returns a model with the policy, parser, sampling parameters, seed and limits of an agent's configuration.
+// MaxSteps limits all turns of a rollout, also the turns of subagents.
 func NewModel(c agent.Config, r Rules) (*Model, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
@@ -132,7 +135,7 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	return m, m.chooseParsers()
 }
 
-// setToolAgent takes the agent for requests with tools, or the reason why there is none.
+// setToolAgent stores the agent for requests with tools, or the reason why there is none.
 func (m *Model) setToolAgent(a *agent.Agent, err error) {
 	m.toolAgent, m.toolAgentErr = a, err
 	if err != nil {
@@ -197,11 +200,11 @@ func (m *Model) showsLateSystem() bool {
 // Bounds returns the most turns and sampled ids of a rollout from a checkpoint on.
 func (m *Model) Bounds(from rollout.State) (turns, tokens int) { return m.textAgent.Bounds(from, 0) }
 
-// Parser names the parser if it was chosen by the chat template.
+// Parser returns the name of the parser if it was chosen by the chat template.
 func (m *Model) Parser() string { return cmp.Or(m.toolAgent, m.textAgent).Dialect() }
 
 // Name is the name under which programs see the model. A request may give any name.
 func (m *Model) Name() string { return "policy" }
 
-// Window is the most ids of a prompt with its reply; 0 is unknown.
+// Window is the context length: the most tokens of a prompt with its reply. 0 means that it is unknown.
 func (m *Model) Window() int { return m.abilities.Window }

@@ -50,7 +50,7 @@ type NamedModel struct {
 	Retries int `yaml:"retries"`
 }
 
-// isTrained reports whether the name means the same as one that is not listed.
+// isTrained reports whether the name means the trained policy, as each name does that the job does not list.
 func (n NamedModel) isTrained() bool { return n.Kind == kindPolicy && (n.Train == nil || *n.Train) }
 
 func (n NamedModel) validate() error {
@@ -101,7 +101,8 @@ func validateModels(models map[string]NamedModel) error {
 	return errors.Join(errs...)
 }
 
-// otherModel is a name that does not mean the trained policy.
+// otherModel is a model that a program can name and that is not the trained policy: another server, or the policy
+// without training.
 type otherModel struct {
 	name string
 	// client is nil for the untrained policy.
@@ -109,21 +110,23 @@ type otherModel struct {
 	anthropic bool
 }
 
-// namedModels is the part of a [Model] that the key models describes.
+// namedModels is the part of a [Model] that comes from the key player.models.
 type namedModels struct {
 	// Warnings takes the warnings for the user. It may be nil.
 	Warnings *notice.Channel
 
-	// hasNames says that the job has the key. listed is what /v1/models says about its names.
+	// hasNames says that the job has the key player.models. listed has the entries for those names in the answer to
+	// /v1/models.
 	hasNames bool
 	listed   []wire.Model
-	// others has the names that are not trained.
+	// others has the models that are not the trained policy, by their names.
 	others map[string]*otherModel
-	// untrained is the policy without the limits of a rollout. It is nil unless a name means it.
+	// untrained is the policy without the limits of a rollout. It is nil unless player.models has a name with train:
+	// false.
 	untrained *Model
 }
 
-// openModels prepares the names of the key models. It sends nothing.
+// openModels makes a client or a model for each name in player.models. It sends no request.
 func (m *Model) openModels(c agent.Config, r Rules) (err error) {
 	m.hasNames = len(r.Models) > 0
 	m.others = map[string]*otherModel{}

@@ -15,22 +15,25 @@ import (
 // The opening of a reply is the part that stands in its prompt: a prefill, or the beginning of a forced call.
 // The parser reads it with the sampled ids, but it is not trained.
 
-// opening is a change at the end of a prompt.
+// opening says how the end of a prompt changes when it gets the beginning of its reply.
 type opening struct {
 	// drop is the end of the prompt that a reply with this opening does not have, such as "<think>\n".
 	drop string
-	// texts are ways in which the reply can go on. The prompt gets the ids that all of them begin with.
+	// texts are the possible beginnings of the reply, such as one for each allowed tool. The prompt gets the tokens
+	// that all of them begin with.
 	texts []string
 }
 
-// Words that stand for a text or a tool in a reply that the template writes. No template has them.
+// These words are placeholders in a reply that the chat template is asked to write, so that the place of a text or a
+// tool's name can be found. No template contains them.
 const (
 	someText = "zq7text"
 	someTool = "zq7tool"
 )
 
-// open adds the opening of its reply to the prompt of t, which was rendered from history.
-func (m *Model) open(t *turn, history []rollout.Message) error {
+// addReplyOpening appends the prefill of a turn, or the beginning of its forced tool call, to its prompt. The prompt
+// was rendered from history.
+func (m *Model) addReplyOpening(t *turn, history []rollout.Message) error {
 	r := t.shaping
 	switch {
 	case r.hasPrefill():
@@ -39,8 +42,8 @@ func (m *Model) open(t *turn, history []rollout.Message) error {
 			return err
 		}
 		t.addOpening(m.encodeOpening(t.prompt.Tokens, o))
-	case r.Shape.Calls == wire.CallsRequired && (m.abilities.ExactTokens || !m.reads("tool_choice")):
-		// A chat API gets the field instead.
+	case r.Shape.Calls == wire.CallsRequired && (m.abilities.ExactTokens || !m.readsVariable("tool_choice")):
+		// A policy behind a chat API does not come here if it takes tool_choice, because it gets that field instead.
 		e, err := m.callOpening(t, history)
 		if err != nil {
 			return wire.Refuse("tool_choice", "cannot force a call, because %v: send auto", err)
@@ -62,11 +65,12 @@ func (m *Model) callOpening(t *turn, history []rollout.Message) (encodedOpening,
 			return encodedOpening{}, errors.New("the name of a tool has a bracket, a quote or a line break")
 		}
 	}
-	// With and without arguments, so that the opening ends where the model has its first choice.
+	// The template writes a call with arguments and one without, so that their common beginning ends where the model
+	// has its first choice.
 	var o opening
 	for _, arguments := range []string{`{}`, `{"a": 1}`} {
 		call := rollout.ToolCall{ID: "call_0", Name: someTool, Arguments: []byte(arguments)}
-		drop, text, err := m.write(r, history, rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}})
+		drop, text, err := m.writeReply(r, history, rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}})
 		if err != nil {
 			return encodedOpening{}, err
 		}
@@ -75,10 +79,12 @@ func (m *Model) callOpening(t *turn, history []rollout.Message) (encodedOpening,
 			o.texts = append(o.texts, strings.ReplaceAll(text, someTool, name))
 		}
 	}
-	// The ids are compared and not the texts, because a model has never seen "=" alone where "=get" is one id.
+	// The common beginning is found in the token ids and not in the texts, because a model has never seen "=" alone
+	// where "=get" is one token.
 	e := m.encodeOpening(t.prompt.Tokens, o)
 	if !m.forcesCall(e, names) {
-		// The first id of a call can hold a part of the name, as "[get" does.
+		// The first token of a call can hold a part of the tool's name, as "[get" does. Then the calls share no token,
+		// and their common text is taken.
 		o.texts = []string{strings.ToValidUTF8(string(commonStart(o.texts, func(s string) []byte { return []byte(s) })), "")}
 		e = m.encodeOpening(t.prompt.Tokens, o)
 	}
@@ -88,7 +94,8 @@ func (m *Model) callOpening(t *turn, history []rollout.Message) (encodedOpening,
 	return e, nil
 }
 
-// forcesCall reports whether an opening has more than reasoning, and has the name if only one tool is allowed.
+// forcesCall reports whether an opening commits the model to a tool call. It must have more than reasoning, and the
+// tool's name if only one tool is allowed.
 func (m *Model) forcesCall(e encodedOpening, names []string) bool {
 	text, _ := m.abilities.Decode(e.prompt.From(e.start))
 	if closing := m.reasoning().Close; closing != "" && strings.Contains(text, closing) {
@@ -97,8 +104,9 @@ func (m *Model) forcesCall(e encodedOpening, names []string) bool {
 	return strings.Trim(text, blanks) != "" && (len(names) > 1 || strings.Contains(text, names[0]))
 }
 
-// write returns the text with which the template writes a reply to a history, and the end of the prompt that it replaces.
-func (m *Model) write(r *shaping, history []rollout.Message, reply rollout.Message) (drop, text string, err error) {
+// writeReply returns the text with which the chat template writes a reply to a history. drop is the end of the prompt
+// that this text replaces.
+func (m *Model) writeReply(r *shaping, history []rollout.Message, reply rollout.Message) (drop, text string, err error) {
 	tools := r.shownTools()
 	conversation := append(slices.Clone(history), reply)
 	for i := range conversation {
@@ -136,14 +144,16 @@ func (m *Model) write(r *shaping, history []rollout.Message, reply rollout.Messa
 	return drop, text, nil
 }
 
-// behindPrompt returns the text of a reply as it must follow its prompt, and the end of the prompt that it replaces.
+// behindPrompt returns the text of a reply that the chat template wrote, in the form in which it must follow the
+// prompt. drop is the end of the prompt that this text replaces.
 func (m *Model) behindPrompt(w policy.Written) (drop, text string) {
 	// If the reasoning stayed open, the model and the parser would take the opening for a thought.
 	thinks := parser.Thinks(m.reader, w.Prompt)
 	closing := m.reasoning().Close
-	switch promptTags, headerEnd := m.align(w); {
+	switch promptTags, headerEnd := m.findHeaderEnd(w); {
 	case thinks && headerEnd >= 0:
-		// The finished conversation of DeepSeek-R1 has no "<think>" there, and that of GLM-4.7 has only "</think>".
+		// In a finished conversation, the template of DeepSeek-R1 writes no "<think>" at this place, and the template
+		// of GLM-4.7 writes only "</think>".
 		return promptTags, (w.Lead + w.Text)[headerEnd:]
 	case thinks && !strings.Contains(w.Text, closing):
 		return "", "\n" + closing + "\n\n" + w.Text
@@ -164,9 +174,10 @@ func (m *Model) readsCall(w policy.Written) bool {
 	return len(calls) == 1 && calls[0].Name == someTool
 }
 
-// align returns the tags around reasoning with which the prompt of w ends, and where the text before them ends in
-// the finished conversation. That is -1 if it is not found.
-func (m *Model) align(w policy.Written) (promptTags string, headerEnd int) {
+// findHeaderEnd compares a prompt with the finished conversation, in which the chat template has written the reply. It
+// returns the reasoning tags at the end of the prompt, and where the text before those tags ends in the finished
+// conversation. The position is -1 if that text is not found.
+func (m *Model) findHeaderEnd(w policy.Written) (promptTags string, headerEnd int) {
 	tags := m.reasoning()
 	header := strings.TrimRight(w.Prompt, blanks)
 	for _, tag := range []string{tags.Close, tags.Open} {
@@ -196,24 +207,26 @@ func (m *Model) cutEmptyReasoning(text string) (rest string, found bool) {
 	return strings.TrimLeft(rest, blanks), true
 }
 
-// canOpen reports whether the policy can continue a reply.
+// canOpen reports whether the policy can continue a reply whose beginning stands in the prompt.
 func (m *Model) canOpen() bool { return m.abilities.ExactTokens && m.abilities.Encode != nil }
 
 // encodedOpening is a prompt with the opening of its reply, which begins at the id start.
 type encodedOpening struct {
 	prompt rollout.Tokens
 	start  int
-	// changesHeader says that the ids before start are not those of the template's prompt for a reply.
+	// changesHeader says that the tokens before the opening differ from the prompt that the chat template writes for an
+	// ordinary reply.
 	changesHeader bool
 }
 
+// addOpening makes a prompt with an opening the prompt of the turn.
 func (t *turn) addOpening(e encodedOpening) {
 	t.prompt.Tokens = e.prompt
 	t.prompt.Prefill = e.prompt.Len() - e.start
 	t.changesHeader = e.changesHeader
 }
 
-// encodeOpening returns a prompt with an opening.
+// encodeOpening returns the token ids of a prompt with the opening of its reply appended.
 func (m *Model) encodeOpening(prompt rollout.Tokens, o opening) encodedOpening {
 	from := max(0, prompt.Len()-parser.PromptTail)
 	tail, ends := m.abilities.Decode(prompt.From(from))
@@ -237,7 +250,8 @@ func (m *Model) encodeOpening(prompt rollout.Tokens, o opening) encodedOpening {
 	return e
 }
 
-// commonStart returns the elements that all texts begin with, when they are split.
+// commonStart splits each text into elements, such as tokens or bytes, and returns the elements that all texts begin
+// with.
 func commonStart[E comparable](texts []string, split func(string) []E) []E {
 	common := split(texts[0])
 	for _, text := range texts[1:] {
@@ -251,5 +265,6 @@ func commonStart[E comparable](texts []string, split func(string) []E) []E {
 	return common
 }
 
-// replyStart returns where the reply of t begins among its ids. That is before its opening.
+// replyStart returns the position among the turn's token ids at which its reply begins. A prefill or the beginning of a
+// forced call counts as a part of the reply.
 func (t *turn) replyStart() int { return t.prompt.Tokens.Len() - t.prompt.Prefill }

@@ -11,8 +11,9 @@ import (
 	"focus/internal/chatapi"
 )
 
-// The pauses between two keep-alives. The first keep-alive fixes the status as 200, so it comes only just before
-// the 5 seconds after which httpx gives up. In an outage the wait is likely to be long, and they begin at once.
+// These are the pauses between two keep-alives while a program waits for another model. The first keep-alive fixes the
+// status as 200, so it comes only just before the 5 seconds after which httpx gives up. In an outage the wait is likely
+// to be long, so keep-alives begin at once.
 const (
 	usualKeepAlive  = 4 * time.Second
 	outageKeepAlive = 250 * time.Millisecond
@@ -22,7 +23,7 @@ const (
 // asks for 100 embeddings in each of 500 turns would otherwise hold more than a gigabyte.
 const maxKeptAnswer = 64 << 10
 
-// heldAnswer is the open response to a request for another model.
+// heldAnswer is the HTTP response to a request for another model, which is held open until that model answers.
 type heldAnswer struct {
 	w   http.ResponseWriter
 	api wire.API
@@ -83,7 +84,7 @@ func (h *heldAnswer) await(client, session context.Context, call *otherCall) boo
 	}
 }
 
-// keepAlive writes what means nothing: a comment in a stream, and a blank before JSON.
+// keepAlive writes bytes that a client ignores: a comment in a stream, and a blank before JSON.
 func (h *heldAnswer) keepAlive() error {
 	filler := " "
 	if h.stream {
@@ -93,6 +94,8 @@ func (h *heldAnswer) keepAlive() error {
 	return h.write([]byte(filler))
 }
 
+// send writes the answer of the other model. It fails if a keep-alive has already sent a header that does not fit the
+// answer.
 func (h *heldAnswer) send(answer chatapi.RawAnswer) error {
 	if h.opened && (answer.Status != http.StatusOK || answer.Stream != h.stream) {
 		// A retry of the client gets the answer at once, with its status.
@@ -107,6 +110,7 @@ func (h *heldAnswer) send(answer chatapi.RawAnswer) error {
 	return h.write(answer.Body)
 }
 
+// fail writes an error, or breaks the connection if a keep-alive has already sent the status 200.
 func (h *heldAnswer) fail(err error) {
 	if h.opened {
 		h.cut()
@@ -136,7 +140,8 @@ func (h *heldAnswer) write(text []byte) error {
 	return http.NewResponseController(h.w).Flush()
 }
 
-// cut keeps the server from writing the end of the body, so it closes the connection.
+// cut breaks the connection. It keeps the HTTP server from writing the end of the body, so the server closes the
+// connection.
 func (h *heldAnswer) cut() {
 	_ = http.NewResponseController(h.w).SetWriteDeadline(time.Unix(1, 0)) // at worst the client sees a body without an answer
 }

@@ -14,9 +14,9 @@ import (
 // stores it under these field names.
 type OtherRecord struct {
 	Model, Route string
-	// Asked orders it among the requests of the rollout, as [TurnRecord].Asked does.
+	// Asked is the time of the request on the session's clock, which also gives the turns their [TurnRecord].Asked.
 	Asked int
-	// Body has hashes in place of its pictures; see [wire.WithHashedFiles].
+	// Body is the body of the request, with hashes in place of its pictures; see [wire.WithHashedFiles].
 	Body   []byte
 	Answer chatapi.RawAnswer
 }
@@ -99,14 +99,15 @@ func (r *replayer) findSimilarOther(request *OtherRecord) int {
 	return similar
 }
 
-// compareTexts returns the worst verdict on the texts of two requests.
+// compareTexts compares the texts of two requests pair by pair, and returns the verdict on the pair that differs most.
 func (r *replayer) compareTexts(recorded, replayed []string) replay.Verdict {
 	if len(recorded) != len(replayed) {
 		return replay.OtherWord
 	}
 	worst := replay.Same
 	for i := range recorded {
-		// Two hashes are similar as texts, whatever pictures they stand for.
+		// Package replay would take any two hashes for similar texts, whatever pictures they stand for. So hashes must
+		// be equal.
 		if wire.IsHashedFile(recorded[i]) && recorded[i] != replayed[i] {
 			return replay.OtherWord
 		}

@@ -21,8 +21,9 @@ import (
 	"focus/rollout"
 )
 
-// The most requests of a rollout for one name. The time of these models is not the program's, so without such
-// a limit a loop would hardly end.
+// These are the most requests of a rollout for one name: MaxPassedOn for another server, and MaxUntrained for the
+// policy without training. Waiting for these models does not count against the program's time limit, so without these
+// limits a loop would hardly end.
 const (
 	MaxPassedOn  = 10_000
 	MaxUntrained = 1_000
@@ -31,13 +32,14 @@ const (
 // otherCall is one request for a model that is not the trained policy. The lock of [otherCalls] guards the fields that change.
 type otherCall struct {
 	model *otherModel
-	// digest stands for the model, the route and the body.
+	// digest is equal for calls with the same model, route and body.
 	digest string
 	// OtherRecord has its Body only in a rollout that branches.
 	OtherRecord
 	// equalBefore counts the earlier calls with the same digest.
 	equalBefore int
-	// answeredAt is a time of the session's clock, or 0. done is closed after it is set.
+	// answeredAt is the time of the answer on the session's clock, or 0 if there is none yet. done is closed when the
+	// call has ended.
 	answeredAt int
 	done       chan struct{}
 	// inOutage says that the server has failed at least once.
@@ -46,9 +48,9 @@ type otherCall struct {
 	// waiters counts the open requests: the first one and its retries.
 	waiters   int
 	delivered bool
-	// afterLimit says that the request came when the policy took no more.
+	// afterLimit says that the request came after the rollout had reached a limit of turns or tokens.
 	afterLimit bool
-	// givenUp says that a client has stopped waiting by itself.
+	// givenUp says that a client has stopped waiting for the answer, and that focus has not made it stop.
 	givenUp bool
 	// forgotten says that the answer was too large to be kept after its delivery.
 	forgotten bool
@@ -148,7 +150,7 @@ func (o *otherCalls) serve(w http.ResponseWriter, r *http.Request, route wire.Ro
 	return true
 }
 
-// callFor returns the call that a request retries, or a new one. It returns nil if the session has failed.
+// callFor returns the call that a request retries, or starts a new one. It returns nil if the session has failed.
 func (o *otherCalls) callFor(model *otherModel, r *http.Request, request chatapi.RawRequest) *otherCall {
 	digest := fmt.Sprintf("%q %s %x", model.name, request.Route, sha256.Sum256(request.Body))
 	// A picture in a body is only compared with another one, so its hash is enough.
@@ -196,6 +198,7 @@ func (o *otherCalls) callFor(model *otherModel, r *http.Request, request chatapi
 	return call
 }
 
+// maxCalls returns the most requests that one rollout may send to the model.
 func (m *otherModel) maxCalls() int {
 	if m.client == nil {
 		return MaxUntrained
@@ -203,8 +206,9 @@ func (m *otherModel) maxCalls() int {
 	return MaxPassedOn
 }
 
-// retriedCall returns the one of equal calls that a request retries, or nil. Any other equal request gets an answer of
-// its own, as the server would give it: a program may ask its judge three times for a vote.
+// retriedCall returns the earlier call that a request retries, or nil. equal has the calls with the same body. A
+// request that is no retry gets an answer of its own, as the server would give it: a program may ask its judge three
+// times for a vote.
 func retriedCall(equal []*otherCall, h http.Header) *otherCall {
 	for _, call := range equal {
 		if !call.delivered && call.waiters == 0 {
@@ -240,7 +244,8 @@ func (o *otherCalls) runCall(call *otherCall, request chatapi.RawRequest) {
 	call.Answer = answer
 }
 
-// askServer returns the answer of another server, from the log if that has it.
+// askServer returns the answer of another server to a call. If the run's log has that answer from an earlier try, the
+// server is not asked.
 func (o *otherCalls) askServer(call *otherCall, request chatapi.RawRequest) (answer chatapi.RawAnswer, err error) {
 	client, log := call.model.client, o.expansion.Log
 	// The key has the branch, so the rollouts of a group get answers of their own.
@@ -284,7 +289,8 @@ func (o *otherCalls) missedCall(stop rollout.StopReason) *otherCall {
 	}
 	endedByFocus := causes.limit != "" || stop == rollout.StopTimeLimit
 	for _, call := range o.calls {
-		// A retry without a sign can come before the first connection has ended, and is then a later call.
+		// A retry that no header marks can come before the first connection has ended, and is then a later call with
+		// the same digest. Its delivery counts too.
 		sameOrLater := o.byDigest[call.digest][call.equalBefore:]
 		arrived := slices.ContainsFunc(sameOrLater, func(c *otherCall) bool { return c.delivered })
 		if !arrived && (call.givenUp || !endedByFocus) {

@@ -26,9 +26,11 @@ type pictureChecker struct {
 	measured sync.Map
 }
 
+// pictureSize is the size of a picture in pixels. It decides how many tokens the picture takes.
 type pictureSize struct{ width, height int }
 
-// areShown reports whether the model sees the pictures of a request. A failed proof ends the session.
+// areShown reports whether the model sees the pictures in requests. At the job's first picture, the policy is tested
+// for that. An error of that test ends the session.
 func (p *pictureChecker) areShown() (shown bool) {
 	if !p.model.mayTakePictures() {
 		return false
@@ -43,7 +45,7 @@ func (p *pictureChecker) areShown() (shown bool) {
 	return shown
 }
 
-// warnIfOmitted warns once that the model does not see what the program's tools show it.
+// warnIfOmitted warns once if a tool of the program has returned a picture that the model does not see.
 func (p *pictureChecker) warnIfOmitted(req *wire.Request) {
 	m := p.model
 	isWanted := slices.Contains(m.ignoredFields, wire.PictureField)
@@ -55,8 +57,9 @@ func (p *pictureChecker) warnIfOmitted(req *wire.Request) {
 		"`focus help pictures` says which models take images; player.ignore_fields: [image] ends this warning", why))
 }
 
-// measureAll lets the policy render each new size of picture. It may have to ask its server for the ids of that
-// size. That happens here, so that the wait holds no lock, and the program does not see an outage.
+// measureAll lets the policy render each size of picture in a request that is new to the session. The policy may have
+// to ask its server for the tokens of that size. That happens here, so that the wait holds no lock, and the program
+// does not see an outage.
 func (p *pictureChecker) measureAll(req *wire.Request) error {
 	afterReply := false
 	for _, m := range req.Messages {
@@ -69,8 +72,8 @@ func (p *pictureChecker) measureAll(req *wire.Request) error {
 			err := p.measure(picture.Picture)
 			refusal, refused := errors.AsType[*wire.Error](err)
 			if refused && refusal.Name == wire.PictureDataField && afterReply && !p.taskHasSize(size) {
-				// The program has made it from a reply, such as the box of a crop. So the rollout is scored, as
-				// after a text of the model that the chat template refuses.
+				// The program has probably made the picture from a reply, such as the box of a crop. So the rollout is
+				// scored, as it is when the chat template refuses a text of the model.
 				refusal.Cause = wire.BadReply
 			}
 			if err != nil {

@@ -14,7 +14,8 @@ import (
 	"focus/rollout"
 )
 
-// pictureProof is what a [Model] has learned about its policy at the first picture of a program.
+// pictureProof holds the result of the test whether the policy takes pictures. The test runs at the first picture that
+// a program sends.
 type pictureProof struct {
 	pictureCheck picturecheck.Check
 }
@@ -22,7 +23,8 @@ type pictureProof struct {
 // HasPictureTokens reports whether the model is known to be made for pictures, and the job lets it see them.
 func (m *Model) HasPictureTokens() bool { return m.mayTakePictures() && m.abilities.ExactTokens }
 
-// mayTakePictures reports whether the policy is asked for its proof at the first picture.
+// mayTakePictures reports whether the policy may be able to take pictures, and the job has not chosen to ignore them.
+// Only then is the policy tested.
 func (m *Model) mayTakePictures() bool {
 	return !picturecheck.IsTextModel(&m.abilities) && !slices.Contains(m.ignoredFields, wire.PictureField)
 }
@@ -35,7 +37,8 @@ func (m *Model) maxBody() int64 {
 	return MaxBodyWithPictures
 }
 
-// provePictures reports whether the policy takes pictures. A job without pictures never asks.
+// provePictures reports whether the policy takes pictures, and tests the policy at the first call. It is never called
+// in a job without pictures.
 func (m *Model) provePictures(ctx context.Context) (bool, error) {
 	if !m.mayTakePictures() {
 		return false, nil
@@ -56,7 +59,8 @@ func (m *Model) CheckTakesPictures(ctx context.Context) error {
 	return fmt.Errorf("%w: it reads only text; use a vision-language model, or set tasks.ignore_media; see `focus help pictures`", policy.ErrNoPictures)
 }
 
-// asProofFailure lets an error of the proof stop the job, unless the server has only failed this time.
+// asProofFailure marks an error of the test for pictures so that it stops the job. An outage or a temporary error of
+// the server stays as it is.
 func asProofFailure(err error) error {
 	failed, isRequest := errors.AsType[*policy.Error](err)
 	if isRequest && failed.Temporary() || isMarkedAs(err, blame.Gone, blame.Outage) {
@@ -75,7 +79,7 @@ func isMarkedAs(err error, verdicts ...blame.Verdict) bool {
 	return slices.Contains(verdicts, blame.Of(err))
 }
 
-// hasPictureID reports whether ids that stand for no picture have one that only a picture may have.
+// hasPictureID reports whether the token ids of a text contain a token that the model keeps for pictures.
 func (m *Model) hasPictureID(ids []rollout.TokenID) bool {
 	return slices.ContainsFunc(m.abilities.PictureIDs, func(id rollout.TokenID) bool { return slices.Contains(ids, id) })
 }

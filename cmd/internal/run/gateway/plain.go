@@ -11,12 +11,13 @@ import (
 	"focus/rollout"
 )
 
-// This file serves Completions, whose prompts have no chat template. A prompt is split at the replies of ours that
-// it holds, so it is a history like any other: a user message, a reply, and a user message with what the program has
-// appended. Joined, the messages are the prompt. Defaults follow vllm/entrypoints/openai/completion/protocol.py of
-// vLLM 0.32.0.
+// This file serves the Completions API, whose prompts have no chat template. A prompt is split at the earlier replies
+// of the session that it holds, so it is a history like any other: a user message, a reply, and a user message with
+// what the program has appended. Joined, the messages are the prompt. Defaults follow
+// vllm/entrypoints/openai/completion/protocol.py of vLLM 0.32.0.
 
-// noParser finds neither reasoning nor calls, so a stop string counts everywhere. [Model.readPlain] gives the text.
+// noParser is the parser for Completions. It finds neither reasoning nor tool calls, so a stop string counts
+// everywhere. [Model.readPlain] gives the text of the reply.
 type noParser struct{}
 
 func (noParser) Abilities() parser.Abilities {
@@ -28,7 +29,7 @@ func (noParser) Parse(r parser.Reply) parser.Parsed {
 	return parser.Parsed{Message: message, Action: rollout.Text{}, Status: rollout.ParseNone}
 }
 
-// isPlain reports whether the request of t is one of Completions.
+// isPlain reports whether the turn answers a request of the Completions API, which has no chat template.
 func (t *turn) isPlain() bool { return t.req.API == wire.Completions }
 
 // checkPlain refuses a request of Completions that the policy cannot answer exactly.
@@ -78,7 +79,7 @@ func (f *forest) splitPrompt(prompt wire.Prompt) []wire.Message {
 
 	messages := []wire.Message{{Message: rollout.User(strings.Clone(appended))}}
 	for n := last; n.parent != nil; n = n.parent {
-		// The messages name no reply. Of two choices with the same text, the usual ranking then picks one.
+		// The messages carry no reply id. If two choices have the same text, [path.rank] picks one.
 		messages = append(messages, wire.Message{Message: n.message.Message})
 	}
 	slices.Reverse(messages)
@@ -88,14 +89,16 @@ func (f *forest) splitPrompt(prompt wire.Prompt) []wire.Message {
 // cutReply returns a text without the reply of t at its beginning, and reports whether it begins with it.
 func (t *turn) cutReply(text string) (string, bool) {
 	reply := t.replyNode.message.Content
-	// Every text begins with an empty reply, also the same prompt when it is asked again. Only its end can show it.
+	// Any text begins with an empty reply, also the same prompt when it is sent again. So an empty reply counts only if
+	// the text goes on with the stop string or end token of that reply.
 	if reply == "" {
 		return text, t.plainEnd != "" && strings.HasPrefix(text, t.plainEnd)
 	}
 	return strings.CutPrefix(text, reply)
 }
 
-// renderPlain returns the prompt for the history that ends at n. The program has sent it as the first prompt of req.
+// renderPlain returns the token ids of the first prompt of a Completions request. The history of that prompt ends at
+// the node n.
 func (m *Model) renderPlain(n *node, req *wire.Request) (policy.Prompt, error) {
 	window := m.abilities.Window
 	if tokens, over := m.oversized([]rollout.Message{n.message.Message}, nil); over {
@@ -114,6 +117,8 @@ func (m *Model) renderPlain(n *node, req *wire.Request) (policy.Prompt, error) {
 	return policy.Prompt{Tokens: ids, Covers: n.depth()}, nil
 }
 
+// plainIDs encodes the first prompt of a Completions request. If the prompt continues an earlier reply, it keeps the
+// sampled ids of that reply.
 func (m *Model) plainIDs(n *node, req *wire.Request) (rollout.Tokens, error) {
 	given := req.Prompts[0]
 	// Ids are sent as they are. They continue a row only if they begin with all of its ids.
@@ -133,7 +138,8 @@ func (m *Model) plainIDs(n *node, req *wire.Request) (rollout.Tokens, error) {
 	return rollout.NewTokens(ids...), err
 }
 
-// continuedBy returns the ids of t that a later prompt keeps, and the part of the appended text that they lack.
+// continuedBy returns the token ids of a Completions turn that a later prompt keeps, if the program has appended a text
+// to the reply. It also returns the part of that text which these ids do not hold yet.
 func (t *turn) continuedBy(appended string) (rollout.Tokens, string) {
 	ids, end := t.Turn.Context, t.plainEnd
 	if rest, ok := strings.CutPrefix(appended, end); ok {
@@ -162,8 +168,9 @@ func (t *turn) continuedBy(appended string) (rollout.Tokens, string) {
 	return ids, appended
 }
 
-// readPlain returns the text of a reply of Completions, the positions of its tokens among the sampled ones, and the
-// end that the program does not get: a stop string with the rest of its last token, or the token that ends a text.
+// readPlain returns the text of a Completions reply, and the positions of its tokens among the sampled ones. end is the
+// sampled text that the program does not get: a stop string with the rest of its last token, or the token that ends a
+// text.
 func (m *Model) readPlain(req *wire.Request, taken *agent.Taken) (text string, positions []int, end string) {
 	ids := taken.Turn.Sampled()
 	whole, ends := m.abilities.Decode(ids)

@@ -11,8 +11,8 @@ import (
 	"focus/rollout"
 )
 
-// A prefill is a beginning of the reply that the program gives. The program gets only what follows it. The forest
-// and the rewards have both as one message.
+// A prefill is a beginning of the reply that the program writes itself. The program gets only the text that follows it.
+// The forest and the rewards have the prefill and that text as one message.
 
 const controlTokenInPrefill = "has the text of a control token: remove it from the last message"
 
@@ -44,7 +44,7 @@ func (m *Model) prefillOpening(t *turn, history []rollout.Message) (opening, err
 	}
 	reply := rollout.Assistant(someText)
 	reply.Reasoning = r.prefill.Reasoning
-	drop, written, err := m.write(r, history, reply)
+	drop, written, err := m.writeReply(r, history, reply)
 	if err != nil {
 		return opening{}, err
 	}
@@ -93,8 +93,8 @@ func (m *Model) linkPrefill(t *turn) {
 // continuesReply reports whether the prefill of t begins with the reply of its anchor.
 func (t *turn) continuesReply() bool { return t.anchor != nil && t.anchor.lastMessage == t.lastMessage }
 
-// findText returns what the ids of the reply of t have before its text, such as reasoning, and that text without
-// its outer blanks.
+// findText finds the text of a turn's reply in its decoded tokens. It returns what stands before the text, such as
+// reasoning, and the text without its outer blanks.
 func (m *Model) findText(t *turn) (before, text string, found bool) {
 	written, _ := m.textOf(t.Turn, t.replyStart())
 	written = t.beforeStop(written, t.Stop)
@@ -103,7 +103,8 @@ func (m *Model) findText(t *turn) (before, text string, found bool) {
 	return written[:max(0, at)], text, at >= 0
 }
 
-// continueReply gives t a prompt with the ids of its anchor, as far as they fit the prefill, and the rest of the prefill.
+// continueReply sets the prompt of a turn whose prefill begins with an earlier reply. The prompt keeps the token ids of
+// that reply as far as they fit the prefill, and then has the rest of the prefill.
 func (m *Model) continueReply(t *turn) error {
 	earlier := t.anchor
 	before, text, _ := m.findText(earlier)
@@ -123,7 +124,8 @@ func (m *Model) continueReply(t *turn) error {
 	return nil
 }
 
-// joinPrefills joins assistant messages in a row that are a prefill of this session and what followed it.
+// joinPrefills joins consecutive assistant messages into one, if they are a prefill of this session and the reply that
+// followed it.
 func (f *forest) joinPrefills(messages []wire.Message) []wire.Message {
 	if !slices.ContainsFunc(f.turns, func(t *turn) bool { return t.shaping.hasPrefill() }) {
 		return messages
@@ -146,7 +148,8 @@ func beginsWithTwoReplies(messages []wire.Message) bool {
 	return len(messages) > 1 && messages[0].Role == rollout.RoleAssistant && messages[1].Role == rollout.RoleAssistant
 }
 
-// partsOfPrefill returns how many of the first messages make up the prefill, if a reply follows them, or else 0.
+// partsOfPrefill returns how many of the first messages together equal the request's prefill. It returns 0 if they do
+// not, or if no assistant message follows them.
 func (r *shaping) partsOfPrefill(messages []wire.Message) (parts int) {
 	rest := r.prefill.Content
 	if !r.hasPrefill() || rest != "" && messages[0].Content == "" {
@@ -165,7 +168,8 @@ func (r *shaping) partsOfPrefill(messages []wire.Message) (parts int) {
 	return parts
 }
 
-// sendContinuation takes the prefill out of the reply of t, and returns the message that both make together.
+// sendContinuation removes the prefill from the reply that the program gets. It returns the prefill and the reply as
+// one message, for the forest.
 func (m *Model) sendContinuation(t *turn) wire.Message {
 	prefill := &t.shaping.prefill
 	t.reply.Text = m.continuation(t, t.Taken)

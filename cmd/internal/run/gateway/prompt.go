@@ -10,7 +10,8 @@ import (
 	"focus/rollout"
 )
 
-// canonical returns the messages of a request as they are compared and rendered.
+// canonical returns the messages of a request in the form in which they are compared and rendered. System messages get
+// the first version of their volatile parts, and move to where the chat template takes them.
 func (f *forest) canonical(messages []wire.Message) []wire.Message {
 	if !f.model.volatile.IsZero() {
 		messages = slices.Clone(messages)
@@ -67,7 +68,8 @@ func withoutReplyIDs(messages []wire.Message) []rollout.Message {
 	return out
 }
 
-// render sets the prompt of t.
+// render sets the prompt of a turn of a chat API. It returns an error if the chat template refuses the messages, or if
+// the prompt leaves no room for a reply.
 func (m *Model) render(t *turn) error {
 	window := m.abilities.Window
 	history, covered := t.promptHistory()
@@ -77,8 +79,8 @@ func (m *Model) render(t *turn) error {
 	if err := m.renderHistory(t, history, covered); err != nil {
 		return err
 	}
-	// A prompt that fills the window leaves no place for a reply. Without exact tokens, our count is not
-	// that of the server, so the server decides.
+	// A prompt that fills the context length leaves no place for a reply. Without exact tokens, the gateway's count can
+	// differ from the server's, so the server decides.
 	if m.abilities.ExactTokens && window > 0 && t.prompt.Tokens.Len() >= window {
 		return wire.TooLong(t.prompt.Tokens.Len()+1, window)
 	}
@@ -111,7 +113,8 @@ func (t *turn) withPrefill(messages []rollout.Message) []rollout.Message {
 	return messages
 }
 
-// promptHistory returns the messages that the prompt of t shows, and how many of them the ids of their anchor have.
+// promptHistory returns the messages that a turn's prompt shows. covered says how many of them the token ids of the
+// anchor hold already.
 func (t *turn) promptHistory() (history []rollout.Message, covered int) {
 	history = t.lastMessage.modelHistory.AppendTo(nil)
 	for n := t.lastMessage; n != nil; n = n.parent {
@@ -124,11 +127,12 @@ func (t *turn) promptHistory() (history []rollout.Message, covered int) {
 	if anchor := t.lastMessage.anchor; anchor != nil {
 		covered = anchor.depth()
 	}
-	return t.addNotes(history, covered)
+	return t.addFormatNotes(history, covered)
 }
 
-// canBeContinuedBy reports whether the prompt of a later turn can be the ids of t and those of the new messages.
-// It cannot with other variables, because a template may write them into its first line.
+// canBeContinuedBy reports whether the prompt of a later turn can be this turn's token ids with the new messages
+// appended. It cannot if the later turn has other template variables or shows other tools, because a template may write
+// them into its first line.
 func (t *turn) canBeContinuedBy(later *turn) bool {
 	return t.shaping.style == later.shaping.style && !t.idsDiffer
 }
@@ -142,7 +146,7 @@ func (m *Model) renderHistory(t *turn, history []rollout.Message, covered int) (
 	if err != nil {
 		return err
 	}
-	return m.open(t, history)
+	return m.addReplyOpening(t, history)
 }
 
 // continuePrompt appends the messages behind the anchor of t to its ids. Without an anchor, it renders the whole history.
@@ -165,7 +169,8 @@ func (m *Model) continuePrompt(t *turn, history []rollout.Message, covered int) 
 	return prompt, err
 }
 
-// withSampledIDs puts earlier ids at the start of a prompt that was rendered from text, if it begins with their text.
+// withSampledIDs replaces the beginning of a prompt that was rendered from text by the token ids of an earlier turn, if
+// both have the same text. So the prompt keeps the ids that the model sampled.
 func (m *Model) withSampledIDs(prompt policy.Prompt, earlier rollout.Tokens) policy.Prompt {
 	if !m.abilities.ExactTokens || prompt.Tokens.HasPrefix(earlier) {
 		return prompt
@@ -179,11 +184,11 @@ func (m *Model) withSampledIDs(prompt policy.Prompt, earlier rollout.Tokens) pol
 	return prompt
 }
 
-// bytesPerToken is the estimate for a text that is too long to be tokenized.
+// bytesPerToken estimates the number of tokens in a text that is too long to be tokenized.
 const bytesPerToken = 4
 
-// oversized reports whether the text of messages is far longer than the window. It tokenizes only the
-// beginning, so tokens is an estimate. That estimate is always above the window.
+// oversized reports whether the text of messages is far longer than the context length. It tokenizes only the
+// beginning, so tokens is an estimate. That estimate is always above the context length.
 func (m *Model) oversized(messages []rollout.Message, tools []rollout.ToolSchema) (tokens int, over bool) {
 	over = content.ExceedsTokens(messages, m.abilities.Window, func(beginning []rollout.Message) int {
 		var text []byte

@@ -12,7 +12,7 @@ import (
 	"focus/rollout"
 )
 
-// asRefusal returns the error that a program is told.
+// asRefusal turns an error into the form in which a program gets it. An error of unknown kind becomes a bad request.
 func asRefusal(err error) *wire.Error {
 	if refusal, ok := errors.AsType[*wire.Error](err); ok {
 		return refusal
@@ -72,8 +72,8 @@ func (s *Session) refuseRoute(w http.ResponseWriter, r *http.Request, api wire.A
 	api.WriteError(w, s.life.refuse(refusal))
 }
 
-// refuseKey answers a request with a wrong key. If its address is that of a session, its program has a second client
-// with a key of its own, as for a judge. That rollout gets no reward.
+// refuseKey answers a request with a wrong API key. If the request went to the address of a session, the program has a
+// second client with a key of its own, as for a judge. That rollout gets no reward.
 func (g *Gateway) refuseKey(w http.ResponseWriter, r *http.Request, api wire.API, onlyID string) {
 	refusal := wire.Errorf(wire.WrongKey, "this is not the key of the rollout: use the key that came with the address")
 	refusal.Name = "api_key"

@@ -72,8 +72,8 @@ func (r *replayer) endedEarly(stop rollout.StopReason, replies int) *Mismatch {
 	return &Mismatch{"ended", fmt.Sprintf("the program ended after %d of %d recorded replies", replies, len(r.past.Turns)-1)}
 }
 
-// position names the place of a request in the history of its rollout: the reply that it continues, and
-// its number of messages.
+// position returns a key for the place of a request in its rollout. It consists of the id of the reply that the request
+// continues, and the request's number of messages.
 func (t *turn) position() string { return fmt.Sprint(t.anchorID(), ".", t.lastMessage.depth()) }
 
 // fillTurn finds the turn of the parent that a request repeats, and gives t the prompt of that turn. Before the branch
@@ -126,7 +126,8 @@ func (r *replayer) startBranch(t *turn) error {
 	return nil
 }
 
-// findInParent returns the position in the parent's log of the turn that a request repeats, or why there is none.
+// findInParent returns the position in the parent's turns of the turn that a request repeats, or why there is none.
+// number is the request's number, for the text of the mismatch.
 func (r *replayer) findInParent(t *turn, messages []wire.Message, number int) (index int, best likeness, mismatch *Mismatch) {
 	index = -1
 	mismatch = &Mismatch{"requests", fmt.Sprintf("request %d is none that the parent has sent", number)}
@@ -158,8 +159,9 @@ func (r *replayer) findInParent(t *turn, messages []wire.Message, number int) (i
 	return index, best, nil
 }
 
-// hasSameForm reports whether turn i of the parent continues the same reply as t, with as many messages and with
-// tools of the same names. The names of subagents are not compared, because Claude Code 2.1.349 makes new ones in each run.
+// hasSameForm reports whether turn i of the parent continues the same reply as the new turn, has as many messages, and
+// has the same model name, tool names and [shaping]. The names of subagents are not compared, because Claude Code
+// 2.1.349 makes new ones in each run.
 func (r *replayer) hasSameForm(i int, t *turn, messages int) bool {
 	record := r.past.Record.Turns[i]
 	recorded := r.past.Turns[i].Conversation
@@ -172,7 +174,7 @@ func (r *replayer) hasSameForm(i int, t *turn, messages int) bool {
 		slices.EqualFunc(recorded.Tools, t.req.Tools, sameName)
 }
 
-// likeness says how well the messages of a replayed request match those of the parent's request.
+// likeness says how well the messages of a branch's request match the messages of the parent's request.
 type likeness struct {
 	// identical counts the messages with the very same text.
 	identical int
@@ -192,7 +194,8 @@ func (r *replayer) compareMessages(recorded []rollout.Message, replayed []wire.M
 		if !slices.EqualFunc(was.Pictures, now.Pictures, samePicture) {
 			return l, &Mismatch{"picture", fmt.Sprintf("a %s message has other pictures than in the parent", now.Role)}
 		}
-		// A reply that the program has moved is recorded without the blanks that the program got.
+		// The parent's record has a reply that the program has moved without its outer blanks, although the program got
+		// them. So blanks do not count in a reply.
 		if was.Sampled != nil && slices.Equal(strings.Fields(was.Content), strings.Fields(now.Content)) {
 			was.Content = now.Content
 		}
@@ -213,8 +216,9 @@ func (r *replayer) compareMessages(recorded []rollout.Message, replayed []wire.M
 	return l, nil
 }
 
-// restoreReplayed gives the replayed turns what the parent has decided about them, and returns them in the order of
-// its log. A turn that both share must not be a fold in one of them and a task turn in the other.
+// restoreReplayed copies from the parent whether each replayed turn is a fold and whether it is trained. It returns
+// those turns in the parent's order. A turn that parent and branch share must not be a fold in one of them and a task
+// turn in the other.
 func restoreReplayed(turns []*turn) []*turn {
 	var replayed []*turn
 	for _, t := range turns {

@@ -13,8 +13,8 @@ type reservations struct {
 	conversations []*conversation
 }
 
-// conversation is a chain of turns as the pool of servers sees it. Between its requests, it keeps a
-// reservation in the cache of one server.
+// conversation is a chain of turns whose requests should go to one server. Between its requests, it keeps a reservation
+// in the KV cache of that server.
 type conversation struct {
 	ctx         context.Context
 	reservation kvslot.Held

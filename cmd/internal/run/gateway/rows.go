@@ -9,16 +9,16 @@ import (
 	"focus/rollout"
 )
 
-// orderLog gives each turn its row, and returns the turns in the order of the rollout's log. The replayed turns
-// come first, in the parent's order. The others follow row by row, from each branch point to the next.
+// orderLog gives each turn its row, and returns the turns in the order in which the rollout stores them. The replayed
+// turns come first, in the parent's order. The sampled turns follow row by row, from each branch point to the next.
 func (b *rolloutBuilder) orderLog(turns, replayed []*turn, main *turn) []*turn {
 	markBranchPoints(turns)
 	sampled := slices.DeleteFunc(slices.Clone(turns), (*turn).isReplayed)
 	rows := splitIntoRows(sampled, main)
 	tally.CountRows.Add(b.counts, numberRows(replayed, rows))
 
-	// A branch keeps a beginning of the log. So all turns from before a branch point must stand before it, also
-	// those of subagents, and the turn at the point must stand before all later ones.
+	// A branch keeps the first turns of its parent, as they are stored. So all turns from before a branch point must
+	// stand before it, also the turns of subagents, and the turn at the point must stand before all later ones.
 	sampled = slices.Concat(rows...)
 	slices.SortStableFunc(sampled, func(x, y *turn) int {
 		return cmp.Or(x.pointsSoFar-y.pointsSoFar, boolToInt(y.isBranchPoint)-boolToInt(x.isBranchPoint))
@@ -26,7 +26,8 @@ func (b *rolloutBuilder) orderLog(turns, replayed []*turn, main *turn) []*turn {
 	return slices.Concat(replayed, sampled)
 }
 
-// splitIntoRows returns the turns row by row. The rows of the main agent come first, and its last row is that of main.
+// splitIntoRows groups the turns into rows, each of which becomes one training sequence. The rows of the main agent
+// come first, and the last of them ends with the turn main.
 func splitIntoRows(turns []*turn, main *turn) [][]*turn {
 	// Of several choices, the one that the program goes on or ends with comes first, and so extends the row.
 	isSpare := func(t *turn) int { return boolToInt(t.req.More > 0 && !t.used && t != main) }
@@ -107,7 +108,8 @@ func numberRows(replayed []*turn, rows [][]*turn) int {
 	return count
 }
 
-// logEntry returns the turn for the rollout's log, with what only the end of the rollout shows.
+// logEntry returns the turn as the rollout stores it. It adds what is known only when the rollout has ended, such as
+// the agent, the row, and whether the turn is a fold.
 func (t *turn) logEntry() *rollout.Turn {
 	entry := t.Turn
 	if t.isReplayed() {

@@ -9,24 +9,27 @@ import (
 	"focus/rollout"
 )
 
-// A schema is shown to the model, and never enforced. If the chat template knows schemas, it shows them. Otherwise
-// a note stands at the end of the request with which the format begins, changes or ends. All earlier ids stay then.
+// A JSON schema is shown to the model, and never enforced. If the chat template knows schemas, it shows them. Otherwise
+// the gateway adds a note at the end of each request with which the format begins, changes or ends. So the token ids of
+// all earlier turns stay valid.
 
-// The texts of notes. They are part of the rows, so a change of them changes what models learn.
+// These are the texts of the notes that ask for a format. They are part of the training sequences, so a change of them
+// changes what models learn.
 const (
 	askForObject = "Give your answer as one JSON object, without a code fence or any other text."
 	askForSchema = "Give your answer as JSON that follows this schema, without a code fence or any other text:"
 	formatEnded  = "The format that was asked for earlier does not apply any more."
 )
 
-// addFormat gives the format of a request to the chat template if that shows it, or else writes the instruction.
+// addFormat passes the response format of a request to the chat template as a variable, if the template shows it.
+// Otherwise it sets the instruction that asks for the format.
 func (m *Model) addFormat(r *shaping, values variables) {
 	const name = "response_format"
 	format := r.Shape.Format
 	if !format.JSON {
 		return
 	}
-	if m.reads(name) && m.showsFormat(r, name) {
+	if m.readsVariable(name) && m.showsFormat(r, name) {
 		values[name] = []byte(formatValue(format))
 		return
 	}
@@ -39,7 +42,8 @@ func (m *Model) addFormat(r *shaping, values variables) {
 	}
 }
 
-// showsFormat reports whether a format of the kind that r asks for reaches the prompt through a variable.
+// showsFormat reports whether the chat template shows the model the format that a request asks for, if it gets that
+// format in the variable with this name.
 func (m *Model) showsFormat(r *shaping, name string) bool {
 	if r.Shape.Format.Schema == "" {
 		return m.tellsApart(r, name, `{"type": "text"}`, formatValue(wire.Format{}))
@@ -60,9 +64,9 @@ func formatValue(f wire.Format) string {
 	return `{"type": "json_schema", "json_schema": {"name": ` + jsonOf(cmp.Or(f.Name, "response")) + ", " + description + `"schema": ` + f.Schema + `}}`
 }
 
-// note returns the text that the prompt of t has behind the last message of its request. It is empty if the
-// prompt that t continues has asked for the same format.
-func (t *turn) note() string {
+// formatNote returns the note about the response format that the prompt has behind the last message of the request. It
+// is empty if the prompt that the turn continues has asked for the same format.
+func (t *turn) formatNote() string {
 	before := ""
 	if t.anchor != nil {
 		before = t.anchor.shaping.instruction
@@ -76,12 +80,13 @@ func (t *turn) note() string {
 	return strings.TrimSpace(formatEnded + " " + t.shaping.instruction)
 }
 
-// addNotes adds the notes of t and its anchors to the history of its request. The ids of the anchor have the first
-// covered messages. It returns both as they are with the notes.
-func (t *turn) addNotes(history []rollout.Message, covered int) ([]rollout.Message, int) {
-	// The newest comes first, so that a new message does not move the places of the others.
+// addFormatNotes adds the [turn.formatNote] of a turn, and of each turn that it continues, to the history of its
+// request. covered is the number of messages that the anchor's token ids hold. It returns the new history and the new
+// number.
+func (t *turn) addFormatNotes(history []rollout.Message, covered int) ([]rollout.Message, int) {
+	// The newest note is added first, so that an inserted message does not move the places of the older notes.
 	for u := t; u != nil; u = u.anchor {
-		note := u.note()
+		note := u.formatNote()
 		if note == "" {
 			continue
 		}

@@ -12,25 +12,29 @@ import (
 	"focus/rollout"
 )
 
-// shaping is what the [wire.Shape] of a request means for the job's chat template.
+// shaping holds what the prompt of a request needs beside its messages: the template variables, the tools to show, an
+// instruction for the format, and the prefill. It is derived from the request's [wire.Shape] and the job's chat
+// template.
 type shaping struct {
 	*wire.Request
 	// variant is the template with the variables of the request.
 	variant policy.Variant
 	// shown has the names of the tools that the prompt shows. It is nil if that is all of them.
 	shown []string
-	// style is equal for requests with the same variables and shown tools. Only then can one append to the ids
-	// of the other. It is empty for the job's own template with all tools.
+	// style is a key that is equal for requests with the same template variables and shown tools. Only then can one
+	// request continue the token ids of the other. It is empty for the job's own template with all tools.
 	style string
 	// instruction asks for JSON, if the template does not do that.
 	instruction string
-	// prefill is that of the request. If it continues a reply, it has the reasoning of that reply.
+	// prefill is the beginning of the reply that the request gives. If it continues an earlier reply, it has the
+	// reasoning of that reply.
 	prefill wire.Message
 	// ignored names the fields that have no effect on this template.
 	ignored []string
 }
 
-// shape finds out what a request means for the chat template.
+// shape returns the [shaping] of a request. It returns a refusal if the chat template cannot take the request's
+// variables.
 func (m *Model) shape(req *wire.Request) (*shaping, error) {
 	r := &shaping{Request: req, prefill: req.Shape.Prefill}
 	values := variables{}
@@ -43,7 +47,7 @@ func (m *Model) shape(req *wire.Request) (*shaping, error) {
 	var err error
 	r.variant, err = m.variant(values)
 	if err == nil && len(values) > 0 {
-		err = m.checkDeclared(r)
+		err = m.checkResponseTemplate(r)
 	}
 	if len(values) > 0 || r.shown != nil {
 		r.style = fmt.Sprintf("%s %t %q", values, r.shown != nil, r.shown)
@@ -51,9 +55,9 @@ func (m *Model) shape(req *wire.Request) (*shaping, error) {
 	return r, err
 }
 
-// checkDeclared refuses variables with which a response template misreads an answer, such as one that chooses
-// another form of replies. The parser was chosen for the job's own variables.
-func (m *Model) checkDeclared(r *shaping) error {
+// checkResponseTemplate refuses a request whose variables change the form of replies, so that the model's response
+// template would misread them. The parser was chosen for the job's own variables.
+func (m *Model) checkResponseTemplate(r *shaping) error {
 	player, model := m.textAgent, readback.Model{Can: m.policy.Abilities(), Parser: m.reader}
 	if len(r.Tools) > 0 {
 		player, model.Tools = m.toolAgent, []rollout.ToolSchema{policy.LookUp}
@@ -83,11 +87,12 @@ func (m *Model) variant(values variables) (policy.Variant, error) {
 	return m.abilities.WithVariables(values)
 }
 
-func (m *Model) reads(name string) bool { return slices.Contains(m.abilities.Variables, name) }
+// readsVariable reports whether the chat template uses the variable with this name.
+func (m *Model) readsVariable(name string) bool { return slices.Contains(m.abilities.Variables, name) }
 
-// try returns the prompt of a short conversation with some variables. It has a tool if the request has any,
-// because some models have a second template for tools.
-func (m *Model) try(r *shaping, values variables) (string, error) {
+// renderProbe returns the prompt of a short test conversation with some template variables. The conversation has a tool
+// if the request has any, because some models have a second template for tools.
+func (m *Model) renderProbe(r *shaping, values variables) (string, error) {
 	v, err := m.variant(values)
 	if err != nil {
 		return "", err
@@ -106,30 +111,32 @@ func (m *Model) try(r *shaping, values variables) (string, error) {
 
 // tellsApart reports whether the template takes two values of a variable, and gives another prompt for each.
 func (m *Model) tellsApart(r *shaping, name, a, b string) bool {
-	if !m.reads(name) {
+	if !m.readsVariable(name) {
 		return false
 	}
-	promptA, errA := m.try(r, variables{name: []byte(a)})
-	promptB, errB := m.try(r, variables{name: []byte(b)})
+	promptA, errA := m.renderProbe(r, variables{name: []byte(a)})
+	promptB, errB := m.renderProbe(r, variables{name: []byte(b)})
 	return errA == nil && errB == nil && promptA != promptB
 }
 
-// addVariables adds the variables of a request that the template knows, and names the fields of the others.
+// addVariables adds the variables of a request that the chat template uses to values. It lists the request's fields
+// whose variables have no effect as ignored.
 func (m *Model) addVariables(r *shaping, values variables) error {
 	followed := map[string]bool{}
 	for _, v := range r.Shape.Variables {
 		isKwarg := v.Field == wire.TemplateKwargs
-		// The switch of DeepSeek-V3.1 is named thinking. Other templates use that name for the text of reasoning.
-		if v.Name == wire.EnableThinking && !m.reads(v.Name) && m.tellsApart(r, "thinking", "true", "false") {
+		// DeepSeek-V3.1 switches its reasoning with the variable thinking. Other templates use that name for the text
+		// of reasoning, so the variable is tested first.
+		if v.Name == wire.EnableThinking && !m.readsVariable(v.Name) && m.tellsApart(r, "thinking", "true", "false") {
 			v.Name = "thinking"
 		}
-		if !m.reads(v.Name) {
+		if !m.readsVariable(v.Name) {
 			if isKwarg {
 				r.ignored = append(r.ignored, v.Field)
 			}
 			continue
 		}
-		_, err := m.try(r, variables{v.Name: []byte(v.Value)})
+		_, err := m.renderProbe(r, variables{v.Name: []byte(v.Value)})
 		if err != nil && isKwarg {
 			return wire.Refuse(v.Field, "has a value of %s that the chat template refuses: %v: send another one", v.Name, err)
 		}
@@ -162,7 +169,7 @@ func (m *Model) addToolChoice(r *shaping, values variables) {
 	if knowsChoice {
 		values[name] = []byte(choice)
 	}
-	if s.OneCall && s.Function == "" && m.reads("parallel_tool_calls") {
+	if s.OneCall && s.Function == "" && m.readsVariable("parallel_tool_calls") {
 		values["parallel_tool_calls"] = []byte("false")
 	}
 	// A model that is offered a tool and is not told to leave it alone would be blamed for calling it. So the
@@ -195,7 +202,8 @@ func (r *shaping) shownTools() []rollout.ToolSchema {
 	return slices.DeleteFunc(slices.Clone(r.Tools), func(t rollout.ToolSchema) bool { return !slices.Contains(r.shown, t.Name) })
 }
 
-// fingerprint stands for all that the shaping does to a prompt and its reply. It is empty if that is nothing.
+// fingerprint returns a hash of all that the shaping does to a prompt and its reply. It is empty for a request that
+// needs none of it.
 func (r *shaping) fingerprint() string {
 	s := &r.Shape
 	parts := []string{r.style, r.instruction, r.prefill.Content, r.prefill.Reasoning, s.Calls, s.Function}

@@ -11,14 +11,16 @@ import (
 // This file finds the agents that keep no history. Such an agent sends only its present observation, so each of
 // its steps looks like a new conversation.
 
-// before returns the turn of the same conversation that t follows, or nil.
+// before returns the previous turn of the same conversation, or nil. For an agent without history, that is its previous
+// step.
 func (t *turn) before() *turn { return cmp.Or(t.predecessor, t.previousStep) }
 
-// fewestUnlikeSteps is the number of requests from which one system prompt shows that they are the steps of one
-// agent. Two can as well be a solver and its judge, with a system prompt that says little.
+// fewestUnlikeSteps is the number of requests with one system prompt that count as the steps of one agent, even if
+// their last messages are not similar. Two such requests can as well be a solver and its judge, with a system prompt
+// that says little.
 const fewestUnlikeSteps = 3
 
-// linkSteps gives each step of an agent without history the step before it.
+// linkSteps finds the agents that keep no history, and sets previousStep in their turns.
 func linkSteps(turns []*turn, task string) {
 	severalNames := slices.ContainsFunc(turns, func(t *turn) bool { return t.req.Name() != turns[0].req.Name() })
 	turnsByName := map[string][]*turn{}
@@ -55,8 +57,9 @@ func linkSteps(turns []*turn, task string) {
 	}
 }
 
-// areSteps reports whether the turns were requested one after the other, and none builds on a reply. A program
-// that keeps a history starts another conversation on purpose, for a subagent. And parallel requests have no order.
+// areSteps reports whether turns can be the steps of an agent without history: they were requested one after the other,
+// and none builds on a reply. A program that keeps a history starts another conversation only on purpose, as for a
+// subagent. Parallel requests have no order.
 func areSteps(turns []*turn) bool {
 	for i, t := range turns {
 		if t.predecessor != nil || i > 0 && t.requestedAt < turns[i-1].repliedAt {
@@ -66,16 +69,18 @@ func areSteps(turns []*turn) bool {
 	return true
 }
 
-// endsWithSideRequest reports whether only the last of several requests lacks the task, and is of another kind.
-// A client sends the name of its agent with each request, also with that for a title.
+// endsWithSideRequest reports whether the last of several requests with one name seems to be a side request, such as
+// one for a title. It must be the only one without the task, have no tools, and be unlike the request before. The name
+// does not tell, because a client sends it with each request.
 func endsWithSideRequest(turns []*turn, task string) bool {
 	earlier, last := turns[:len(turns)-1], turns[len(turns)-1]
-	lacksTask := func(t *turn) bool { return !t.holds(task) }
+	lacksTask := func(t *turn) bool { return !t.containsOrQuotes(task) }
 	return len(earlier) > 0 && len(last.req.Tools) == 0 && lacksTask(last) &&
 		!slices.ContainsFunc(earlier, lacksTask) && !last.isLike(earlier[len(earlier)-1])
 }
 
-// isPipeline reports whether a request quotes the reply before it. Such stages can share a system prompt.
+// isPipeline reports whether any request quotes the reply before it, as the stages of a pipeline do. Such stages are
+// different agents, although they can share a system prompt.
 func isPipeline(turns []*turn) bool {
 	for i := 1; i < len(turns); i++ {
 		if turns[i].quotes(turns[i-1].reply.Text) {

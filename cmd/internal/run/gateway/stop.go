@@ -5,9 +5,9 @@ import (
 	"unicode"
 )
 
-// afterStop returns the part of an appended text that the ids of t do not have yet. These ids end with the stop
-// string, which the program did not get and often appends: smolagents 1.26.0 does so with "</code>". The result
-// is false if the program has put another text in the place of the string.
+// afterStop returns the part of a text that the program has appended to a reply, and that the reply's token ids do not
+// hold yet. These ids end with the stop string, which the program did not get and often appends: smolagents 1.26.0 does
+// so with "</code>". The result is false if the program has put another text in the place of the stop string.
 func (m *Model) afterStop(t *turn, addedText string) (string, bool) {
 	sampled, _ := m.abilities.Decode(t.Turn.Sampled())
 	at := strings.LastIndex(sampled, t.Stop)

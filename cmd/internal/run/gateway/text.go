@@ -8,12 +8,13 @@ import (
 	"focus/rollout"
 )
 
-// This file goes between texts and their ids.
+// This file converts between texts and their token ids.
 
 // blanks are the characters that programs and templates put around texts.
 const blanks = " \t\r\n"
 
-// endOfFirst returns where the text of the first n ids ends.
+// endOfFirst returns the length of the text of the first n tokens. ends has the position at which each token's text
+// ends.
 func endOfFirst(ends []int, n int) int {
 	if n == 0 {
 		return 0
@@ -21,7 +22,8 @@ func endOfFirst(ends []int, n int) int {
 	return ends[n-1]
 }
 
-// textOf returns the text of a turn from the id start on, without the id that ends the reply.
+// textOf decodes the tokens of a turn from the position start on, without the token that ends the reply. It also
+// returns where each token ends in the text.
 func (m *Model) textOf(turn *rollout.Turn, start int) (text string, ends []int) {
 	ids := turn.Context.From(start)
 	if n := len(ids); n > 0 && ids[n-1] == turn.Matched {
@@ -30,7 +32,7 @@ func (m *Model) textOf(turn *rollout.Turn, start int) (text string, ends []int) 
 	return m.abilities.Decode(ids)
 }
 
-// beforeStop returns the text of the ids of t up to its stop string, or with that string if the request keeps it.
+// beforeStop cuts the text of a reply at its stop string. The string stays if the turn's request keeps it.
 func (t *turn) beforeStop(text, stop string) string {
 	at := strings.LastIndex(text, stop)
 	switch {
@@ -61,7 +63,8 @@ func (m *Model) hasControlToken(text string) bool {
 		slices.ContainsFunc(ids, func(id rollout.TokenID) bool { return slices.Contains(can.StopIDs, id) })
 }
 
-// encodeAfter returns the ids of a text that follows the text before, as far as possible those that both have together.
+// encodeAfter returns the token ids of a text that follows the text before. If possible, they are the ids that the text
+// has when both are encoded together.
 func (m *Model) encodeAfter(before, text string) []rollout.TokenID {
 	head := m.abilities.Encode(before)
 	joined := m.abilities.Encode(before + text)
@@ -75,7 +78,8 @@ func (m *Model) encodeAfter(before, text string) []rollout.TokenID {
 	return m.abilities.Encode(text)
 }
 
-// encodeAppended returns the ids of a text that follows other ids, or false if it has none that mean just that text.
+// encodeAppended returns the token ids of a text that is appended to other ids. It returns false if the tokenizer would
+// add or drop a space at the start of the text.
 func (m *Model) encodeAppended(text string) ([]rollout.TokenID, bool) {
 	leadingSpaces := func(s string) int { return len(s) - len(strings.TrimLeft(s, " ")) }
 	// A tokenizer of the SentencePiece kind puts a space before a text. Behind a newline it does not.

@@ -6,11 +6,11 @@ import (
 	"focus/cmd/internal/run/gateway/wire"
 )
 
-// withoutThinkText returns a reply that came back with the reasoning of sent in its text, with that reasoning in its
-// own field again. Any other message is returned as it is.
+// withoutThinkText undoes a change that some programs make to a reply: they send its reasoning back as a part of its
+// text. It moves that reasoning into its own field again, and returns any other message as it is.
 //
 // With Responses, pydantic-ai 2.82.0 sends the reasoning of a model that it does not know to reason as
-// "<think>\nwhy\n</think>" before the text. The model has said just that, so it keeps its ids.
+// "<think>\nwhy\n</think>" before the text. The model has said just that, so the reply keeps its token ids.
 func withoutThinkText(sent, returned *wire.Message) *wire.Message {
 	reasoning := strings.TrimSpace(sent.Reasoning)
 	if reasoning == "" || returned.Reasoning != "" || returned.Content == sent.Content {

@@ -16,14 +16,16 @@ type turn struct {
 	id string
 	// req is the request without its messages, which the forest holds.
 	req wire.Request
-	// shaping is what req means for the chat template.
+	// shaping holds the template variables, shown tools, format and prefill of the request.
 	shaping *shaping
-	// changesHeader says that the opening of the reply has changed the last ids of the template's prompt.
-	// idsDiffer is the result of [Model.idsDiffer]. In both cases, the ids of the reply fit into no other prompt.
+	// changesHeader says that a prefill or a forced call has changed the last tokens of the chat template's prompt.
+	// idsDiffer says that the reply's token ids do not form the reply that the program got; see [Model.idsDiffer]. In
+	// both cases, the ids of the reply fit into no other prompt.
 	changesHeader, idsDiffer bool
 	// lastMessage is the node of the last message of the request.
 	lastMessage *node
-	// history has the messages that a later request takes over with previous_response_id or a thread.
+	// history has the messages of the request, if a later request can refer to them by previous_response_id or by a
+	// thread.
 	history []wire.Message
 	prompt  policy.Prompt
 	// choices has all turns of the request, and choice is the position of this one among them.
@@ -38,7 +40,8 @@ type turn struct {
 	// outcome says what the program has done to the last reply in the history of the request.
 	outcome outcome
 
-	// requestedAt and repliedAt are times of the session's clock. repliedAt is 0 until the generation ends.
+	// requestedAt and repliedAt are the times of the request and of the end of its generation, on the clock of the
+	// [scheduler]. repliedAt is 0 until then.
 	requestedAt, repliedAt int
 	// waiters counts the open requests that wait for the reply: the first one and its retries.
 	waiters int
@@ -55,15 +58,16 @@ type turn struct {
 	// startsBranch says that this is the first turn that a branch samples itself.
 	startsBranch bool
 
-	// The fields from here to workspaceRecorded are set when done is closed.
+	// done is closed when the generation has ended. The fields from here to workspaceRecorded are set by then.
 	done chan struct{}
 	*agent.Taken
 	reply     wire.Reply
 	replyNode *node
 	err       error
-	// scores has what the policy has scored for the logprobs of the reply. It may be nil.
+	// scores has the logprobs for which the policy had to score the reply after sampling it. It may be nil.
 	scores *policy.Scores
-	// plainEnd is the sampled text behind a reply of Completions, such as a stop string.
+	// plainEnd is the sampled text at the end of a Completions reply that the program does not get, such as a stop
+	// string.
 	plainEnd string
 	// workspaceRecorded says that the workspace was recorded before the reply, and allows a branch there.
 	workspaceRecorded bool
@@ -78,8 +82,8 @@ type turn struct {
 	continued bool
 	// nextCancelled says that a request which continued this turn was cancelled before it got a reply.
 	nextCancelled bool
-	// repeatedBy is the last turn of the same agent that had the same history, and was requested after this reply.
-	// Of several choices, it is the first.
+	// repeatedBy is the last turn in which the same agent sent the same history again, after it had this reply. If that
+	// request has several choices, it is the first choice.
 	repeatedBy *turn
 
 	placement
@@ -93,19 +97,19 @@ type placement struct {
 	unusedReason rollout.UnusedReason
 	// previousStep is the turn before, if the agent keeps no history.
 	previousStep *turn
-	// mainRank is that of [mainChoice.rank].
+	// mainRank says how well the turn fits as the end of the main conversation; see [mainChoice.rank].
 	mainRank int
 	// firstOfAgent is the first turn of the same agent. depth counts the predecessors back to that turn, and
 	// contextVersion the accepted folds among them.
 	firstOfAgent          *turn
 	depth, contextVersion int
-	// agent is the name in the rows. It is empty for the main agent.
+	// agent is the name of the turn's agent in the dataset. It is empty for the main agent.
 	agent string
 	// isBranchPoint says that a branch can start before the turn. pointsSoFar counts the branch points up to
 	// and including this turn.
 	isBranchPoint bool
 	pointsSoFar   int
-	// row is the [rollout.Conversation.Number] of the turn.
+	// row is the number of the training sequence that has the turn, as in [rollout.Conversation.Number].
 	row int
 }
 
@@ -132,7 +136,7 @@ func (t *turn) anchorID() string {
 	return t.anchor.id
 }
 
-// anchors walks the turns whose ids the prompt continues, from the newest.
+// anchors yields the earlier turns whose token ids the prompt continues, the newest first.
 func (t *turn) anchors(yield func(*rollout.Turn) bool) {
 	for a := t.anchor; a != nil; a = a.anchor {
 		if !yield(a.Turn) {

@@ -16,8 +16,9 @@ import (
 	"focus/rollout"
 )
 
-// A name of the untrained policy is served like another server, by a session of its own. So its turns share no
-// history, seed, limit or fold with the trained ones, and a branch replays their answers as those of any other model.
+// A model name that means the policy without training is served like another server, by a session of its own. So its
+// turns share no history, seed, limit or fold with the trained turns, and a branch replays its answers as it replays
+// the answers of any other model.
 
 // newUntrainedModel returns the policy without the limits of a rollout. The limit of one reply stays.
 func newUntrainedModel(c agent.Config, r Rules) (*Model, error) {
@@ -58,7 +59,8 @@ func (u *untrainedPolicy) sessionOf(name string) *Session {
 	return u.inner[name]
 }
 
-// ask returns the answer of the untrained policy. The log has its replies, as it has all of the policy.
+// ask returns the answer of the untrained policy to a call. It logs nothing itself, because the run's log has every
+// reply of the policy.
 func (u *untrainedPolicy) ask(call *otherCall, request chatapi.RawRequest) (chatapi.RawAnswer, error) {
 	own := u.sessionOf(call.Model)
 	r, err := http.NewRequestWithContext(u.life.otherCtx, http.MethodPost, request.Route, bytes.NewReader(request.Body))
@@ -90,7 +92,7 @@ func (u *untrainedPolicy) ask(call *otherCall, request chatapi.RawRequest) (chat
 	return answer, nil
 }
 
-// answerBuffer is a response that stays in memory.
+// answerBuffer is an [http.ResponseWriter] that keeps the response in memory.
 type answerBuffer struct {
 	bytes.Buffer
 	header http.Header

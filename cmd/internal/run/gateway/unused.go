@@ -9,7 +9,8 @@ func (t *turn) whyUnused(later []*turn) rollout.UnusedReason {
 	if t.used {
 		return ""
 	}
-	// The reply has ended the rollout, and its stop reason says why no row is trained.
+	// A reply with a picture token has ended the rollout. It is not marked here, because the stop reason already says
+	// why no row is trained.
 	if t.PictureToken {
 		return ""
 	}
@@ -53,7 +54,8 @@ func (t *turn) wasReplaced(later []*turn) bool {
 	return repeat.used || repeat == later[len(later)-1]
 }
 
-// repeatsLastReply reports whether the reply of t equals the last one in its request.
+// repeatsLastReply reports whether the model has repeated itself: the turn's reply equals the last reply in its
+// request.
 func (t *turn) repeatsLastReply() bool {
 	for n := t.lastMessage; n != nil; n = n.parent {
 		if n.source != nil {
@@ -73,19 +75,21 @@ func (t *turn) lastDirectRepeat(later []*turn) (repeat *turn) {
 	for _, u := range later {
 		switch {
 		case u.requestedAt < repliedAt:
-			// It was sent before the reply, so it is no effect of it.
+			// This request was sent before the reply had arrived, so it is no reaction to the reply.
 		case u.lastMessage == t.lastMessage && u.req.SameAgent(&t.req) && u.req.Shape.Equal(&t.req.Shape):
 			repeat = u
 			repliedAt = u.repliedAt
 		case u.repliedAt < t.repeatedBy.requestedAt:
-			// The program has waited for this one before it asked again. So it is no work in the background.
+			// The program has waited for this other request before it asked again. So the request is no work in the
+			// background, and lies between the equal ones.
 			return repeat
 		}
 	}
 	return repeat
 }
 
-// hadParallelRequests reports whether an agent had two requests open at once that both end with n.
+// hadParallelRequests reports whether an agent had two requests open at once whose histories both end with this
+// message.
 func (n *node) hadParallelRequests() bool {
 	for i := 1; i < len(n.turns); i++ {
 		first, second := n.turns[i-1], n.turns[i]

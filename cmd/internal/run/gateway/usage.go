@@ -7,10 +7,11 @@ import (
 	"focus/agent"
 )
 
-// reasoningTail is the number of bytes by which the end of a reasoning is found.
+// reasoningTail is how many bytes from the end of a reasoning are searched in the sampled text, if the whole reasoning
+// is not there.
 const reasoningTail = 64
 
-// reasoningTokens counts the sampled ids of a reply up to the last one that has text of its reasoning.
+// reasoningTokens counts the sampled tokens of a reply up to the end of its reasoning.
 func (m *Model) reasoningTokens(taken *agent.Taken) int {
 	reasoning := strings.TrimSpace(taken.Message.Reasoning)
 	if reasoning == "" || m.abilities.Decode == nil {

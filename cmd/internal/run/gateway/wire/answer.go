@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// keepAliveInterval is far below the time after which a client gives up on a silent connection.
+	// keepAliveInterval is the pause between two keep-alives. It is far below the time after which a client gives up on
+	// a silent connection.
 	keepAliveInterval = 10 * time.Second
-	// writeTimeout frees a handler from a client that does not read.
+	// writeTimeout is the time limit of one write. It frees a handler from a client that does not read.
 	writeTimeout = time.Minute
 )
 
@@ -41,14 +42,14 @@ type Answer struct {
 
 	mu    sync.Mutex
 	timer *time.Timer
-	// id names the answer as a whole. openai 3.69.1 refuses a stream in which it changes, in
-	// lib/streaming/responses/_responses.py.
+	// id is the id that the response carries. It must not change within a stream, because openai 3.69.1 refuses such a
+	// stream, in lib/streaming/responses/_responses.py.
 	id string
-	// reply has only the prompt's length until it is sent.
+	// reply is the first or only reply. Until [Answer.Send], it has only the length of the prompt.
 	reply Reply
 	// more has the further replies of a request with several choices.
 	more []Reply
-	// opened is true once the status is written, and closed once nothing more may be.
+	// opened is true once the status is written. closed is true once nothing more may be written.
 	opened, closed bool
 	// events counts the events of a stream.
 	events int
@@ -56,8 +57,9 @@ type Answer struct {
 	out []byte
 }
 
-// Hold starts to keep the connection alive: a stream with events that mean nothing, and a whole
-// reply with blanks before its JSON. The caller must call [Answer.Close] before its handler returns.
+// Hold returns the answer to a request, and keeps the connection alive until the reply is there. A stream gets events
+// that mean nothing, and any other response gets blanks before its JSON. The caller must call [Answer.Close] before its
+// handler returns.
 func (r *Request) Hold(w http.ResponseWriter) *Answer {
 	a := &Answer{req: r, format: formats[r.API], w: w, created: int(time.Now().Unix())}
 	a.mu.Lock()
@@ -66,8 +68,9 @@ func (r *Request) Hold(w http.ResponseWriter) *Answer {
 	return a
 }
 
-// Expect gives the values for the first event of a stream that has to start before its reply is there.
-// Without it, such a stream has a random id, which previous_response_id cannot name.
+// Expect tells the answer the id of the coming reply and the length of its prompt. A stream needs them for its first
+// event, if a keep-alive opens it before the reply is there. Without Expect, such a stream has a random id, which
+// previous_response_id cannot name.
 func (a *Answer) Expect(id string, promptTokens int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -118,7 +121,7 @@ func (a *Answer) Send(reply Reply, more ...Reply) error {
 	return a.write()
 }
 
-// asSent returns a reply with the reasoning, the text and the calls of [Request.Sent].
+// asSent returns a reply with the reasoning, the text and the tool calls that the program gets; see [Request.Sent].
 func (r *Request) asSent(reply Reply) Reply {
 	sent := r.Sent(reply)
 	reply.Reasoning = sent.Reasoning
@@ -184,7 +187,8 @@ func (a *Answer) close() (wasPending bool) {
 	return wasPending
 }
 
-// cut keeps the server from writing the end of the body, so it closes the connection.
+// cut breaks the connection. It keeps the HTTP server from writing the end of the body, so the server closes the
+// connection.
 func (a *Answer) cut() {
 	_ = http.NewResponseController(a.w).SetWriteDeadline(time.Unix(1, 0)) // at worst the client sees a body without a reply
 }
@@ -215,15 +219,15 @@ func (a *Answer) flush() error {
 	return control.Flush()
 }
 
-// data appends an event without a name.
+// data appends a server-sent event that has only data, and no name.
 func (a *Answer) data(o object) {
 	a.out = append(a.out, "data: "...)
 	a.out = appendJSON(a.out, o)
 	a.out = append(a.out, "\n\n"...)
 }
 
-// event appends an event that has its name also as its type. Without the line "event:", Claude Code 2.1.349
-// repeats each request without a stream.
+// event appends a server-sent event with a name, which is also the field "type" of its data. Without the line "event:",
+// Claude Code 2.1.349 repeats each request without a stream.
 func (a *Answer) event(name string, pairs ...any) {
 	a.out = append(a.out, "event: "+name+"\n"...)
 	o := append(object{"type", name}, pairs...)

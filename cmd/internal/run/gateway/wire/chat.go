@@ -27,7 +27,8 @@ func (p *parser) chat(top fields) {
 	})
 }
 
-// chatReply reads an assistant message. OpenAI has no field for reasoning, so the names are those of other servers.
+// chatReply reads an assistant message of Chat Completions. OpenAI has no field for reasoning, so it reads the fields
+// that other servers use.
 func (p *parser) chatReply(m fields) {
 	reply := Message{Message: rollout.Assistant(p.content("content", m["content"], ""))}
 	reply.Reasoning = p.text("reasoning_content", m["reasoning_content"])
@@ -57,7 +58,7 @@ func (chatFormat) finishReason(a *Answer, r Reply) string {
 	return "stop"
 }
 
-// usage counts each prompt once, however many replies it has.
+// usage returns the token counts of a response. It counts each prompt once, however many replies that prompt has.
 func (chatFormat) usage(a *Answer) object {
 	prompts, outputs := 0, 0
 	for i, r := range a.replies() {
@@ -69,7 +70,7 @@ func (chatFormat) usage(a *Answer) object {
 	return object{"prompt_tokens", prompts, "completion_tokens", outputs, "total_tokens", prompts + outputs}
 }
 
-// logprobs returns nil unless the request asks for them.
+// logprobs returns the field logprobs of a choice. It is nil unless the request asks for logprobs.
 func (chatFormat) logprobs(a *Answer, r Reply) any {
 	if !a.req.Logprobs {
 		return nil
@@ -119,7 +120,8 @@ func (f chatFormat) open(a *Answer) {
 	}
 }
 
-// ping is an empty chunk. A comment would not reset the timers of clients that count chunks.
+// ping appends an empty chunk as a keep-alive. A comment in the stream would not reset the timers of clients that count
+// chunks.
 func (f chatFormat) ping(a *Answer) { f.chunk(a, 0, object{}, "") }
 
 func (f chatFormat) finish(a *Answer) {

@@ -11,7 +11,8 @@ import (
 // This file has the three forms of tools in Chat Completions: functions in tools, custom tools, and the older field
 // functions, whose calls have no ids.
 
-// legacyCallID pairs the one call of a reply with its result, if the request has the field functions.
+// legacyCallID is the id that pairs a tool call with its result in a request with the older field functions, where
+// calls have no ids.
 const legacyCallID = "call"
 
 // chatTools reads the tools of a request.
@@ -37,7 +38,7 @@ func (p *parser) chatTools(top fields) {
 	if modern > 0 {
 		p.refuse("the request has both functions and tools: send only tools")
 	}
-	// The older fields mean the same as these, which are read later.
+	// The older fields are translated into parallel_tool_calls and tool_choice, which are read later.
 	top["parallel_tool_calls"] = gjson.Parse("false")
 	choice := top["function_call"]
 	if choice.IsObject() {

@@ -27,7 +27,8 @@ type Choices struct {
 	NoBOS, KeepSpecial bool
 	// KeepStop is vLLM's include_stop_str_in_output.
 	KeepStop bool
-	// promptsSum makes the values of two requests differ if their lists of prompts do.
+	// promptsSum is the hash of a Completions request's prompts. With it, the Choices of two requests differ if their
+	// prompts do.
 	promptsSum [sha256.Size]byte
 }
 
@@ -49,7 +50,7 @@ func (p *parser) choices(top fields) {
 	name := "top_logprobs"
 	asked := top["logprobs"]
 	if p.API == Completions && asked.Type == gjson.Number {
-		// Here the field is the number of alternatives, and 0 asks for the sampled tokens alone.
+		// In Completions, logprobs is the number of alternatives, and 0 asks for the sampled tokens alone.
 		name = "logprobs"
 		p.Logprobs = true
 	} else {

@@ -69,7 +69,7 @@ func (p *parser) plainPrompt(v gjson.Result) (prompt Prompt) {
 	return prompt
 }
 
-// completionsFormat writes the replies of Completions. Its errors and its usage are those of Chat Completions.
+// completionsFormat writes the replies of Completions. It writes errors and token counts as Chat Completions does.
 type completionsFormat struct{ chatFormat }
 
 func (completionsFormat) envelope(a *Answer, choices ...object) object {
@@ -93,7 +93,8 @@ func (f completionsFormat) body(a *Answer) object {
 
 func (completionsFormat) open(*Answer) {}
 
-// ping is a chunk without text. It has a choice, because scripts read choices[0] of each chunk.
+// ping appends a chunk without text as a keep-alive. The chunk has a choice, because scripts read choices[0] of each
+// chunk.
 func (f completionsFormat) ping(a *Answer) {
 	a.data(f.envelope(a, object{"index", 0, "text", "", "logprobs", nil, "finish_reason", nil}))
 }

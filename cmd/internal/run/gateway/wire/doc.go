@@ -11,7 +11,7 @@
 //     messages, and then one user message. A reference is the item that it names in the [Store].
 //  4. Results are in the order of their calls, because many templates show no ids.
 //  5. Each field is followed, harmless, counted in [Request.Ignored], or refused by its name. fieldtables.go has
-//     them all, and one that it lacks is refused.
+//     them all, and a field that it does not list is refused.
 //  6. A picture in a message that is no reply keeps its place in the text, if the model takes pictures. A session
 //     decodes it once, and keeps no base64. An address, the id of a file or a damaged picture is refused.
 //  7. A file that a tool has returned becomes a note that it was omitted, and so does its picture if the model reads

@@ -36,7 +36,8 @@ const (
 type Error struct {
 	Cause   Cause
 	Message string
-	// Name is the field or route, as the summary counts it and as player.ignore_fields names it. It may be empty.
+	// Name is the field or route that has caused the error, as the run's summary and player.ignore_fields call it. It
+	// may be empty.
 	Name string `json:",omitempty"`
 	// Param is the place in the body, such as messages[1].role. It may be empty.
 	Param string `json:",omitempty"`
@@ -72,7 +73,7 @@ func TooLong(tokens, window int) *Error {
 	return Errorf(ContextFull, "prompt is too long: %d tokens > %d maximum. This model's maximum context length is %[2]d tokens.", tokens, window)
 }
 
-// causes has the status, the type and OpenAI's code of each cause.
+// causes has the HTTP status, the error type and OpenAI's error code for each cause.
 var causes = map[Cause]struct {
 	status     int
 	kind, code string
@@ -93,7 +94,7 @@ var causes = map[Cause]struct {
 // historyKeys has the field that OpenAI's error names when a prompt is too long.
 var historyKeys = map[API]string{Chat: "messages", Responses: "input"}
 
-// describe returns the status of an error, and the value of the key "error".
+// describe returns the HTTP status of an error, and the object that the API has under the key "error".
 func (api API) describe(err error) (int, object) {
 	cause := Internal
 	param := ""
@@ -115,7 +116,8 @@ func (api API) describe(err error) (int, object) {
 	return c.status, object{"message", err.Error(), "type", c.kind, "param", orNull(param), "code", c.code}
 }
 
-// WriteError answers with an error. One that is not an [Error] has the cause [Internal].
+// WriteError answers a request with an error, in the form of the API. An error that is not an [Error] has the cause
+// [Internal].
 func (api API) WriteError(w http.ResponseWriter, err error) {
 	status, detail := api.describe(err)
 	body := object{"error", detail}

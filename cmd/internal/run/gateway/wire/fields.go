@@ -8,23 +8,26 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// effect is what focus does with a field. The tables are in fieldtables.go.
+// effect is what focus does with a field of a request. The tables that give each field its effect are in
+// fieldtables.go.
 type effect int
 
 const (
-	// isFollowed does what the API does.
+	// isFollowed means that focus does with the field what the real API does.
 	isFollowed effect = iota
-	// isHarmless changes nothing that the program or the model could rely on.
+	// isHarmless means that focus ignores the field, which changes nothing that the program or the model could rely on.
 	isHarmless
-	// isCounted has no effect, and is named in [Request.Ignored].
+	// isCounted means that focus ignores the field, and lists it in [Request.Ignored].
 	isCounted
-	// isCountedUntilFull is counted, and refused with a prompt that is too long. See [Request.Shortening].
+	// isCountedUntilFull is like isCounted, but the request is refused if its prompt is too long. See
+	// [Request.Shortening].
 	isCountedUntilFull
-	// isPicture is followed if the model takes pictures, and is otherwise like isMedia.
+	// isPicture marks a picture. It is followed if the model takes pictures, and is otherwise treated like isMedia.
 	isPicture
-	// isMedia is a sound, a video or a file. It is counted if a tool has returned it, and otherwise refused.
+	// isMedia marks a sound, a video or a file. It is left out and counted if a tool has returned it, and is otherwise
+	// refused.
 	isMedia
-	// isRefused gets an error.
+	// isRefused means that a request with the field gets an error.
 	isRefused
 )
 
@@ -40,20 +43,21 @@ type rule struct {
 	effect effect
 	// reason says why the field is harmless or counted, or what to do if it is refused.
 	reason string
-	// inner has the rules for the value of a key, for each element if that is a list, or for the further keys of
-	// a kind. Without it, nothing in the value is looked at.
+	// inner has the rules for what lies inside: the value of a key, each element if that value is a list, or the
+	// further keys of a kind of object. If inner is nil, nothing inside is checked.
 	inner *table
 }
 
-// table has the rules for an object or a string.
+// table has the rules for one place in a request's body, by key, by kind of object and by string.
 type table struct {
 	// kindKey is the key that has the kind of an object.
 	kindKey string
-	// keys holds for objects of all kinds.
+	// keys has the rules for the keys that objects of any kind may have, kinds the rules for each kind of object, and
+	// values the rules for strings.
 	keys, kinds, values map[string]entry
 }
 
-// entry is a rule for one name.
+// entry is the rule for one name in a [table]. defaultValue is the JSON value of a key that asks for nothing, or empty.
 type entry struct {
 	rule
 	defaultValue string
@@ -84,13 +88,13 @@ func pictureBlock(names string, inner ...rule) rule {
 	return rule{names: names, effect: isPicture, reason: "this model is shown only text", inner: newTable(inner...)}
 }
 
-// byRole says that the kind of the objects is their role.
+// byRole returns the rule for a list of objects whose kind is in the key "role", and not in "type".
 func (r rule) byRole() rule {
 	r.inner.kindKey = "role"
 	return r
 }
 
-// newTable indexes rules. If two have the same name, the later one holds.
+// newTable returns a table with these rules. If two rules have the same name, the later one counts.
 func newTable(rules ...rule) *table {
 	t := &table{kindKey: "type", keys: map[string]entry{}, kinds: map[string]entry{}, values: map[string]entry{}}
 	for _, r := range rules {
@@ -109,11 +113,11 @@ func newTable(rules ...rule) *table {
 	return t
 }
 
-// unknown is the entry of whatever no table has.
+// unknown is the entry for a name that no table lists. It refuses the request.
 var unknown = entry{rule: refused("focus does not know it", "")}
 
-// find returns the first entry for a name in some lists.
-func find(name string, lists ...map[string]entry) entry {
+// findEntry returns the entry for a name from the first list that has one, or [unknown].
+func findEntry(name string, lists ...map[string]entry) entry {
 	for _, list := range lists {
 		if e, ok := list[name]; ok {
 			return e
@@ -147,12 +151,13 @@ func (e entry) asksNothing(v gjson.Result) bool {
 	return v.Raw == e.defaultValue
 }
 
-// fieldCheck walks a body along the tables.
+// fieldCheck walks through the body of a request, and applies the rule from the tables to each field.
 type fieldCheck struct {
 	*parser
 	// path has the keys from the top of the body to the value that is being checked.
 	path []string
-	// element is the element of a list at the top that is being checked, and previous is the one before it.
+	// element is the message or item that is being checked, in a list at the top of the body. previous is the element
+	// before it.
 	element, previous gjson.Result
 }
 
@@ -166,7 +171,7 @@ func (p *parser) checkFields(top fields) {
 		if v.IsArray() {
 			v.Raw = withoutLongStrings(v.Raw)
 		}
-		c.key(key, find(key, tables[p.API].keys), v)
+		c.key(key, findEntry(key, tables[p.API].keys), v)
 	}
 }
 
@@ -235,9 +240,10 @@ func (c *fieldCheck) value(t *table, v gjson.Result) {
 	})
 }
 
+// single checks one string or object against a table.
 func (c *fieldCheck) single(t *table, v gjson.Result) {
 	if v.Type == gjson.String && len(t.values) > 0 {
-		c.apply(v.Str, find(v.Str, t.values))
+		c.apply(v.Str, findEntry(v.Str, t.values))
 	}
 	if !v.IsObject() {
 		return
@@ -270,13 +276,13 @@ func (c *fieldCheck) single(t *table, v gjson.Result) {
 	}
 	v.ForEach(func(key, value gjson.Result) bool {
 		if !hasKinds || key.Str != t.kindKey {
-			c.key(key.Str, find(key.Str, ofKind, t.keys), value)
+			c.key(key.Str, findEntry(key.Str, ofKind, t.keys), value)
 		}
 		return c.err == nil
 	})
 }
 
-// apply counts or refuses a key, a kind or a string at the current path.
+// apply counts or refuses a key, a kind of object or a string at the current path, as its entry says. last is its name.
 func (c *fieldCheck) apply(last string, e entry) {
 	if e.effect == isFollowed || e.effect == isHarmless || c.err != nil {
 		return
@@ -292,16 +298,17 @@ func (c *fieldCheck) apply(last string, e entry) {
 		c.ignore(name)
 		c.Shortening = name
 	case e.effect == isMedia && c.comesFromTool():
-		// The model has chosen the tool, reads a note that the picture is missing, and can take another way. No reply
-		// can make up for a picture of the task.
+		// The rollout can go on without the media of a tool: the model has chosen that tool, reads a note that the
+		// picture is missing, and can take another way. Media of the task are refused, because no reply can make up for
+		// them.
 		c.ignore(name)
 	default:
 		c.err = Unsupported(name, e.reason)
 	}
 }
 
-// comesFromTool reports whether the current message is a result, or follows one. A result of Chat Completions can
-// hold only text, so pi 1.10.0 sends the pictures of its tools in the next user message.
+// comesFromTool reports whether the current message is the result of a tool, or follows one. A result in Chat
+// Completions can hold only text, so pi 1.10.0 sends the pictures of its tools in the next user message.
 func (c *fieldCheck) comesFromTool() bool { return holdsResult(c.element) || holdsResult(c.previous) }
 
 // holdsResult reports whether a message or an item of any API has the result of a call.
@@ -313,7 +320,8 @@ func holdsResult(m gjson.Result) bool {
 // isTextDocument reports whether the source of a document of Messages is plain text, which the model can read.
 func isTextDocument(source gjson.Result) bool { return source.Get("type").Str == "text" }
 
-// mediaName returns the same name for the kinds of all APIs. They call a picture image_url, input_image and image.
+// mediaName returns one name for a kind of media, whichever API it comes from. For example, image_url, input_image and
+// image all become image.
 func mediaName(kind string) string {
 	return printableName(strings.TrimSuffix(strings.TrimPrefix(kind, "input_"), "_url"))
 }

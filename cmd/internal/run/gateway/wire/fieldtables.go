@@ -2,10 +2,11 @@ package wire
 
 import "slices"
 
-// This file lists every field of a request. One that it lacks is refused. The fields are those of openai 3.69.1 and
-// anthropic 2.25.0, of protocol.py in vLLM and SGLang, and what LiteLLM 1.113.5, Codex 0.177.3 and pi 1.10.0 add.
+// This file lists every field of a request. A field that it does not list is refused. The fields come from openai
+// 3.69.1 and anthropic 2.25.0, from protocol.py in vLLM and SGLang, and from the requests of LiteLLM 1.113.5, Codex
+// 0.177.3 and pi 1.10.0.
 
-// tables has the fields of each API. A count of tokens has those of its API.
+// tables has the rules for the fields of each API. A request for a count of tokens uses the table of its API.
 var tables = map[API]*table{
 	Chat:        newTable(slices.Concat(commonFields, chatFields)...),
 	Messages:    newTable(slices.Concat(commonFields, messagesFields)...),
@@ -13,7 +14,7 @@ var tables = map[API]*table{
 	Completions: newTable(slices.Concat(commonFields, completionsFields)...),
 }
 
-// The reasons why a field is harmless or counted.
+// These are the reasons why a field is harmless or counted.
 const (
 	forAccount    = "it is about accounts, logs, routing or speed"
 	forCache      = "it is about the vendor's cache"
@@ -30,7 +31,7 @@ const (
 	codexOffers   = "Codex offers it by default; the model is not shown this tool"
 )
 
-// The reasons why a field is refused.
+// These are the reasons why a field is refused. The error tells them to the user.
 const (
 	changesLaw  = "the rows must have the model's own probabilities, so ask for it in the prompt"
 	noStore     = "focus keeps nothing for a program, so send the whole history"
@@ -41,7 +42,7 @@ const (
 	notProvided = "focus has no such service"
 )
 
-// commonFields holds for each API, since vLLM and SGLang take most of these in all of theirs.
+// commonFields has the rules that apply in every API, because vLLM and SGLang take most of these fields in every API.
 var commonFields = []rule{
 	followed("model stream max_tokens max_completion_tokens max_output_tokens stop stop_sequences include_stop_str_in_output n logprobs top_logprobs"),
 	followed("stream_options", followed("include_usage"),
@@ -67,7 +68,7 @@ var jsonSchema = []rule{followed("name description schema"), counted(unconstrain
 var responseFormat = followed("response_format",
 	followed("<text> <json_object>"), followed("<json_schema>", followed("json_schema", jsonSchema...)))
 
-// templateFields reach the chat template.
+// templateFields is the rule for the fields that are passed to the chat template.
 var templateFields = followed("chat_template_kwargs enable_thinking reasoning_effort continue_final_message add_generation_prompt")
 
 var structuredOutputs = followed("structured_outputs", followed("json json_object"), refused(changesLaw, "choice regex grammar structural_tag"))
@@ -143,7 +144,7 @@ var completionsFields = []rule{
 	refused("write the model's own markers for a gap into the prompt", `suffix=""`),
 }
 
-// responsesTools has the tools of Responses that a namespace can hold too.
+// responsesTools has the rules for the tools of Responses that can also stand inside a namespace.
 var responsesTools = []rule{
 	followed("name description"),
 	harmless(allShown, "defer_loading allowed_callers"),
@@ -200,7 +201,7 @@ var responsesFields = []rule{
 	refused(noStore, "conversation prompt background=false background_options"),
 }
 
-// messagesBlocks has the blocks of Messages that a result can hold too.
+// messagesBlocks has the rules for the blocks of Messages that can also stand inside the result of a tool.
 var messagesBlocks = []rule{
 	textBlock, cacheMarks,
 	pictureBlock("<image>",

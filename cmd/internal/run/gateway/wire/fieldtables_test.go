@@ -34,7 +34,7 @@ func (e entry) isListed() bool { return e.names != "" }
 // unlisted adds the path of each key, kind and string of a value that a table lacks.
 func (s sdkTypes) unlisted(found map[string]bool, path string, t *table, v sdkValue) {
 	for _, text := range v.Strings {
-		if len(t.values) > 0 && !find(text, t.values).isListed() {
+		if len(t.values) > 0 && !findEntry(text, t.values).isListed() {
 			found[path+"."+text] = true
 		}
 	}
@@ -64,7 +64,7 @@ func (s sdkTypes) unlisted(found map[string]bool, path string, t *table, v sdkVa
 
 func (s sdkTypes) unlistedKeys(found map[string]bool, path string, keys map[string]sdkValue, lists ...map[string]entry) {
 	for key, v := range keys {
-		switch e := find(key, lists...); {
+		switch e := findEntry(key, lists...); {
 		case e.inner != nil:
 			s.unlisted(found, path+"."+key, e.inner, v)
 		case !e.isListed():
@@ -104,7 +104,7 @@ func TestEachFieldOfTheSDKsIsListed(t *testing.T) {
 	require.NotEmpty(t, sdk.Gets)
 	for _, path := range sdk.Gets {
 		r := httptest.NewRequest(http.MethodGet, path, nil)
-		assert.True(t, RouteOf(r).Kind != Unknown || !IsProbe(r), "add %s to storedThings", path)
+		assert.True(t, RouteOf(r).Kind != Unknown || !IsProbe(r), "add %s to apiResources", path)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// readHeader reads what programs say about a request in its header. Codex also puts its metadata into the
-// body, and that copy goes first.
+// readHeader reads what a program says in the HTTP header: which agent asks, and whether the request is a retry or a
+// compaction. Codex also puts its metadata into the body, and that copy counts if there is one.
 func (r *Request) readHeader(h http.Header, codexMetadataInBody string) {
 	r.Retry = IsRetry(h)
 	r.IdempotencyKey = h.Get("Idempotency-Key")
@@ -72,7 +72,8 @@ func (r *Request) readCodexMetadata(metadata fields, h http.Header) {
 // maxNameLength is the most bytes of a name that a program chooses.
 const maxNameLength = 80
 
-// printableName makes a name that a program chose fit for a summary or a column: short, and in printable ASCII.
+// printableName shortens a name that a program chose, and replaces all but printable ASCII. So the name can stand in a
+// run's summary or in a column.
 func printableName(name string) string {
 	name = name[:min(len(name), maxNameLength)]
 	return strings.Clone(strings.Map(func(r rune) rune {

@@ -57,8 +57,9 @@ func appendList[T any](b []byte, list []T) []byte {
 	return append(b, ']')
 }
 
-// appendString also escapes U+0085, U+2028 and U+2029, at which Python's splitlines would end the
-// line of an event. Clients that read a stream with iter_lines of httpx 0.29.0 split so (httpx/_decoders.py, LineDecoder).
+// appendString appends a JSON string. It also escapes U+0085, U+2028 and U+2029, at which Python's splitlines would end
+// the line of an event. Clients that read a stream with iter_lines of httpx 0.29.0 split lines in that way
+// (httpx/_decoders.py, LineDecoder).
 func appendString(b []byte, s string) []byte {
 	b = append(b, '"')
 	for _, r := range s {
@@ -82,7 +83,7 @@ func writeJSON(w http.ResponseWriter, status int, body object) {
 	_, _ = w.Write(appendJSON(nil, body)) // a client that left needs no answer
 }
 
-// orNull returns nil for an empty text.
+// orNull returns a text as a JSON value, which is null if the text is empty.
 func orNull(s string) any {
 	if s == "" {
 		return nil

@@ -12,7 +12,7 @@ import (
 
 // Token is a token with its logprob.
 type Token struct {
-	// Bytes can be a part of a character.
+	// Bytes is the text of the token. It can be a part of a character.
 	Bytes []byte
 	// Logprob is NaN for the first token of a prompt, which has none.
 	Logprob float32
@@ -78,7 +78,7 @@ func (t Token) logprobsByText() (byText object) {
 	return byText
 }
 
-// withLogprobs adds the tokens of its text to a part of Responses, if there are any.
+// withLogprobs adds logprobs to a content part of a Responses reply, if there are any.
 func withLogprobs(part object, logprobs []object) object {
 	if logprobs == nil {
 		return part

@@ -17,7 +17,7 @@ func (p *parser) messages(top fields) {
 	p.Thinking = top["thinking"].IsObject() && top["thinking"].Get("type").Str != "disabled"
 	p.readThread(top)
 	p.each("tools", top["tools"], func(tool fields) {
-		// A tool with another type has its schema, or runs, on Anthropic's servers.
+		// A tool of any other type is left out, because Anthropic's servers define or run it.
 		if kind := cmp.Or(tool["type"].Str, "custom"); kind != "custom" {
 			return
 		}
@@ -87,7 +87,7 @@ func (p *parser) messagesReply(content gjson.Result) {
 			thoughts = append(thoughts, p.text("thinking", b["thinking"]))
 			reply.ReplyID = cmp.Or(reply.ReplyID, replyIDOf(b["signature"].Str))
 		case "redacted_thinking":
-			// Only Anthropic can read it.
+			// Redacted reasoning is left out, because only Anthropic can read it.
 		case "tool_use":
 			p.addCall(&reply, p.text("id", b["id"]), p.text("name", b["name"]), b["input"])
 		default:
@@ -128,7 +128,7 @@ func (f messagesFormat) body(a *Answer) object {
 	if r.Reasoning != "" {
 		content = append(content, object{"type", "thinking", "thinking", r.Reasoning, "signature", newID("sig", r.ID)})
 	}
-	// Scripts read content[0].text, so a reply without calls has a text.
+	// Scripts read content[0].text, so a reply without tool calls always has a block of text, even an empty one.
 	if r.Text != "" || len(r.Calls) == 0 {
 		content = append(content, object{"type", "text", "text", r.Text})
 	}

@@ -15,8 +15,9 @@ func NoRoute(method, path string) *Error {
 	return err
 }
 
-// storedThings has the first parts of the paths that openai 3.69.1 and anthropic 2.22.0 ask with GET, without models.
-var storedThings = strings.Fields(`agents assistants audio batches chat chatkit compliance containers conversations
+// apiResources has the first parts of the paths that openai 3.69.1 and anthropic 2.22.0 request with GET, apart from
+// /models. A GET with such a part is no probe.
+var apiResources = strings.Fields(`agents assistants audio batches chat chatkit compliance containers conversations
 	deployment_runs deployments dreams environments evals files fine_tuning live memory_stores messages organization
 	organizations projects responses safety sessions skills threads tunnels user_profiles vaults vector_stores videos
 	webhook_endpoints webhook_event_types`)
@@ -27,5 +28,5 @@ func IsProbe(r *http.Request) bool {
 	if r.Method != http.MethodGet {
 		return r.Method == http.MethodOptions
 	}
-	return !slices.ContainsFunc(strings.Split(r.URL.Path, "/"), func(part string) bool { return slices.Contains(storedThings, part) })
+	return !slices.ContainsFunc(strings.Split(r.URL.Path, "/"), func(part string) bool { return slices.Contains(apiResources, part) })
 }

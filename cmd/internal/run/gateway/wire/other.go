@@ -8,7 +8,8 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// modelRoutes are the routes on which a model is only asked. A route stands before the shorter ones that it ends with.
+// modelRoutes are the routes that only ask a model and store nothing, so that they may be passed on to another server.
+// A route stands before the shorter routes that it ends with.
 var modelRoutes = []string{
 	"/chat/completions", "/completions", "/messages", "/messages/count_tokens",
 	"/responses", "/responses/input_tokens", "/responses/compact", "/embeddings", "/rerank", "/moderations",
@@ -57,8 +58,8 @@ func WithModel(body []byte, name string) []byte {
 	return append(out, body[copied:]...)
 }
 
-// Texts returns the keys and values of a valid body in their order, with strings unescaped. A list of numbers, such as
-// the ids of a text, is one value.
+// Texts returns all keys and values of a valid JSON body in their order, with strings unescaped. A list of numbers,
+// such as token ids, is one value.
 func Texts(body []byte) (texts []string) {
 	var walk func(key, value gjson.Result) bool
 	walk = func(key, value gjson.Result) bool {

@@ -26,16 +26,18 @@ const (
 // fields is a JSON object. A key that it lacks reads as null.
 type fields = map[string]gjson.Result
 
-// parser fills a request. It keeps the first error, and its methods go on with empty values.
+// parser reads a body into a [Request]. It keeps the first error, and after an error its methods go on with empty
+// values.
 type parser struct {
 	*Request
 	err *Error
-	// list and index are the element of the body that is being read.
+	// list and index name the element of the body that is being read, such as messages[3], for the text of an error.
 	list  string
 	index int
-	// ignoredFields has the names that the user has declared harmless.
+	// ignoredFields has the names from player.ignore_fields, which are counted and not refused.
 	ignoredFields []string
-	// pictures may be nil. decoded counts the pictures that were read from base64.
+	// pictures has the session's earlier pictures, and is nil if the model is shown only text. decoded counts the
+	// pictures of this request that were read from base64.
 	pictures *Pictures
 	decoded  int
 }
@@ -83,7 +85,8 @@ func (rt Route) Parse(body []byte, h http.Header) (*Request, error) {
 // maxFastDepth is the deepest nesting that gjson is trusted with.
 const maxFastDepth = 10000
 
-// validJSON uses gjson where it can. That is faster, but has no limit on the depth of its recursion.
+// validJSON reports whether a body is valid JSON. It uses gjson if the body has few brackets: gjson is faster than
+// package json, but has no limit on the depth of its recursion.
 func validJSON(body []byte) bool {
 	brackets := bytes.Count(body, []byte("[")) + bytes.Count(body, []byte("{"))
 	if brackets > maxFastDepth {
@@ -130,7 +133,7 @@ func (p *parser) refuse(format string, args ...any) {
 	}
 }
 
-// refuseField records the error of [Refuse].
+// refuseField records that the value of a field cannot be served, unless there is an error already; see [Refuse].
 func (p *parser) refuseField(name, format string, args ...any) {
 	if p.err == nil {
 		p.err = Refuse(name, format, args...)
@@ -146,6 +149,7 @@ func (p *parser) refuseType(name, want string) {
 	p.err.Param = cmp.Or(p.err.Param, name)
 }
 
+// flag reads a field that is true or false. A missing field is false.
 func (p *parser) flag(name string, v gjson.Result) bool {
 	if v.Type != gjson.Null && !v.IsBool() {
 		p.refuseType(name, "true or false")
@@ -153,7 +157,8 @@ func (p *parser) flag(name string, v gjson.Result) bool {
 	return v.Type == gjson.True
 }
 
-// count returns 0 for a number below 1, which some clients send for "no limit".
+// count reads a field that is a whole number. It returns 0 for a number below 1, which some clients send for "no
+// limit".
 func (p *parser) count(name string, v gjson.Result) int {
 	if v.Type != gjson.Null && (v.Type != gjson.Number || v.Num != math.Trunc(v.Num)) {
 		p.refuseType(name, "a whole number")
@@ -161,7 +166,7 @@ func (p *parser) count(name string, v gjson.Result) int {
 	return int(min(max(v.Num, 0), math.MaxInt32))
 }
 
-// text returns a copy of a string.
+// text reads a field that is a string. The result shares no memory with the body, and is empty for a missing field.
 func (p *parser) text(name string, v gjson.Result) string {
 	switch {
 	case v.Type == gjson.Null:
@@ -213,7 +218,7 @@ func (p *parser) each(name string, v gjson.Result, read func(fields)) {
 	})
 }
 
-// content joins the texts of a string or a list of blocks.
+// content reads a field that is a string or a list of blocks, and returns its texts joined by the separator.
 func (p *parser) content(name string, v gjson.Result, separator string) string {
 	if !v.IsArray() {
 		return p.text(name, v)
@@ -257,14 +262,15 @@ func join(texts []string, separator string) string {
 // addText adds a system or user message.
 func (p *parser) addText(role, text string) { p.addContent(role, rollout.Message{Content: text}) }
 
-// addContent is like addText, for a content that may have pictures.
+// addContent adds a system or user message whose content may have pictures. It drops Claude Code's billing line from a
+// system message.
 func (p *parser) addContent(role string, content rollout.Message) {
 	switch role {
 	case "user":
 		content.Role = rollout.RoleUser
 		p.add(content)
 	case "system", "developer":
-		// The rest of that line changes between requests. In the prompt, each change would start a new row.
+		// The billing line changes between requests. In the prompt, each change would start a new training sequence.
 		if strings.HasPrefix(content.Content, billingLine) && content.Pictures == nil {
 			_, content.Content, _ = strings.Cut(content.Content, "\n")
 			if content.Content == "" {
@@ -300,7 +306,7 @@ func (p *parser) addCall(m *Message, id, name string, arguments gjson.Result) {
 	m.ReplyID = cmp.Or(replyIDOf(id), m.ReplyID)
 }
 
-// addTool adds a tool. One without a schema takes no arguments.
+// addTool adds a tool to the request. A tool without a schema takes no arguments.
 func (p *parser) addTool(name string, description, parameters gjson.Result) {
 	if name == "" {
 		p.refuse("a tool has no name")

@@ -13,8 +13,8 @@ import (
 
 // This file puts names in the place of pictures in JSON that is kept, so that no base64 stays in memory.
 
-// withStoredPictures returns the input of Responses with the names under which a [Store] keeps pictures. A picture
-// that cannot be used stays, and is refused when its item is read.
+// withStoredPictures returns the input of a Responses request in which each picture is replaced by its name in the
+// session's [Pictures]. A picture that cannot be used stays, and is refused when its item is read.
 func (p *parser) withStoredPictures(input gjson.Result) gjson.Result {
 	if !input.IsArray() || !strings.Contains(input.Raw, `"input_image"`) {
 		return input
@@ -32,7 +32,7 @@ func (p *parser) withStoredPictures(input gjson.Result) gjson.Result {
 	}))
 }
 
-// withDataURLs returns an item of a [Store] with its pictures in place of their names.
+// withDataURLs returns an item of a [Store] in which the name of each picture is replaced by a data URL.
 func (all *Pictures) withDataURLs(item string) (_ string, err error) {
 	if all == nil || !strings.Contains(item, storedPrefix) {
 		return item, nil
@@ -49,8 +49,8 @@ func (all *Pictures) withDataURLs(item string) (_ string, err error) {
 	return list[1 : len(list)-1], err
 }
 
-// replacePictures returns a list of items of Responses with another image_url in each picture. replace returns a text
-// that needs no escapes, or an empty one to keep the old.
+// replacePictures returns a list of Responses items in which the image_url of each picture is replaced. replace gets
+// the old value. It returns a text that needs no JSON escapes, or an empty text to keep the old value.
 func replacePictures(items string, replace func(string) string) string {
 	var out strings.Builder
 	copied := 0
@@ -108,7 +108,7 @@ func WithHashedFiles(body []byte) []byte {
 // IsHashedFile reports whether a text is what [WithHashedFiles] has written for a file.
 func IsHashedFile(text string) bool { return strings.HasPrefix(text, hashedPrefix) }
 
-// isEncodedFile looks at the beginning of a JSON string.
+// isEncodedFile reports whether a quoted JSON string begins like a data URL or like a picture in base64.
 func isEncodedFile(quoted string) bool {
 	// So many characters of base64 hold the bytes that name a format.
 	const magicLength = 32

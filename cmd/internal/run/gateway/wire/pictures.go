@@ -15,7 +15,7 @@ import (
 // This file follows chat_completion_content_part_image_param.py and response_input_image_param.py of openai 3.69.1,
 // and image_block_param.py of anthropic 2.22.0.
 
-// The names under which pictures are counted and refused. player.ignore_fields can list each.
+// These are the names under which pictures are counted and refused. player.ignore_fields can list each of them.
 const (
 	// PictureField stands for all pictures.
 	PictureField = "image"
@@ -34,7 +34,8 @@ type Pictures struct {
 	AreShown func() bool
 
 	mu sync.Mutex
-	// byText has each picture by the hash of the base64 that it came as, and byHash by its own.
+	// byText has each picture by the hash of the base64 text that it came as. byHash has each picture by the hash of
+	// its bytes.
 	byText map[[sha256.Size]byte]rollout.Picture
 	byHash map[string]rollout.Picture
 }
@@ -62,7 +63,8 @@ func (all *Pictures) decode(text string) (rollout.Picture, error) {
 		all.byText = map[[sha256.Size]byte]rollout.Picture{}
 		all.byHash = map[string]rollout.Picture{}
 	}
-	// All messages share one file, so its bytes leave the memory when the run stores any of them.
+	// All messages with this picture share one file object. So the bytes leave the memory as soon as the run has stored
+	// the picture for any of them.
 	if _, ok := all.byHash[decoded.SHA256]; !ok {
 		all.byHash[decoded.SHA256] = decoded
 	}
@@ -70,7 +72,8 @@ func (all *Pictures) decode(text string) (rollout.Picture, error) {
 	return all.byText[key], nil
 }
 
-// hashOfText does not copy the whole text, which can have megabytes.
+// hashOfText returns the SHA-256 of a text. It hashes piece by piece, to avoid a copy of a text that can have
+// megabytes.
 func hashOfText(text string) [sha256.Size]byte {
 	h := sha256.New()
 	var piece [4096]byte
@@ -82,7 +85,7 @@ func hashOfText(text string) [sha256.Size]byte {
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
-// storedPrefix and a hash stand for a picture in the items of a [Store].
+// storedPrefix begins the name of a picture in the items of a [Store]. The picture's hash follows it.
 const storedPrefix = "focus-picture:"
 
 // stored returns the picture that a text in an item of a [Store] stands for.
@@ -106,7 +109,8 @@ func isPictureKind(kind string) bool {
 	return kind == "image_url" || kind == "input_image" || kind == "image"
 }
 
-// readPicture returns the picture of a block. Without one, the request is refused or the picture is counted.
+// readPicture returns the picture of a block. If the block has no picture that can be used, it refuses the request or
+// counts the picture as ignored, and returns false.
 func (p *parser) readPicture(b fields) (_ rollout.Picture, ok bool) {
 	text, fileID := b["image_url"], b["file_id"]
 	switch source := b["source"]; {
@@ -149,7 +153,8 @@ func isAddress(text string) bool {
 	return !strings.HasPrefix(text, "data:") && strings.Contains(text[:min(len(text), 32)], ":")
 }
 
-// omitPicture refuses a request for a picture that the model cannot be shown, unless the job lists the name.
+// omitPicture refuses a request because of a picture that the model cannot be shown. If player.ignore_fields lists the
+// name, it only counts the picture.
 func (p *parser) omitPicture(name, why string) {
 	if slices.Contains(p.ignoredFields, name) {
 		p.ignore(name)
@@ -167,7 +172,8 @@ func (r *Request) CheckPictureCount() error {
 	for _, m := range r.Messages {
 		count += len(m.Pictures)
 		if count > picture.MaxInRollout || slices.ContainsFunc(m.Pictures, isUndecoded) {
-			// Unlike the window, this limit is one of focus. So the rollout is not scored, and the model does not learn it.
+			// Unlike the context length, this limit comes from focus and not from the model. So the rollout is not
+			// scored, and the model does not learn the limit.
 			err := Errorf(BadRequest, "the request has %v: let the program drop old ones", picture.ErrTooMany)
 			err.Name = "image.count"
 			return err
@@ -200,8 +206,8 @@ func (p *parser) addBlock(to *content, b fields) {
 	to.addText(omitted(PictureField))
 }
 
-// content joins blocks. A newline stands between two texts. None stands beside a picture, as in the chat templates
-// of vision-language models, so a task gives the same prompt with a program as without one.
+// content collects the blocks of one message. A newline stands between two texts. No newline stands beside a picture,
+// as in the chat templates of vision-language models, so a task gives the same prompt with a program as without one.
 type content struct {
 	texts    []string
 	length   int

@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// repeated has the fields of a request that its response repeats.
+// repeated has the fields of a Responses request that the response must repeat.
 type repeated struct {
 	// tools and toolChoice are JSON. Each turn keeps them, and they seldom change, so equal ones share their memory.
 	tools, toolChoice unique.Handle[string]

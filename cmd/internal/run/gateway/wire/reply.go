@@ -20,27 +20,28 @@ const (
 	StopString
 )
 
-// Reply is a whole turn.
+// Reply is one complete reply of the model, in a form that belongs to no API.
 type Reply struct {
 	// ID has letters and digits only, and is unique in its session.
 	ID              string
 	Reasoning, Text string
-	// Calls have a JSON object as their arguments. One without an id gets its [CallID].
+	// Calls are the tool calls, each with a JSON object as its arguments. A call without an id gets its [CallID].
 	Calls      []rollout.ToolCall
 	Finish     Finish
 	StopString string
 
-	// Echo is the prompt, if [Choices.Echo] asks for it. Tokens are those of Echo and Text, if [Choices.Logprobs] does.
+	// Echo is the text of the prompt, if [Choices.Echo] asks for it. Tokens has the tokens of Echo and Text with their
+	// logprobs, if [Choices.Logprobs] asks for them.
 	Echo   string
 	Tokens []Token
 
 	PromptTokens, OutputTokens int
-	// ReasoningTokens is a part of OutputTokens. Only Responses tells it.
+	// ReasoningTokens counts the output tokens that are reasoning. Only the Responses API reports it.
 	ReasoningTokens int
 }
 
-// idMarker tells our ids from those that a program makes up. An id of ours is KIND_focusREPLY, and that of
-// a call is KIND_focusREPLY_POSITION.
+// idMarker marks the ids that focus makes, so that they differ from the ids that a program makes up. An id of focus has
+// the form KIND_focusREPLY, and the id of a tool call KIND_focusREPLY_POSITION.
 const idMarker = "focus"
 
 // CallID returns the id for a call of a reply.
@@ -49,7 +50,7 @@ func CallID(replyID string, i int) string { return newID("call", replyID) + "_" 
 // newID returns the id for a part of a reply. kind is the prefix that the API has for such a part.
 func newID(kind, replyID string) string { return kind + "_" + idMarker + replyID }
 
-// replyIDOf returns the id of the reply in an id of ours, and an empty string for any other id.
+// replyIDOf returns the [Reply.ID] that an id of focus contains. It returns an empty string for any other id.
 func replyIDOf(id string) string {
 	_, rest, _ := strings.Cut(id, "_")
 	rest, found := strings.CutPrefix(rest, idMarker)
@@ -81,7 +82,7 @@ func (r *Request) Sent(reply Reply) Message {
 		if len(call.Arguments) == 0 {
 			call.Arguments = []byte("{}")
 		}
-		// The program gets only the free text of such a call, so other arguments cannot come back.
+		// The program gets only the free text of a custom tool's call, so any other arguments could not come back.
 		if r.toolForms[call.Name].custom {
 			call.Arguments = appendJSON(nil, object{"input", customInput(call)})
 		}

@@ -15,8 +15,9 @@ type Request struct {
 	Messages []Message
 	// Prompts stand in place of the messages in Completions.
 	Prompts []Prompt
-	// Tools are in the order of the request. A tool in a namespace is named NAMESPACE__NAME, and
-	// one that takes free text has the one argument "input". The reply has their own form again.
+	// Tools are in the order of the request, and all have the form of plain functions. A tool in a namespace is named
+	// NAMESPACE__NAME, and a tool that takes free text has the one argument "input". The reply gives each call its
+	// original form again.
 	Tools  []rollout.ToolSchema
 	Stream bool
 	// MaxTokens is 0 if the program sets no limit.
@@ -26,8 +27,8 @@ type Request struct {
 	Shape Shape
 	// Thinking is true if the program is sent the reasoning of the reply.
 	Thinking bool
-	// Previous is the [Reply.ID] that previous_response_id or a thread names, or that id if it is not ours.
-	// See [Request.PrependHistory].
+	// Previous is the [Reply.ID] that previous_response_id or a thread names. If focus has not made that id, Previous
+	// is the id as the program sent it. See [Request.PrependHistory].
 	Previous string
 	// Ignored names each field, tool and block that has no effect, once.
 	Ignored []string
@@ -52,12 +53,12 @@ type Request struct {
 	toolForms map[string]toolForm
 	// legacyCalls is true if the tools are in the older field functions of Chat.
 	legacyCalls bool
-	// repeated is set in a request of Responses.
+	// repeated has the fields that a response of the Responses API repeats.
 	repeated repeated
 	// store keeps the response to a request of Responses, with the items of its input. It may be nil.
 	store *Store
 	input storedInput
-	// thread is set if a request of Messages creates or continues one. store keeps it too.
+	// thread is set if a request of Messages creates or continues a thread. The store keeps it for the next request.
 	thread *thread
 }
 
@@ -65,7 +66,8 @@ type Request struct {
 // sent, and may be invalid JSON.
 type Message struct {
 	rollout.Message
-	// ReplyID is the [Reply.ID] that the ids or the signature of an assistant message hold, if any.
+	// ReplyID is the [Reply.ID] that an assistant message carries in its ids or in the signature of its reasoning. It
+	// may be empty.
 	ReplyID string
 }
 
@@ -82,10 +84,11 @@ func (r *Request) PrependHistory(earlier []Message) {
 	orderResults(r.Messages)
 }
 
-// orderResults sorts the results behind each reply by its calls, and gives them the names of their tools.
+// orderResults sorts the tool results behind each reply into the order of its calls, and gives them the names of their
+// tools.
 //
-// Claude Code sends the results of parallel calls in the order in which they were done. Many chat templates
-// show no ids, so the model would take the result of the second call for that of the first.
+// Claude Code sends the results of parallel calls in the order in which they were done. Many chat templates show no
+// ids, so the model would take the result of the second call for the result of the first.
 func orderResults(messages []Message) {
 	for i, m := range messages {
 		if len(m.ToolCalls) == 0 {
@@ -123,8 +126,9 @@ func orderByCalls(results []Message, calls []rollout.ToolCall) {
 	}
 }
 
-// OneSystem rewrites messages for a template that takes a system message only at the start. It
-// joins those at the start. A later one is user text, and is joined with the user messages beside it.
+// OneSystem rewrites messages for a chat template that takes a system message only at the start. It joins the system
+// messages at the start into one. A later system message becomes user text, and is joined with the user messages beside
+// it.
 func OneSystem(messages []rollout.Message) []rollout.Message {
 	var out []rollout.Message
 	lastHasSystemText := false

@@ -11,7 +11,8 @@ import (
 
 // This file follows openai/types/responses/response_create_params.py of openai 3.69.1.
 
-// toolForm is what Responses calls a tool that templates see as a plain function.
+// toolForm is the original form of a tool that the chat template sees as a plain function: a tool in a namespace, or
+// one that takes free text.
 type toolForm struct {
 	namespace, name string
 	// custom is true if the tool takes free text.
@@ -34,7 +35,8 @@ func (p *parser) customArguments(input gjson.Result) gjson.Result {
 	return gjson.ParseBytes(appendJSON(nil, object{"input", p.text("input", input)}))
 }
 
-// customInput returns the free text of a call. If the model wrote other arguments, the tool gets those.
+// customInput returns the free text of a call of a custom tool, which is its argument "input". If the model wrote other
+// arguments, the result is their JSON.
 func customInput(c rollout.ToolCall) string {
 	if input := gjson.GetBytes(c.Arguments, "input"); input.Type == gjson.String {
 		return input.Str
@@ -100,7 +102,8 @@ type pendingReply struct {
 	texts, thoughts []string
 }
 
-// joinReply starts a reply, or goes on with it. An item with the id of another reply starts that one.
+// joinReply makes the next item of the input a part of the pending reply. If the item carries the id of another reply,
+// the pending reply ends first, and a new one begins.
 func (p *parser) joinReply(reply *pendingReply, replyID string) {
 	if replyID != "" && reply.ReplyID != "" && replyID != reply.ReplyID {
 		p.endReply(reply)

@@ -9,10 +9,11 @@ import (
 // openai/types/responses of openai 3.69.1.
 type responsesFormat struct{}
 
-// outputItem is an item of a reply, and how a stream builds it.
+// outputItem is one item in the output of a Responses reply, with what a stream needs to send it piece by piece.
 type outputItem struct {
 	id string
-	// fixed has the fields that do not change. atStart and atEnd have the others, before and after the text.
+	// fixed has the fields that stay the same while the item is streamed. atStart and atEnd have the other fields, as
+	// they are before and after its text is sent.
 	fixed, atStart, atEnd object
 	// text is sent in the events response.TEXTEVENT.delta and response.TEXTEVENT.done. The second has it under textKey.
 	text, textEvent, textKey string
@@ -100,7 +101,7 @@ func callItem(r Reply, i int, form toolForm) outputItem {
 	return item
 }
 
-// with returns the item with the fields of its start or of its end.
+// with returns the JSON object of the item, with the changing fields atStart or atEnd.
 func (it outputItem) with(changing object) object {
 	return slices.Concat(object{"id", it.id}, it.fixed, changing)
 }
@@ -133,7 +134,7 @@ func (f responsesFormat) open(a *Answer) {
 	a.event("response.created", "response", f.response(a, "in_progress", nil))
 }
 
-// ping is an event, because the idle timer of Codex 0.177.3 does not count comments.
+// ping appends an event as a keep-alive, because the idle timer of Codex 0.177.3 does not count comments in the stream.
 func (f responsesFormat) ping(a *Answer) {
 	a.event("response.in_progress", "response", f.response(a, "in_progress", nil))
 }

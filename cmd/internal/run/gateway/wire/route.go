@@ -50,7 +50,7 @@ type Route struct {
 	Kind Kind
 	// Store has the earlier responses of the session. Without it, a request can name none of their items.
 	Store *Store
-	// IgnoredFields are counted in place of being refused.
+	// IgnoredFields names the fields that are counted as ignored, although focus would otherwise refuse them.
 	IgnoredFields []string
 	// Pictures has the earlier pictures of the session. Without it, the model is shown only text.
 	Pictures *Pictures
@@ -65,7 +65,8 @@ var postRoutes = map[string]Route{
 	"/responses/input_tokens": {API: Responses, Kind: CountTokens},
 }
 
-// RouteOf looks at the end of the path, so a base URL may have any prefix, with or without /v1.
+// RouteOf returns the route of a request. It looks only at the end of the path, so a base URL may have any prefix, with
+// or without /v1.
 func RouteOf(r *http.Request) Route {
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	// Both vendors have /v1/models, in different forms. Only the clients of Anthropic send this header.
@@ -80,7 +81,7 @@ func RouteOf(r *http.Request) Route {
 				return route
 			}
 		}
-		// The path of Chat Completions has this end too, so it goes first.
+		// The path of Chat Completions also ends with /completions, so this test comes after the table.
 		if strings.HasSuffix(path, "/completions") {
 			return Route{API: Completions, Kind: Generate}
 		}
@@ -109,7 +110,8 @@ type Model struct {
 	Name string
 	// Window is the most tokens of a prompt with its reply; 0 is unknown.
 	Window int
-	// Listed has the other names of the job. They follow the policy, because some programs take the first model.
+	// Listed has the other models that the job names. They are listed after the policy, because some programs take the
+	// first model.
 	Listed []Model
 }
 
@@ -131,8 +133,9 @@ func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model
 	return true
 }
 
-// writeModels answers a request for the list of models or for one model. The forms are those of
-// openai/types/model.py, with max_model_len of vLLM, and anthropic/types/model_info.py. Programs compact by the window.
+// writeModels answers a request for the list of models or for one model. It follows openai/types/model.py, with
+// max_model_len of vLLM, and anthropic/types/model_info.py. Programs read the context length there, to decide when they
+// compact.
 func (api API) writeModels(w http.ResponseWriter, r *http.Request, model Model) {
 	names := slices.Insert(slices.Clone(model.Listed), 0, Model{Name: model.Name, Window: model.Window})
 	path := strings.TrimSuffix(r.URL.Path, "/")
@@ -192,7 +195,7 @@ func ReadBody(r *http.Request, limit int64) ([]byte, error) {
 	default:
 		return nil, Errorf(Encoding, "Content-Encoding %.40q is not supported: use gzip or none", encoding)
 	}
-	// A length that was only announced reserves at most 1 MiB.
+	// The client may announce more than it sends, so its Content-Length reserves at most 1 MiB.
 	body := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), 1<<20)+bytes.MinRead))
 	if _, err := body.ReadFrom(io.LimitReader(from, limit+1)); err != nil {
 		return nil, Errorf(BadRequest, "read the body: %v", err)

@@ -43,7 +43,8 @@ const (
 type Format struct {
 	// JSON is false if the reply may be any text.
 	JSON bool
-	// Schema is on one line, as Python writes it. Without it, any object will do.
+	// Name, Description and Schema describe the JSON schema of the reply. Schema is on one line, as Python writes it.
+	// If it is empty, any JSON object will do.
 	Name, Description, Schema string
 }
 
@@ -56,7 +57,7 @@ type Variable struct {
 	Field string
 }
 
-// Names that a request gives to [Variable.Name] and [Variable.Field].
+// These are the values of [Variable.Name] and [Variable.Field] that the gateway treats in a special way.
 const (
 	EnableThinking = "enable_thinking"
 	TemplateKwargs = "chat_template_kwargs"
@@ -97,7 +98,7 @@ func (p *parser) format(top fields) {
 	p.schema("guided_json", top["guided_json"])
 }
 
-// typedFormat reads a format that says its type.
+// typedFormat reads a response format that is an object with the key "type", such as {"type": "json_object"}.
 func (p *parser) typedFormat(name string, v gjson.Result) {
 	if v.Type == gjson.Null {
 		return
@@ -137,8 +138,8 @@ func (p *parser) schema(name string, v gjson.Result) {
 	p.Shape.Format.Schema = p.oneLine(name, text)
 }
 
-// oneLine writes JSON as chat templates write the schemas of tools. So its spelling in the request does not matter,
-// and the model reads "é" in place of "\u00e9".
+// oneLine rewrites JSON on one line, as chat templates write the schemas of tools. So the spelling of the JSON in the
+// request does not matter, and the model reads "é" in place of "\u00e9".
 func (p *parser) oneLine(name, text string) string {
 	line, err := pyjson.Format{MaxDepth: maxValueDepth}.Append(nil, json.NewDecoder(strings.NewReader(text)))
 	if err != nil {
@@ -262,7 +263,8 @@ func (p *parser) prefill(top fields) {
 	switch {
 	case field != "":
 	case p.API == Messages:
-		// This API always continues, and takes messages of one role in a row as one.
+		// The Messages API always continues a last assistant message, and takes consecutive messages of one role as
+		// one.
 		first := last
 		for first > 0 && p.Messages[first-1].Role == rollout.RoleAssistant {
 			first--
@@ -307,7 +309,8 @@ func (p *parser) fieldThatContinues(top fields) string {
 	return ""
 }
 
-// isUnfinished follows should_continue_final_message of vLLM 0.32.0, in entrypoints/openai/responses/utils.py.
+// isUnfinished reports whether the status of a Responses item asks the model to continue it. It follows
+// should_continue_final_message of vLLM 0.32.0, in entrypoints/openai/responses/utils.py.
 func isUnfinished(item fields) bool {
 	status := item["status"].Str
 	return status == "in_progress" || status == "incomplete"

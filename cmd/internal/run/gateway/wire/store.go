@@ -31,7 +31,7 @@ type storedResponse struct {
 	reply   Reply
 }
 
-// put keeps the response that a is about to send.
+// put keeps the response that an answer is about to send, and its thread if it has one.
 func (s *Store) put(a *Answer) {
 	if s != nil && a.req.thread != nil {
 		s.putThread(a.id, a.req.thread)
@@ -67,7 +67,8 @@ func (s *Store) item(id string) string {
 	return s.inputItem(id)
 }
 
-// isReference reports whether an item only names another one. The SDK's type for it requires no more than the id.
+// isReference reports whether an item of a Responses input only names another item. The SDK's type for such a reference
+// requires no field but the id.
 func isReference(item fields) bool {
 	if item["type"].Type == gjson.Null {
 		return item["id"].Exists() && !item["role"].Exists()

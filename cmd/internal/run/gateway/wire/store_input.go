@@ -18,7 +18,8 @@ import (
 // a picture by its name.
 type storedInput []string
 
-// keepInput keeps the input for the list of its items, unless the program says store: false.
+// keepInput keeps the input of a Responses request, so that the program can list its items later. It keeps nothing if
+// the program says store: false.
 func (p *parser) keepInput(top fields) {
 	if p.store == nil || top["store"].Type == gjson.False {
 		return
@@ -34,7 +35,8 @@ func (p *parser) keepInput(top fields) {
 	})
 }
 
-// share returns the JSON of an item, in the one copy that the session has of it.
+// share returns the JSON of an item of an input. Equal items of one session share one string, and a reference is
+// replaced by the item that it names.
 func (s *Store) share(item gjson.Result) string {
 	s.mu.Lock()
 	shared, known := s.inputs[item.Raw]
@@ -63,7 +65,8 @@ func (s *Store) share(item gjson.Result) string {
 // because such an item is no part of the reply of that response.
 const inputIDPrefix = "item_"
 
-// inputItem returns the JSON of the item of an input that has an id, or an empty string. The caller holds s.mu.
+// inputItem returns the JSON of the item with this id among the inputs of the session, or an empty string. The caller
+// holds s.mu.
 func (s *Store) inputItem(id string) string {
 	if place, ours := strings.CutPrefix(id, inputIDPrefix); ours {
 		response, position, _ := strings.Cut(place, "_")
@@ -90,7 +93,8 @@ func (s *Store) inputItem(id string) string {
 // listedItem is the JSON of an item of an input, with the id under which it is listed.
 type listedItem struct{ id, text string }
 
-// withAllFields returns an item with the fields that a request may leave out.
+// withAllFields returns an item of an input as the API lists it, with the fields filled in that a request may leave
+// out.
 func withAllFields(id string, given gjson.Result) object {
 	item := object{"id", id, "type", cmp.Or(given.Get("type").Str, "message"), "status", cmp.Or(given.Get("status").Str, "completed")}
 	given.ForEach(func(key, value gjson.Result) bool {

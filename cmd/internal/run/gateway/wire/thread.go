@@ -7,16 +7,17 @@ import (
 )
 
 // This file follows anthropic/lib/threads/_thread_state.py of anthropic 2.25.0, whose tool runner starts a thread by
-// default. A request that continues one has only the new messages. The system prompt, the tools and the history
-// are those of the reply that it names.
+// default. A request that continues a thread has only the new messages. It takes over the system prompt, the tools and
+// the history from the reply that it names.
 
 // thread is what a later request takes over from a request of Messages, apart from its messages.
 type thread struct {
-	// tools is the JSON of that field.
+	// tools is the JSON of the field tools in the thread's first request.
 	tools string
 }
 
-// readThread reads the field thread, and gives top the tools of the thread that the request continues.
+// readThread reads the field thread. If the request continues a thread, it puts the tools of that thread into top, as
+// if the request had sent them.
 func (p *parser) readThread(top fields) {
 	switch top["thread"].Get("type").Str {
 	case "create":

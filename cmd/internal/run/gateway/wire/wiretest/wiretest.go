@@ -27,7 +27,7 @@ type Capture struct {
 	Body   []byte
 	// Reply is what the program was sent. It is nil if that was an error.
 	Reply *wire.Reply
-	// Continues is the request whose reply is the newest that this history holds, or -1.
+	// Continues is the position of the earlier capture whose reply is the last one in this request's history, or -1.
 	Continues int
 	// Tolerated names what the program changed in the replies of its history.
 	Tolerated []string
