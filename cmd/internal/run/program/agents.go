@@ -30,7 +30,8 @@ func (p *Player) withOwnScores(s rollout.State, end exit) rollout.State {
 
 // warnOfUncertainMain warns at the first rollout whose reward may have read the wrong conversation.
 func (p *Player) warnOfUncertainMain(ctx context.Context, s rollout.State) {
-	// Without a reward of the job, the program or the tests score the rollout, and they read no conversation.
+	// If the job has no reward of its own, the program or the tests score the rollout. Neither of them reads a
+	// conversation, so no warning is needed.
 	if tally.UncertainMain.In(s.Counts) == 0 || p.job.MustReward {
 		return
 	}

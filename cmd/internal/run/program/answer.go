@@ -13,21 +13,22 @@ import (
 	"focus/rollout"
 )
 
-// takeOutput is the advice of the warnings about an answer in the output.
-const takeOutput = "write a reward with the parameter `output`, such as `def score(output, answer)`; see \"Output and failures\" in `focus help reference/programs`"
+// outputAdvice ends the warnings that say that a program's answer may be in its output and not in its last reply.
+const outputAdvice = "write a reward with the parameter `output`, such as `def score(output, answer)`; see \"Output and failures\" in `focus help reference/programs`"
 
 // AnswerReader lets a built-in reward, which reads the last reply, read the output of a program in its place.
 type AnswerReader struct {
 	Reward reward.Reward
-	// Printed says that the output is that of a command, which can have logs before the answer.
+	// Printed says that the output is the standard output of a command, which can have logs before the answer.
 	Printed bool
 	// Whole says that an answer has many lines, as code has. It is then not looked for in the last line.
 	Whole    bool
 	Warnings *notice.Channel
 }
 
-// Score scores the last reply if it answers in words, and otherwise the output. Each sample has one reading, which
-// does not depend on whether it is right: with the best of two, the model could give two answers.
+// Score scores the last reply of each sample if that reply has text and no tool call, and otherwise the program's
+// output. The choice does not depend on which of the two is right. If the better one counted, the model could give two
+// answers.
 func (r *AnswerReader) Score(ctx context.Context, samples []reward.Sample) []reward.Score {
 	read := slices.Clone(samples)
 	for i, s := range samples {
@@ -50,8 +51,8 @@ func ReplyOrOutput(s reward.Sample) string {
 	return s.Answer()
 }
 
-// hasOutput reports whether a program has ended with a result. One that has crashed or was ended has only printed
-// logs, and the right number can be among them by chance, as the result of a tool.
+// hasOutput reports whether a program has ended by itself with an output that is not blank. A program that has crashed
+// or was ended has only printed logs, and the right number can be among them by chance, as the result of a tool.
 func hasOutput(s reward.Sample) bool {
 	return s.Stop == rollout.StopAnswered && s.Output != nil && strings.TrimSpace(*s.Output) != ""
 }
@@ -69,6 +70,7 @@ func answersInWords(s reward.Sample) bool {
 	return false
 }
 
+// withAnswer returns a sample whose only reply is this answer.
 func withAnswer(s reward.Sample, answer string) reward.Sample {
 	s.Completion = []rollout.Message{{Role: rollout.RoleAssistant, Content: answer}}
 	return s
@@ -97,7 +99,8 @@ func (r *AnswerReader) scoreOf(ctx context.Context, s reward.Sample, answer stri
 	return r.Reward.Score(ctx, []reward.Sample{withAnswer(s, answer)})[0]
 }
 
-// warnOfOtherReading warns, once for each cause, if what was scored may not be the answer of the program.
+// warnOfOtherReading warns, once for each cause, if the text that was scored may not be the program's answer. read is
+// that text, and got is its score.
 func (r *AnswerReader) warnOfOtherReading(ctx context.Context, s reward.Sample, read string, got reward.Score) {
 	warn := func(cause, format string, args ...any) {
 		text := fmt.Sprintf("reward %s, task %s: ", r.Reward.Name, s.Task.ID) + fmt.Sprintf(format, args...)
@@ -114,13 +117,13 @@ func (r *AnswerReader) warnOfOtherReading(ctx context.Context, s reward.Sample, 
 	case !answersInWords(s) && *got.Value == 0 && !hasWarned("logs"):
 		other := r.scoreOf(ctx, s, *s.Output).Value
 		if other != nil && *other != 0 {
-			warn("logs", "the last line of the program's output gets 0, and the whole output would get %g. Print the answer last and logs to the standard error, or %s", *other, takeOutput)
+			warn("logs", "the last line of the program's output gets 0, and the whole output would get %g. Print the answer last and logs to the standard error, or %s", *other, outputAdvice)
 		}
 	// Code takes long to score, so it is not scored twice.
 	case answersInWords(s) && *got.Value == 0 && !r.Whole && !hasWarned("reply"):
 		other := r.scoreOf(ctx, s, r.answerIn(ctx, s)).Value
 		if other != nil && *other != *got.Value {
-			warn("reply", "the text of the last reply gets %g, which counts, but the program's output would get %g. To score the output, %s", *got.Value, *other, takeOutput)
+			warn("reply", "the text of the last reply gets %g, which counts, but the program's output would get %g. To score the output, %s", *got.Value, *other, outputAdvice)
 		}
 	}
 }

@@ -12,19 +12,19 @@ import (
 	"focus/rollout"
 )
 
-// record is what the branches of a rollout need, and what the log keeps for them. It never changes.
-type record struct {
-	// Play names this very play of the rollout, because another one can have other files.
+// branchRecord is what the branches of a rollout need to replay it. The run's log keeps it, and it never changes.
+type branchRecord struct {
+	// Play is a random id of this run of the program. Another run of the same rollout can leave other files.
 	Play    string
 	Gateway *gateway.Record
 	Notes   []fileRecord
 	Git     gitDates `json:",omitzero"`
 }
 
-// branchPoint is a branch point, and the State.Env of its checkpoint.
+// branchPoint is a place in a rollout at which a branch can start. A checkpoint keeps it in State.Env.
 type branchPoint struct {
-	*record
-	// turns has those of the checkpoint, and then the one that a branch samples again.
+	*branchRecord
+	// turns has the turns of the checkpoint, and then the turn that a branch samples again.
 	turns []*rollout.Turn
 }
 
@@ -37,6 +37,7 @@ func branchPointOf(x agent.Expansion) *branchPoint {
 	return from
 }
 
+// past returns what the gateway replays for a branch from this point. It is empty if p is nil.
 func (p *branchPoint) past() gateway.Past {
 	if p == nil {
 		return gateway.Past{}
@@ -44,7 +45,8 @@ func (p *branchPoint) past() gateway.Past {
 	return gateway.Past{Turns: p.turns, Record: p.Gateway}
 }
 
-// parentState returns the hashes of the files at the point, and the time that the program had spent.
+// parentState returns the hashes of the parent's files at the branch point, and the time that its program had spent by
+// then.
 func (p *branchPoint) parentState() (files map[string]string, spent time.Duration) {
 	files = map[string]string{}
 	for _, n := range p.Notes {
@@ -58,8 +60,9 @@ func (p *branchPoint) parentState() (files map[string]string, spent time.Duratio
 	return files, spent
 }
 
-// lineageOf says what the logged rollout of an expansion must have continued. notes is its record.
-func lineageOf(x agent.Expansion, notes *record) lineage {
+// lineageOf returns the place of an expansion in its tree. A logged rollout is used only if it has the same place.
+// notes is the record that is logged with the rollout, or read from the log.
+func lineageOf(x agent.Expansion, notes *branchRecord) lineage {
 	l := lineage{Notes: notes}
 	if from := branchPointOf(x); from != nil {
 		l.From = *x.From
@@ -72,15 +75,16 @@ func lineageOf(x agent.Expansion, notes *record) lineage {
 	return l
 }
 
-// droppedBranch returns the end of a branch that has not reproduced its parent.
+// droppedBranch returns the final state of a branch that has not reproduced its parent. It has no score.
 func droppedBranch(from rollout.State, m *gateway.Mismatch) rollout.State {
 	from.Env = nil
 	from.Counts = map[string]int{string(tally.GroupDropped.Of(m.Reason)): 1}
 	return from.Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.NotReproduced + m.Reason, Detail: m.Detail})
 }
 
-// path returns the branch points of a rollout, and then its end. Their logs share their turns with that of x.From.
-func (p *Player) path(x agent.Expansion, end rollout.State, r *record) (path []agent.Checkpoint) {
+// checkpoints returns a checkpoint for each branch point of a rollout, and then one for its end. All of them share
+// their first turns with x.From.
+func (p *Player) checkpoints(x agent.Expansion, end rollout.State, r *branchRecord) (path []agent.Checkpoint) {
 	s := rollout.State{}
 	turns := slices.Collect(end.Turns())
 	if x.From != nil {
@@ -100,7 +104,7 @@ func (p *Player) path(x agent.Expansion, end rollout.State, r *record) (path []a
 				s.CompactedAt = i
 			}
 			if where := p.job.Agent.BranchPoints; where == nil || where.Branchable(s) {
-				path = append(path, agent.Checkpoint{State: s, Branchable: true, Replay: callsOf(turns[:i])})
+				path = append(path, agent.Checkpoint{State: s, Branchable: true, Replay: countToolCalls(turns[:i])})
 			}
 		}
 		s = s.WithTurn(turns[i])
@@ -108,7 +112,8 @@ func (p *Player) path(x agent.Expansion, end rollout.State, r *record) (path []a
 	return append(path, agent.Checkpoint{State: withLogOf(s, end)})
 }
 
-// withLogOf returns the state end with the log of s, which has the same turns.
+// withLogOf returns the final state end, but with the list of turns of s. Both have equal turns, and the list of s
+// shares its memory with the earlier checkpoints.
 func withLogOf(s, end rollout.State) rollout.State {
 	s.Env = nil
 	s.Messages = end.Messages
@@ -124,7 +129,8 @@ func withLogOf(s, end rollout.State) rollout.State {
 	return s.WithTurn() // the turns account for all these messages
 }
 
-func callsOf(turns []*rollout.Turn) (calls int) {
+// countToolCalls returns the number of tool calls in these turns.
+func countToolCalls(turns []*rollout.Turn) (calls int) {
 	for _, t := range turns {
 		if t.Transition != nil {
 			calls += t.Transition.ToolCalls

@@ -125,7 +125,7 @@ func TestABranchOfALoggedBranch(t *testing.T) {
 }
 
 func TestTheStateOfTheParentAtABranchPoint(t *testing.T) {
-	p := branchPoint{turns: make([]*rollout.Turn, 2), record: &record{
+	p := branchPoint{turns: make([]*rollout.Turn, 2), branchRecord: &branchRecord{
 		Gateway: &gateway.Record{Turns: []gateway.TurnRecord{{ID: "first"}, {ID: "second"}, {ID: "third"}}},
 		Notes: []fileRecord{
 			{"first", map[string]string{"/a": "1", "/b": "1"}, time.Second},
@@ -151,7 +151,7 @@ func TestThereIsNoBranchPointWhileAServerRuns(t *testing.T) {
 // The rollout has four turns, and its program compacts the context before the third.
 func TestThePathOfARollout(t *testing.T) {
 	end := rollout.NewState(rollout.Task{ID: "a"}, []rollout.Message{rollout.User("go")}, nil, nil)
-	r := &record{Play: "first", Gateway: &gateway.Record{}}
+	r := &branchRecord{Play: "first", Gateway: &gateway.Record{}}
 	for i := range 4 {
 		end = end.WithMessages(rollout.Message{Role: rollout.RoleAssistant, Content: "ok"})
 		end = end.WithTurn(&rollout.Turn{
@@ -170,7 +170,7 @@ func TestThePathOfARollout(t *testing.T) {
 	x := agent.Expansion{Task: end.Task, Branch: "0"}
 
 	p := &Player{}
-	path := p.path(x, end, r)
+	path := p.checkpoints(x, end, r)
 	require.Len(t, path, 4)
 	for i, c := range path[:3] {
 		turns := i + 1
@@ -181,10 +181,10 @@ func TestThePathOfARollout(t *testing.T) {
 	}
 	assert.Equal(t, agent.Checkpoint{State: end}, path[3])
 
-	assert.Equal(t, agent.Checkpoint{State: end}, p.path(x, end, &record{})[0], "without branch points")
+	assert.Equal(t, agent.Checkpoint{State: end}, p.checkpoints(x, end, &branchRecord{})[0], "without branch points")
 
 	p.job.Agent.BranchPoints = rollout.SparseCheckpoints{}
-	sparse := p.path(x, end, r)
+	sparse := p.checkpoints(x, end, r)
 	require.Len(t, sparse, 2)
 	assert.Equal(t, 2, sparse[0].State.Len(), "right after the compaction")
 

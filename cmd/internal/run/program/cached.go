@@ -9,15 +9,16 @@ import (
 	"focus/rollout"
 )
 
-// noRequestAdvice is for a program that has ended well without a request.
+// noRequestAdvice is the advice in the error of a program that has exited normally without sending a request.
 const noRequestAdvice = "it must call the API at OPENAI_BASE_URL or ANTHROPIC_BASE_URL. If it has a cache of replies, switch that off, " +
 	"because it answers the later rollouts of a task; in DSPy, write dspy.LM(..., cache=False)"
 
-// cacheWatch finds a program that answers rollouts from a cache. The zero value has seen no rollout.
+// cacheWatch detects a program that answers from its own cache of replies, and so sends no request in later rollouts of
+// a task. The zero value has seen no rollout.
 type cacheWatch struct {
 	mu sync.Mutex
-	// asked has the tasks for which the program has sent a request, and silent the rollouts of them that have ended
-	// well without one.
+	// asked has the tasks for which the program has sent a request. silent has the rollouts of those tasks that have
+	// ended normally without a request.
 	asked  map[string]bool
 	silent map[string]bool
 }
@@ -35,10 +36,10 @@ func (w *cacheWatch) noteRequest(t rollout.Task) {
 	w.asked[taskNameOf(t)] = true
 }
 
-// judge gives its verdict to the error of a rollout that has ended well without a request. If another rollout of
-// the task has needed the model, the program remembers its replies. Each group would then have a single rollout,
-// and teach nothing, so the job stops when another try ends in the same way.
-func (w *cacheWatch) judge(t *execution, err error, job *Job) error {
+// assignBlame decides what follows from the error of a rollout that has ended normally without a request. If another
+// rollout of the task has sent a request, the program caches its replies. Each group would then have a single rollout,
+// and teach nothing. So the rollout is tried again, and the job stops if it ends in the same way.
+func (w *cacheWatch) assignBlame(t *execution, err error, job *Job) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	job.warn(notice.ProgramCache, fmt.Sprintf("task %s: %v", t.task.ID, err))

@@ -13,10 +13,10 @@ import (
 	"focus/rollout"
 )
 
-// surveyedRows is how many rows are read for the list of columns that the start prints.
+// surveyedRows is how many rows are read to find the columns that are printed at the start of a job.
 const surveyedRows = 100
 
-// givenRow returns the JSON object that the program gets of a task.
+// givenRow returns the columns of a task's row that the program may see, as a JSON object.
 func (p *Player) givenRow(t rollout.Task) (json.RawMessage, error) {
 	row := map[string]any{}
 	if len(p.config.Columns) > 0 {
@@ -44,8 +44,9 @@ func (p *Player) givenRow(t rollout.Task) (json.RawMessage, error) {
 	return json.Marshal(row)
 }
 
+// objectOf decodes a JSON object. It returns nil for any other text.
 func objectOf(text []byte) map[string]any {
-	object, _ := decoded(text).(map[string]any)
+	object, _ := decodeJSON(text).(map[string]any)
 	return object
 }
 
@@ -68,7 +69,8 @@ func copyColumn(to, from map[string]any, column string) {
 	copyColumn(part, inner, rest)
 }
 
-// addPaths adds the names of the members of an object, also those of inner objects, each with whether it is a leaf.
+// addPaths adds the path of each member of an object to paths, such as extra_info.tools for a member of an inner
+// object. The value says whether the member has no members itself.
 func addPaths(paths map[string]bool, prefix string, object map[string]any) {
 	for name, value := range object {
 		inner, _ := value.(map[string]any)
@@ -77,7 +79,8 @@ func addPaths(paths map[string]bool, prefix string, object map[string]any) {
 	}
 }
 
-// checkColumns refuses a listed column that no row has. It reads only as many rows as it must.
+// checkColumns returns an error if player.columns lists a column that no row has. It reads only as many rows as it
+// must.
 func (p *Player) checkColumns(tasks iter.Seq[rollout.Task]) error {
 	if len(p.config.Columns) == 0 {
 		return nil
@@ -100,7 +103,7 @@ func (p *Player) checkColumns(tasks iter.Seq[rollout.Task]) error {
 	return fmt.Errorf("columns: no row has the column %q%s (focus tasks shows the columns)", missing[0], suggest.Nearest(missing[0], slices.Sorted(maps.Keys(known))))
 }
 
-// alwaysGives reports whether the program gets this member although no row has it.
+// alwaysGives reports whether focus adds this column to the program's row itself, so that no row needs to have it.
 func (p *Player) alwaysGives(column string) bool {
 	return column == "messages" && p.config.Starts() || p.terminal != nil && (column == "id" || column == "prompt")
 }
@@ -125,7 +128,8 @@ func (p *Player) showColumns(tasks iter.Seq[rollout.Task]) {
 	if rows == 0 || p.showedColumns.Swap(true) {
 		return
 	}
-	// Inner members matter only as long as they hide no column.
+	// The members of inner objects are listed too, unless the list would get too long. Then only the columns are
+	// listed.
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(paths)), func(path string) bool {
 		if len(paths) > mostShown {
 			return strings.Contains(path, ".")

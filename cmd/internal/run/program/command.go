@@ -20,32 +20,35 @@ import (
 	"focus/internal/secret"
 )
 
-// maxWatched is the size up to which a file of a command is compared with its first version in each rollout.
+// maxWatched is the size in bytes up to which a script of a command is checked for changes in each rollout.
 const maxWatched = 4 << 20
 
 var pythonName = lazyregexp.New(`^python[\d.]*$`)
 
-// command is the program of a job, with paths that hold in any folder.
+// command is an agent program that runs as a process. Its paths are absolute, because each rollout runs in another
+// folder.
 type command struct {
-	// program starts it, and args are the job's.
+	// program has the words that start the program, such as an interpreter and a script. args are the further arguments
+	// from the job.
 	program, args []string
 	env           []string
-	// secrets are those of the user's variables.
+	// secrets masks the secret values among the variables of player.variables.
 	secrets       *secret.Variables
 	preset        preset
 	code, watched child.Code
-	// hostInterpreter says that it runs in a sandbox with the Python or Node.js of the host.
+	// hostInterpreter says that the command runs in a sandbox with the Python or Node.js of the host.
 	hostInterpreter bool
-	// found is a time before the first rollout.
-	found time.Time
+	// foundAt is when the command was looked up, which is before the first rollout.
+	foundAt time.Time
 	// mounts has the paths of the host that a sandbox needs. terminal is nil if the command runs on the host.
 	mounts   []string
 	terminal *sandbox.TaskOpener
 }
 
-// findCommand finds the program and its files on the host. env is nil if the command runs there.
+// findCommand finds the program and its files on the host. env opens the sandboxes, and is nil if the command runs on
+// the host.
 func findCommand(ctx context.Context, c Config, job Job, env *sandbox.TaskOpener) (*command, error) {
-	out := &command{preset: presets[c.Agent], watched: child.Code{}, terminal: env, found: time.Now()}
+	out := &command{preset: presets[c.Agent], watched: child.Code{}, terminal: env, foundAt: time.Now()}
 	inSandbox := env != nil
 	name, key := out.preset.Program, "agent"
 	if len(c.Command) > 0 {
@@ -65,7 +68,7 @@ func findCommand(ctx context.Context, c Config, job Job, env *sandbox.TaskOpener
 	}
 	out.secrets = secret.OfVariables(out.env)
 	program, err := lookUp(name, cmp.Or(job.Interpreter, os.Getenv("FOCUS_PYTHON")))
-	// The owner of a run with workers starts no program, so it need not have one.
+	// The coordinator of a run with workers starts no program, so the program need not be installed on its machine.
 	elsewhere := inSandbox && job.Sandboxes.LeftToWorkers()
 	switch {
 	case err != nil && key == "agent" && !elsewhere:
@@ -113,10 +116,10 @@ func lookUp(name, interpreter string) (found string, err error) {
 	return "", err
 }
 
-// findCode notes the user's scripts, so that a run has one version of them.
+// findCode records the hashes of the user's scripts, so that all rollouts of a run use one version of them.
 func (c *command) findCode(name string) {
 	c.code = child.CodeOf(append([]string{name}, c.args...))
-	// A program from the PATH, such as python, is not the user's code, and may be updated between two lives of a run.
+	// A program from the PATH, such as python, is not the user's code, and may be updated before a run is resumed.
 	maps.DeleteFunc(c.code, func(file, _ string) bool { return file == c.program[0] && !strings.Contains(name, "/") })
 	for file, sum := range c.code {
 		if info, err := os.Stat(file); err == nil && info.Size() <= maxWatched {
@@ -154,21 +157,22 @@ func (c *command) findFiles() error {
 	return nil
 }
 
-// taskName is the file with the row, in the home of the program.
-const taskName = "task.json"
+// taskFileName is the name of the file with the task's row, in the home folder of the program.
+const taskFileName = "task.json"
 
-// launch returns the whole command of a rollout, with the gateway at url.
+// launch returns the arguments, variables, files and input with which the command is started for one rollout. url is
+// the address of the gateway as the program reaches it.
 func (p *Player) launch(t *execution, url, home, prompt string, row []byte) (launch, error) {
 	c := p.command
 	key := t.session.Key()
-	file := path.Join(home, taskName)
+	file := path.Join(home, taskFileName)
 	if hasPictures(t.task) {
 		t.session.NoteTaskPrompt(prompt)
 	}
 	l := launch{Input: prompt}
 	values := map[string]string{"prompt": l.Input, "task": file}
 	if c.preset.Launch != nil {
-		l = c.preset.Launch(setting{
+		l = c.preset.Launch(launchSettings{
 			URL: url, Key: key, Model: p.Name(), Prompt: l.Input, Home: home,
 			Window: p.Window(), MaxTokens: cmp.Or(p.job.Agent.MaxTokens, agent.DefaultMaxTokens),
 			Pictures: p.HasPictureTokens() || hasPictures(t.task),
@@ -186,7 +190,7 @@ func (p *Player) launch(t *execution, url, home, prompt string, row []byte) (lau
 	}
 	// The address and the key come last, so that no variable of the user replaces them.
 	l.Env = slices.Concat([]string{"HOME=" + home, "DO_NOT_TRACK=1", "OPENAI_AGENTS_DISABLE_TRACING=1", "NO_PROXY=127.0.0.1"}, l.Env, c.env, rolloutVariables(url, key, file))
-	files := map[string]string{taskName: string(row)}
+	files := map[string]string{taskFileName: string(row)}
 	maps.Copy(files, l.Files)
 	l.Files = files
 	return l, c.watched.Unchanged()

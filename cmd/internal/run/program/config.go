@@ -43,12 +43,13 @@ type Config struct {
 }
 
 var (
-	// placeholder matches a word that is a placeholder, or a flag with one. Within a script, a prompt would be code.
+	// placeholder matches an argument that is {prompt} or {task}, or a flag with such a value. A placeholder within a
+	// longer text is refused, because in a script the prompt would run as code.
 	placeholder = lazyregexp.New(`^(--?[\w-]+=)?\{(prompt|task)\}$`)
 	variable    = lazyregexp.New(`^[A-Za-z_]\w*$`)
 )
 
-// Starts reports whether each rollout is a process.
+// Starts reports whether focus starts a process for each rollout, as it does with the keys command and agent.
 func (c Config) Starts() bool { return len(c.Command) > 0 || c.Agent != "" }
 
 // Validate reports every problem at once.

@@ -25,33 +25,36 @@ type causedError struct{ cause, text string }
 func (e causedError) Error() string { return e.text }
 func (e causedError) Cause() string { return e.cause }
 
-// notOfPolicy returns an error if the policy has not caused the bad end of a program, and nil if that is to be scored.
-func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State, end exit) error {
+// unscoredCrash returns an error if a program has failed for a reason that the policy has not caused, such as an
+// outage. It returns nil if the program has not failed, or if its failure is to be scored.
+func (p *Player) unscoredCrash(ctx context.Context, t *execution, s rollout.State, end exit) error {
 	asked := t.session.Requests() > 0
 	if end.code == 0 && end.stderr == "" && end.raised == nil {
 		return nil
 	}
-	// After a limit or a prompt that is too long, the exit of a command is only an effect of that, and would come
-	// again. Another program goes on to compute its reward, and its judge can be down then.
+	// After a limit or a prompt that is too long, the exit of a command is only an effect of that, and another try
+	// would end alike. A function or a trainer's program goes on to compute its reward, and its judge can be down then,
+	// so it is still examined.
 	if p.command != nil && asked && s.Reason() != rollout.StopProgramFailed {
 		return nil
 	}
 	if s.Failure != nil && s.Failure.Cause == tally.RefusedRequest {
 		return nil // the rollout has no score anyway, and that cause names the field
 	}
-	end.failure = p.hider(ctx, t)(end.failure)
+	end.failure = p.secretMasker(ctx, t)(end.failure)
 	if end.code == exitUnscored {
 		return blame.Mark(blame.Outage, causedError{"player_unscored", "the program asks not to be scored: " + end.failure})
 	}
-	found := p.find(end, modelIn(s))
-	// A sandbox has no service that could come back, unless the job names one, and the model can remove the programs
-	// of its image. Only the packages of the host's installation are out of its reach. One image of many can fail
-	// before the first request.
+	found := p.findCause(end, modelTexts(s))
+	// In a sandbox, most crashes are scored. A sandbox reaches no service that could be down, unless the job lists one,
+	// and the model can remove the programs of its image. Only the packages of the host's installation are out of the
+	// model's reach. A crash before the first request does not stop the job here, because only one image of many may be
+	// broken.
 	lacksHostPackage := found.Lacks == blame.Package && asked && p.command != nil && p.command.hostInterpreter
 	if t.attempt != nil && !found.Listed && !lacksHostPackage {
 		return nil
 	}
-	found.Error = fmt.Sprintf("%.500s", p.hider(ctx, t)(found.Error))
+	found.Error = fmt.Sprintf("%.500s", p.secretMasker(ctx, t)(found.Error))
 	if !asked && p.command != nil {
 		found.Error = fmt.Sprintf("the program ended before its first request: exit code %d: %s", end.code, found.Error)
 	}
@@ -60,24 +63,24 @@ func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State,
 		// If this were scored, the model would learn not to use the tool whose service is down.
 		return blame.Mark(blame.Outage, causedError{"player_unreachable", found.Error + ". A service of the program is down\n" + end.failure})
 	case blame.Job:
-		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". " + p.cure(found.Lacks) + "\n" + end.failure})
+		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". " + p.adviceFor(found.Lacks) + "\n" + end.failure})
 	}
 	return nil
 }
 
-// find returns who caused the bad end of a function, a command, or a program from outside.
-func (p *Player) find(end exit, m blame.Model) blame.Finding {
+// findCause returns who has caused the failure of a function, a command, or a program that a trainer runs.
+func (p *Player) findCause(end exit, m blame.Model) blame.Finding {
 	switch {
 	case p.function != nil:
 		return p.job.Outages.Find(end.raised, m)
 	case p.command != nil:
 		return p.command.crash(end).Find(p.job.Outages, m)
 	}
-	return p.job.Rollouts.raised(end).Find(p.job.Outages, m)
+	return p.job.Rollouts.crash(end).Find(p.job.Outages, m)
 }
 
-// cure says what to do about something that the program lacks.
-func (p *Player) cure(lacks blame.Lack) string {
+// adviceFor returns what the user should do about something that the program lacks, such as a package.
+func (p *Player) adviceFor(lacks blame.Lack) string {
 	switch {
 	case lacks != blame.Package || p.function != nil:
 		return lacks.Cure()
@@ -87,8 +90,9 @@ func (p *Player) cure(lacks blame.Lack) string {
 	return "Install the package where your program finds it"
 }
 
-// modelIn returns what the policy has written in a rollout, with the arguments of its calls as a program reads them.
-func modelIn(s rollout.State) blame.Model {
+// modelTexts returns what the policy has read and written in a rollout, so that package blame can tell whether an error
+// comes from those texts. The arguments of tool calls are also given decoded, as a program reads them.
+func modelTexts(s rollout.State) blame.Model {
 	var m blame.Model
 	var said strings.Builder
 	for t := range s.Turns() {
@@ -105,10 +109,10 @@ func modelIn(s rollout.State) blame.Model {
 		}
 		m.Earlier = append(m.Earlier, t.Conversation.Messages.From(unread)...)
 		reply := t.Conversation.Messages.At(last)
-		fmt.Fprintln(&said, reply.Reasoning, reply.Content, decoded([]byte(reply.Content)))
+		fmt.Fprintln(&said, reply.Reasoning, reply.Content, decodeJSON([]byte(reply.Content)))
 		m.Arguments = nil // the calls of earlier replies have ended
 		for _, call := range reply.ToolCalls {
-			fmt.Fprintln(&said, call.Name, string(call.Arguments), decoded(call.Arguments))
+			fmt.Fprintln(&said, call.Name, string(call.Arguments), decodeJSON(call.Arguments))
 			m.Arguments = append(m.Arguments, call.Arguments)
 		}
 	}
@@ -116,24 +120,25 @@ func modelIn(s rollout.State) blame.Model {
 	return m
 }
 
-// crash describes a bad exit of the command, with what is known of its files.
+// crash describes a failed exit of the command for package blame, with what is known about the command's files.
 func (c *command) crash(end exit) blame.Crash {
-	hasScript := slices.ContainsFunc(c.args, func(word string) bool { return strings.HasSuffix(word, ".py") && c.ofJob(word) })
+	hasScript := slices.ContainsFunc(c.args, func(word string) bool { return strings.HasSuffix(word, ".py") && c.isJobFile(word) })
 	isPython := pythonName.MatchString(filepath.Base(c.program[0]))
 	return blame.Crash{
-		Stderr: end.stderr, Code: end.code, OfJob: c.ofJob, Source: c.source,
+		Stderr: end.stderr, Code: end.code, OfJob: c.isJobFile, Source: c.source,
 		Python: isPython, Inline: isPython && slices.Contains(c.args, "-c"),
 		Begins: func(file string) bool {
 			_, isCode := c.code[file]
-			// Of a wrapper or an installed command, the script in which Python begins is not known.
-			return isCode || slices.Contains(c.args, file) || !hasScript && c.ofJob(file)
+			// If the command is a wrapper or an installed program, its first Python script is not known. Then any file
+			// of the job can be that script.
+			return isCode || slices.Contains(c.args, file) || !hasScript && c.isJobFile(file)
 		},
 	}
 }
 
-// ofJob reports whether the model cannot have written a file: in a sandbox it is mounted read-only, and on the
-// host it is older than the job's first rollout.
-func (c *command) ofJob(file string) bool {
+// isJobFile reports whether a file came with the job, so that the model cannot have written it. In a sandbox such a
+// file is mounted read-only, and on the host it is older than the job's first rollout.
+func (c *command) isJobFile(file string) bool {
 	if c.terminal != nil {
 		return slices.ContainsFunc(c.mounts, func(mount string) bool { return file == mount || strings.HasPrefix(file, mount+"/") })
 	}
@@ -141,12 +146,13 @@ func (c *command) ofJob(file string) bool {
 		return true
 	}
 	info, err := os.Stat(file)
-	return err == nil && filepath.IsAbs(file) && !info.ModTime().After(c.found)
+	return err == nil && filepath.IsAbs(file) && !info.ModTime().After(c.foundAt)
 }
 
-// source returns the beginning of a file of the job. For any other name it returns the command with its scripts.
+// source returns the beginning of a file of the job. For any other file name, it returns the command's arguments and
+// the text of its scripts.
 func (c *command) source(file string) string {
-	if c.ofJob(file) {
+	if c.isJobFile(file) {
 		return beginningOf(file)
 	}
 	texts := slices.Clone(c.args)
@@ -156,7 +162,8 @@ func (c *command) source(file string) string {
 	return strings.Join(texts, "\n")
 }
 
-// beginningOf returns the first [maxWatched] bytes of a file. One that cannot be read proves nothing, so it is empty.
+// beginningOf returns the first [maxWatched] bytes of a file. It returns an empty text if the file cannot be read,
+// because such a file proves nothing.
 func beginningOf(file string) string {
 	f, err := os.Open(file)
 	if err != nil {

@@ -16,12 +16,12 @@
 //  6. A rollout that has ended with a score is logged whole, so its program does not run again.
 //  7. In a sandbox, a rollout branches by a replay: the program starts again on the files after the task's setup,
 //     gets the recorded replies, and so runs its tools again. Nothing is restored, so no tool runs twice on a file.
-//  8. There is no branch point where a process lives that did not at the first request.
+//  8. A turn is no branch point while a process runs that was not running at the first request.
 //  9. At the branch point, each path must have the parent's hash. Only the home that focus has made for the program
 //     is left out, which no task knows, and there only the files that no reply has named.
 //  10. A branch that fails a check is dropped. It is logged and counted, has no score, and is not tried again.
-//  11. A branch has the time that its parent had left. A logged branch counts only under the same play of its parent.
-//  12. In a sandbox, git writes one date for all that a program does: the real time at which its root has started.
+//  11. A branch has the time that its parent had left. A logged branch is used only with the same run of its parent.
+//  12. In a sandbox, git writes one date for all that a program does: the real time at which the tree's first program started.
 //     A setup keeps the real times, and gets the parent's if it runs again for a branch.
 //  13. Each scored rollout has an output, without secrets. It is in the log, and in no digest.
 //  14. The pictures of a task are data URLs in its messages, and a command also gets them as files. A rollout in which

@@ -14,7 +14,8 @@ import (
 	"focus/rollout"
 )
 
-// arguments returns what a program that may give the reward is told.
+// arguments returns what a function or a trainer's program gets for one rollout: the task, and the address, key and
+// model name of the gateway.
 func (p *Player) arguments(t *execution) (map[string]any, error) {
 	row, _ := p.givenRow(t.task) // it was JSON before
 	messages, err := chatMessages(t.task)
@@ -24,8 +25,8 @@ func (p *Player) arguments(t *execution) (map[string]any, error) {
 	}, err
 }
 
-// call calls the function in a Python worker.
-func (p *Player) call(ctx context.Context, t *execution) (process, error) {
+// startFunction starts the program's async function in a Python worker.
+func (p *Player) startFunction(ctx context.Context, t *execution) (process, error) {
 	arguments, err := p.arguments(t)
 	if err != nil {
 		return process{}, err
@@ -50,7 +51,8 @@ func (p *Player) call(ctx context.Context, t *execution) (process, error) {
 			end.output, end.noReward = playing.Output()
 			tooLarge := errors.Join(checkReward(reward), scoring.CheckAgents(end.agents, 1))
 			if tooLarge != nil {
-				// It can still be an answer for the rewards of the job, as 10**40 is.
+				// A number that is too large for a reward, such as 10**40, can still be an answer that the job's
+				// rewards score.
 				end.reward = nil
 				end.agents = nil
 				end.noReward = tooLarge.Error()
@@ -66,9 +68,10 @@ func (p *Player) warnOfTextAsReward(ctx context.Context, t *execution, end exit)
 		return
 	}
 	p.job.warn(notice.ProgramReward, fmt.Sprintf("task %s: %s, which counts as its reward. If that is the answer, give the job a `reward` that scores it; otherwise return a number",
-		t.task.ID, p.hider(ctx, t)(end.noReward)))
+		t.task.ID, p.secretMasker(ctx, t)(end.noReward)))
 }
 
+// checkReward returns an error if a reward is too large. The reward may be nil.
 func checkReward(reward *float64) error {
 	if reward != nil && math.Abs(*reward) > rollout.MaxReward {
 		return fmt.Errorf("the reward %g is not from %g to %g", *reward, -rollout.MaxReward, rollout.MaxReward)

@@ -8,8 +8,8 @@ import (
 )
 
 func TestDatesOfGit(t *testing.T) {
-	root := gitDatesOf(nil).started([]int64{90}, time.Unix(100, 0))
-	branch := gitDatesOf(&branchPoint{record: &record{Git: root}}).started([]int64{90}, time.Unix(200, 0))
+	root := gitDatesOf(nil).afterSetup([]int64{90}, time.Unix(100, 0))
+	branch := gitDatesOf(&branchPoint{branchRecord: &branchRecord{Git: root}}).afterSetup([]int64{90}, time.Unix(200, 0))
 	require.Equal(t, []string{"GIT_AUTHOR_DATE=100 +0000", "GIT_COMMITTER_DATE=100 +0000"}, branch.variables([]string{"A=1"}))
 	require.Equal(t, []string{"GIT_COMMITTER_DATE=100 +0000"}, root.variables([]string{"GIT_AUTHOR_DATE=2020-01-01"}), "the task's own date stays")
 }

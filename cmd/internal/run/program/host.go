@@ -13,7 +13,8 @@ import (
 	"focus/internal/child"
 )
 
-// startOnHost starts the command below a supervisor, in a new folder.
+// startOnHost starts the command on the host, in a new folder. A supervisor process ends all its processes with the
+// rollout.
 func (p *Player) startOnHost(ctx context.Context, t *execution) (_ process, err error) {
 	folder, err := os.MkdirTemp("", "focus-rollout-")
 	if err != nil {
@@ -24,11 +25,11 @@ func (p *Player) startOnHost(ctx context.Context, t *execution) (_ process, err 
 			_ = os.RemoveAll(folder) // err says more
 		}
 	}()
-	cmd, err := p.prepare(t, folder)
+	cmd, err := p.prepareOnHost(t, folder)
 	if err != nil {
 		return process{}, err
 	}
-	printed := &streams{hide: p.hider(ctx, t)}
+	printed := &streams{hide: p.secretMasker(ctx, t)}
 	cmd.Stdout = &printed.stdout
 	cmd.Stderr = &printed.stderr
 	tree, err := child.StartTree(ctx, cmd, folder)
@@ -50,8 +51,8 @@ func waitOnHost(tree *child.Tree, printed *streams) exit {
 	return end
 }
 
-// prepare fills the folder of a rollout, and returns the command that runs there.
-func (p *Player) prepare(t *execution, folder string) (*exec.Cmd, error) {
+// prepareOnHost fills the folder of a rollout, and returns the command that runs there.
+func (p *Player) prepareOnHost(t *execution, folder string) (*exec.Cmd, error) {
 	home := filepath.Join(folder, "home")
 	work := filepath.Join(folder, "work")
 	temp := filepath.Join(folder, "tmp")
@@ -60,7 +61,7 @@ func (p *Player) prepare(t *execution, folder string) (*exec.Cmd, error) {
 		return nil, err
 	}
 	if p.config.Columns == nil {
-		p.noteRemoved(t.task, row)
+		p.warnOfRemovedColumns(t.task, row)
 	}
 	prompt, pictures, err := promptWithFiles(t.task, ".")
 	if err != nil {

@@ -10,57 +10,61 @@ import (
 	"focus/rollout"
 )
 
-// loggedState is a whole rollout in the log. The state of a program cannot be logged, so it never goes on in the middle.
-// The names of the fields in this file are a stored format.
+// loggedState is a finished rollout as the run's log stores it. Only whole rollouts are logged, because a program
+// cannot be resumed in the middle. The names of the fields in this file are a stored format.
 type loggedState struct {
-	// State has no task, messages or turns.
+	// State is the final state without its task, messages and turns.
 	State          rollout.State
-	Seed, Messages []wholeMessage
-	// Turns has those after [lineage].From.
+	Seed, Messages []loggedMessage
+	// Turns has the turns that follow the checkpoint [lineage].From.
 	Turns []loggedTurn
 	After string          `json:",omitempty"`
 	Notes json.RawMessage `json:",omitempty"`
 }
 
-// lineage places a whole rollout in its tree. The zero value is a rollout from the root.
+// lineage is the place of a rollout in its tree. The zero value is a rollout from the root.
 type lineage struct {
-	// From is the checkpoint that it continues. After names the very play that has led there.
+	// From is the checkpoint that the rollout continues. After names the run of the parent's program that has led
+	// there, and the branch point in it.
 	From  rollout.State
 	After string
-	// Notes points to what the player keeps for branches of the rollout.
+	// Notes points to the [branchRecord] that is logged with the rollout. It may be nil.
 	Notes any
 }
 
-// last returns the turn before the rollout's own.
+// last returns the last turn before the rollout's own turns. At the root, that is an empty turn.
 func (l lineage) last() *rollout.Turn { return cmp.Or(l.From.Last(), &rollout.Turn{}) }
 
-// loggedTurn has the ids, messages and tools of a turn as far as they differ from those of the turn before.
-// Its other fields replace those of Turn that JSON would change or cannot read.
+// loggedTurn is a turn as the log stores it. It has only the token ids, messages and tools that differ from the turn
+// before. Its other fields replace the fields of Turn that JSON would change or cannot read back.
 type loggedTurn struct {
 	Turn                      rollout.Turn
 	SharedIDs, SharedMessages int
 	IDs                       []rollout.TokenID
-	// Pictures has the spans in IDs, by their positions in the whole context.
+	// Pictures has the pictures among IDs. Their positions count from the start of the whole context.
 	Pictures             []rollout.PictureSpan `json:",omitempty"`
-	Messages             []wholeMessage
+	Messages             []loggedMessage
 	SameTools            bool
 	Parameters, Attempts [][]byte
-	// Earlier is the position of that turn, from 1.
+	// Earlier is the position of [rollout.Turn].Earlier among the rollout's turns, from 1. It is 0 if there is no such
+	// turn.
 	Earlier int
 	Text    *rollout.Text    `json:",omitempty"`
 	Invalid *rollout.Invalid `json:",omitempty"`
-	Calls   *wholeMessage    `json:",omitempty"`
+	Calls   *loggedMessage   `json:",omitempty"`
 }
 
-type wholeMessage struct {
+// loggedMessage is a message as the log stores it. It adds the sampled token ids, and has the arguments of tool calls
+// as bytes, because JSON would change or refuse them.
+type loggedMessage struct {
 	rollout.Message
 	Arguments [][]byte          `json:"arguments,omitempty"`
 	IDs       []rollout.TokenID `json:"ids,omitzero"`
 }
 
-func packMessages(all ...rollout.Message) (out []wholeMessage) {
+func packMessages(all ...rollout.Message) (out []loggedMessage) {
 	for _, m := range all {
-		w := wholeMessage{Message: m, IDs: m.Sampled}
+		w := loggedMessage{Message: m, IDs: m.Sampled}
 		w.ToolCalls = slices.Clone(m.ToolCalls)
 		for i, c := range m.ToolCalls {
 			w.Arguments = append(w.Arguments, c.Arguments)
@@ -71,7 +75,7 @@ func packMessages(all ...rollout.Message) (out []wholeMessage) {
 	return out
 }
 
-func unpackMessages(all ...wholeMessage) (out []rollout.Message) {
+func unpackMessages(all ...loggedMessage) (out []rollout.Message) {
 	for _, w := range all {
 		for i := range w.ToolCalls {
 			w.ToolCalls[i].Arguments = w.Arguments[i]
@@ -109,6 +113,7 @@ func logRollout(log *replies.Answers, s rollout.State, l lineage) error {
 	return nil
 }
 
+// packTurn returns a turn as the log stores it, without what it shares with the turn before.
 func packTurn(t, before *rollout.Turn) loggedTurn {
 	p := loggedTurn{Turn: *t}
 	if t.Context.HasPrefix(before.Context) {
@@ -156,8 +161,8 @@ func packTurn(t, before *rollout.Turn) loggedTurn {
 	return p
 }
 
-// loggedRollout returns the rollout that [logRollout] has written with the same lineage, and reads its notes.
-// Its replies count as replayed.
+// loggedRollout returns the rollout that [logRollout] has written with the same lineage, and reads its record into
+// l.Notes. Its replies are counted as read from the log.
 func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollout.State, ok bool) {
 	var p loggedState
 	if !log.Get(log.RolloutKey(), &p) || p.After != l.After {
@@ -190,9 +195,9 @@ func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollou
 	return s, true
 }
 
-// pictures returns each place at which the rollout names a picture.
+// pictures returns a pointer to each mention of a picture in the logged rollout.
 func (p *loggedState) pictures() (all []*rollout.Picture) {
-	lists := [][]wholeMessage{p.Seed, p.Messages}
+	lists := [][]loggedMessage{p.Seed, p.Messages}
 	for _, t := range p.Turns {
 		lists = append(lists, t.Messages)
 		for i := range t.Pictures {
@@ -223,6 +228,7 @@ func (p *loggedState) attachPictures(log *replies.Answers) bool {
 	return true
 }
 
+// unpack returns the turn that [packTurn] has packed. before is the turn before it, already unpacked.
 func (p *loggedTurn) unpack(before *rollout.Turn) *rollout.Turn {
 	t := &p.Turn
 	t.Context = before.Context.Truncate(p.SharedIDs)

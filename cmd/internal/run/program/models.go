@@ -12,7 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// rolloutVariables returns the variables that lead a command to its rollout. They replace all others of their names.
+// rolloutVariables returns the environment variables that give a command the address and key of its session, and its
+// task file. They replace any other variables with the same names.
 func rolloutVariables(url, key, taskFile string) []string {
 	return []string{
 		"OPENAI_BASE_URL=" + url + "/v1", "OPENAI_API_BASE=" + url + "/v1", "OPENAI_API_KEY=" + key,
@@ -20,8 +21,8 @@ func rolloutVariables(url, key, taskFile string) []string {
 	}
 }
 
-// checkVariables refuses the variables that a command would not get, or must not get. terminal is nil if the command
-// runs on the host.
+// checkVariables refuses the entries of player.variables that focus would replace, and those that would show the policy
+// the key of another model. terminal is nil if the command runs on the host.
 func checkVariables(c Config, terminal *sandbox.TaskOpener) error {
 	var errs []error
 	for _, name := range c.Variables {

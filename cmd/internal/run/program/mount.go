@@ -24,7 +24,8 @@ var copyPythonScript string
 
 var systemPath = lazyregexp.New(`^/(usr/)?(s?bin|lib\w*|etc)/`)
 
-// isSystemFile reports whether a file belongs to the system of the host, which must not hide that of an image.
+// isSystemFile reports whether a file belongs to the operating system of the host. Such a file is not mounted into a
+// sandbox, where it would hide the image's own file.
 func isSystemFile(file string) bool { return systemPath.MatchString(file) }
 
 // mountProgram brings the host's installation of the program into sandboxes, read-only. A program of the system, such
@@ -122,7 +123,8 @@ func (c *command) mountPython(ctx context.Context, interpreter string) error {
 	}
 	cmd := exec.Command(interpreter, "-c", copyPythonScript, folder, string(installation))
 	cmd.Dir = folder
-	// A child ends with this process. After a kill, a copy that went on would fill the folder while the next start removes it.
+	// The copy runs as a child that ends with this process. If it went on after a kill, it would fill the folder while
+	// the next start of focus removes it.
 	var log child.Log
 	copying, err := child.Start(cmd, &log)
 	if err != nil {

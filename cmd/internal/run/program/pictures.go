@@ -16,9 +16,9 @@ import (
 	"focus/rollout"
 )
 
-// pictureFolder has the pictures of a task for a command. In a sandbox it is in the program's home, so that the
-// task's files stay as they are. On the host it is in the working folder, because the path of a home differs in each
-// rollout, and the prompt must not.
+// pictureFolder is the folder in which a command finds the pictures of its task. In a sandbox it is in the program's
+// home, so that the task's files stay as they are. On the host it is in the working folder, because the path of the
+// home differs in each rollout, and the prompt must not differ.
 const pictureFolder = "pictures"
 
 func hasPictures(t rollout.Task) bool {
@@ -82,7 +82,8 @@ func (p *Player) checkAgent(t rollout.Task) error {
 		"choose another agent, or use only the texts with tasks.ignore_media: true", t.ID, p.config.Agent))
 }
 
-// storePictures gives the run each picture that the log names for a rollout. A prompt need not have them all.
+// storePictures saves each picture that a logged rollout names in the run's folder. Some of them may be in no prompt,
+// and so not be saved yet.
 func storePictures(log *replies.Answers, p loggedState) error {
 	var all rollout.Message
 	for _, named := range p.pictures() {

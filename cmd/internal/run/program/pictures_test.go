@@ -157,7 +157,7 @@ func TestATaskWithAPictureStopsTheJobOfATextModel(t *testing.T) {
 }
 
 func TestAgentsAreToldThatTheModelTakesPictures(t *testing.T) {
-	s := setting{Pictures: true}
+	s := launchSettings{Pictures: true}
 	models := pi.Launch(s).Files[".pi/agent/models.json"]
 	require.True(t, json.Valid([]byte(models)))
 	assert.Equal(t, "image", gjson.Get(models, "providers.focus.models.0.input.1").Str)

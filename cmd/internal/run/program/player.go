@@ -25,7 +25,8 @@ import (
 	"focus/rollout"
 )
 
-// maxSilent is the number of tasks after which a program that has never sent a request stops the job.
+// maxSilent is the number of tasks whose program may end without a request before the job stops. It applies only until
+// any rollout has sent a request.
 const maxSilent = 3
 
 // Job is what a player gets from its job.
@@ -47,11 +48,12 @@ type Job struct {
 	OnlyObserved bool
 	// RewardsOutcome says that the job has `reward: env`, which is the reward that the program gives.
 	RewardsOutcome bool
-	// Hint is the column that only the teacher reads, or empty.
+	// Hint is the column of a task that only the teacher of a distillation reads, or empty.
 	Hint string
 	// WithPictures is an early task that has pictures, if there is one.
 	WithPictures rollout.Task
-	// Tasks walks the tasks that the job has at its start, and Notice gets a line about their columns. Both can be nil.
+	// Tasks yields the tasks that the job has at its start. Notice gets a line that says which of their columns the
+	// program gets. Both can be nil.
 	Tasks    iter.Seq[rollout.Task]
 	Notice   io.Writer
 	Warnings *notice.Channel
@@ -71,12 +73,13 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	notedRemoved  sync.Once
-	showedColumns atomic.Bool
-	caches        cacheWatch
+	warnedOfRemoved sync.Once
+	showedColumns   atomic.Bool
+	caches          cacheWatch
 
 	mu sync.Mutex
-	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.
+	// silent has the tasks whose program ended without a request. It is nil once any rollout has sent a request. open
+	// has the sessions of the rollouts that are running.
 	silent map[rollout.TaskID]bool
 	open   map[*gateway.Session]bool
 }
@@ -147,14 +150,14 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		return nil, err
 	}
 	p.showColumns(slices.Values([]rollout.Task{x.Task})) // if a trainer brings the rows, the start had none
-	r := &record{}
+	r := &branchRecord{}
 	from := lineageOf(x, r)
 	if s, ok := loggedRollout(x.Log, x.Task, from); ok {
 		if x.Step != nil {
 			x.Step(slices.Collect(s.Turns())[from.From.Len():])
 		}
 		p.warnOfUncertainMain(ctx, s)
-		return p.path(x, s, r), nil
+		return p.checkpoints(x, s, r), nil
 	}
 	s, err := p.play(ctx, x, r)
 	// A branch whose replay differs would continue from other files than the model has seen. Another try
@@ -177,11 +180,12 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		}
 		p.warnOfUncertainMain(ctx, s)
 	}
-	return p.path(x, s, r), err
+	return p.checkpoints(x, s, r), err
 }
 
-// play runs the program. It fills r if the rollout has a score and may get branches.
-func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s rollout.State, err error) {
+// play runs the program for one rollout, and scores it. It fills the record r if the rollout has a score and may get
+// branches.
+func (p *Player) play(ctx context.Context, x agent.Expansion, r *branchRecord) (s rollout.State, err error) {
 	t := &execution{
 		task: x.Task, limit: cmp.Or(p.config.Timeout, defaultTimeout),
 		seed: rollout.DeriveSeed("program", strconv.FormatInt(p.job.Agent.Seed, 10), string(x.Task.Key()), x.Branch),
@@ -193,7 +197,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 			return s, err
 		}
 		defer t.attempt.Box.Close()
-		t.git = t.git.started(t.attempt.GitDates, time.Now())
+		t.git = t.git.afterSetup(t.attempt.GitDates, time.Now())
 		t.limit = cmp.Or(p.config.Timeout, t.attempt.AgentTime, t.limit)
 	}
 	if from := branchPointOf(x); t.attempt != nil && (x.Keep || from != nil) {
@@ -204,13 +208,13 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	}
 	defer p.track(t.session)()
 	end := p.run(ctx, t)
-	why, f := end.reason(t)
+	why, f := end.stopReason(t)
 	s, err = t.session.Finish(why, f)
 	if _, mismatch := errors.AsType[*gateway.Mismatch](err); mismatch && (end.err != nil || t.session.Requests() == 0) {
 		err = nil // the program had no chance to reproduce anything
 	}
 	if err == nil && end.err == nil {
-		err = p.notOfPolicy(ctx, t, s, end)
+		err = p.unscoredCrash(ctx, t, s, end)
 	}
 	if t.session.Requests() > 0 {
 		p.caches.noteRequest(x.Task)
@@ -222,7 +226,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	case err != nil || end.err != nil:
 		return s, cmp.Or(err, end.err)
 	case t.session.Requests() == 0 && f == nil:
-		return s, p.caches.judge(t, p.noRequestError(t, nil), &p.job)
+		return s, p.caches.assignBlame(t, p.noRequestError(t, nil), &p.job)
 	case t.session.Requests() == 0:
 		// The model has said nothing, so it cannot be the cause, and a 0 would be wrong.
 		return s, p.noRequestError(t, f)
@@ -234,9 +238,9 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	if err != nil || t.workspace == nil {
 		return s, err
 	}
-	t.workspace.count(s.Counts)
+	t.workspace.addCounts(s.Counts)
 	if x.Keep {
-		*r = record{Play: rand.Text(), Gateway: t.session.Record(), Notes: t.workspace.notes, Git: t.git}
+		*r = branchRecord{Play: rand.Text(), Gateway: t.session.Record(), Notes: t.workspace.notes, Git: t.git}
 	}
 	return s, nil
 }
@@ -248,7 +252,7 @@ func (p *Player) verify(ctx context.Context, t *execution) (*rollout.Transition,
 	if err != nil {
 		return nil, err
 	}
-	hide := p.hider(ctx, t)
+	hide := p.secretMasker(ctx, t)
 	for _, d := range diffs {
 		d.Path = hide(d.Path)
 		d.Patch = hide(secret.Of(ctx).HideInPatch(d.Patch))
@@ -257,7 +261,8 @@ func (p *Player) verify(ctx context.Context, t *execution) (*rollout.Transition,
 	return tr, nil
 }
 
-// score adds what the tests or the program itself say of a rollout that has ended.
+// score adds the output of the program to a rollout that has ended, and the reward from the task's tests or from the
+// program itself.
 func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end exit) (_ rollout.State, err error) {
 	s.Output = new(p.outputOf(ctx, t, end))
 	if s.Reason() == rollout.StopProgramFailed {
@@ -283,7 +288,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 		s.Stop = rollout.StopFailed
 		s.Failure = &rollout.Failure{
 			Class: rollout.FailureInfrastructure, Cause: "no_reward",
-			Detail: "the program gave no reward: " + p.hider(ctx, t)(end.noReward) + ". Return a number, or score its output with a `reward` other than env",
+			Detail: "the program gave no reward: " + p.secretMasker(ctx, t)(end.noReward) + ". Return a number, or score its output with a `reward` other than env",
 		}
 	case p.job.MustReward:
 		// The function has ended well and returned None. That is a mistake of its author, and no 0.
@@ -295,7 +300,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 	return s, err
 }
 
-// track notes a session until the returned function is called.
+// track lists a session as running until the returned function is called.
 func (p *Player) track(s *gateway.Session) func() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -338,6 +343,7 @@ func (p *Player) noRequestError(t *execution, f *rollout.Failure) error {
 	return err
 }
 
+// noRequest is the error of a program that has ended without a request for the trained policy.
 type noRequest string
 
 func (s noRequest) Error() string { return string(s) }

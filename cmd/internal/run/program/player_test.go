@@ -338,7 +338,7 @@ func TestAProgramThatTakesTooLongIsScoredZero(t *testing.T) {
 	go func() { _, _ = r.job.Rollouts.Take(t.Context()) }() // and never ends it
 
 	end := r.run(t.Context(), e)
-	s, err := e.session.Finish(end.reason(e))
+	s, err := e.session.Finish(end.stopReason(e))
 	require.NoError(t, err)
 	s, err = r.score(t.Context(), e, s, end)
 	require.NoError(t, err)

@@ -4,14 +4,15 @@ package program
 type preset struct {
 	// Program is looked for beside python.interpreter and in the PATH. Install says how to get it.
 	Program, Install string
-	// OnlyItsPython says that the Python of Program is started in its place.
+	// OnlyItsPython says that Program itself is not started, but the Python interpreter that it is installed for.
 	OnlyItsPython bool
-	// OnlyText says that it has no tool that shows the model a picture file.
+	// OnlyText says that the program has no tool that shows the model a picture file.
 	OnlyText bool
-	Launch   func(setting) launch
+	Launch   func(launchSettings) launch
 }
 
-// start returns the words before the arguments of a launch, given those that start Program.
+// start returns the first words of the command line, which stand before the arguments of a launch. program has the
+// words that start Program.
 func (p preset) start(program []string) []string {
 	if p.OnlyItsPython {
 		return pythonOf(program)
@@ -19,31 +20,31 @@ func (p preset) start(program []string) []string {
 	return program
 }
 
-// setting is what a program is told in one rollout.
-type setting struct {
+// launchSettings is what a preset needs to know to start its program for one rollout.
+type launchSettings struct {
 	// URL is the gateway as the program reaches it, without /v1.
 	URL, Key, Model string
 	Prompt          string
 	// Home is an empty folder of the program, and its HOME.
 	Home string
-	// Window is the model's window, or 0 if that is unknown. MaxTokens is the most tokens of one reply.
+	// Window is the model's context length, or 0 if that is unknown. MaxTokens is the most tokens of one reply.
 	Window, MaxTokens int
 	// Pictures says that the model takes pictures. Some programs drop them unless they are told so.
 	Pictures bool
 }
 
-// inputs returns the JSON list of what the model takes.
-func (s setting) inputs() string {
+// inputs returns the kinds of input that the model takes, as a JSON list for a program's configuration.
+func (s launchSettings) inputs() string {
 	if s.Pictures {
 		return `["text", "image"]`
 	}
 	return `["text"]`
 }
 
-// launch is what a program needs beside the usual variables.
+// launch says how a command is started for one rollout: its arguments, environment variables, files and standard input.
 type launch struct {
 	Args, Env []string
-	// Files are written first, by their paths below its home.
+	// Files has the texts that are written before the start, by their paths below the program's home.
 	Files map[string]string
 	Input string
 }
@@ -54,7 +55,7 @@ var presets = map[string]preset{
 
 var miniSWEAgent = preset{
 	Program: "mini", Install: "pip install mini-swe-agent", OnlyText: true,
-	Launch: func(s setting) launch {
+	Launch: func(s launchSettings) launch {
 		return launch{
 			Args: []string{
 				"--agent-class=default", "--model=openai/" + s.Model, "--cost-limit=0", "--task=" + s.Prompt,

@@ -17,12 +17,14 @@ import (
 // RolloutQueue hands out rollouts to programs that focus does not start. It is safe for concurrent use.
 type RolloutQueue struct {
 	waiting chan *offer
-	// taken has the offers by their ids.
+	// taken has the rollouts that are offered or running, as an [offer] by its id.
 	taken sync.Map
-	// made is a time before the first rollout.
-	made time.Time
+	// createdAt is when the queue was made, which is before the first rollout.
+	createdAt time.Time
 }
 
+// offer is a rollout that is handed out. arguments is what its program gets, and ended receives how that program has
+// ended.
 type offer struct {
 	arguments map[string]any
 	ended     chan exit
@@ -30,10 +32,11 @@ type offer struct {
 
 // NewRolloutQueue returns a queue without rollouts.
 func NewRolloutQueue() *RolloutQueue {
-	return &RolloutQueue{waiting: make(chan *offer), made: time.Now()}
+	return &RolloutQueue{waiting: make(chan *offer), createdAt: time.Now()}
 }
 
-// Take waits until the job plays a rollout, and returns its id, task, address and key. Its time begins then.
+// Take waits until the job plays a rollout, and returns its id, task, address and key. The time limit of the rollout
+// runs from then.
 func (q *RolloutQueue) Take(ctx context.Context) (map[string]any, error) {
 	select {
 	case o := <-q.waiting:
@@ -49,7 +52,7 @@ type Ending struct {
 	Reward *float64            `json:"reward"`
 	Agents rollout.AgentScores `json:"agents"`
 	Output string              `json:"output"`
-	// Error says why the program has failed, and Traceback is that of its exception in Python.
+	// Error says why the program has failed. Traceback is the Python traceback of its exception.
 	Error     string `json:"error"`
 	Traceback string `json:"traceback"`
 	// Retry says that the rollout must not be scored.
@@ -77,21 +80,21 @@ func (q *RolloutQueue) End(e Ending) error {
 	return nil
 }
 
-// raised describes an exception of a program that focus has not started.
-func (q *RolloutQueue) raised(end exit) blame.Crash {
+// crash describes an exception of a program that focus has not started, for package blame.
+func (q *RolloutQueue) crash(end exit) blame.Crash {
 	return blame.Crash{
 		Stderr: end.stderr, Python: true, Source: beginningOf,
 		// The client gives each message one line, so the text has no traceback of another process.
 		Begins: func(string) bool { return true },
-		// The cells of a notebook have names, and no files.
+		// A name that is no file counts as a file of the job, because the cells of a notebook have such names.
 		OfJob: func(file string) bool {
 			info, err := os.Stat(file)
-			return err != nil || !info.ModTime().After(q.made)
+			return err != nil || !info.ModTime().After(q.createdAt)
 		},
 	}
 }
 
-// handOut waits until somebody takes the rollout.
+// handOut offers a rollout in the job's queue, and waits until a trainer's program takes it.
 func (p *Player) handOut(ctx context.Context, t *execution) (process, error) {
 	q := p.job.Rollouts
 	id := rand.Text()

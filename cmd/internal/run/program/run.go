@@ -13,45 +13,46 @@ import (
 	"focus/rollout"
 )
 
-// execution is one play of a rollout.
+// execution is one run of the program, for one rollout.
 type execution struct {
 	task    rollout.Task
 	session *gateway.Session
 	seed    int64
 	limit   time.Duration
-	// attempt is nil outside a sandbox, and workspace also if the rollout does not branch.
+	// attempt is the sandbox of the task, and is nil on the host. workspace is nil unless the rollout runs in a sandbox
+	// and is a branch or may get branches.
 	attempt   *sandbox.TaskAttempt
 	workspace *workspace
 	git       gitDates
 }
 
-// process is a program that has started: a command, a function or a trainer's own code. It is ended when the
-// context of its start ends.
+// process is a program that has started: a command, a function or a trainer's own code. It is ended when the context
+// with which it was started ends.
 type process struct {
-	// wait waits for its end, once.
+	// wait waits for the end of the program. It may be called only once.
 	wait func() exit
-	// used returns its time so far, with its waits for the model.
+	// used returns the time that the program has run so far, including its waits for the model.
 	used func() time.Duration
 }
 
-// exit says how a program has ended. The zero value is a good end without a reward.
+// exit says how a program has ended. The zero value is a normal end without a reward.
 type exit struct {
 	reward *float64
 	// agents is nil unless the program gives its agents their own scores.
 	agents rollout.AgentScores
-	// mistakeTurn is the turn that the program names beside its reward.
+	// mistakeTurn is the turn in which the model made its mistake, if the program returns that with its reward.
 	mistakeTurn *int
-	// metrics are the other numbers beside its reward.
+	// metrics are the other numbers that the program returns with its reward.
 	metrics rollout.Metrics
-	// output is what it has printed or returned. noReward says why a value that it has returned is no reward.
+	// output is what the program has printed or returned. noReward says why a value that it has returned is no reward.
 	output, noReward string
-	// code is the exit code of a command, and stderr the end of its standard error if that code is not 0.
-	// A program from outside has its traceback there. stderr can have secrets.
+	// code is the exit code of a command, and stderr is the end of its standard error if that code is not 0. For a
+	// trainer's program, stderr is the traceback. stderr can contain secrets.
 	code   int
 	stderr string
-	// raised is what the worker knows of the exception of a function.
+	// raised is what the Python worker reports about the exception of a function.
 	raised []blame.Evidence
-	// failure says how the program has failed, and timedOut that it was ended for its time.
+	// failure says how the program has failed. timedOut says that it was ended at its time limit.
 	failure  string
 	timedOut bool
 	// err is a failure of the infrastructure.
@@ -74,7 +75,7 @@ func (p *Player) run(ctx context.Context, t *execution) exit {
 		start = p.startOnHost
 		sessionOver = t.session.Done()
 	case p.function != nil:
-		start = p.call
+		start = p.startFunction
 	}
 	r, err := start(ctx, t)
 	if err != nil {
@@ -103,7 +104,7 @@ func (p *Player) run(ctx context.Context, t *execution) exit {
 		}
 	}
 	end := exit{timedOut: true}
-	_, _ = t.session.Finish(end.reason(t)) // no turn is taken while the program ends; play gets the result
+	_, _ = t.session.Finish(end.stopReason(t)) // no turn is taken while the program ends; play gets the result
 	stop()
 	end.output = (<-ended).output
 	return end
@@ -113,8 +114,8 @@ func (p *Player) run(ctx context.Context, t *execution) exit {
 // lower rewards.
 func (t *execution) ownTime(p process) time.Duration { return p.used() - t.session.Waited() }
 
-// reason returns the stop reason and the failure of an end.
-func (e exit) reason(t *execution) (rollout.StopReason, *rollout.Failure) {
+// stopReason returns the stop reason of a program that has ended in this way, and its failure if it has failed.
+func (e exit) stopReason(t *execution) (rollout.StopReason, *rollout.Failure) {
 	why := rollout.StopProgramFailed
 	// Programs print their settings when they crash, and the key of the session must not reach a row.
 	detail := strings.ReplaceAll(e.failure, t.session.Key(), secret.Mask)

@@ -15,11 +15,13 @@ import (
 	"focus/internal/sandbox"
 )
 
-// These are the same in all sandboxes, because programs put them into their prompts. Tasks use other ports.
+// The program's home and the gateway's port are the same in all sandboxes, because programs put them into their
+// prompts. Tasks use other ports.
 const (
 	sandboxHome = "/tmp/.agent"
 	sandboxPort = 61873
-	// unlimited is the limit that the sandbox gets. It does not know when the program waits for the model.
+	// unlimited is the time limit that the sandbox gets for the program. The player keeps the real limit, because the
+	// sandbox does not know when the program waits for the model.
 	unlimited = 365 * 24 * time.Hour
 )
 
@@ -48,7 +50,8 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 	}
 	t.session.Serve(listener)
 	l.Env = slices.Concat(t.git.variables(box.Env()), l.Env)
-	// The end of ctx kills it, and Wait must see that, or the tests would run beside it.
+	// The program is started without the cancellation of ctx. [waitInSandbox] kills it when ctx ends, and waits for its
+	// end, because the tests must not run beside it.
 	started, err := box.Start(context.WithoutCancel(ctx), sandbox.Cmd{Args: l.Args, Env: l.Env, Time: unlimited, Output: 4 * maxOutput})
 	if errors.Is(err, sandbox.ErrRefused) {
 		// The image lacks the program. It then ends before its first request, which is no mistake of the model.
@@ -62,11 +65,12 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 			used, _ := started.Used() // after an error, wait returns
 			return used
 		},
-		wait: func() exit { return waitInSandbox(ctx, started, l.Input, &streams{hide: p.hider(ctx, t)}) },
+		wait: func() exit { return waitInSandbox(ctx, started, l.Input, &streams{hide: p.secretMasker(ctx, t)}) },
 	}, nil
 }
 
-// putFiles writes the home of the program, which can be any user.
+// putFiles writes files into the program's home in a sandbox. Anybody may change them, because the program can run as
+// any user.
 func putFiles(ctx context.Context, box *sandbox.Box, files map[string]string) error {
 	folders := map[string]bool{sandboxHome: true}
 	for name := range files {

@@ -19,9 +19,9 @@ type streams struct {
 	hide           func(string) string
 }
 
-// hider returns the function that masks all secrets of a rollout. Programs print their settings, and what they
-// print goes into rows and to the services of rewards.
-func (p *Player) hider(ctx context.Context, t *execution) func(string) string {
+// secretMasker returns the function that masks all secrets of a rollout in a text. Programs print their settings, and
+// what they print goes into the dataset and to the services of rewards.
+func (p *Player) secretMasker(ctx context.Context, t *execution) func(string) string {
 	return func(text string) string {
 		text = secret.Of(ctx).Hide(strings.ReplaceAll(text, t.session.Key(), secret.Mask))
 		if p.command == nil {
@@ -35,9 +35,9 @@ func (p *Player) hider(ctx context.Context, t *execution) func(string) string {
 func (p *Player) outputOf(ctx context.Context, t *execution, end exit) string {
 	text := end.output
 	if p.command == nil {
-		text = endOfOutput(p.hider(ctx, t)(text))
+		text = endOfOutput(p.secretMasker(ctx, t)(text))
 	}
-	// With the password "1", the answer 1 is masked too, and gets 0.
+	// A secret can look like an answer. With the password "1", the answer 1 is masked too, and gets the reward 0.
 	lastLine := text[strings.LastIndex(strings.TrimSpace(text), "\n")+1:]
 	if end.failure == "" && strings.Contains(lastLine, secret.Mask) && len(p.config.Variables) > 0 {
 		p.job.warn(notice.SecretInOutput, fmt.Sprintf("task %s: the program's output ends with a line that has %s. Rewards get that in the place of a secret of player.variables, so no secret may look like an answer", t.task.ID, secret.Mask))
@@ -45,7 +45,7 @@ func (p *Player) outputOf(ctx context.Context, t *execution, end exit) string {
 	return text
 }
 
-// exit returns the end of a command with this exit code.
+// exit describes how a command has ended, from its exit code and from what it has printed.
 func (s *streams) exit(code int) exit {
 	end := exit{output: s.stdout.Text(s.hide), code: code}
 	if code == 0 {

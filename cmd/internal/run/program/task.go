@@ -14,24 +14,27 @@ import (
 )
 
 const (
-	// truths are the names of columns that hold a correct answer or its tests.
+	// truths is a regular expression for the names of columns that hold a correct answer or its tests.
 	truths = `reward[ _-]?(model|spec)|(ground[ _-]?)?truth|(final|expected|correct)?[ _-]?answer|(canonical_)?solutions?|` +
 		`tests?|(challenge_)?test_list|(private_)?test_cases|input_output|verification_info`
-	// replyKinds are the roles and types of the entries of a conversation that the model says.
+	// replyKinds is a regular expression for the roles and types that mark an entry of a conversation as the model's
+	// reply.
 	replyKinds = `assistant|gpt|chatgpt|model|function_call|reasoning`
 )
 
 var (
-	// truthName holds at any depth.
+	// truthName matches the name of a member that is removed at any depth of a row.
 	truthName = lazyregexp.New(`(?i)^\s*(` + truths + `)\s*$`)
-	// maybeTruth matches those that are the truth only in a row without the others.
+	// maybeTruth matches the names of columns that are the ground truth in some datasets, and an input in others.
 	maybeTruth = lazyregexp.New(`(?i)^\s*(label|target|output)\s*$`)
 	replyKind  = lazyregexp.New(`(?i)^(` + replyKinds + `)$`)
-	// objectText matches objects that are stored as a text, as in CSV, and truthInText what they must not have.
+	// objectText matches a text that holds an object, as a cell of a CSV file can. truthInText matches a ground truth
+	// or a reply in such a text.
 	objectText  = lazyregexp.New(`^[\s\[]*\{\s*["']`)
 	truthInText = lazyregexp.New(`(?i)["'](` + truths + `)["']\s*:|["'](role|from|type)["']\s*:\s*["'](` + replyKinds + `)["']`)
 )
 
+// rowOf returns the dataset row of a task as JSON, or an empty object if the task has none.
 func rowOf(t rollout.Task) json.RawMessage {
 	if row := t.OriginalRow(); len(row) > 0 {
 		return row
@@ -48,13 +51,14 @@ func promptOf(t rollout.Task) string {
 	return strings.Join(texts, "\n\n")
 }
 
-// taskFile returns the row without its truth and the teacher's hint, and with the first messages.
+// taskFile returns the content of a command's task file: the row without its ground truth and the teacher's hint, and
+// with the task's first messages.
 func taskFile(t rollout.Task, hint string) ([]byte, error) {
-	row, _ := decoded(taskfolder.WithoutFiles(rowOf(t))).(map[string]any)
+	row, _ := decodeJSON(taskfolder.WithoutFiles(rowOf(t))).(map[string]any)
 	if row == nil {
 		row = map[string]any{}
 	}
-	truth, _ := json.Marshal(decoded(t.OriginalTruth())) // it was JSON before
+	truth, _ := json.Marshal(decodeJSON(t.OriginalTruth())) // it was JSON before
 	// A column such as label is removed only if it is the truth of this row. In other data sets it is an input.
 	for name, value := range row {
 		if text, _ := json.Marshal(value); maybeTruth.MatchString(name) && bytes.Equal(text, truth) {
@@ -80,11 +84,11 @@ func withMessages(row map[string]any, t rollout.Task) (_ []byte, err error) {
 	return json.Marshal(row)
 }
 
-// noteRemoved says which columns the task file of the first task lacks. They are chosen by their names, so a
-// harmless one can be among them, and a truth with an unusual name stays.
-func (p *Player) noteRemoved(t rollout.Task, file []byte) {
-	p.notedRemoved.Do(func() {
-		if names := removedColumns(decoded(taskfolder.WithoutFiles(rowOf(t))), decoded(file)); names != nil {
+// warnOfRemovedColumns warns once which columns the task file of the first task lacks. They are chosen by their names,
+// so a harmless one can be among them, and a ground truth with an unusual name stays.
+func (p *Player) warnOfRemovedColumns(t rollout.Task, file []byte) {
+	p.warnedOfRemoved.Do(func() {
+		if names := removedColumns(decodeJSON(taskfolder.WithoutFiles(rowOf(t))), decodeJSON(file)); names != nil {
 			p.job.warn(notice.ProgramColumns, "the program's task file lacks the columns that may hold the answer: "+strings.Join(names, ", ")+". It has all others")
 		}
 	})
@@ -108,15 +112,17 @@ func removedColumns(row, file any) (names []string) {
 	return names
 }
 
-// decoded keeps numbers as they are written. It returns nil for what is no JSON.
-func decoded(text []byte) (value any) {
+// decodeJSON returns the value of a JSON text, with its numbers as they are written. It returns nil for a text that is
+// no JSON.
+func decodeJSON(text []byte) (value any) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	_ = d.Decode(&value)
 	return value
 }
 
-// removeColumn removes a column in any spelling. Of a path that leads into something else than an object, it removes the head.
+// removeColumn removes a column, whatever its case and its separators are. For a path such as extra_info.answer, it
+// removes the inner member. If extra_info is no object, it removes extra_info.
 func removeColumn(row map[string]any, column string) {
 	plain := strings.NewReplacer("_", "", "-", "", " ", "")
 	same := func(a, b string) bool { return strings.EqualFold(plain.Replace(a), plain.Replace(b)) }
@@ -130,7 +136,8 @@ func removeColumn(row map[string]any, column string) {
 	}
 }
 
-// removeTruth removes the usual names of a truth, the answer at the end of a conversation, and texts that hold either.
+// removeTruth removes from an object, at any depth, the members with the usual names of a ground truth, the reply at
+// the end of a conversation, and the texts that hold either.
 func removeTruth(object map[string]any) {
 	for name, value := range object {
 		if strings.EqualFold(name, "tools") {
@@ -146,7 +153,7 @@ func removeTruth(object map[string]any) {
 	}
 }
 
-// holdsTruth reports whether a value is an object in a text, with a truth or a reply in it.
+// holdsTruth reports whether a value is a text that holds an object with a ground truth or a reply in it.
 func holdsTruth(value any) bool {
 	text := textOf(value)
 	return objectText.MatchString(text) && truthInText.MatchString(text)

@@ -57,8 +57,8 @@ func TestNamedColumnsAreRemovedAndOthersStay(t *testing.T) {
 
 	var warnings notice.Channel
 	p := &Player{job: Job{Warnings: &warnings}}
-	p.noteRemoved(task, got)
-	p.noteRemoved(task, got)
+	p.warnOfRemovedColumns(task, got)
+	p.warnOfRemovedColumns(task, got)
 	require.Len(t, warnings.Texts(), 1)
 	require.Contains(t, warnings.Texts()[0], ": Teacher-Hint, meta.answer, meta.gold.")
 }

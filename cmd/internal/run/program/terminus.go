@@ -9,17 +9,19 @@ import (
 //go:embed terminus.py
 var terminusScript string
 
-// terminus is a class of Harbor, and no command. It is tested with Harbor 0.26.0.
+// terminus is the preset of Terminus 2. That agent is a Python class of Harbor and no command, so a script of focus
+// runs it. It is tested with Harbor 0.26.0.
 var terminus = preset{
 	Program: "harbor", Install: "pip install harbor", OnlyItsPython: true, OnlyText: true,
-	Launch: func(s setting) launch {
+	Launch: func(s launchSettings) launch {
 		options := map[string]any{
 			"model_name": "openai/" + s.Model, "api_base": s.URL + "/v1",
 			"llm_call_kwargs": map[string]int{"timeout": requestTimeoutMS / 1000},
 		}
 		if s.Window > 0 {
 			options["model_info"] = map[string]int{"max_input_tokens": s.Window, "max_output_tokens": s.MaxTokens}
-			// With its own 8,000 free tokens, it would summarize a small window at each turn.
+			// By default, Terminus summarizes when fewer than 8,000 tokens are free. With a small context length, it
+			// would do so at each turn.
 			options["proactive_summarization_threshold"] = min(8000, s.Window/4)
 		}
 		text, _ := json.Marshal(options) // texts and numbers always have a JSON form
@@ -32,7 +34,8 @@ var terminus = preset{
 	},
 }
 
-// pythonOf returns the words that start the Python of a script, given those that start the script.
+// pythonOf returns the first words of a command line that starts the Python interpreter of a script. program has the
+// words that start the script itself.
 func pythonOf(program []string) []string {
 	last := program[len(program)-1]
 	switch {

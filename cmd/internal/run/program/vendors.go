@@ -7,16 +7,17 @@ import (
 	"strconv"
 )
 
-// These entries switch off telemetry, updates and tools that need the network. The prompt goes to
-// the standard input, where it can have any length and cannot be taken for a flag.
-// They are tested with Claude Code 2.1.358, Codex 0.177.3, OpenCode 1.19.5 and pi 1.10.0.
+// The presets of this file switch off telemetry, updates and tools that need the network. The prompt goes to the
+// standard input, where it can have any length and cannot be taken for a flag. They are tested with Claude Code
+// 2.1.358, Codex 0.177.3, OpenCode 1.19.5 and pi 1.10.0.
 
-// requestTimeoutMS is a program's limit for one request, in milliseconds. The gateway may hold one for long.
+// requestTimeoutMS is a program's time limit for one request, in milliseconds. It is a day, because the gateway holds a
+// request during an outage or an update of the weights.
 const requestTimeoutMS = 24 * 60 * 60 * 1000
 
 var claudeCode = preset{
 	Program: "claude", Install: "npm install -g @anthropic-ai/claude-code",
-	Launch: func(s setting) launch {
+	Launch: func(s launchSettings) launch {
 		env := []string{
 			"ANTHROPIC_MODEL=" + s.Model, "API_TIMEOUT_MS=" + strconv.Itoa(requestTimeoutMS),
 			"CLAUDE_CODE_MAX_OUTPUT_TOKENS=" + strconv.Itoa(s.MaxTokens),
@@ -38,7 +39,7 @@ var claudeCode = preset{
 
 var codex = preset{
 	Program: "codex", Install: "npm install -g @openai/codex",
-	Launch: func(s setting) launch {
+	Launch: func(s launchSettings) launch {
 		config := ""
 		if s.Window > 0 {
 			// Codex gives up on a prompt that is too long, so it must compact while a reply still fits.
@@ -70,14 +71,14 @@ wire_api = "responses"
 
 var opencode = preset{
 	Program: "opencode", Install: "npm install -g opencode-ai",
-	Launch: func(s setting) launch {
+	Launch: func(s launchSettings) launch {
 		config := fmt.Sprintf(`{"model": "focus/policy", "autoupdate": false, "share": "disabled", "snapshot": false,
 "permission": {"*": "allow", "webfetch": "deny", "websearch": "deny"},
 "provider": {"focus": {"npm": "@ai-sdk/openai-compatible", "options": {"baseURL": %s, "apiKey": "{env:OPENAI_API_KEY}", "timeout": false},
 "models": {"policy": {"limit": {"context": %d, "output": %d}, "modalities": {"input": %s, "output": ["text"]}}}}}}`,
 			jsonText(s.URL+"/v1"), s.Window, s.MaxTokens, s.inputs())
 		return launch{
-			// Without a title, it would ask the policy for one.
+			// Without a title, OpenCode would ask the policy for one.
 			Args: []string{"run", "--title=task"},
 			Env: []string{
 				"OPENCODE_CONFIG_CONTENT=" + config, "OPENCODE_DISABLE_AUTOUPDATE=1", "OPENCODE_DISABLE_MODELS_FETCH=1",
@@ -90,7 +91,7 @@ var opencode = preset{
 
 var pi = preset{
 	Program: "pi", Install: "npm install -g @earendil-works/pi-coding-agent",
-	Launch: func(s setting) launch {
+	Launch: func(s launchSettings) launch {
 		window := cmp.Or(s.Window, 128000) // pi's own default
 		// With pi's fixed numbers, a small window would be compacted at each turn.
 		settings := fmt.Sprintf(`{"compaction": {"reserveTokens": %d, "keepRecentTokens": %d}}`, min(16384, window/4), min(20000, window/4))

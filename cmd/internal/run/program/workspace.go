@@ -18,17 +18,18 @@ import (
 	"focus/rollout"
 )
 
-// A process that is about to end gets this long: in a parent, where waiting slows each turn, and in a branch,
-// which is dropped otherwise.
+// These say how long a process that the model has started may take to end before the files are compared. The wait is
+// short in a parent, where it slows each turn. It is long in a branch, which is dropped if the process does not end.
 const (
 	parentGrace = 50 * time.Millisecond
 	branchGrace = 2 * time.Second
 )
 
-// fileRecord is the sandbox before a reply.
+// fileRecord describes the files of a sandbox before one reply. Reply is the id of that reply.
 type fileRecord struct {
 	Reply string
-	// Files has the hashes that differ from those of the note before. Time is the program's own so far.
+	// Files has the hashes of the files that have changed since the record before. Time is how long the program has run
+	// so far, without its waits for the model.
 	Files map[string]string
 	Time  time.Duration
 }
@@ -36,12 +37,13 @@ type fileRecord struct {
 // workspace is the sandbox of a rollout that branches. It implements [gateway.Workspace].
 type workspace struct {
 	box *sandbox.Box
-	// from is nil at the root.
+	// from is the branch point at which the rollout starts. It is nil at the root.
 	from *branchPoint
 	// spent returns the program's own time in this sandbox. It is set when started is closed.
 	spent   func() time.Duration
 	started chan struct{}
-	// reached is closed at the branch point. From then on, the time of the rollout is spent plus shift.
+	// reached is closed at the branch point. From then on, the time of the rollout is spent() plus shift, so the
+	// parent's time counts in place of the replay's.
 	reached chan struct{}
 	shift   time.Duration
 
@@ -49,7 +51,8 @@ type workspace struct {
 	// ownProcesses has the processes of the program, which lived before the model had acted.
 	ownProcesses []string
 	notes        []fileRecord
-	// busy counts the replies before which another process lived. untracked says that the files can no longer be compared.
+	// busy counts the replies before which a process of the model was still running. untracked says that the files
+	// cannot be compared any more, because the sandbox has ended or too many files have changed.
 	busy      int
 	untracked bool
 }
@@ -76,7 +79,8 @@ func (w *workspace) Begin(ctx context.Context) (err error) {
 	return err
 }
 
-// changedFiles returns the files that have changed since its last call. It returns false if a tool still runs.
+// changedFiles returns the hashes of the files that have changed since its last call. idle is false if a process of the
+// model still runs after the time grace.
 func (w *workspace) changedFiles(ctx context.Context, grace time.Duration) (files map[string]string, idle bool, err error) {
 	for wait := 2 * time.Millisecond; ; wait *= 2 {
 		live, err := w.box.Live(ctx)
@@ -148,14 +152,15 @@ func (w *workspace) Check(ctx context.Context) error {
 	return nil
 }
 
-// reachBranchPoint replaces the time of the replay by that of the parent.
+// reachBranchPoint makes the parent's time up to the branch point count in place of the time that the replay has taken.
 func (w *workspace) reachBranchPoint(parent, replay time.Duration) {
 	w.shift = parent - replay
 	close(w.reached)
 }
 
-// count adds to the counts of a rollout that has ended.
-func (w *workspace) count(counts map[string]int) {
+// addCounts adds to the counts of a finished rollout whether it has reproduced a parent, and how many turns were no
+// branch points because a process was running.
+func (w *workspace) addCounts(counts map[string]int) {
 	if w.from != nil {
 		tally.CountReproduced.Set(counts, 1)
 	}
@@ -164,8 +169,8 @@ func (w *workspace) count(counts map[string]int) {
 	}
 }
 
-// differingPaths returns the paths in which two sandboxes differ, without those that the program has for itself. These
-// lie in the home that focus has made for it, and none of the replies that have run names them.
+// differingPaths returns the paths whose hashes differ between two sandboxes. It leaves out the program's own files:
+// the files in its home that no replayed reply names.
 func differingPaths(a, b map[string]string, turns []*rollout.Turn) (paths []string) {
 	all := maps.Clone(a)
 	maps.Copy(all, b)
@@ -198,8 +203,9 @@ func mentions(text, file string) bool {
 	return err != nil || word.MatchString(text)
 }
 
-// timeLeft returns the time that remains of a limit after the program has spent some. A replay may take twice the
-// limit, and does not count. The channel is closed when the rule changes, and is nil if it will not.
+// timeLeft returns the time that remains of a limit after the program has spent some. The replay of a branch may take
+// twice the limit, and does not count afterwards. The channel is closed when the replay ends, and is nil outside a
+// replay.
 func (w *workspace) timeLeft(limit, spent time.Duration) (time.Duration, <-chan struct{}) {
 	if w == nil {
 		return limit - spent, nil
