@@ -8,7 +8,8 @@ import (
 	"focus/rollout"
 )
 
-// roleFields is the role of a first message that holds further fields of the request as JSON.
+// roleFields is the role of a pseudo-message at the start of a prompt, which holds further fields of the API request as
+// JSON.
 const roleFields rollout.Role = "fields"
 
 // withFields implements [policy.Abilities.WithVariables]. The fields are part of the prompt, so the log of

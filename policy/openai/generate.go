@@ -36,12 +36,13 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		c.Finish = rollout.FinishStop
 		c.Matched = markEnd
 	} else if len(c.Tokens) == 0 {
-		c.Tokens = []rollout.TokenID{markReasoning} // hidden reasoning took all tokens
+		c.Tokens = []rollout.TokenID{markReasoning} // the model has spent all its tokens on reasoning that the API hides
 	}
 	cutByMaxTokens := reply.Cut && !reply.Full && request.Sampling.MaxTokens == sp.MaxTokens
 	if cutByMaxTokens && len(c.Tokens) < sp.MaxTokens {
-		// The API has counted 512 tokens where there are 300 ids here. Without the mark, the agent would take the
-		// short reply for a full window, and the row would have the wrong stop reason.
+		// Mark that the reply has reached max_tokens. The API may have counted 512 tokens where there are 300 ids here.
+		// Without the mark, the agent would think that the context length had ended the short reply, and record the
+		// wrong stop reason.
 		c.Tokens = append(c.Tokens, markSpent)
 	}
 	c.Versions = []rollout.VersionSpan{{Version: rollout.PolicyVersion(reply.Model), End: len(c.Tokens)}}
@@ -78,7 +79,8 @@ func (p *Policy) request(prompt policy.Prompt, sp rollout.SamplingParams) (chata
 	return r, policy.CheckSampling(sp)
 }
 
-// policyError keeps the verdict of err. It returns an error of the context unchanged.
+// policyError turns an error of the chat API into a [policy.Error] with the same blame. It returns an error of the
+// context unchanged.
 func (p *Policy) policyError(err error) error {
 	e, ok := errors.AsType[*chatapi.Error](err)
 	if !ok {

@@ -10,7 +10,7 @@ import (
 	"focus/rollout"
 )
 
-// native reads the calls that the API has parsed. It is also the policy's template, where
+// native is the parser for the tool calls that the chat API has already parsed. It is also the policy's template, where
 // [parser.Choose] finds it.
 type native struct{ vocabulary }
 

@@ -9,14 +9,16 @@ import (
 	"focus/rollout"
 )
 
-// appendPicture appends about as many ids as an API counts for the picture, so that windows and budgets see it.
+// appendPicture appends about as many ids as an API counts for the picture, so that the context length and the budgets
+// account for it.
 func appendPicture(t rollout.Tokens, p rollout.Picture) rollout.Tokens {
 	ids := slices.Repeat([]rollout.TokenID{markPatch}, chatapi.PictureTokens(p))
 	ids[0] = markPicture
 	return t.AppendPicture(p, []rollout.TokenID{markPicture}, ids)
 }
 
-// fillPictures puts the pictures of a prompt into the places that its messages have for them.
+// fillPictures copies the images of a prompt into the messages that were decoded from its ids, which know only where
+// the images stand.
 func fillPictures(messages []rollout.Message, prompt rollout.Tokens) error {
 	var places []*rollout.PlacedPicture
 	for _, m := range messages {

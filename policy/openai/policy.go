@@ -13,7 +13,7 @@ import (
 	"focus/rollout"
 )
 
-// API says where a chat API is, and how much it may be asked.
+// API has the address of a chat API and the limits on requests to it.
 type API = chatapi.Config
 
 // Config configures the policy.
@@ -78,7 +78,8 @@ func (p *Policy) Abilities() policy.Abilities {
 	}
 }
 
-// share divides the connections, if they are given. The default is for each process.
+// share limits this process to its part of the connections to the API, if the job sets their number. The default number
+// applies to each process.
 func (p *Policy) share(part float64, _ map[string]float64) {
 	if p.config.Connections > 0 {
 		p.client.Share(part)
@@ -111,7 +112,8 @@ func (p *Policy) next(prev *rollout.Turn, all []rollout.Message, _ []rollout.Too
 		return policy.Prompt{}, fmt.Errorf("continue a turn that covers %d of %d messages", prev.Covers, len(all))
 	}
 	before := prev.Context
-	// The ids decide, because the gateway passes no Finish. A second mark would send a message without a role.
+	// Look at the ids to see whether the reply has its end mark, because the gateway passes no Finish. A second end
+	// mark would send a message without a role.
 	if ids := prev.Sampled(); len(ids) == 0 || ids[len(ids)-1] != markEnd {
 		before = before.Append(markEnd)
 	}

@@ -7,10 +7,10 @@ import (
 	"focus/rollout"
 )
 
-// roleTools is the role of a first message that holds the tools as JSON.
+// roleTools is the role of a pseudo-message at the start of a prompt, which holds the tools as JSON.
 const roleTools rollout.Role = "tools"
 
-// appendPrompt appends messages, and the start of the reply to them.
+// appendPrompt appends the ids of some messages, and the header of the assistant's reply to them.
 func (v vocabulary) appendPrompt(t rollout.Tokens, messages []rollout.Message) rollout.Tokens {
 	t = v.appendMessages(t, messages)
 	return t.Append(v.appendHead(nil, rollout.Message{Role: rollout.RoleAssistant})...)
@@ -40,7 +40,7 @@ func (v vocabulary) appendHead(ids []rollout.TokenID, m rollout.Message) []rollo
 	return append(ids, markContent)
 }
 
-// appendBody appends a reply, which has no pictures.
+// appendBody appends the ids of a reply's reasoning, content and tool calls. A reply has no images.
 func (v vocabulary) appendBody(ids []rollout.TokenID, m rollout.Message) []rollout.TokenID {
 	return v.appendCalls(v.appendText(v.appendReasoning(ids, m), m.Content), m)
 }
@@ -61,7 +61,7 @@ func (v vocabulary) appendCalls(ids []rollout.TokenID, m rollout.Message) []roll
 	return ids
 }
 
-// messages reads the finished messages of a prompt.
+// messages decodes the complete messages from the ids of a prompt.
 func (v vocabulary) messages(prompt rollout.Tokens) (out []rollout.Message, err error) {
 	ids := prompt.Slice()
 	for n := slices.Index(ids, markEnd); n >= 0; n = slices.Index(ids, markEnd) {
@@ -72,7 +72,8 @@ func (v vocabulary) messages(prompt rollout.Tokens) (out []rollout.Message, err 
 	return out, fillPictures(out, prompt)
 }
 
-// message reads one message or reply, and says where its calls are. Its pictures have only their places.
+// message decodes one message or reply from its ids, and returns the spans of its tool calls. For images it sets only
+// their positions.
 func (v vocabulary) message(ids []rollout.TokenID) (m rollout.Message, calls []rollout.Span) {
 	var call rollout.ToolCall
 	mark := markContent

@@ -11,7 +11,7 @@ import (
 	"focus/rollout"
 )
 
-// The marks lie above all ids of tiktoken. Each says what the text after it is. Runs store them, so
+// The marks are special token ids above all ids of tiktoken. Each says what the text after it is. Runs store them, so
 // their order is fixed.
 const (
 	markRole rollout.TokenID = 201_000 + iota
@@ -24,7 +24,8 @@ const (
 	markArguments
 	markCallEnd
 	markEnd
-	// markSpent ends a reply that used all of max_tokens, although it has fewer ids here. It has no text.
+	// markSpent ends a reply that used all of max_tokens by the API's count, although it has fewer ids here. It has no
+	// text.
 	markSpent
 	// markPicture is the first id of a picture, and markPatch each further one. The span in [rollout.Tokens]
 	// says which picture it is.
@@ -32,7 +33,8 @@ const (
 	markPatch
 )
 
-// markTexts make a conversation look like ChatML, for people and for rewards that read text.
+// markTexts has the text of each special id. The texts make a conversation look like ChatML, for people and for rewards
+// that read text.
 var markTexts = map[rollout.TokenID]string{
 	markRole: "<|im_start|>", markResultOf: " ", markContent: "\n", markEnd: "<|im_end|>",
 	markReasoning: "<think>", markReasoningEnd: "</think>", markPicture: "<image>",
@@ -45,7 +47,7 @@ const encoding = tiktoken.MODEL_O200K_BASE
 type vocabulary struct{ bpe *tiktoken.Tiktoken }
 
 var loadVocabulary = sync.OnceValues(func() (vocabulary, error) {
-	tiktoken.SetBpeLoader(loader.NewOfflineLoader()) // its own loader downloads the tables
+	tiktoken.SetBpeLoader(loader.NewOfflineLoader()) // tiktoken's default loader would download the tables
 	bpe, err := tiktoken.GetEncoding(encoding)
 	return vocabulary{bpe}, err
 })
@@ -64,7 +66,8 @@ func (v vocabulary) appendText(ids []rollout.TokenID, text string) []rollout.Tok
 	return ids
 }
 
-// pieceLen ends a piece before a space, where a token begins anyway, or else between two characters.
+// pieceLen returns how many bytes of a text to encode at once. A piece ends before a space, where a token begins
+// anyway, or else between two characters.
 func pieceLen(text string) int {
 	if len(text) <= maxPiece {
 		return len(text)

@@ -11,18 +11,18 @@ import (
 	"focus/rollout"
 )
 
-// pictureForm is how a chat template writes pictures.
+// pictureForm says how a chat template writes images.
 type pictureForm struct {
-	// mark is the ids that stand for one picture. It is nil if the template shows none.
+	// mark has the placeholder ids that the template writes for one image. It is nil if the template shows no images.
 	mark []rollout.TokenID
-	// reserved are the added tokens in the marks of pictures and videos.
+	// reserved has the added tokens in the placeholders of images and videos.
 	reserved []rollout.TokenID
-	// inSystem and inResults say whether it shows a picture in those messages. If not, the picture moves
-	// to a user message after them.
+	// inSystem and inResults say whether the template shows an image in a system message and in a tool result. If not,
+	// the image moves to a user message after that message.
 	inSystem, inResults bool
 }
 
-// findPictureForm renders short conversations with a picture.
+// findPictureForm finds out how the chat template writes images, by rendering short conversations with one.
 func (p *prober) findPictureForm() {
 	if !strings.Contains(p.text, "image") {
 		return
@@ -46,8 +46,9 @@ func (p *prober) findPictureForm() {
 	form.inResults = shows(p.tools, user, asks("", p.limits.emptyBesideCalls, call), rollout.ToolResult(call, saidResult).WithPicture(rollout.Picture{}))
 }
 
-// markOf returns what the template writes for a part of a kind, from its first to its last added token, and
-// those tokens. Text around them, such as "Picture 1: " or a newline, is ordinary text of the prompt.
+// markOf returns the placeholder that the template writes for an image or a video, from its first to its last added
+// token. It also returns these added tokens alone. Text around them, such as "Picture 1: " or a newline, is ordinary
+// text of the prompt.
 func (p *prober) markOf(kind string) (mark, added []rollout.TokenID) {
 	text := textPart(jinja.String(saidUser))
 	with := p.idsOfParts(mediaPart(kind), text)
@@ -71,7 +72,8 @@ func (p *prober) markOf(kind string) (mark, added []rollout.TokenID) {
 	return with[first : last+1 : last+1], added
 }
 
-// idsOfParts returns the prompt for one user message, or nil if the template refuses it.
+// idsOfParts returns the prompt for one user message with these parts as its content, or nil if the template refuses
+// it.
 func (p *prober) idsOfParts(parts ...jinja.Value) []rollout.TokenID {
 	user := jinja.NewDict(2)
 	user.Set("role", jinja.String("user"))
@@ -101,8 +103,8 @@ func hasPictures(messages []rollout.Message) bool {
 	return false
 }
 
-// PictureMark returns the ids that the chat template writes for one picture. The reserved ids may stand only in
-// such a mark, or in that of a video. The error wraps [policy.ErrNoPictures].
+// PictureMark returns the placeholder ids that the chat template writes for one picture. The reserved ids may stand
+// only in the placeholder of an image or a video. The error wraps [policy.ErrNoPictures].
 func (c *Chat) PictureMark() (mark, reserved []rollout.TokenID, err error) {
 	t, ok := c.renderer.(*Template)
 	if !ok {
@@ -114,8 +116,8 @@ func (c *Chat) PictureMark() (mark, reserved []rollout.TokenID, err error) {
 	return slices.Clone(t.pictures.mark), slices.Clone(t.pictures.reserved), nil
 }
 
-// ExpandPicturesWith lets prompts have pictures. expand returns the ids that the server puts in place of a
-// picture's mark. Call it before the Chat is used.
+// ExpandPicturesWith lets prompts have pictures. expand returns the ids that the server puts in place of a picture's
+// placeholder. Call it before the Chat is used.
 func (c *Chat) ExpandPicturesWith(expand func(rollout.Picture) ([]rollout.TokenID, error)) {
 	c.expand = &expand
 }
@@ -132,8 +134,8 @@ func (c *Chat) takesPictures(messages []rollout.Message) error {
 	return err
 }
 
-// appendRendered returns before followed by ids, which are the rendering of messages. Each mark becomes the
-// span of its picture.
+// appendRendered appends ids, which are the rendered messages, to before. It expands each image placeholder into the
+// tokens of its image.
 func (c *Chat) appendRendered(before rollout.Tokens, ids []rollout.TokenID, messages []rollout.Message) (rollout.Tokens, error) {
 	if !before.HasPictures() && !hasPictures(messages) {
 		return before.Append(ids...), nil
@@ -142,7 +144,8 @@ func (c *Chat) appendRendered(before rollout.Tokens, ids []rollout.TokenID, mess
 	if err != nil {
 		return rollout.Tokens{}, err
 	}
-	// nextReserved never skips a stray token: a server would put a picture there.
+	// nextReserved finds the next token of an image placeholder. It also finds a stray one, because a server would put
+	// an image there.
 	nextReserved := func() int {
 		return slices.IndexFunc(ids, func(id rollout.TokenID) bool { return slices.Contains(reserved, id) })
 	}

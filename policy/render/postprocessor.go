@@ -54,7 +54,7 @@ func (c *Chat) encodePrompt(text string) ([]rollout.TokenID, error) {
 	return p.apply(ids)
 }
 
-// apply returns the ids of a text with those that belong around it.
+// apply returns the ids of a text with the special tokens, such as BOS, that the post-processor puts around it.
 func (p postProcessor) apply(ids []rollout.TokenID) (out []rollout.TokenID, err error) {
 	switch p.Type {
 	case "", "ByteLevel": // ByteLevel changes only the offsets of tokens

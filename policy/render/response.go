@@ -6,14 +6,14 @@ import (
 	"io/fs"
 )
 
-// responseTemplate is the JSON with which a model describes its replies. Only a parser that needs it checks it, so a
-// model that a dialect reads is never refused for it.
+// responseTemplate is the JSON with which a model describes the format of its replies. It is checked only when a parser
+// needs it, so a bad one never stops a model that a built-in parser can read.
 type responseTemplate struct {
 	spec     string
 	supplied bool
 }
 
-// responseTemplate returns that of the options, or else that of the model's folder.
+// responseTemplate returns the response template from the options, or else from the model's folder.
 func (o Options) responseTemplate(fsys fs.FS) (responseTemplate, error) {
 	if len(o.ResponseTemplate) > 0 {
 		spec, err := json.Marshal(o.ResponseTemplate)
@@ -35,7 +35,7 @@ func (o Options) responseTemplate(fsys fs.FS) (responseTemplate, error) {
 }
 
 // ResponseTemplate returns the JSON that describes the model's replies; empty if there is none. supplied says that it
-// is [Options.ResponseTemplate], and not that of the tokenizer.
+// comes from [Options.ResponseTemplate], and not from the tokenizer's files.
 func (c *Chat) ResponseTemplate() (spec string, supplied bool) {
 	return c.response.spec, c.response.supplied
 }

@@ -10,19 +10,21 @@ import (
 	"focus/rollout"
 )
 
-// tagSet has the added tokens that get their ids in the text of a task; see [TaskTags]. A nil one has none.
+// tagSet has the tags: added tokens, such as <think>, that are encoded as their own ids when a task's text contains
+// them. See [TaskTags]. A nil tagSet has none.
 type tagSet struct {
-	// isTag has all added tokens, because the longest one at a position counts.
+	// isTag says for each added token whether it is a tag. It lists all added tokens, because the longest token at a
+	// position wins.
 	isTag map[string]bool
-	// lengths has the lengths of the tokens by their first byte, the longest first.
+	// lengths has, for each first byte, the lengths of the added tokens that begin with it, the longest first.
 	lengths [256][]int
 }
 
 // replyTag matches the tags that a model writes within a reply. Some tokenizers call them special, such as [THINK].
 var replyTag = regexp.MustCompile(`(?i)^[<\[]/?[\w:]*(think|thought|reason|tool|answer)\w*[>\]]$`)
 
-// newTagSet returns the tokens that are not special, and those that a model writes within a reply, without the
-// reserved ones. reasoning has the markers of the model's reasoning.
+// newTagSet returns the added tokens that count as tags: the tokens that are not special, and the tokens that a model
+// writes within a reply, except the reserved ones. reasoning has the markers of the model's reasoning.
 func newTagSet(added []tokenizer.AddedToken, reserved []rollout.TokenID, reasoning ...string) *tagSet {
 	s := &tagSet{isTag: make(map[string]bool, len(added))}
 	for _, a := range added {
@@ -45,15 +47,17 @@ func isInReplies(a tokenizer.AddedToken, reasoning []string) bool {
 	return slices.Contains(reasoning, a.Content) || replyTag.MatchString(a.Content)
 }
 
-// findTags returns the tags of a template. It reserves what begins or ends a turn, and what stands for a picture.
+// findTags returns the added tokens that a task's text may use with this template. It excludes the tokens that begin or
+// end a turn, and the placeholders of images.
 func (t *Template) findTags() *tagSet {
-	open, closing, _ := t.Reasoning() // the choice of a parser reports the error
+	open, closing, _ := t.Reasoning() // the error is reported when the parser is chosen
 	reasoning := []string{open, closing}
 	reserved := slices.Concat(t.turns.stops, t.pictures.reserved)
 	for _, a := range t.turns.ends {
 		reserved = append(reserved, a.ID)
 	}
-	// The headers of turns need not be special: <｜User｜> of DeepSeek is not.
+	// Render a conversation to find the tokens that begin turns, because they need not be special: <｜User｜> of DeepSeek
+	// is not.
 	talk := []rollout.Message{rollout.System(saidSystem), rollout.User(saidUser), asks("", saidReply), rollout.User(saidMore)}
 	for _, messages := range [][]rollout.Message{talk, talk[1:2]} {
 		out, err := t.render(t.values(t.adapt(messages, nil, nil)), t.limits.noTools, true)
@@ -70,7 +74,7 @@ func (t *Template) findTags() *tagSet {
 	return newTagSet(t.added, reserved, reasoning...)
 }
 
-// in walks the tags of a text.
+// in iterates over the positions of the tags in a text.
 func (s *tagSet) in(text string) iter.Seq[tokenizer.Span] {
 	return func(yield func(tokenizer.Span) bool) {
 		for at := 0; s != nil && at < len(text); {
@@ -83,7 +87,8 @@ func (s *tagSet) in(text string) iter.Seq[tokenizer.Span] {
 	}
 }
 
-// first returns the length of the added token at the start of a text, or 1.
+// first returns the length of the added token at the start of a text, and whether it is a tag. The length is 1 if there
+// is no such token.
 func (s *tagSet) first(text string) (n int, isTag bool) {
 	for _, n := range s.lengths[text[0]] {
 		if n > len(text) {
@@ -96,7 +101,7 @@ func (s *tagSet) first(text string) (n int, isTag bool) {
 	return 1, false
 }
 
-// appendPlain appends the ranges of a text that are no tags. The text begins at an offset.
+// appendPlain appends the ranges of a text that lie between its tags. offset is added to each position.
 func (s *tagSet) appendPlain(plain []tokenizer.Span, text string, offset int) []tokenizer.Span {
 	from := 0
 	for tag := range s.in(text) {
@@ -106,14 +111,15 @@ func (s *tagSet) appendPlain(plain []tokenizer.Span, text string, offset int) []
 	return append(plain, tokenizer.Span{Start: offset + from, End: offset + len(text)})
 }
 
-// textsOf returns the texts of a task that have tags. A tool result among its examples is not one of them.
+// textsOf returns the texts in a task's messages that contain tags. It skips tool results, even if they are part of the
+// task.
 func (s *tagSet) textsOf(messages []rollout.Message) (texts taskTexts) {
 	for _, m := range messages {
 		if m.Role == rollout.RoleTool {
 			continue
 		}
 		for text := range m.Parts() {
-			text = strings.TrimSpace(text) // a program may strip it
+			text = strings.TrimSpace(text) // an agent program may strip the white space
 			for range s.in(text) {
 				texts = append(texts, text)
 				break
@@ -123,12 +129,13 @@ func (s *tagSet) textsOf(messages []rollout.Message) (texts taskTexts) {
 	return texts
 }
 
-// taskTexts has the texts of a task that a prompt has not shown yet. They are known by their content, because an
-// environment, a fold or an agent program can put them into messages of its own.
+// taskTexts has the texts of a task that contain tags, and that the rendering of a prompt has not met yet. They are
+// recognised by their content, because an environment, a fold or an agent program can put them into messages of its
+// own.
 type taskTexts []string
 
-// split cuts the next text of a prompt, which is of the message m. The pieces at odd positions are the task's. It
-// returns nil if there are none.
+// split cuts a text of the message m into pieces, of which the ones at odd indexes are texts of the task. It returns
+// nil if there are none.
 //
 // Each text counts once, and only before the first sampled reply. So an observation gains nothing by repeating it.
 func (left *taskTexts) split(m *rollout.Message, text string) (pieces []string) {
@@ -154,7 +161,8 @@ func (left *taskTexts) split(m *rollout.Message, text string) (pieces []string) 
 	return append(pieces, text)
 }
 
-// firstIn returns which of the texts comes first in another text, and where. It is -1 if none is in it.
+// firstIn returns the index of the task's text that occurs first in text, and its position there. The index is -1 if
+// none occurs.
 func (left *taskTexts) firstIn(text string) (which, at int) {
 	which, at = -1, len(text)
 	for i, own := range *left {

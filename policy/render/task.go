@@ -13,7 +13,8 @@ import (
 	"focus/rollout"
 )
 
-// fromTask is the source of a task's own text, in which tags get their ids.
+// fromTask marks a task's own text in a rendered prompt. In such text, tags like <think> are encoded as their own token
+// ids.
 const fromTask jinja.Source = jinja.ToolSchemas - 1
 
 // forTask implements [policy.Abilities.ForTask].
@@ -32,7 +33,7 @@ func (c *Chat) forTask(p policy.Policy, task rollout.Task) (policy.Policy, error
 	own := *c
 	own.renderer = r
 	can.ForTask = nil
-	// A wrapper may have removed some abilities.
+	// Replace only the abilities that the policy has, because a wrapper around it may have removed some.
 	if can.Continue != nil {
 		can.Continue = own.Continue
 	}
@@ -48,9 +49,10 @@ func (c *Chat) forTask(p policy.Policy, task rollout.Task) (policy.Policy, error
 	return &taskPolicy{Policy: p, chat: &own, can: can}, nil
 }
 
-// makesPromptsOf reports whether p leaves its prompts to c. A wrapper that adds a message to each must not be bypassed.
+// makesPromptsOf reports whether the policy p has its prompts rendered by c alone. A wrapper that adds a message to
+// each prompt must not be bypassed.
 func (c *Chat) makesPromptsOf(p policy.Policy, can *policy.Abilities) bool {
-	// If the template refuses the question, both are empty.
+	// If the template refuses this test message, both prompts are empty, and so still equal.
 	ours, _ := c.Prepare([]rollout.Message{rollout.User(saidUser)}, nil)
 	theirs, _ := p.Prepare([]rollout.Message{rollout.User(saidUser)}, nil)
 	return slices.Equal(ours.Tokens.Slice(), theirs.Tokens.Slice()) && (can.Continue == nil || c.isContinue(can.Continue))
@@ -69,7 +71,8 @@ func (p *taskPolicy) Prepare(messages []rollout.Message, tools []rollout.ToolSch
 
 func (p *taskPolicy) Abilities() policy.Abilities { return p.can }
 
-// rendererOf returns nil if a task needs no renderer of its own.
+// rendererOf returns a renderer for a task that has tags in its text or its own chat_template_kwargs. It returns nil
+// for any other task.
 func (c *Chat) rendererOf(task *rollout.Task) (Renderer, error) {
 	messages := task.Messages
 	if task.PlainTags {
@@ -96,13 +99,14 @@ func (c *Chat) rendererOf(task *rollout.Task) (Renderer, error) {
 	return nil, nil
 }
 
-// variants has the templates of recent tasks, by their variables.
+// variants caches the chat templates of recent tasks, by their chat_template_kwargs.
 type variants struct {
 	mu sync.Mutex
 	by map[string]*Template
 }
 
-// maxVariants bounds the memory if each row has other values, such as its documents.
+// maxVariants limits the number of cached chat templates, in case each row has other chat_template_kwargs, such as its
+// documents.
 const maxVariants = 256
 
 // withKwargs returns the template with the variables of a task.
@@ -130,7 +134,8 @@ func (t *Template) withKwargs(kwargs string) (*Template, error) {
 	return varied, nil
 }
 
-// newVariant examines the template again, because a variable can decide whether it shows reasoning or tools.
+// newVariant returns the chat template with a task's chat_template_kwargs. It examines the template again, because a
+// variable can decide whether it shows reasoning or tools.
 func (t *Template) newVariant(kwargs string) (*Template, error) {
 	var values map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(kwargs), &values); err != nil {

@@ -15,11 +15,12 @@ import (
 // formatVariable is the name under which templates read the schema of a reply.
 const formatVariable = "response_format"
 
-// findVariables returns the names that the template reads, except those of the conversation and of special tokens.
+// findVariables returns the variables that the chat template reads, except the variables for the conversation and for
+// special tokens.
 func (t *Template) findVariables(special map[string]string) []string {
 	names := append(t.plain.Asks(), t.forTools.Asks()...)
 	if strings.Contains(t.text, formatVariable) {
-		names = append(names, formatVariable) // it may be a key of a message
+		names = append(names, formatVariable) // the template may read it as a key of a message
 	}
 	slices.Sort(names)
 	return slices.Clip(slices.DeleteFunc(slices.Compact(names), func(name string) bool {
@@ -41,7 +42,8 @@ func (c *Chat) withVariables(values map[string]json.RawMessage) (policy.Variant,
 	return policy.Variant{Prepare: varied.Prepare, Continue: varied.Continue, Template: &varied}, nil
 }
 
-// withValues returns a copy of the template with other values of some variables. from is the source of their texts.
+// withValues returns a copy of the template with other values of some variables. from marks where the texts in these
+// values come from.
 func (t *Template) withValues(values map[string]json.RawMessage, from jinja.Source) (*Template, error) {
 	t = new(*t)
 	t.vars = maps.Clone(t.vars)

@@ -7,22 +7,24 @@ import (
 )
 
 const (
-	// cacheStep is the size with which the default cache begins, and by which it grows.
+	// cacheStep is the size in bytes with which the local engine's prefix cache begins by default, and by which it
+	// grows.
 	cacheStep = 256 << 20
-	// cachedWindows is how many sequences of the model's full length are enough. A cache fills up also with what
-	// nobody asks for again, so a small model must not get a share of a large machine.
+	// cachedWindows limits the default prefix cache to so many sequences of the full context length. A cache also fills
+	// up with prefixes that nobody asks for again, so a small model must not get a fixed share of a large machine.
 	cachedWindows = 32
 )
 
-// cacheSize is the size that the prefix cache may have. The engines of one policy's weights share it, because a new
-// cache takes the memory of the old one.
+// cacheSize is the size that the prefix cache may have. The engines for all versions of one policy's weights share it,
+// because a new cache takes the memory of the old one.
 type cacheSize struct {
 	host hostlimit.View
 
 	mu    sync.Mutex
 	bytes int64
-	most  int64 // bytes may grow up to this
-	// wasShort says that memory was short at the last look. A full cache asks for each block, and a look reads files.
+	most  int64 // the limit up to which the field bytes may grow
+	// wasShort says that free memory was short at the last check. The answer is kept, because a full cache asks for
+	// each new block, and a check reads files.
 	wasShort bool
 }
 
@@ -41,7 +43,8 @@ func newCacheSize(m *Model, cacheBytes int, host hostlimit.View) *cacheSize {
 	return &cacheSize{host: host, bytes: min(cacheStep, most), most: most}
 }
 
-// holds reports whether the cache may have this many bytes. It grows if it can.
+// holds reports whether the prefix cache may have this many bytes. It raises the allowed size if the machine has enough
+// free memory.
 func (s *cacheSize) holds(bytes int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +73,7 @@ func (c *Config) layerWeights() int64 {
 	return int64(c.Layers) * int64(rows) * int64(c.Hidden)
 }
 
-// weightBytes is the size of the model's matrices in memory, if all have this form.
+// weightBytes is the size of the model's matrices in memory, if all are stored in the form f.
 func (c *Config) weightBytes(f form) int64 {
 	embedding := int64(c.Vocab) * int64(c.Hidden)
 	weights := c.layerWeights() + embedding

@@ -26,7 +26,7 @@ func check(dir fs.FS, memory int64) error {
 	if err != nil {
 		return err
 	}
-	// The rest is for the keys and values of requests, and for the job.
+	// The last quarter of the memory is left for the KV cache of requests, and for the rest of the job.
 	if weights := c.weightBytes(f); weights > memory/4*3 {
 		return fmt.Errorf("its weights need %.1f GB, which is more than three quarters of the %.1f GB of memory here", float64(weights)/1e9, float64(memory)/1e9)
 	}
@@ -46,7 +46,7 @@ func declaredForm(dir fs.FS) (form, error) {
 	if err := json.Unmarshal(raw, &h); err != nil {
 		return 0, fmt.Errorf("config.json: %w", err)
 	}
-	// Without a type, only what cannot fit in any is refused.
+	// If config.json names no type, assume bfloat16, so that only a model that cannot fit with any type is refused.
 	if cmp.Or(h.Type, h.OldType, "bfloat16") == "bfloat16" {
 		return paired, nil
 	}

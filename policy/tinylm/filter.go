@@ -16,19 +16,20 @@ func rankOf(id int, weight float32) rank { return rank(^math.Float32bits(weight)
 func (r rank) weight() float64 { return float64(math.Float32frombits(^uint32(r >> 32))) }
 
 const (
-	bucketShift = 20 // leaves the exponent of a float32 and three more bits
+	bucketShift = 20 // a bucket is the exponent of a float32 and its next three bits
 	buckets     = 1 << (31 - bucketShift)
 )
 
-// bucketOf returns the bucket of a positive weight. A higher bucket has higher weights.
+// bucketOf returns the bucket of the histogram that a positive sampling weight falls into. A higher bucket has higher
+// weights.
 func bucketOf(weight float32) int { return int(math.Float32bits(weight) >> bucketShift) }
 
-// filter sets the weights of dropped ids to 0. The order is that of vLLM: temperature, min-p, top-k, and then top-p
-// over the ids that top-k has kept.
+// filter sets the sampling weight of each id that min-p, top-k or top-p drops to 0. The order is the same as in vLLM:
+// temperature, min-p, top-k, and then top-p over the ids that top-k has kept.
 func (s *sampler) filter() {
 	if s.sampling.MinP > 0 {
 		for id, w := range s.weight {
-			if float64(w) < s.sampling.MinP { // the highest weight is 1
+			if float64(w) < s.sampling.MinP { // the weights are scaled so that the highest is 1
 				s.weight[id] = 0
 			}
 		}
@@ -45,7 +46,7 @@ func (s *sampler) filter() {
 	}
 }
 
-// dropAfter sets the weights of later ranks to 0.
+// dropAfter sets the sampling weight of each id that ranks after last to 0.
 func (s *sampler) dropAfter(last rank) {
 	weights := s.weight
 	for id, w := range weights {
@@ -75,8 +76,9 @@ func (s *sampler) lastOfTopK() rank {
 	return math.MaxUint64
 }
 
-// lastOfTopP returns the result of lastOfTopPBySorting. It adds the weights in another order, so it is not certain if
-// a sum is within the rounding error of the goal. Four equal weights with a top-p of 0.5 are such a case.
+// lastOfTopP returns the last rank that top-p keeps, without sorting all ids. It adds the weights in another order than
+// lastOfTopPBySorting, so certain is false if a sum is within the rounding error of the goal. Four equal weights with a
+// top-p of 0.5 are such a case.
 func (s *sampler) lastOfTopP() (last rank, certain bool) {
 	var masses [buckets]float64
 	for _, w := range s.weight {
@@ -86,7 +88,8 @@ func (s *sampler) lastOfTopP() (last rank, certain bool) {
 	}
 	total := s.total()
 	goal := s.sampling.TopP * total
-	// A sum of n weights is off by about n·2^-53 of the total at most, and each of the two ways compares two sums.
+	// A sum of n weights is off by about n·2^-53 of the total at most, and both this function and lastOfTopPBySorting
+	// compare two such sums.
 	doubt := float64(len(s.weight)) * 0x1p-50 * total
 	mass := 0.0
 	b := buckets - 1
@@ -119,7 +122,8 @@ func (s *sampler) lastOfTopPBySorting() rank {
 	return math.MaxUint64
 }
 
-// sorted returns the ranks in the buckets from low to high, inclusive. The result is valid until the next call.
+// sorted returns the sorted ranks of the ids in the histogram's buckets from low to high, inclusive. The result is
+// valid until the next call.
 func (s *sampler) sorted(low, high int) []rank {
 	s.ranks = s.ranks[:0]
 	for id, w := range s.weight {

@@ -7,26 +7,27 @@ import (
 	"math"
 )
 
-// The architectures of Granite 3 and of Granite 4, whose dense models have the name of the hybrid ones.
+// These are the architecture names of Granite 3 and Granite 4. The dense models of Granite 4 use the name of its hybrid
+// models.
 const (
 	granite3 = "GraniteForCausalLM"
 	granite4 = "GraniteMoeHybridForCausalLM"
 )
 
-// multipliers are what Granite adds to Llama.
+// multipliers are the scale factors by which the architecture of Granite differs from Llama.
 type multipliers struct {
 	Embedding float32 `json:"embedding_multiplier"`
 	Residual  float32 `json:"residual_multiplier"`
 	Attention float32 `json:"attention_multiplier"`
-	Logits    float32 `json:"logits_scaling"` // divides them
+	Logits    float32 `json:"logits_scaling"` // the logits are divided by this value
 }
 
-// llamaMultipliers returns those of the other families.
+// llamaMultipliers returns the scale factors of Llama, which all families but Granite use.
 func llamaMultipliers(headDim int) multipliers {
 	return multipliers{Embedding: 1, Residual: 1, Attention: float32(1 / math.Sqrt(float64(headDim))), Logits: 1}
 }
 
-// readMultipliers reads those of a config.json of Granite.
+// readMultipliers reads the scale factors from the config.json of a Granite model.
 func readMultipliers(raw []byte) (multipliers, error) {
 	m := multipliers{Embedding: 1, Residual: 1, Attention: 1, Logits: 1}
 	if err := json.Unmarshal(raw, &m); err != nil {
@@ -38,7 +39,8 @@ func readMultipliers(raw []byte) (multipliers, error) {
 	return m, nil
 }
 
-// checkDense refuses a Granite 4 that is no plain transformer. Each of these keys has another default in transformers.
+// checkDense refuses a Granite 4 model that is not a plain transformer. The keys that it checks must be present,
+// because their defaults in transformers describe a hybrid model.
 func checkDense(h *hfConfig) error {
 	var problems []error
 	if h.Experts == nil || *h.Experts != 0 {

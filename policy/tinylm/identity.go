@@ -7,8 +7,9 @@ import (
 	"focus/rollout"
 )
 
-// hashWith returns a SHA-256 of the values that decide a reply beside the weights. stops are those of the tokenizer
-// and its template. The context length is left out, because a job can set it, and compares it separately.
+// hashWith returns a SHA-256 of the model's settings that decide a reply, apart from the weights. stops are the stop
+// ids of the tokenizer and its chat template. The context length is left out, because a job can set it, and compares it
+// separately.
 //
 // Runs store the hash. So a new setting may only be added for the models that use it.
 func (c *Config) hashWith(stops []rollout.TokenID) string {

@@ -2,10 +2,11 @@ package tinylm
 
 import "focus/internal/repetition"
 
-// loopCheckEvery is the number of ids between two searches for a loop, each of which reads a whole loop's ids.
+// loopCheckEvery is the number of sampled tokens between two checks whether a reply repeats itself. Each check reads as
+// many tokens as a whole loop has.
 const loopCheckEvery = 32
 
-// loops reports whether the reply should end after these ids, because they have a loop.
+// loops reports whether the reply should end after these sampled tokens, because it repeats itself.
 func (r *Request) loops(sampled []int32) bool {
 	return len(sampled)%loopCheckEvery == 0 && repetition.InLast(sampled, loopCheckEvery, r.maxRepeated)
 }

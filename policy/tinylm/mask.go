@@ -7,7 +7,8 @@ import (
 	"focus/rollout"
 )
 
-// kept returns the ids among which the last draw with processed logprobs has chosen, in ascending order.
+// kept returns the sampling mask of the last sampled token: the ids that it was drawn from, in ascending order. The
+// token must have been sampled with processed logprobs.
 func (s *sampler) kept(drawn int32) []int32 {
 	if s.sampling.Temperature == 0 {
 		return []int32{drawn}

@@ -18,7 +18,7 @@ func newMatrix(f form, rows, n int) matrix {
 	return matrix{form: f, rows: rows, n: n, panels: make(panel, count*n)}
 }
 
-// place returns the panel and the lane of row r.
+// place returns the panel that holds row r of the matrix, and the row's lane within that panel.
 func (m *matrix) place(r int) (panel, int) {
 	return m.panels[r/m.width()*m.n:][:m.n], r % m.width()
 }
@@ -31,7 +31,7 @@ func (m *matrix) row(dst []float32, r int) {
 	}
 }
 
-// setRow sets a row of a matrix that is not paired.
+// setRow sets a row of a matrix that is stored as float32, and not as pairs of bfloat16.
 func (m *matrix) setRow(r int, values []float32) {
 	w, lane := m.place(r)
 	for k, v := range values {
@@ -39,7 +39,8 @@ func (m *matrix) setRow(r int, values []float32) {
 	}
 }
 
-// setPanel sets the panel of a paired matrix that has row r. raw has its rows in little-endian bfloat16.
+// setPanel fills the panel that holds row r, in a matrix that is stored as pairs of bfloat16. raw has the panel's rows
+// in little-endian bfloat16.
 func (m *matrix) setPanel(r int, raw []byte) {
 	w, _ := m.place(r)
 	rowBytes := 2 * m.n
@@ -53,11 +54,12 @@ func (m *matrix) setPanel(r int, raw []byte) {
 	}
 }
 
-// stride is the distance between the vectors of two tokens that have n elements. It has room for whole panels.
-// It is an odd number of cache lines, because addresses that are a power of two apart evict each other.
+// stride returns the distance in memory between the vectors of two tokens, if each vector has n elements. It has room
+// for whole panels. It is an odd number of cache lines, because addresses that are a power of two apart evict each
+// other.
 func stride(n int) int { return (n+2*lanes-1)/(2*lanes)*(2*lanes) + lanes }
 
-// cachedInputs is how many elements of x stay in a core's own cache while the weights pass through it.
+// cachedInputs is how many elements of the input vectors stay in a core's own cache while the weights pass through it.
 const cachedInputs = 160 << 10
 
 // times sets y[t] to the product of m and x[t]. Rows of y and x have the [stride] of their lengths.
@@ -67,8 +69,8 @@ func (m *matrix) times(y, x []float32, tokens int) {
 	}
 	ys, xs := stride(m.rows), stride(m.n)
 	clear(y[:tokens*ys])
-	// Each panel reads all of x, so a large x is taken in blocks of columns. They end with a partial sum, and so
-	// change no bit.
+	// Each panel reads all of x, so a large x is taken in blocks of columns. Each block ends where a partial sum ends,
+	// so the result is the same to the last bit.
 	blocks := 1 + tokens*m.n/cachedInputs
 	columns := (m.n + blocks*fusedPartial - 1) / (blocks * fusedPartial) * fusedPartial
 	last := len(m.panels)/m.n - 1

@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// reader reads tensors and keeps the first error. It holds only a few rows beside the result.
+// reader reads the tensors of a checkpoint into matrices, and keeps the first error. It buffers only a few rows in
+// addition to the result.
 type reader struct {
 	tensors    map[string]tensor
 	arithmetic form
@@ -15,13 +16,14 @@ type reader struct {
 	err        error
 }
 
-// part names a tensor that gives rows to a matrix.
+// part names one of the tensors that are stacked into a matrix, with its number of rows.
 type part struct {
 	name string
 	rows int
 }
 
-// find returns a tensor of exactly this shape.
+// find returns the tensor with a name. It records an error unless the tensor has exactly this shape and a supported
+// type.
 func (r *reader) find(name string, shape ...int) tensor {
 	t, ok := r.tensors[name]
 	switch {
@@ -55,7 +57,7 @@ func (r *reader) vector(name string, n int) []float32 {
 	return v
 }
 
-// matrix stacks tensors with n columns. They stay bfloat16 if all are.
+// matrix stacks tensors with n columns into one matrix. The matrix stays in bfloat16 if all the tensors are.
 func (r *reader) matrix(n int, parts ...part) matrix {
 	var tensors []tensor
 	rows := 0

@@ -8,7 +8,7 @@ import (
 	"math"
 )
 
-// ropeScaling slows down the long waves of RoPE, as Llama 3 does. The zero value changes none.
+// ropeScaling lowers the low frequencies of RoPE, as Llama 3 does. The zero value changes no frequency.
 type ropeScaling struct {
 	Factor   float64 `json:"factor"`
 	Low      float64 `json:"low_freq_factor"`
@@ -16,7 +16,7 @@ type ropeScaling struct {
 	Original float64 `json:"original_max_position_embeddings"`
 }
 
-// readRope reads the RoPE base and its scaling from the old or the new keys.
+// readRope reads the RoPE base and its scaling from config.json, under the old or the new keys of transformers.
 func (c *Config) readRope(h *hfConfig) error {
 	if h.Theta != nil {
 		c.Theta = *h.Theta
@@ -27,7 +27,8 @@ func (c *Config) readRope(h *hfConfig) error {
 	if err := c.readRopeSection(h.RopeParameters); err != nil {
 		return fmt.Errorf("rope_parameters: %w", err)
 	}
-	// transformers has rules for such a mixture, and they differ between its releases.
+	// Refuse a scaling that is spread over several keys, because the releases of transformers combine them by different
+	// rules.
 	if c.scaling.Factor != 0 && (h.OriginalWindow != nil || isGiven(h.RopeScaling) && isGiven(h.RopeParameters)) {
 		return errors.New("rope_scaling, rope_parameters and original_max_position_embeddings: give all of the scaling in one of the first two")
 	}
@@ -70,10 +71,10 @@ func (c *Config) readRopeSection(raw json.RawMessage) error {
 	return nil
 }
 
-// scaled returns a frequency after the scaling.
+// scaled returns a frequency of RoPE after the scaling of Llama 3.
 func (s ropeScaling) scaled(frequency float32) float32 {
 	f := float64(frequency)
-	turns := s.Original * f / (2 * math.Pi) // within the original context length
+	turns := s.Original * f / (2 * math.Pi) // the number of full rotations within the original context length
 	switch {
 	case s.Factor == 0 || turns > s.High:
 		return frequency
@@ -99,12 +100,13 @@ func (m *Model) ropeTable() []float32 {
 	return table
 }
 
-// frequency returns theta^(-2i/headDim).
+// frequency returns the i-th frequency of RoPE, which is theta^(-2i/headDim).
 func (m *Model) frequency(i int) float32 {
 	if m.arithmetic != fused { // stored digests depend on this rounding
 		return float32(exp(-float64(2*i) / float64(m.HeadDim) * ln(m.Theta)))
 	}
-	// The position multiplies an error in the last bit, so long contexts need each rounding of transformers.
+	// Round at each step as transformers does. The position multiplies an error in the last bit, so it would matter in
+	// long contexts.
 	exponent := float32(2*i) / float32(m.HeadDim)
 	return 1 / float32(exp(float64(exponent)*ln(m.Theta)))
 }

@@ -24,7 +24,7 @@ func (p *Policy) scoreTop(ctx context.Context, prefix rollout.Tokens, ids []roll
 	return policy.Scores{Logprobs: res.Scores[1:], TopIDs: res.topIDs, TopLogprobs: res.topLogprobs}, nil
 }
 
-// addTop notes the most likely ids at the position that was scored last.
+// addTop records the most likely ids at the position that was scored last.
 func (q *sequence) addTop(logits []float32) {
 	k := q.req.top
 	if k == 0 {

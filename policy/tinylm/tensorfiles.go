@@ -18,7 +18,7 @@ type tensorFiles struct {
 	tensors  map[string]tensor
 }
 
-// openTensorFiles reads the headers. Call close at the end.
+// openTensorFiles opens the safetensors files of a checkpoint and reads their headers. The caller must call close.
 func openTensorFiles(dir fs.FS) (*tensorFiles, error) {
 	names, err := weightfiles.In(dir)
 	if err != nil {
@@ -57,7 +57,8 @@ func (t *tensorFiles) add(dir fs.FS, name string) error {
 	return nil
 }
 
-// randomAccess reads a file into memory only if it cannot be read at an offset, as in a zip archive.
+// randomAccess returns a reader that can read a file at any offset. It reads the whole file into memory only if there
+// is no other way, as in a zip archive.
 func randomAccess(file fs.File) (*io.SectionReader, error) {
 	at, ok := file.(io.ReaderAt)
 	if !ok {
@@ -78,7 +79,7 @@ func (t *tensorFiles) close() (err error) {
 	return err
 }
 
-// name is the file that lists the tensors.
+// name returns the file that lists the checkpoint's tensors: the index, or the only safetensors file.
 func (t *tensorFiles) name() string {
 	if len(t.names) > 1 {
 		return weightfiles.Index

@@ -13,19 +13,20 @@ var _ = [1]struct{}{}[lanes-blockLen]
 // padded returns n rounded up to a multiple of lanes.
 func padded(n int) int { return (n + lanes - 1) / lanes * lanes }
 
-// panel has rows of a matrix, or positions of a block: panel[k][lane].
+// panel is a strip of 16 rows of a matrix, or 16 positions of a block of the KV cache, stored side by side:
+// panel[k][lane] is element k of one row.
 type panel = [][lanes]float32
 
 // form is a set of flags that say how a panel is stored and multiplied.
 type form uint8
 
 const (
-	// paired says that each element has the bits of two bfloat16, so that the panel has 32 lanes. The low halves are
-	// the first 16. It changes no result.
+	// paired says that each float32 of a panel holds the bits of two bfloat16, so that the panel has 32 lanes. The low
+	// halves are the first 16 lanes. Pairing changes no result.
 	paired form = 1 << iota
-	// fused says that a product is not rounded before it is added.
+	// fused says that the panel is multiplied with fused multiply-add, so a product is not rounded before it is added.
 	fused
-	// forms is the number of combinations.
+	// forms is the number of combinations of the flags paired and fused.
 	forms
 )
 
@@ -39,7 +40,7 @@ const (
 	fusedPartial = 64
 )
 
-// width is the number of lanes.
+// width returns the number of lanes in a panel of this form.
 func (f form) width() int {
 	if f&paired != 0 {
 		return 2 * lanes
@@ -47,7 +48,7 @@ func (f form) width() int {
 	return lanes
 }
 
-// at returns one lane of a panel's row.
+// at returns the value in one lane of a panel's row, as a float32.
 func (f form) at(row *[lanes]float32, lane int) float32 {
 	switch {
 	case f&paired == 0:
@@ -58,7 +59,7 @@ func (f form) at(row *[lanes]float32, lane int) float32 {
 	return math.Float32frombits(math.Float32bits(row[lane-lanes]) & highHalf)
 }
 
-// kernel is tile in assembly. Strides are in elements; n and tokens are at least 1.
+// kernel is an implementation of [form.tile] in assembly. Strides are in elements; n and tokens are at least 1.
 type kernel func(y, w, next, x *float32, ys, xs, n, tokens int)
 
 // instructionSet has the kernels for one kind of processor.
@@ -68,7 +69,7 @@ type instructionSet struct {
 	kernels [forms]kernel // nil where plain Go must do the work
 }
 
-// processor is the instruction set in use.
+// processor is the instruction set that the matrix kernels use on this machine.
 var processor = instructionSets()[0]
 
 // tile is the operation that all matrix products are made of:
@@ -132,7 +133,8 @@ func (f form) addPartialSums(y []float32, ys int, w panel, x []float32, xs, toke
 	}
 }
 
-// addRounded does four lanes at a time, because more would not fit into the registers.
+// addRounded adds a partial sum of rounded products to each lane of y. It does four lanes at a time, because more would
+// not fit into the registers.
 func addRounded(y *[lanes]float32, w panel, x []float32) {
 	x = x[:len(w)]
 	for l := 0; l < lanes; l += 4 {
@@ -152,7 +154,8 @@ func addRounded(y *[lanes]float32, w panel, x []float32) {
 	}
 }
 
-// addFused emulates fused multiply-add. The product of two float32 is exact in float64.
+// addFused adds a partial sum to each lane of y, and emulates fused multiply-add in plain Go. The product of two
+// float32 is exact in float64.
 func addFused(y *[lanes]float32, w panel, x []float32) {
 	var sums [lanes]float32
 	for k := range w {
@@ -160,7 +163,8 @@ func addFused(y *[lanes]float32, w panel, x []float32) {
 		for lane := range sums {
 			product := float64(float64(w[k][lane]) * u)
 			sum := product + float64(sums[lane])
-			// A second rounding can only go wrong midway between two float32, where the last 28 bits are zero.
+			// Rounding first to float64 and then to float32 can only go wrong midway between two float32, where the
+			// last 28 bits are zero.
 			if math.Float64bits(sum)&(1<<28-1) == 0 {
 				sum = addToOdd(product, float64(sums[lane]))
 			}

@@ -15,7 +15,7 @@ import (
 	"focus/rollout"
 )
 
-// weights are one version of the model. Each has its own engine, so no prefix cache outlives them.
+// weights are one version of the model. Each version has its own engine, so no prefix cache outlives its weights.
 type weights struct {
 	engine   *Engine
 	version  rollout.PolicyVersion
@@ -36,8 +36,8 @@ func (p *Policy) present() *weights {
 	return p.weights
 }
 
-// LoadWeights replaces the weights by those of a checkpoint folder of the same model. Running
-// requests end with the old weights, and it waits for them. After an error the old weights stay.
+// LoadWeights replaces the policy's weights with a checkpoint folder of the same model. Running requests end with the
+// old weights, and LoadWeights waits for them. After an error the old weights stay.
 func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
 	m, err := p.successor(folder, version)
 	if err != nil {
@@ -73,7 +73,7 @@ func (p *Policy) rename(version rollout.PolicyVersion) {
 	p.weights = &weights{p.weights.engine, version, p.weights.requests}
 }
 
-// successor loads a model that can replace the present one.
+// successor loads a checkpoint, and returns an error unless it can replace the current model.
 func (p *Policy) successor(folder string, version rollout.PolicyVersion) (*Model, error) {
 	if err := checkpoint.CheckVersion(version); err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (p *Policy) successor(folder string, version rollout.PolicyVersion) (*Model
 		return nil, fmt.Errorf("checkpoint %s: %w", folder, err)
 	}
 	want, got := p.Engine().model.Config, m.Config
-	got.EOS, got.Tied = want.EOS, want.Tied // trainers change these two
+	got.EOS, got.Tied = want.EOS, want.Tied // trainers change these two settings, so ignore them
 	if !reflect.DeepEqual(want, got) {
 		return nil, fmt.Errorf("checkpoint %s is another model: it has %+v, and the policy has %+v", folder, got, want)
 	}

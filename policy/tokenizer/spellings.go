@@ -1,6 +1,6 @@
 package tokenizer
 
-// Spellings returns the tokens by id, as tokenizer.json writes them. An id that it lacks has "".
+// Spellings returns the tokens by id, as tokenizer.json writes them. The entry of an id that the file lacks is "".
 func (t *Tokenizer) Spellings() []string {
 	out := make([]string, t.VocabSize())
 	for e := range t.vocab.entries() {

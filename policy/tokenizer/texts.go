@@ -1,7 +1,7 @@
 package tokenizer
 
-// shortText has the decoded bytes of an id, and their number in its last byte. Decoding mostly waits
-// for memory, and in this form an id needs one read.
+// shortText has the decoded bytes of a token, and their number in its last byte. Decoding mostly waits for memory, and
+// in this form a token needs one read.
 type shortText [16]byte
 
 // notShort is the length in the shortText of an id whose bytes do not fit.
@@ -21,7 +21,8 @@ func (t *Tokenizer) shortTexts() []shortText {
 	return t.short
 }
 
-// shortLen returns notShort also for an unknown id.
+// shortLen returns the length of a token's text. It returns notShort if the text does not fit a shortText, or if the id
+// is unknown.
 func shortLen(texts []shortText, id int32) int {
 	if uint(id) >= uint(len(texts)) {
 		return notShort

@@ -2,7 +2,7 @@ package tokenizer
 
 import "fmt"
 
-// Warnings names each pattern of the file for which there is no fast scanner.
+// Warnings returns a warning for each regular expression in tokenizer.json for which there is no fast scanner.
 func (t *Tokenizer) Warnings() []string {
 	var finders []finder
 	for _, n := range t.norm {

@@ -13,7 +13,7 @@ import (
 	"focus/internal/weightfiles"
 )
 
-// Checkpoint is a complete folder in the format of Hugging Face.
+// Checkpoint is a complete folder of model weights in the format of Hugging Face.
 type Checkpoint struct {
 	// Folder is absolute, because a server has its own working directory.
 	Folder string
@@ -24,10 +24,11 @@ type Checkpoint struct {
 
 	config  gjson.Result
 	files   []string
-	tensors map[string]tensor // by plainName
+	tensors map[string]tensor // the keys are the results of plainName
 }
 
-// Open refuses a folder that is missing or not completely written.
+// Open reads the configuration and the tensor headers of a checkpoint. It refuses a folder that is missing or not
+// completely written.
 func Open(folder string) (*Checkpoint, error) {
 	c := &Checkpoint{tensors: map[string]tensor{}}
 	if err := c.read(folder); err != nil {

@@ -17,24 +17,27 @@ import (
 // for a tensor that they store whole and in the order of the file.
 type Digest [3]string
 
-// Matches reports whether a server's checksum is that of this tensor.
+// Matches reports whether a checksum from a server equals the tensor's hash in one of the three number types.
 func (d Digest) Matches(checksum string) bool { return slices.Contains(d[:], checksum) }
 
-// Differs reports whether two tensors differ in every type, so that no rounding makes them equal.
+// Differs reports whether two tensors have different hashes in all three number types, so that no rounding makes them
+// equal.
 func (d Digest) Differs(other Digest) bool {
 	return d[0] != other[0] && d[1] != other[1] && d[2] != other[2]
 }
 
-// maxSampled is the most values that [Checkpoint.Digests] reads. It has room for a matrix of 8,192 by 8,192.
+// maxSampled is the most weights that [Checkpoint.Digests] reads from a checkpoint. It has room for a matrix of 8,192
+// by 8,192.
 const maxSampled = 80 << 20
 
-// ServedName returns the key in [Checkpoint.Digests] for a server's name of a tensor.
+// ServedName converts a server's name of a tensor to the key that [Checkpoint.Digests] uses for it.
 func ServedName(name string) string {
 	return plainName(strings.ReplaceAll(name, ".base_layer.", ".")) // a server with LoRA wraps its layers
 }
 
-// Digests hashes a sample of the tensors that servers do not join with others. Checkpoints of one model have the same
-// sample. A tensor that cannot be read is left out, and so proves nothing.
+// Digests hashes a sample of the checkpoint's tensors, for a comparison with a server's checksums. The sample has only
+// tensors that servers do not fuse with others, and is the same for all checkpoints of one model. A tensor that cannot
+// be read is left out.
 func (c *Checkpoint) Digests() map[string]Digest {
 	digests := map[string]Digest{}
 	left := int64(maxSampled)
@@ -58,7 +61,8 @@ func (c *Checkpoint) Digests() map[string]Digest {
 	return digests
 }
 
-// decoderOf returns the bytes of one value and the function that reads it, which is nil for a quantised type.
+// decoderOf returns the size in bytes of one value of a safetensors type, and the function that decodes it. The
+// function is nil for a quantised type.
 func decoderOf(dtype string) (int, func([]byte) float32) {
 	switch dtype {
 	case "F32":
@@ -106,24 +110,26 @@ func (t tensor) digest(width int, decode func([]byte) float32) (d Digest, err er
 	return d, nil
 }
 
-// roundOff drops the last n bits. It rounds to the nearest value, and a tie to the even one, as PyTorch does.
+// roundOff drops the last n bits of a floating-point number. It rounds to the nearest value, and a tie to the even one,
+// as PyTorch does.
 func roundOff(bits uint32, n int) uint16 {
 	odd := (bits >> n) & 1
 	return uint16((bits + 1<<(n-1) - 1 + odd) >> n)
 }
 
-// toFloat16 converts a finite number.
+// toFloat16 returns the bits of the float16 that is nearest to a finite float32.
 func toFloat16(x float32) uint16 {
 	sign := uint16(math.Float32bits(x)>>16) & 0x8000
 	size := math.Abs(float64(x))
 	if size < 0x1p-14 { // subnormal numbers are multiples of 2^-24
 		return sign | uint16(math.RoundToEven(size*0x1p24))
 	}
-	// The exponents of the two types have biases that differ by 112. 2^16 gets the bits of infinity.
+	// The exponents of float32 and float16 have biases that differ by 112. A value of 2^16 or more gets the bits of
+	// infinity.
 	return sign | roundOff(math.Float32bits(float32(min(size, 0x1p16)*0x1p-112)), 13)
 }
 
-// fromFloat16 converts a finite number.
+// fromFloat16 converts the bits of a finite float16 to a float32.
 func fromFloat16(bits uint16) float32 {
 	return math.Float32frombits(uint32(bits&0x8000)<<16|uint32(bits&0x7fff)<<13) * 0x1p112
 }

@@ -9,13 +9,15 @@ import (
 	"strings"
 )
 
-// The experts of a layer are either numbered, with tensors of their own, or joined in a few tensors.
+// These patterns match the tensors of a mixture-of-experts layer. Its experts are either numbered, each with tensors of
+// its own, or joined in a few large tensors.
 var (
 	expert = regexp.MustCompile(`^(.*\.layers\.\d+)\.[^.]+\.experts\.(?:(\d+)\.)?(.+)$`)
 	router = regexp.MustCompile(`^(.*\.layers\.\d+)\.(?:mlp|block_sparse_moe)\.gate\.weight$`)
 )
 
-// hasExperts refuses a checkpoint that lacks experts of a layer which has some in served, or has a router.
+// hasExperts returns an error if the checkpoint lacks experts in a layer that needs them: a layer that has experts in
+// the served model, or a router in the checkpoint.
 func (c *Checkpoint) hasExperts(served *Checkpoint) error {
 	layers := map[string]bool{}
 	for name := range served.tensors {
@@ -40,7 +42,7 @@ func (c *Checkpoint) hasExperts(served *Checkpoint) error {
 		}
 	}
 	for _, layer := range slices.Sorted(maps.Keys(layers)) {
-		// An expert has at least a way in and a way out.
+		// Each expert has at least two tensors: an input projection and an output projection.
 		if counts := slices.Collect(maps.Values(parts[layer])); len(counts) < 2 || slices.Min(counts) < count {
 			return lacks("experts of " + layer)
 		}
@@ -56,7 +58,7 @@ func (c *Checkpoint) hasExperts(served *Checkpoint) error {
 	return nil
 }
 
-// joined returns the first tensor that holds all experts of a layer, or "".
+// joined returns the name of the first tensor that holds all experts of a layer, or "" if the checkpoint has none.
 func (c *Checkpoint) joined() (first string) {
 	for name := range c.tensors {
 		if m := expert.FindStringSubmatch(name); m != nil && m[2] == "" && (first == "" || name < first) {
@@ -66,7 +68,8 @@ func (c *Checkpoint) joined() (first string) {
 	return first
 }
 
-// publishedJoined has the beginnings of the types of models whose own checkpoints have joined experts.
+// publishedJoined has the prefixes of the model types whose published checkpoints join the experts of a layer in one
+// tensor.
 var publishedJoined = []string{"gpt_oss", "llama4", "qwen3_vl_moe", "qwen3_5_moe", "dbrx"}
 
 func (c *Checkpoint) namesExpertsLike(served *Checkpoint) error {

@@ -17,7 +17,7 @@ import (
 	"focus/rollout"
 )
 
-// CheckVersion refuses a name that new weights cannot have.
+// CheckVersion returns an error if v is not a valid version name for new weights.
 func CheckVersion(v rollout.PolicyVersion) error {
 	if v == "" || v == "default" || len(v) > 128 || strings.ContainsFunc(string(v), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }) {
 		return fmt.Errorf("version %.140q: give a name such as step-3, of at most 128 bytes and without spaces; servers use \"default\" for weights without a name", v)
@@ -25,8 +25,8 @@ func CheckVersion(v rollout.PolicyVersion) error {
 	return nil
 }
 
-// Fits refuses weights that cannot replace those of the model in a folder. It compares what that
-// folder has: its config.json, and its tensors.
+// Fits returns an error if the checkpoint cannot replace the weights of the model in the folder model. It compares
+// whatever that folder has: its config.json, and its tensors.
 func (c *Checkpoint) Fits(model string) error {
 	if c.Adapter {
 		return nil
@@ -74,7 +74,7 @@ func (c *Checkpoint) sameConfig(served *Checkpoint, model string) error {
 		return fmt.Errorf("it is only the language model (%s) of %s; load the model with AutoModelForImageTextToText", kind, model)
 	}
 	compare := func(key string, got, want gjson.Result) error {
-		// The same list can be written with other spaces, so only numbers and texts are compared.
+		// Two config.json files can write the same list with different spaces, so only numbers and texts are compared.
 		if want.Type == got.Type && want.Type != gjson.JSON && want.String() != got.String() {
 			return fmt.Errorf("it is another model: its %s is %s, and that of %s is %s", key, got, model, want)
 		}
@@ -90,11 +90,12 @@ func (c *Checkpoint) sameConfig(served *Checkpoint, model string) error {
 	return cmp.Or(errs...)
 }
 
-// hasConfiguredParts compares a checkpoint with its own config.json. That is all there is to compare with if the
-// job names its model on Hugging Face, from where focus fetches no weights.
+// hasConfiguredParts returns an error if the checkpoint lacks a part that its own config.json promises, such as a
+// layer. No other comparison is possible if the job names its model on Hugging Face, from where focus fetches no
+// weights.
 func (c *Checkpoint) hasConfiguredParts() error {
 	if !c.has(embeddings) || !c.hasPrefix(textLayers) {
-		return nil // a family with other names
+		return nil // this family of models names its tensors differently, so skip the check
 	}
 	for layer := range c.textSetting("num_hidden_layers").Int() {
 		if !c.hasPrefix(fmt.Sprintf("%s%d.", textLayers, layer)) {
@@ -117,8 +118,8 @@ func (c *Checkpoint) isVision(name string) bool {
 	return c.hasVision() && !isText(name) && c.saves(name) && strings.HasSuffix(name, "weight")
 }
 
-// needs reports whether every trainer saves a tensor under this name. They drop buffers and tied heads,
-// and may join the experts of a layer.
+// needs reports whether a checkpoint must have a tensor of this name, because every trainer saves it. Trainers drop
+// buffers and tied output heads, and may join the experts of a layer.
 func (c *Checkpoint) needs(name string) bool {
 	switch {
 	case strings.Contains(name, ".experts."):
@@ -131,18 +132,18 @@ func (c *Checkpoint) needs(name string) bool {
 	return isText(name) || c.isVision(name)
 }
 
-// saves reports whether a tensor is outside the layers for speculative decoding, which trainers drop.
+// saves reports whether trainers save a tensor of this name. They drop the extra layers for speculative decoding.
 func (c *Checkpoint) saves(name string) bool {
 	var layer int64
 	if _, err := fmt.Sscanf(name, textLayers+"%d.", &layer); err == nil {
 		count := c.textSetting("num_hidden_layers")
-		return !count.Exists() || layer < count.Int() // Llava 1.5 leaves out the default
+		return !count.Exists() || layer < count.Int() // the config.json of Llava 1.5 leaves out the number of layers
 	}
 	return !strings.Contains(name, "mtp")
 }
 
-// SameVocabulary refuses a checkpoint whose tokenizer, if it has one, gives an id another text
-// than decode. A hash cannot tell, because transformers saves the same tokenizer with other bytes.
+// SameVocabulary returns an error if the checkpoint has a tokenizer that decodes some id differently from the job's
+// function decode. A hash of the files cannot tell, because transformers saves the same tokenizer with other bytes.
 func (c *Checkpoint) SameVocabulary(decode func([]rollout.TokenID) (string, []int)) error {
 	if _, err := os.Stat(filepath.Join(c.Folder, "tokenizer.json")); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -152,7 +153,7 @@ func (c *Checkpoint) SameVocabulary(decode func([]rollout.TokenID) (string, []in
 		return err
 	}
 	for id := range rollout.TokenID(theirs.VocabSize()) {
-		// After another id, no decoder strips a space from the start.
+		// Decode the id after another one, because some decoders strip a space from the start of a text.
 		pair := []rollout.TokenID{0, id}
 		text, ends := decode(pair)
 		if want := theirs.Decode(pair); text != want && ends[1] > ends[0] && !strings.ContainsRune(want, unicode.ReplacementChar) {

@@ -15,14 +15,15 @@ import (
 
 const headFile = "tied-head.safetensors"
 
-// LacksHead reports whether the output head is tied to the embeddings and is not in the files.
-// transformers saves every tied model so. vLLM then keeps its old head, and reports success.
+// LacksHead reports whether the output head is tied to the embeddings and is not in the files. transformers saves every
+// tied model in this way. vLLM then keeps its old head, and reports success.
 func (c *Checkpoint) LacksHead() bool {
 	return c.has(embeddings) && !c.has(head) && c.tied()
 }
 
-// tied reads the outer configuration first, as transformers and vLLM do: text_config of Qwen3-VL-MoE says true for
-// a model with a head of its own. A missing key counts as true, because transformers 4 left out that value.
+// tied reports whether the model's output head shares its weights with the embeddings. It reads the outer configuration
+// first, as transformers and vLLM do: text_config of Qwen3-VL-MoE says true for a model with a head of its own. A
+// missing key counts as true, because transformers 4 left out that value.
 func (c *Checkpoint) tied() bool {
 	const key = "tie_word_embeddings"
 	value := c.config.Get(key)
@@ -32,8 +33,8 @@ func (c *Checkpoint) tied() bool {
 	return value.Type != gjson.False
 }
 
-// headName returns the name under which vLLM loads the head of this model. Not every model that is wholly under
-// language_model has a rule for lm_head.weight: InternVL and Kimi-VL of vLLM 0.32 have none.
+// headName returns the name under which vLLM loads the output head of this model. A model whose tensors are all under
+// language_model needs that prefix, because InternVL and Kimi-VL in vLLM 0.32 do not know the plain lm_head.weight.
 func (c *Checkpoint) headName() string {
 	if strings.HasPrefix(c.tensors[embeddings].name, "language_model.") {
 		return "language_model." + head

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 )
 
-// maxHeader is the limit of the safetensors format, in bytes.
+// maxHeader is the largest header that the safetensors format allows, in bytes.
 const maxHeader = 100_000_000
 
 var errUnfinished = errors.New("the file is cut off or is no safetensors file; wait until the trainer has written it")
@@ -21,16 +21,17 @@ type tensor struct {
 	DType   string   `json:"dtype"`
 	Shape   []int64  `json:"shape"`
 	Offsets [2]int64 `json:"data_offsets"`
-	// name is the name in the file.
+	// name is the tensor's name as the safetensors file spells it.
 	name string
-	// The values begin at byte start of file.
+	// The tensor's values begin at the byte offset start of file.
 	file  string
 	start int64
 }
 
 func (t tensor) size() int64 { return t.Offsets[1] - t.Offsets[0] }
 
-// readHeader adds the tensors of a file, which must hold all their values.
+// readHeader adds the tensors in the header of a safetensors file to the checkpoint. It returns an error if the file is
+// too short for their values.
 func (c *Checkpoint) readHeader(name string) (err error) {
 	f, err := os.Open(filepath.Join(c.Folder, name))
 	if errors.Is(err, fs.ErrNotExist) {

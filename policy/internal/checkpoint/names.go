@@ -10,7 +10,8 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// These are the names in a text model. plainName gives them to the language model of a vision-language model too.
+// These are the names of tensors in a text-only model. plainName gives the same names to the language model of a
+// vision-language model.
 const (
 	head       = "lm_head.weight"
 	embeddings = "model.embed_tokens.weight"
@@ -18,20 +19,22 @@ const (
 	textLayers = "model.layers."
 )
 
-// renamings has the beginnings of nested names, each with that of the plain name. The first that fits applies.
+// renamings pairs each prefix of a nested tensor name with the prefix that the plain name has. The first pair that
+// matches applies.
 var renamings = [][2]string{
 	{"model.language_model.", "model."},                        // Qwen3-VL, Qwen3.5, and most others in memory
 	{"model.text_model.", "model."},                            // Idefics3, SmolVLM
 	{"language_model.", ""},                                    // Gemma 3, Llava, InternVL
 	{"model.visual.", "visual."},                               // Qwen
 	{"model.vision_tower.", "vision_tower."},                   // Gemma 3 and Llava in memory
-	{"model.multi_modal_projector.", "multi_modal_projector."}, // the same
+	{"model.multi_modal_projector.", "multi_modal_projector."}, // Gemma 3 and Llava in memory
 	{"model.vision_model.", "vision_model."},                   // Idefics3, SmolVLM
-	{"model.connector.", "connector."},                         // the same
+	{"model.connector.", "connector."}, // Idefics3, SmolVLM
 	{"model.image_newline", "image_newline"},                   // Llava-NeXT in memory
 }
 
-// plainName returns one name for a tensor, whether transformers saved the published name or the one in memory.
+// plainName normalises the name of a tensor. The result is the same whether transformers saved the published name or
+// the name that the tensor has in memory.
 func plainName(name string) string {
 	for _, renaming := range renamings {
 		if rest, ok := strings.CutPrefix(name, renaming[0]); ok {
@@ -41,7 +44,8 @@ func plainName(name string) string {
 	return name
 }
 
-// isText reports whether a plain name is that of the embeddings, a layer, the last norm or the head of the language model.
+// isText reports whether a plain tensor name belongs to the language model: its embeddings, a layer, the last norm or
+// the output head.
 func isText(name string) bool {
 	return name == embeddings || name == finalNorm || name == head || strings.HasPrefix(name, textLayers)
 }
@@ -63,8 +67,8 @@ func (c *Checkpoint) hasPrefix(prefix string) bool {
 	return false
 }
 
-// textSetting returns a key of the language model's configuration. A nested one comes first, because the outer
-// one may use the same key for something else, as PaliGemma does with hidden_size.
+// textSetting returns a value from the language model's part of config.json. A nested section such as text_config wins,
+// because the top level may use the same key for something else, as PaliGemma does with hidden_size.
 func (c *Checkpoint) textSetting(key string) gjson.Result {
 	for _, section := range []string{"text_config.", "llm_config."} {
 		if value := c.config.Get(section + key); value.Exists() {
@@ -74,13 +78,15 @@ func (c *Checkpoint) textSetting(key string) gjson.Result {
 	return c.config.Get(key)
 }
 
-// publishedFlat has the types of models whose names in memory SGLang does not know (load_weights in SGLang 1.0.1).
+// publishedFlat has the model types for which SGLang knows only the published tensor names, and not the nested names
+// that transformers uses in memory (load_weights in SGLang 1.0.1).
 var publishedFlat = []string{"qwen2_vl", "qwen2_5_vl", "gemma3"}
 
 const saveOriginal = "save it with save_original_format=True"
 
-// NamesLike refuses tensors under other names than those in the first of these folders that has weights.
-// It is for a server that skips unknown names. If none has any, it goes by the type of the model.
+// NamesLike returns an error if the checkpoint names its tensors differently from the served model, which is the first
+// of the folders that has weights. The check is for a server that silently skips unknown names. If no folder has
+// weights, it judges by the model type.
 func (c *Checkpoint) NamesLike(folders ...string) error {
 	for _, folder := range folders {
 		served := &Checkpoint{tensors: map[string]tensor{}}

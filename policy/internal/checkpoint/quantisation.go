@@ -10,12 +10,12 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// Served returns what a folder shows of the model that a server was started with, or nil if it has no config.json.
-// The weights may be missing.
+// Served reads the model that a server was started with from its folder, which may lack the weights. It returns nil if
+// the folder has no config.json.
 func Served(folder string) *Checkpoint {
 	c := &Checkpoint{tensors: map[string]tensor{}}
 	if c.read(folder) != nil {
-		clear(c.tensors) // a part of them would look like another model
+		clear(c.tensors) // an incomplete set of tensors would look like another model
 	}
 	if !c.config.IsObject() || c.Adapter {
 		return nil
@@ -24,7 +24,8 @@ func Served(folder string) *Checkpoint {
 }
 
 var (
-	// weightName matches the tensors that hold quantised values. A plain model can have integers too, such as position_ids.
+	// weightName matches the names of the tensors that can hold quantised values. The type alone does not tell, because
+	// an unquantised model has integer tensors too, such as position_ids.
 	weightName = regexp.MustCompile(`(weight|weight_packed|_proj|_blocks)$`)
 	scaleName  = regexp.MustCompile(`(weight_scale\w*|input_scale|scales|qzeros)$`)
 )
@@ -37,8 +38,8 @@ func (c *Checkpoint) quantisationSetting(key string) gjson.Result {
 	return c.textSetting("quantization_config." + key)
 }
 
-// Quantisation names the way in which the weights are quantised, or is empty. The tensors decide if there are any: a
-// trainer that has unpacked a quantised model may still save its quantization_config.
+// Quantisation returns the method by which the weights are quantised, or "" if they are not. If the folder has tensors,
+// their types decide, because a trainer that has dequantised a model may still save its quantization_config.
 func (c *Checkpoint) Quantisation() string {
 	method := c.quantisationSetting("quant_method").Str
 	if len(c.tensors) == 0 {
@@ -52,8 +53,9 @@ func (c *Checkpoint) Quantisation() string {
 	return ""
 }
 
-// QuantisedLike refuses weights that are not stored like those that a server was started with. The server would cast
-// them, keep its old scales, and report success (model_loader/reload/layerwise.py of vLLM 0.32.0).
+// QuantisedLike returns an error if the checkpoint is not quantised in the same way as the model that a server was
+// started with. The server would cast the weights, keep its old scales, and report success
+// (model_loader/reload/layerwise.py of vLLM 0.32.0).
 func (c *Checkpoint) QuantisedLike(served *Checkpoint) error {
 	method := served.Quantisation()
 	if err := c.QuantisedIf(method); err != nil || method == "" {
@@ -65,8 +67,8 @@ func (c *Checkpoint) QuantisedLike(served *Checkpoint) error {
 	return nil
 }
 
-// QuantisedIf refuses plain weights if the server's first checkpoint had a method of quantisation, and quantised ones
-// if it had none.
+// QuantisedIf returns an error unless the checkpoint is quantised exactly if method is not empty. method is the
+// quantisation of the model that the server was started with.
 func (c *Checkpoint) QuantisedIf(method string) error {
 	switch own := c.Quantisation(); {
 	case own == "" && method != "":
@@ -92,7 +94,7 @@ func (c *Checkpoint) sameScheme(served *Checkpoint) error {
 		if ok && got.DType != want.DType && (got.quantised() || want.quantised()) {
 			return fmt.Errorf("the tensor %s has the type %s, not %s", got.name, got.DType, want.DType)
 		}
-		// A trainer may join the experts of a layer under another name.
+		// Scales of experts are not required, because a trainer may join the experts of a layer under another name.
 		if !ok && scaleName.MatchString(name) && c.saves(name) && !strings.Contains(name, ".experts.") {
 			return fmt.Errorf("it lacks the scales %s", want.name)
 		}

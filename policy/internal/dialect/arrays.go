@@ -9,13 +9,13 @@ import (
 	"focus/rollout"
 )
 
-// readArray reads one array of a reply that has passed the other checks, and adds it to the piece.
+// readArray reads one optional array, such as the routed experts, from a checked reply and adds it to p.
 type readArray func(r *reply, o *Request, p *Piece) error
 
-// Gives reports whether such servers can return an array.
+// Gives reports whether servers of this dialect can return the named array, such as the routed experts.
 func (d *Dialect) Gives(name string) bool { return d.arrays[name] != nil }
 
-// Wants reports whether the request asks for an array.
+// Wants reports whether the request asks for the named array, such as the routed experts.
 func (o *Request) Wants(name string) bool { return slices.Contains(o.Sampling.Arrays, name) }
 
 func (d *Dialect) readArrays(r *reply, o *Request, p *Piece) error {
@@ -30,14 +30,15 @@ func (d *Dialect) readArrays(r *reply, o *Request, p *Piece) error {
 	return nil
 }
 
-// raw returns the bytes of the next value.
+// raw skips the next JSON value and returns its bytes.
 func (s *scan) raw() []byte {
 	start := s.i
 	s.skip()
 	return s.b[start:s.i]
 }
 
-// filler returns what reads the body of the reply to o.
+// filler returns the function that reads the HTTP body of the reply to o. If o asks for routed experts, that function
+// decodes them while they arrive.
 func (d *Dialect) filler(o *Request) func(*buffer, *http.Response) error {
 	if d.experts == nil || !o.Wants(rollout.ArrayRoutedExperts) {
 		return (*buffer).fill

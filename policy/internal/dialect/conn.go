@@ -17,9 +17,9 @@ import (
 	"focus/internal/service"
 )
 
-// Conn is the way to one server.
+// Conn sends HTTP requests to one inference server.
 type Conn struct {
-	// URL may have a password. Name is the address without it.
+	// URL is the server's address, which may contain a password. Name is the address without it, for messages.
 	URL  *url.URL
 	Name string
 
@@ -27,7 +27,7 @@ type Conn struct {
 	authorization string
 	secrets       []func([]byte) []byte
 	breaks        *atomic.Int64
-	// rank is the value of rankHeader, if it is not empty.
+	// rank is the data-parallel rank of vLLM that the requests ask for in [rankHeader]. If it is empty, they name none.
 	rank string
 	// fresh gives each request a connection of its own.
 	fresh bool
@@ -36,7 +36,7 @@ type Conn struct {
 // userinfo matches the user and password of an address, also of one that cannot be parsed.
 var userinfo = regexp.MustCompile(`(?s)^(\w+://)?.*@`)
 
-// ParseURL returns an address without /v1 at its end.
+// ParseURL checks the address of a server, and returns it without /v1 at its end.
 func ParseURL(address string) (*url.URL, error) {
 	shown := userinfo.ReplaceAllString(address, "$1")
 	shown, _, _ = strings.Cut(shown, "?")
@@ -54,7 +54,8 @@ func ParseURL(address string) (*url.URL, error) {
 	return u, nil
 }
 
-// NewConn sends nothing. The user and password of the address become basic authentication.
+// NewConn returns a Conn to the server at an address, without contacting it. The user and password of the address
+// become basic authentication.
 func NewConn(address string, rt http.RoundTripper) (*Conn, error) {
 	u, err := ParseURL(address)
 	if err != nil {
@@ -72,7 +73,8 @@ func NewConn(address string, rt http.RoundTripper) (*Conn, error) {
 	return c, nil
 }
 
-// WithKey returns a Conn that sends a key in place of what c sends, or c for an empty key.
+// WithKey returns a copy of c that authenticates with an API key in place of c's own credentials. It returns c if the
+// key is empty.
 func (c *Conn) WithKey(key string) *Conn {
 	if key == "" {
 		return c
@@ -83,8 +85,8 @@ func (c *Conn) WithKey(key string) *Conn {
 	return &with
 }
 
-// Fresh returns a Conn that opens a new connection for each request. If several processes listen at the
-// address, any of them can get it.
+// Fresh returns a copy of c that opens a new connection for each request. If several processes listen at the address,
+// any of them can then get a request.
 func (c *Conn) Fresh() *Conn {
 	with := *c
 	with.fresh = true
@@ -94,8 +96,8 @@ func (c *Conn) Fresh() *Conn {
 // Breaks counts the requests that have lost their connection, or got none.
 func (c *Conn) Breaks() int64 { return c.breaks.Load() }
 
-// Call posts in as JSON, or sends a GET if in is nil. It reads the reply into out, which is nil, a
-// *[]byte for the bytes, or a target for JSON.
+// Call sends a request to a route of the server: a POST with the argument in as JSON, or a GET if in is nil. It reads
+// the reply into out, which is nil, a *[]byte for the bytes, or a target for JSON.
 func (c *Conn) Call(ctx context.Context, path string, in, out any) (err error) {
 	var body *buffer
 	if in != nil {
@@ -120,7 +122,7 @@ func (c *Conn) Call(ctx context.Context, path string, in, out any) (err error) {
 	return nil
 }
 
-// header returns a new header each time, because the transport keeps it.
+// header returns the HTTP header of a request. It makes a new one each time, because the transport keeps it.
 func (c *Conn) header() http.Header {
 	h := http.Header{"Content-Type": {"application/json"}, "User-Agent": {"focus"}}
 	if c.authorization != "" {
@@ -132,7 +134,8 @@ func (c *Conn) header() http.Header {
 	return h
 }
 
-// do takes over body. It returns the body of a reply with status 200, which the caller releases.
+// do sends one HTTP request, and takes over the buffer body. It returns the body of a reply with status 200, which the
+// caller releases.
 func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.Header, fill func(*buffer, *http.Response) error) (*buffer, error) {
 	path, query, _ := strings.Cut(path, "?")
 	req := http.Request{

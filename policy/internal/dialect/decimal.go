@@ -9,8 +9,9 @@ import (
 	"focus/rollout"
 )
 
-// decimals has the text of each id of the usual vocabularies, with a comma, as the bytes of one
-// word. The top three bits are the length. Every turn sends all ids of its conversation again.
+// decimals is a table of the decimal texts of the token ids that usual vocabularies have. An entry packs the digits and
+// a comma into one uint64, whose top three bits are the length. The table saves time because every turn sends all ids
+// of its conversation again.
 var decimals = sync.OnceValue(func() *[1 << 18]uint64 {
 	table := new([1 << 18]uint64)
 	for id := range table {
@@ -21,7 +22,7 @@ var decimals = sync.OnceValue(func() *[1 << 18]uint64 {
 	return table
 })
 
-// appendIDs appends each id with a comma after it.
+// appendIDs appends each token id in decimal, with a comma after it.
 func appendIDs(b []byte, ids []rollout.TokenID) []byte {
 	for len(ids) > 0 {
 		b, ids = appendListed(b, ids)
@@ -33,7 +34,8 @@ func appendIDs(b []byte, ids []rollout.TokenID) []byte {
 	return b
 }
 
-// appendListed appends four ids at a time for as long as decimals has them, and returns the rest.
+// appendListed appends token ids from the table decimals, four at a time. It stops at an id that the table lacks, and
+// returns the remaining ids.
 func appendListed(b []byte, ids []rollout.TokenID) ([]byte, []rollout.TokenID) {
 	table := decimals()
 	end := len(b)

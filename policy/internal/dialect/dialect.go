@@ -17,30 +17,32 @@ import (
 	"focus/rollout"
 )
 
-// Dialect is one route for generating, with what the server around it offers. A function is nil if
-// such servers cannot do that.
+// Dialect is one HTTP route for sampling, such as SGLang's /generate, together with the other abilities of servers that
+// have the route. A function field is nil if such servers lack that ability.
 type Dialect struct {
-	// Name is the value of the key dialect, and Engine the name of the server's program.
+	// Name is the value of the job's key `dialect`, and Engine is the name of the server's program, such as vLLM.
 	Name, Engine string
-	// Mode is the kind of logprobs, if it is the same for all such servers.
+	// Mode says whether the logprobs are raw or processed, if that is the same for all servers of the dialect.
 	Mode rollout.LogprobMode
-	// AbortPaths are the routes that may stop a request, and AbortBody is what they take.
+	// AbortPaths are the routes that may abort a request, and AbortBody returns the body to send there for a request's
+	// id.
 	AbortPaths []string
 	AbortBody  func(id string) any
-	// AbortListBody is AbortBody for one or more requests. It is set if a server with several ranks has
-	// several processes behind its address, of which each stops only its own requests.
+	// AbortListBody returns the body that aborts several requests at once. It is set if a server with several ranks has
+	// several processes behind its address, of which each aborts only its own requests.
 	AbortListBody func(ids []string) any
 	// Accepts refuses sampling parameters that the server would change or refuse.
 	Accepts func(rollout.SamplingParams) error
-	// CheckSetup refuses a server that was started in a way that makes its replies false.
+	// CheckSetup returns an error if the server was started with flags that make its replies wrong.
 	CheckSetup func(context.Context, *Conn) error
-	// Agrees reports whether the server's tokenizer has these ids for a text.
+	// Agrees reports whether the server's tokenizer agrees that these token ids are this text.
 	Agrees func(ctx context.Context, c *Conn, model, text string, ids []rollout.TokenID) (bool, error)
 	// Weights returns the server's name for its weights, or "" if they have none.
 	Weights func(context.Context, *Conn) (string, error)
-	// Relabel sets that name.
+	// Relabel sets the version name that the server reports for its weights.
 	Relabel func(ctx context.Context, c *Conn, name string) error
-	// DropPictures empties the server's cache of encoded pictures. It is nil if a request can salt that cache.
+	// DropPictures empties the server's cache of encoded images. It is nil if a salt in the request can keep old
+	// entries from being used.
 	DropPictures func(context.Context, *Conn) error
 	// Paused reports whether the server holds back new requests.
 	Paused func(context.Context, *Conn) bool
@@ -48,36 +50,38 @@ type Dialect struct {
 	Load func(context.Context, *Conn) ([]pool.Load, error)
 	// MaxStops is the most stop strings that a request may have; 0 is no limit.
 	MaxStops int
-	// Scores says that a request may have Score.
+	// Scores says that the server can return the logprobs of a prompt, so a request may set Score.
 	Scores bool
-	// Continues says that a reply may be cut after any id, and costs little to continue.
+	// Continues says that a reply can be stopped after any token, and continued cheaply by a new request.
 	Continues bool
-	// Tempers says that processed logprobs are after the temperature, but before truncation.
+	// Tempers says that the server's processed logprobs include the temperature, but not the effect of top-k, top-p or
+	// min-p.
 	Tempers bool
-	// AlwaysSeeded says that a request cannot be Unseeded. Such servers have one sampler, so it would gain nothing.
+	// AlwaysSeeded says that every request must have a seed. Such servers use the same sampler with and without one, so
+	// leaving it out would gain nothing.
 	AlwaysSeeded bool
 	// Renames says that the name of the model can change with its weights.
 	Renames bool
 
 	path   string
 	encode func([]byte, *Request) []byte
-	// pictures appends the field with the pictures of the prompt.
+	// pictures appends the field with the prompt's images to the JSON of a request.
 	pictures func([]byte, *Request) ([]byte, error)
-	// field reads one field at the top of a reply.
+	// field reads one top-level field of the JSON of a reply.
 	field func(r *reply, s *scan, key []byte)
-	// complete adds to a reply what the server leaves out.
+	// complete adds to a parsed reply what the server has left out, if necessary with further requests.
 	complete func(context.Context, *Conn, *reply, *Request) error
-	// top reads the most probable first ids from a reply.
+	// top reads the most probable ids for the first sampled token, with their logprobs, from the body of a reply.
 	top func(body []byte) (map[string]float64, error)
-	// scoredTop reads those of each position from the reply to a request with Score.
+	// scoredTop reads the most probable ids at each position of the prompt, from the reply to a request with Score.
 	scoredTop func(body []byte) ([]alternatives, error)
-	// describe adds what the list of models does not say.
+	// describe asks the server for the parts of its [Identity] that /v1/models does not give.
 	describe func(context.Context, *Conn, *Identity)
-	// arrays has the reader of each array that such servers return.
+	// arrays has a reader for each optional array, such as the routed experts, that servers of this dialect can return.
 	arrays map[string]readArray
 	// experts decodes the bytes of the routed experts.
 	experts func(io.Reader, *Request) (rollout.Array, error)
-	// helper takes the requests with Score or Top in place of this dialect, unless they have pictures.
+	// helper is another dialect of the same server. It takes the requests with Score or Top, unless they have images.
 	helper *Dialect
 }
 
@@ -94,7 +98,7 @@ func Named(name string) *Dialect {
 	return nil
 }
 
-// replies are reused, because their buffers are large.
+// replies recycles the structs into which replies are parsed, because their buffers are large.
 var replies = sync.Pool{New: func() any { return new(reply) }}
 
 // Send sends a request once and checks the reply.
@@ -135,7 +139,7 @@ func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) 
 		r.experts = out.experts
 		err = d.readArrays(r, o, &part)
 	}
-	// r is used again, and must not keep these alive until then.
+	// The struct r is recycled, and must not keep these large values alive until its next use.
 	r.experts = decodedExperts{}
 	r.scores = nil
 	r.sets = nil
@@ -143,7 +147,7 @@ func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) 
 	return part, c.BadReply(err)
 }
 
-// Alternatives returns the logprobs of the o.Top most probable first ids, by their numbers.
+// Alternatives returns the logprobs of the o.Top most probable ids after the prompt. The keys are the ids in decimal.
 func (d *Dialect) Alternatives(ctx context.Context, c *Conn, o *Request) (map[string]float64, error) {
 	d = cmp.Or(d.helper, d)
 	out, err := d.exchange(ctx, c, o)
@@ -156,7 +160,7 @@ func (d *Dialect) Alternatives(ctx context.Context, c *Conn, o *Request) (map[st
 	return top, c.BadReply(err)
 }
 
-// exchange returns the body of the reply, which the caller releases.
+// exchange encodes and sends a request. It returns the body of the reply, which the caller releases.
 func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, error) {
 	body := newBuffer()
 	body.b = d.encode(body.b, o)
@@ -189,7 +193,8 @@ func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, e
 	return out, err
 }
 
-// headerText replaces what a header cannot have. The ids of tasks are users' text.
+// headerText replaces the characters that an HTTP header cannot have. A request's id can contain them, because users
+// choose the ids of tasks.
 func headerText(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {

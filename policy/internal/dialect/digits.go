@@ -6,21 +6,21 @@ import (
 	"math/bits"
 )
 
-// leadingDigits returns the value and the number of the digits at the start of b, up to eight. It
-// reads eight bytes as one word, because a loop mispredicts the end of nearly every number.
+// leadingDigits returns the value and the number of the digits at the start of b, up to eight. It reads eight bytes as
+// one word, because the processor would mispredict a loop at the end of nearly every number.
 func leadingDigits(b []byte) (value uint64, n int) {
 	const each = 0x0101010101010101
 	w := binary.LittleEndian.Uint64(b) ^ each*'0'
-	n = bits.TrailingZeros64((w+each*6|w)&(each*0xF0)) >> 3 // the first byte above 9
-	// Neighbours are joined into numbers of two, four and eight digits.
+	n = bits.TrailingZeros64((w+each*6|w)&(each*0xF0)) >> 3 // n is the index of the first byte that is no digit
+	// Neighbouring digits are joined into numbers of two, four and then eight digits.
 	w = w << uint(64-8*n) * (10<<8 + 1) >> 8 & 0x00FF00FF00FF00FF
 	return w * (100<<16 + 1) >> 16 & 0x0000FFFF0000FFFF * (10000<<32 + 1) >> 32, n
 }
 
 var powersOfTen = [...]float64{1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8}
 
-// quickFloat reads a number like -0.25 or -1.5e-07 from the start of b, and returns the same bits as
-// strconv. The length n is 0 if strconv must decide.
+// quickFloat reads a number like -0.25 or -1.5e-07 from the start of b, and returns the same bits as strconv. n is the
+// number of bytes read, or 0 if the caller must use strconv.
 func quickFloat(b []byte) (v float32, n int) {
 	const maxRead = len("-0.") + 3*8 + len("e-07,")
 	if len(b) < maxRead {
@@ -46,7 +46,7 @@ func quickFloat(b []byte) (v float32, n int) {
 		places += int(b[n+2]-'0')*10 + int(b[n+3]-'0')
 		n += 4
 	}
-	const mostPlaces = 31 // far from the subnormal numbers, which round at another bit
+	const mostPlaces = 31 // this stays far from the subnormal numbers, which round at another bit
 	if numberByte(b[n]) || places > mostPlaces {
 		return 0, 0
 	}
@@ -57,8 +57,8 @@ func quickFloat(b []byte) (v float32, n int) {
 	return float32(near), n
 }
 
-// nearTie reports whether f is so close to the middle of two float32 values that its own rounding
-// errors could decide between them. In quickFloat these are below 8 units of the last bit.
+// nearTie reports whether f is so close to the middle between two float32 values that the rounding errors in f could
+// decide which one it becomes. In quickFloat these errors are below 8 units of the last bit.
 func nearTie(f float64) bool {
 	const dropped, margin = 52 - 23, 64
 	return (math.Float64bits(f)-1<<(dropped-1)+margin)%(1<<dropped) <= 2*margin

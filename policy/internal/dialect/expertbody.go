@@ -13,7 +13,8 @@ import (
 	"focus/rollout"
 )
 
-// decodedExperts has the routed experts of a body, or why they cannot be read. It is zero if the body has none.
+// decodedExperts has the routed experts that were decoded from the body of a reply, or the error of decoding them. It
+// is zero if the body has none.
 type decodedExperts struct {
 	rollout.Array
 	err error
@@ -21,8 +22,9 @@ type decodedExperts struct {
 
 var bodyReaders = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 32<<10) }}
 
-// fillWithoutExperts reads a whole reply, but decodes the routed experts while they arrive, and leaves an
-// empty text in their place. Their text is up to five times as large as they are, and many replies come at once.
+// fillWithoutExperts reads the body of a reply into b, but decodes the routed experts while they arrive, and leaves an
+// empty string in their place. That saves memory: their base64 text is up to five times as large as the result, and
+// many replies come at once.
 func (b *buffer) fillWithoutExperts(resp *http.Response, decode func(io.Reader) (rollout.Array, error)) error {
 	in := bodyReaders.Get().(*bufio.Reader)
 	in.Reset(resp.Body)
@@ -42,7 +44,7 @@ func (b *buffer) fillWithoutExperts(resp *http.Response, decode func(io.Reader) 
 			continue
 		}
 		text := &quoted{in: in}
-		if first, _ := in.Peek(1); string(first) != `"` { // the next read has the error
+		if first, _ := in.Peek(1); string(first) != `"` { // if Peek fails, the next read returns the error
 			b.experts.Array, b.experts.err = decode(base64.NewDecoder(base64.StdEncoding, text))
 		}
 		if _, err := io.Copy(io.Discard, text); err != nil {
@@ -53,15 +55,15 @@ func (b *buffer) fillWithoutExperts(resp *http.Response, decode func(io.Reader) 
 	return fmt.Errorf("the reply has more than %d bytes", maxBody)
 }
 
-// opensExperts reports whether body ends with the key of the experts and the quote that opens its value. No
-// text of the model can end so, because its quotes are escaped.
+// opensExperts reports whether body ends with the key "routed_experts" and the quote that opens its value. A text that
+// the model has sampled cannot end in this way, because its quotes are escaped.
 func opensExperts(body []byte) bool {
 	body, quote := bytes.CutSuffix(body, []byte(`"`))
 	body, colon := bytes.CutSuffix(bytes.TrimRight(body, " \t\r\n"), []byte(":"))
 	return quote && colon && bytes.HasSuffix(body, []byte(`"routed_experts"`))
 }
 
-// quoted reads up to the next quote, and drops that.
+// quoted is a reader of the rest of a JSON string. It ends at the closing quote, which it drops.
 type quoted struct {
 	in  *bufio.Reader
 	err error
@@ -78,7 +80,7 @@ func (q *quoted) Read(p []byte) (int, error) {
 		}
 		return 0, q.err
 	}
-	part, _ := q.in.Peek(min(len(p), q.in.Buffered())) // it has them already
+	part, _ := q.in.Peek(min(len(p), q.in.Buffered())) // the bytes are buffered, so this cannot fail
 	text, _, ended := bytes.Cut(part, []byte(`"`))
 	n := copy(p, text)
 	used := len(text)

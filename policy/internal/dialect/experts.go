@@ -13,15 +13,15 @@ import (
 	"focus/rollout"
 )
 
-// maxExpertBytes is more than the experts of one token take in any model.
+// maxExpertBytes is an upper bound on the size of the routed experts of one token, in any model.
 const maxExpertBytes = 16 << 10
 
-// readExperts gives the routed experts of a reply their positions.
+// readExperts checks the routed experts of a reply, finds the token positions that they belong to, and adds them to p.
 func readExperts(r *reply, o *Request, p *Piece) error {
 	a, err := r.experts.Array, r.experts.err
 	if err == nil && a.Type == "" {
 		if p.Finish == rollout.FinishAbort && len(p.IDs) < o.Max {
-			return nil // the next part asks for these rows
+			return nil // the request that continues this aborted reply asks for the missing rows
 		}
 		return errors.New("the reply has no routed experts: start the server with --enable-return-routed-experts, and with a mixture-of-experts model")
 	}
@@ -38,7 +38,7 @@ func readExperts(r *reply, o *Request, p *Piece) error {
 	switch a.Len() {
 	case end - from:
 		a.Start = from
-	case end: // the server has ignored the start
+	case end: // the server has ignored the requested start, and sent all positions
 		a = a.Cut(from, end)
 		a.Data = bytes.Clone(a.Data)
 	default:
@@ -50,7 +50,7 @@ func readExperts(r *reply, o *Request, p *Piece) error {
 
 var npyHeader = regexp.MustCompile(`^\{'descr': '(\|u1|<u2)', 'fortran_order': False, 'shape': \((\d{1,9}), (\d{1,4}), (\d{1,4})\)`)
 
-// vllmExperts reads a .npy file.
+// vllmExperts decodes the routed experts that vLLM sends, which are a .npy file.
 func vllmExperts(in io.Reader, o *Request) (a rollout.Array, err error) {
 	const magic = "\x93NUMPY\x01\x00"
 	head := make([]byte, len(magic)+2)
@@ -84,7 +84,8 @@ func vllmExperts(in io.Reader, o *Request) (a rollout.Array, err error) {
 	return a, nil
 }
 
-// sglangExperts reads int32, and keeps them in the smallest type.
+// sglangExperts decodes the routed experts that SGLang sends as int32, and stores them in the smallest integer type
+// that fits.
 func sglangExperts(in io.Reader, o *Request) (rollout.Array, error) {
 	a := rollout.Array{Type: rollout.Uint8, Shape: o.Experts}
 	if o.Experts == nil || o.Experts[0] > maxExpertBytes/o.Experts[1] {
@@ -105,7 +106,7 @@ func sglangExperts(in io.Reader, o *Request) (rollout.Array, error) {
 			break
 		}
 	}
-	if cap(a.Data)-len(a.Data) > len(a.Data)/16 { // the rollout keeps them to its end
+	if cap(a.Data)-len(a.Data) > len(a.Data)/16 { // trim the spare capacity, because the rollout keeps the array until it ends
 		a.Data = bytes.Clone(a.Data)
 	}
 	return a, nil

@@ -15,7 +15,7 @@ import (
 	"focus/policy"
 )
 
-// BadReply returns the error for a reply that failed a check, and nil for nil.
+// BadReply wraps err as the policy's error for a reply that failed a check. It returns nil if err is nil.
 func (c *Conn) BadReply(err error) error {
 	if err == nil {
 		return nil
@@ -79,7 +79,7 @@ func oneLine(s string) string {
 	return s
 }
 
-// windowText matches the messages of old and new servers for a full window.
+// windowText matches the errors with which old and new servers say that a request exceeds the context length.
 var windowText = regexp.MustCompile(`(?i)context length|maximum model length|max_model_len|longer than the maximum|maximum allowed length|available context size`)
 
 // refusal returns the error for a reply with another status than 200.
@@ -102,30 +102,30 @@ func (c *Conn) refusal(resp *http.Response, body []byte) error {
 	case status == http.StatusBadRequest && parsed.windowFull():
 		e.Err = policy.ErrContextFull
 	case status == http.StatusUnauthorized, status == http.StatusForbidden && !strings.Contains(parsed.message, "--"):
-		// A 403 that names a flag is about a route that is switched off.
+		// A 403 whose text names a flag means that the route is switched off, and not that the API key is wrong.
 		e.Detail = "key rejected: " + e.Detail + "; set api_key_env to the environment variable that has the server's key"
 	}
 	return e
 }
 
-// IsPaused reports whether a server has turned a request away because it is paused. A full vLLM sends the same
+// IsPaused reports whether a server has turned a request away because it is paused. An overloaded vLLM sends the same
 // status, so only the text tells (vLLM 0.36.0, _reject_add_while_paused in v1/engine/core.py).
 func IsPaused(err error) bool {
 	e, ok := errors.AsType[*policy.Error](err)
 	return ok && e.Status == http.StatusServiceUnavailable && strings.Contains(e.Detail, "Generation is paused")
 }
 
-// invalidTextMessage matches what llama-server says if the sampled bytes are no text.
+// invalidTextMessage matches the error that llama-server returns if the sampled bytes are not valid UTF-8.
 var invalidTextMessage = regexp.MustCompile(`Failed to parse input at pos|expected Content-only format`)
 
-// windowFull reports whether the server says that the window is full. It looks
-// at the parameter, and at the text if there is no parameter.
+// windowFull reports whether a server's error says that the context length is exceeded. It looks at the parameter that
+// the error names, or else at its text.
 func (c serverError) windowFull() bool {
 	switch c.param {
 	case "input_tokens":
 		return true
 	case "max_tokens":
-		// The client never sends 0, so this is what the server found left of its window.
+		// focus never sends max_tokens 0, so a 0 here is the room that the server found left in the context length.
 		return strings.Contains(c.message, "got 0") || strings.Contains(c.message, "at least 1")
 	case "":
 		return windowText.MatchString(c.message)
@@ -133,7 +133,8 @@ func (c serverError) windowFull() bool {
 	return false
 }
 
-// statusError carries the verdict of a status inside a policy.Error, which has the text.
+// statusError lies inside a policy.Error, and carries the blame for an HTTP status and the time in Retry-After. It has
+// no text of its own.
 type statusError struct{ wait time.Duration }
 
 func (statusError) Error() string { return "" }

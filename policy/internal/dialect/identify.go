@@ -12,46 +12,49 @@ import (
 	"focus/policy"
 )
 
-// Wanted says what to look for on a server. Each field may be empty.
+// Wanted says which dialect and model [Identify] should look for on a server. Each field may be empty.
 type Wanted struct {
 	Dialect *Dialect
-	// Model must be there. Without it, Usual is taken if it is there, or else the only model.
+	// Model is a model that the server must have. If it is empty, the model Usual is taken if the server has it, or
+	// else the server's only model.
 	Model, Usual string
 }
 
 // Identity is what a server says about itself and one of its models.
 type Identity struct {
 	Dialect *Dialect
-	// Version is that of the server's program.
+	// Version is the release of the server's program.
 	Version string
-	// Router says that the server passes requests on to others.
+	// Router says that the server only passes requests on to other servers.
 	Router bool
-	// Model was loaded from Root. If it is a LoRA adapter, Adapter is what requests call it.
+	// Model is the name of the served model, and Root is the folder or name that it was loaded from. If the model is a
+	// LoRA adapter, Adapter is its name in requests.
 	Model, Root, Adapter string
 	// ModelPath is the folder or the name from which SGLang has loaded its weights.
 	ModelPath string
 	// FirstWeights is the name that the server gives to its weights when it starts, if it tells that.
 	FirstWeights string
-	// Window is 0 if the server does not tell it.
+	// Window is the model's context length, or 0 if the server does not report it.
 	Window int
-	// Ranks is the number of data-parallel ranks that a request can name; 0 is one.
+	// Ranks is the number of data-parallel ranks that a request can name. 0 means one rank.
 	Ranks int
 	// Cache is how many tokens fit into the prefix cache of each rank. It is 0 if the server does not tell that,
 	// has no such cache, or is a router. With --kv-offloading-size or a hierarchical cache, it is 0 too.
 	Cache int
-	// Offloads says that the server was started to keep blocks outside the GPU too.
+	// Offloads says that the server was started to keep blocks of its KV cache outside the GPU too.
 	Offloads bool
-	// ExternalCache says that it keeps them in another program, which may not drop them when the weights change.
+	// ExternalCache says that the server offloads its KV cache to another program, which may not drop the blocks when
+	// the weights change.
 	ExternalCache bool
 	// NoPrefixCache says that the server was started without a prefix cache.
 	NoPrefixCache bool
 	// NoTokenizer says that the server was started without a tokenizer, so it cannot look for a stop string.
 	NoTokenizer bool
-	// Sources are folders or names that may have the tokenizer, the most likely first.
+	// Sources are folders or Hugging Face names that may have the model's tokenizer, the most likely first.
 	Sources []string
 }
 
-// Embedded is the source of a focus serve with the embedded model.
+// Embedded is the entry of [Identity].Sources for a `focus serve` that runs the embedded model.
 const Embedded = "<embedded>"
 
 // model is an entry of /v1/models.
@@ -59,8 +62,8 @@ type model struct {
 	ID, Root, Parent string
 	Owner            string `json:"owned_by"`
 	Window           int    `json:"max_model_len"`
-	Tokenizer        string // of focus serve
-	number           string // of an adapter of llama-server
+	Tokenizer        string // only `focus serve` sends this field
+	number           string // the id of a LoRA adapter in llama-server
 }
 
 func (m model) isBase() bool { return m.Parent == "" || m.Parent == m.ID }
@@ -121,7 +124,7 @@ func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
 	id.Sources = []string{base.Tokenizer, base.Root, base.ID}
 	id.Dialect.describe(ctx, c, &id)
 	if id.Router {
-		// These are those of any one worker.
+		// A router reports the cache size and the ranks of just one of its workers, so ignore them.
 		id.Cache = 0
 		id.Ranks = 1
 	}
@@ -174,8 +177,8 @@ func CheckAdapter(ctx context.Context, c *Conn, name string) error {
 	return err
 }
 
-// Check returns an error if the server does not answer or no longer has the model. It does not ask
-// /health, where SGLang generates a token.
+// Check returns an error if the server does not answer or no longer has the model. It does not ask the route /health,
+// for which SGLang generates a token.
 func (id Identity) Check(ctx context.Context, c *Conn) error {
 	list, err := models(ctx, c)
 	if unlisted := id.Adapter != "" && id.Adapter != id.Model; err != nil || id.Dialect.Renames || unlisted {

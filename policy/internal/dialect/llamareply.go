@@ -42,15 +42,15 @@ func llamaField(r *reply, s *scan, key []byte) {
 	}
 }
 
-// completeLlama does what llama-server does not. It ends the reply at the first stop id, and gets
-// the logprobs of ids that end inside a character or belong to a stop string.
+// completeLlama adds what a reply of llama-server lacks. It ends the reply at the first stop id, and requests the
+// logprobs of ids that end inside a character or belong to a stop string.
 func completeLlama(ctx context.Context, c *Conn, r *reply, o *Request) (err error) {
-	if r.unscored { // its code for drafted ids gives them the probability 1, and no alternatives
+	if r.unscored { // with speculative decoding, drafted ids get the probability 1 and no alternatives
 		return &policy.Error{Kind: policy.KindBadReply, Server: c.Name, Err: blame.Mark(blame.Job, errSpeculates)}
 	}
 	entries, ok := align(r.ids, r.names)
 	if !ok || len(r.names) != len(r.logprobs) || r.completionTokens != len(r.ids) {
-		return nil // the checks say what is wrong
+		return nil // the later checks of the reply report the error
 	}
 	// The request has no stop ids, so the server may have sampled past one. Those ids are not part of the reply.
 	if at := slices.IndexFunc(r.ids, func(id rollout.TokenID) bool { return slices.Contains(o.Sampling.StopIDs, id) }); at >= 0 {
@@ -64,7 +64,8 @@ func completeLlama(ctx context.Context, c *Conn, r *reply, o *Request) (err erro
 			logprobs[i] = r.logprobs[entries[i]]
 			continue
 		}
-		// This id has no certain logprob in the reply. It is asked for with the ids before it as the prompt.
+		// The reply has no logprob that surely belongs to this id. Ask for it in a new request, with the ids before it
+		// as the prompt.
 		next := *o
 		next.Prompt = o.Prompt.Append(r.ids[:i]...)
 		next.Max = 1
@@ -80,8 +81,9 @@ func completeLlama(ctx context.Context, c *Conn, r *reply, o *Request) (err erro
 	return nil
 }
 
-// align returns for each id its place in listed, which is ids with gaps. The place is -1 in a gap,
-// and where equal ids leave a doubt: there, matching from the start and from the end disagree.
+// align returns the index in listed of each of the ids. listed is the same sequence with some ids left out. The index
+// is -1 for an id that was left out, and where repeated ids make the match ambiguous, so that matching from the start
+// and from the end disagree.
 func align(ids, listed []rollout.TokenID) (places []int, ok bool) {
 	places = slices.Repeat([]int{-1}, len(ids))
 	n := 0
@@ -106,7 +108,8 @@ func align(ids, listed []rollout.TokenID) (places []int, ok bool) {
 	return places, true
 }
 
-// llamaLogprob finds id among more and more alternatives, at last in the whole vocabulary.
+// llamaLogprob gets the logprob of id after the prompt from llama-server. It asks for more and more alternatives until
+// id is among them, at last for the whole vocabulary.
 func llamaLogprob(ctx context.Context, c *Conn, o *Request, id rollout.TokenID) (float32, error) {
 	for o.Top = 32; o.Top <= 1<<20; o.Top *= 32 {
 		top, err := Llama().Alternatives(ctx, c, o)

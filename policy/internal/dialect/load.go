@@ -13,13 +13,13 @@ import (
 // loadMetrics has the names under which a server reports its load to Prometheus.
 type loadMetrics struct {
 	running, waiting string
-	// cache has the names that different releases give to the use of the cache.
+	// cache has the names that different releases give to the metric for the used part of the KV cache.
 	cache []string
 	// rank is the label that tells the data-parallel ranks apart.
 	rank string
 }
 
-// rankMetrics is what the metrics say about one rank.
+// rankMetrics is what a server's Prometheus metrics say about one data-parallel rank.
 type rankMetrics struct {
 	pool.Load
 	// externalQueried and externalHits count the tokens that vLLM has looked up through a KV connector.
@@ -79,27 +79,27 @@ func (m loadMetrics) parse(text string) (loads []pool.Load) {
 	return loads
 }
 
-// rankIn returns the rank that the labels of a metric name, or 0.
+// rankIn returns the data-parallel rank in the labels of a metric, or 0 if they name none.
 func (m loadMetrics) rankIn(rest string) int {
 	for _, before := range []string{"{", ","} {
 		if _, after, ok := strings.Cut(rest, before+m.rank+`="`); ok {
 			value, _, _ := strings.Cut(after, `"`)
-			n, _ := strconv.Atoi(value) // what is no number is no rank
+			n, _ := strconv.Atoi(value) // a label that is no number counts as rank 0
 			return n
 		}
 	}
 	return 0
 }
 
-// load joins the counts of the GPU's cache and of a connector. vLLM asks the connector only for the tokens that
-// the GPU lacks (vLLM 0.32.0, schedule in v1/core/sched/scheduler.py). A prompt of 1,000 tokens, with 600 on
-// the GPU and 300 more on the CPU, counts 600 hits of 1,000, and 300 external hits of 400.
+// load returns the load of a rank, with the cache hits of the GPU and of a KV connector added up. vLLM asks the
+// connector only for the tokens that the GPU lacks (vLLM 0.32.0, schedule in v1/core/sched/scheduler.py). A prompt of
+// 1,000 tokens, with 600 on the GPU and 300 more on the CPU, counts 600 hits of 1,000, and 300 external hits of 400.
 func (r *rankMetrics) load() pool.Load {
 	l := r.Load
 	// Without a prefix cache on the GPU, only the connector counts the prompt.
 	l.Queried = max(l.Queried, l.Hits+r.externalQueried)
 	l.Hits += r.externalHits
-	// Each vLLM has the counter, but it grows only with a connector.
+	// Every vLLM has the counter of external queries, but it grows only with a KV connector.
 	l.Offloads = r.externalQueried > 0
 	return l
 }

@@ -8,15 +8,16 @@ import (
 	"focus/policy"
 )
 
-// Loaded is what a server says about the origin of its weights. Each field is empty if it does not tell that.
+// Loaded is what a server says about the origin of its weights. A field is empty if the server does not report it.
 type Loaded struct {
-	// Root is that of /v1/models. SGLang puts the served name there, and has the folder in ModelPath.
+	// Root is the field `root` of /v1/models. SGLang puts the served name there, and has the folder of the weights in
+	// ModelPath.
 	Root, ModelPath string
-	// Started is the time at which its process began.
+	// Started is the time at which the server's process began.
 	Started string
 }
 
-// Loaded asks a server for all that it has told before. An error says that it has not answered.
+// Loaded asks a server again for each field that is set in before. An error means that the server has not answered.
 func (id Identity) Loaded(ctx context.Context, c *Conn, before Loaded) (now Loaded, err error) {
 	if before.Root != "" {
 		now.Root, err = Root(ctx, c, id.Model)
@@ -31,18 +32,20 @@ func (id Identity) Loaded(ctx context.Context, c *Conn, before Loaded) (now Load
 		}
 	}
 	if before.Started != "" {
-		now.Started, _ = Started(ctx, c) // a restart alone makes no score wrong
+		now.Started, _ = Started(ctx, c) // ignore an error, because a restart alone makes no score wrong
 	}
 	return now, nil
 }
 
-// unanswered reports whether err leaves open what a route would say. A missing route or model is an answer.
+// unanswered reports whether err means that the server gave no answer, as in an outage. A missing route or model counts
+// as an answer.
 func unanswered(err error) bool {
 	e, ok := errors.AsType[*policy.Error](err)
 	return ok && e.Kind != policy.KindBadReply && blame.Of(e) != blame.Refused
 }
 
-// sglangModelPath asks the newer route first, because the older one writes a warning to the log.
+// sglangModelPath returns the folder from which SGLang has loaded its weights. It asks the newer route first, because
+// the older one writes a warning to the server's log.
 func sglangModelPath(ctx context.Context, c *Conn) (string, error) {
 	var got struct {
 		Path string `json:"model_path"`

@@ -9,10 +9,11 @@ import (
 	"focus/rollout"
 )
 
-// MaskFlags are what vLLM needs to return sampling masks.
+// MaskFlags are the flags with which vLLM must be started to return sampling masks.
 const MaskFlags = "--return-sampling-mask --logprobs-mode processed_logprobs --enable-scale-out"
 
-// vllmMask reads the sets. vLLM returns them only together with processed logprobs, which are those within each set.
+// vllmMask reads the sampling mask from a reply of vLLM: for each sampled token, the set of ids that it was drawn from.
+// vLLM returns the mask only together with processed logprobs, which are normalised within each set.
 func vllmMask(r *reply, o *Request, p *Piece) error {
 	if r.sets == nil {
 		return errors.New("the reply has no sampling mask: start vLLM with " + MaskFlags)
@@ -20,7 +21,8 @@ func vllmMask(r *reply, o *Request, p *Piece) error {
 	return addMask(r.sets, o, p)
 }
 
-// sglangMask also replaces the logprobs, which SGLang computes before truncation, by those within each set.
+// sglangMask reads the sampling mask from a reply of SGLang. It also replaces the logprobs, which SGLang computes
+// before top-k and top-p, with logprobs that are normalised within each set of the mask.
 func sglangMask(r *reply, o *Request, p *Piece) error {
 	var logprobs []float32
 	if r.sets == nil || json.Unmarshal(r.setLogprobs, &logprobs) != nil {
@@ -33,7 +35,7 @@ func sglangMask(r *reply, o *Request, p *Piece) error {
 	return addMask(r.sets, o, p)
 }
 
-// addMask reads a list with a list of ids for each sampled id.
+// addMask parses a sampling mask, which is a JSON list with one list of ids for each sampled token, and adds it to p.
 func addMask(text []byte, o *Request, p *Piece) error {
 	var all, ends []int32
 	s := &scan{b: text}
@@ -62,8 +64,8 @@ func addMask(text []byte, o *Request, p *Piece) error {
 	return nil
 }
 
-// withTopK returns the request as a vLLM that returns masks takes it. Such a server needs a temperature and
-// top-k in every request, so it gets a top-k of 1 for greedy sampling, and for the id after a scored prompt.
+// withTopK adapts a request for a vLLM that returns sampling masks. Such a server needs a temperature and top-k in
+// every request, so it gets a top-k of 1 for greedy sampling, and for the token after a scored prompt.
 func withTopK(o *Request) *Request {
 	if !o.NeedsTopK || o.Sampling.Temperature > 0 && !o.Score {
 		return o

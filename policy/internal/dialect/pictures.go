@@ -12,11 +12,11 @@ import (
 	"focus/rollout"
 )
 
-// TakesPictures reports whether the route takes pictures beside token ids. The others would ignore them.
+// TakesPictures reports whether the dialect's route takes images beside token ids. The other routes would ignore them.
 func (d *Dialect) TakesPictures() bool { return d.pictures != nil }
 
-// appendUnexpanded appends the prompt with a mark in place of each picture. A server would expand
-// expanded ids a second time.
+// appendUnexpanded appends the ids of a prompt, with each image as the chat template's placeholder tokens. The server
+// expands the placeholder itself, and would expand ids that are already expanded a second time.
 func appendUnexpanded(b []byte, o *Request) []byte {
 	ids := o.Prompt.Slice()
 	done := 0
@@ -36,8 +36,9 @@ func (d *Dialect) withPictures(body []byte, o *Request) ([]byte, error) {
 	return append(body, '}'), err
 }
 
-// vllmPictures always sends the bytes, because vLLM can have dropped a picture from its cache. It keeps
-// what it has computed under the uuid, so the uuid must change with the weights.
+// vllmPictures appends the images of a prompt to a request for vLLM. It always sends their bytes, because vLLM can have
+// dropped an image from its cache. vLLM caches an encoded image under its uuid, so the uuid must change with the
+// weights.
 func vllmPictures(b []byte, o *Request) (_ []byte, err error) {
 	b = append(b, `,"content_parts":[`...)
 	for _, span := range o.Prompt.Pictures(0) {
@@ -63,12 +64,14 @@ func sglangPictures(b []byte, o *Request) (_ []byte, err error) {
 	return closeList(b), nil
 }
 
-// sglangDropPictures empties all caches, which needs an idle server. It waits two seconds for aborted requests to end.
+// sglangDropPictures empties all caches of SGLang, which works only on an idle server. It waits two seconds for aborted
+// requests to end.
 func sglangDropPictures(ctx context.Context, c *Conn) error {
 	return c.Call(ctx, "/flush_cache?timeout=2", struct{}{}, nil)
 }
 
-// checkExpansion returns the prompt that the server has made of a request with Expand.
+// checkExpansion checks the reply to a request with Expand, and returns the prompt in which the server has expanded the
+// image placeholders.
 func checkExpansion(r *reply, _ *Request) (Piece, error) {
 	switch {
 	case r.finish == string(rollout.FinishAbort) && len(r.logprobs) == 0:
@@ -83,8 +86,8 @@ func checkExpansion(r *reply, _ *Request) (Piece, error) {
 
 var errNoScores = errors.New("the reply has no logprobs for the prompt")
 
-// checkScoreWithPictures is checkScore for a prompt with pictures. Their own ids get the logprob 0: the model
-// does not predict them, and SGLang reports them as id 0.
+// checkScoreWithPictures checks the reply to a request with Score whose prompt has images. The tokens of an image get
+// the logprob 0: the model does not predict them, and SGLang reports them as id 0.
 func checkScoreWithPictures(r *reply, o *Request) (Piece, error) {
 	if !r.hasLogprobs || r.finish == string(rollout.FinishAbort) {
 		return Piece{}, errNoScores
@@ -102,8 +105,8 @@ func checkScoreWithPictures(r *reply, o *Request) (Piece, error) {
 	return checkScore(r, o)
 }
 
-// promptLogprobs is a list in a reply of vLLM's generate route. Each position but the first has the id
-// of the prompt, and the most likely ids if they were asked for.
+// promptLogprobs has the logprobs of a prompt in a reply of vLLM's generate route. Each position but the first has an
+// entry for the prompt's own id, and for the most likely ids if they were asked for.
 type promptLogprobs []map[rollout.TokenID]struct{ Logprob float32 }
 
 // completeGenerate reads the logprobs of the prompt, if the request asked for them.

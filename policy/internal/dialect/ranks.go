@@ -10,15 +10,16 @@ import (
 	"focus/policy"
 )
 
-// rankHeader names the data-parallel rank that takes a request to vLLM, on both of its routes
+// rankHeader is the HTTP header that tells vLLM which data-parallel rank should take a request, on both of its routes
 // (vLLM 0.32.0, _get_data_parallel_rank in entrypoints/generate/base/serving.py).
 const rankHeader = "X-Data-Parallel-Rank"
 
-// SGLangRankFields returns the fields that name that rank in a request to SGLang. Older releases know only the
-// second one, and each release ignores a field that it does not know.
+// SGLangRankFields returns the fields that tell SGLang which data-parallel rank should take a request. Older releases
+// know only the second one, and each release ignores a field that it does not know.
 func SGLangRankFields() [2]string { return [2]string{"routed_dp_rank", "data_parallel_rank"} }
 
-// maxRanks is more than any server has. It bounds what a wrong answer can cost.
+// maxRanks is more data-parallel ranks than any server has. It limits the memory that a wrong answer of a server can
+// cost.
 const maxRanks = 4096
 
 // WithRank returns a Conn whose requests ask vLLM for one of its ranks.
@@ -34,7 +35,7 @@ type sglangRanks struct {
 	AttentionGroups int `json:"attn_dp_size"`
 }
 
-// count is num_dp_ranks_of in srt/runtime_context.py of SGLang 1.0.1.
+// count returns the number of data-parallel ranks, as num_dp_ranks_of does in srt/runtime_context.py of SGLang 1.0.1.
 func (s sglangRanks) count() int {
 	return min(maxRanks, min(maxRanks, max(1, s.Replicas))*min(maxRanks, max(1, s.AttentionGroups)))
 }
@@ -49,7 +50,8 @@ func SGLangRanks(ctx context.Context, c *Conn) (int, error) {
 	return got.count(), nil
 }
 
-// VLLMRanks is [SGLangRanks] for vLLM.
+// VLLMRanks returns how many data-parallel ranks a vLLM has. It is 1 if the server does not tell that. An error says
+// that it has not answered.
 func VLLMRanks(ctx context.Context, c *Conn) (int, error) {
 	loads, err := vllmMetrics().read(ctx, c)
 	if unanswered(err) {

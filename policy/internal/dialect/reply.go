@@ -11,8 +11,8 @@ import (
 // reply has the fields of the body of a reply, before they are checked.
 type reply struct {
 	choices int
-	// ids and prompt are token_ids and prompt_token_ids. names are the ids in
-	// logprobs.tokens. Each is valid only when its flag is set.
+	// ids and prompt are the fields token_ids and prompt_token_ids. names has the ids that the logprobs are listed for.
+	// Each is valid only if its flag below is set.
 	ids, prompt, names          []rollout.TokenID
 	hasIDs, hasPrompt, hasNames bool
 	logprobs                    []float32 // NaN where the server has null
@@ -22,12 +22,12 @@ type reply struct {
 	stopID                      rollout.TokenID
 	spans                       []rollout.VersionSpan
 	unscored                    bool   // an entry has an empty list of alternatives
-	scores                      []byte // the logprobs of the prompt, where they are a list of their own
-	scoredFrom                  int    // the position at which they begin
+	scores                      []byte // the JSON of the prompt's logprobs, if the server sends them as a separate list
+	scoredFrom                  int // the position in the prompt of the first logprob in scores
 	experts                     decodedExperts
-	// The sampling mask, as it stands in the body.
+	// sets and setLogprobs are the JSON of the sampling mask and of the logprobs that belong to it.
 	sets, setLogprobs []byte
-	// The counts of usage; -1 when missing.
+	// These are the token counts in the reply's field usage. A missing count is -1.
 	promptTokens, completionTokens, cached int
 }
 
@@ -76,7 +76,7 @@ func (r *reply) stopField(s *scan) {
 	r.stopID = s.id()
 }
 
-// entries reads logprobs that are objects, with the id under idKey.
+// entries reads a list of logprobs in which each entry is a JSON object, with the token id under idKey.
 func (r *reply) entries(s *scan, idKey string) {
 	r.names = r.names[:0]
 	r.logprobs = r.logprobs[:0]
@@ -101,7 +101,7 @@ func (r *reply) entries(s *scan, idKey string) {
 	})
 }
 
-// spanList reads which weights sampled which ids.
+// spanList reads the list that says which version of the weights sampled which tokens of the reply.
 func (r *reply) spanList(s *scan) {
 	start := s.i
 	s.skip()
@@ -113,7 +113,8 @@ func (r *reply) spanList(s *scan) {
 	}
 }
 
-// weightsName returns "" for the name that vLLM and SGLang give to weights without one.
+// weightsName returns a server's version name for its weights, or "" for "default", which vLLM and SGLang use for
+// weights without a name.
 func weightsName(name string) string {
 	if name == "default" {
 		return ""

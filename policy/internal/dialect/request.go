@@ -13,13 +13,14 @@ import (
 
 // Request asks for one reply, or for the logprobs of a prompt.
 type Request struct {
-	// Model and Adapter are those of the server's [Identity].
+	// Model and Adapter are the names of the model and of its LoRA adapter, as the server's [Identity] has them.
 	Model, Adapter string
 	Prompt         rollout.Tokens
 	Sampling       rollout.SamplingParams
-	// Max is the most ids of the reply, at most what the prompt leaves of the window.
+	// Max is the most tokens to sample. The prompt and Max together must fit the context length.
 	Max int
-	// Earlier has the logprobs of the reply's earlier parts, which end the prompt. It is not sent.
+	// Earlier has the logprobs of the earlier parts of a reply that is sampled in several requests. Their tokens are
+	// the end of the prompt. Earlier is not sent.
 	Earlier []float32
 	// Unseeded leaves out the seed of Sampling.
 	Unseeded bool
@@ -31,26 +32,28 @@ type Request struct {
 	ScoreFrom int
 	// Top is how many alternatives the server returns for each id.
 	Top int
-	// Experts is the shape of a row of routed experts, if the model's folder tells it. It is not sent.
+	// Experts is the shape of the routed experts of one token, if the model's folder tells it. It is not sent.
 	Experts []int
 	// NeedsTopK says that the server is a vLLM that returns sampling masks.
 	NeedsTopK bool
-	// Priority and Salt are not sent if they are zero.
+	// Priority is the request's priority in the server's scheduler, and Salt separates prefix caches. They are not sent
+	// if they are zero.
 	Priority int
 	Salt     string
 	// Rank is the data-parallel rank that takes the request. It is sent only with NamesRank.
 	Rank      int
 	NamesRank bool
-	// Mark is sent in place of the ids of each picture. PictureSalt differs between any two sets of weights.
+	// Mark is the placeholder that is sent in place of the ids of each image. PictureSalt is part of the key under
+	// which the server caches an image, and differs between any two sets of weights.
 	Mark        []rollout.TokenID
 	PictureSalt string
-	// Expand asks only for the prompt that the server makes of the marks. It needs Echo.
+	// Expand asks only for the prompt with the image placeholders expanded by the server. It needs Echo.
 	Expand bool
-	// ID names the attempt. Session is the same for requests with a common prefix.
+	// ID identifies this attempt of the request. Session is the same for requests with a common prefix.
 	ID, Session string
 }
 
-// appendPrompt appends the prompt as a list.
+// appendPrompt appends the token ids of the prompt as a JSON list.
 func appendPrompt(b []byte, o *Request) []byte {
 	b = append(slices.Grow(b, 8*o.Prompt.Len()+1024), '[')
 	if o.Prompt.HasPictures() {
@@ -64,7 +67,7 @@ func appendPrompt(b []byte, o *Request) []byte {
 
 func closeList(b []byte) []byte { return append(bytes.TrimSuffix(b, []byte(",")), ']') }
 
-// appendSampling appends the parameters that all servers name alike.
+// appendSampling appends the sampling parameters that have the same name on all servers.
 func appendSampling(b []byte, o *Request) []byte {
 	b = appendFloat(append(b, `,"temperature":`...), o.Sampling.Temperature)
 	b = appendFloat(append(b, `,"top_p":`...), o.Sampling.TopP)
@@ -91,7 +94,7 @@ func appendStops(b []byte, o *Request) []byte {
 	return closeList(appendIDs(append(b, `,"stop_token_ids":[`...), o.Sampling.StopIDs))
 }
 
-// appendScheduling appends what tells the server when to run a request, and with which cache.
+// appendScheduling appends the request's priority and its salt for the prefix cache, if they are set.
 func appendScheduling(b []byte, o *Request) []byte {
 	if o.Priority != 0 {
 		b = appendInt(b, `,"priority":`, o.Priority)
@@ -111,7 +114,7 @@ func appendFloat(b []byte, v float64) []byte { return strconv.AppendFloat(b, v, 
 func appendJSON(b []byte, s string) []byte {
 	q, err := json.Marshal(s)
 	if err != nil {
-		panic(err) // impossible for a string
+		panic(err) // encoding a string cannot fail
 	}
 	return append(b, q...)
 }

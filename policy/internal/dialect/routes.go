@@ -12,7 +12,7 @@ import (
 	"focus/rollout"
 )
 
-// ErrNoRoute says that a route answers, but not with what was asked for.
+// ErrNoRoute says that a server's route answers, but without the information that was asked for.
 var ErrNoRoute = errors.New("the server does not report that")
 
 func tokenizes(ctx context.Context, c *Conn, model, text string, ids []rollout.TokenID) (bool, error) {
@@ -24,7 +24,7 @@ func tokenizes(ctx context.Context, c *Conn, model, text string, ids []rollout.T
 	return slices.Equal(got.Tokens, ids), err
 }
 
-// weightsAt reads the name of the weights from a route.
+// weightsAt returns a function that reads the version name of a server's weights from the route at path.
 func weightsAt(path string) func(context.Context, *Conn) (string, error) {
 	return func(ctx context.Context, c *Conn) (string, error) {
 		var got struct {
@@ -53,7 +53,8 @@ func Started(ctx context.Context, c *Conn) (string, error) {
 	return "", ErrNoRoute
 }
 
-// counter returns the number after the labels of a metric, or 0 if it is no count.
+// counter returns the value in a line of Prometheus metrics, given the line without the metric's name. It returns 0 if
+// the value is not a positive count.
 func counter(rest string) float64 {
 	word, _, _ := strings.Cut(strings.TrimSpace(rest[strings.LastIndexByte(rest, '}')+1:]), " ")
 	if v, err := strconv.ParseFloat(word, 64); err == nil && v > 0 && v < math.MaxInt64 {
@@ -62,7 +63,7 @@ func counter(rest string) float64 {
 	return 0
 }
 
-// gauge is counter for a number that stays small.
+// gauge returns the value in a line of Prometheus metrics, as counter does, but 0 if it does not fit into 32 bits.
 func gauge(rest string) float64 {
 	if v := counter(rest); v < math.MaxInt32 {
 		return v

@@ -6,10 +6,11 @@ import (
 	"focus/rollout"
 )
 
-// A run is a fast path for the items of a long list, in the exact form in which a server writes them
-// and with a comma after each. It stops before the first other item, which the scanner then reads.
+// The functions of this file are fast paths for long JSON lists. Each reads items that are in the exact form in which a
+// server writes them, with a comma after each. It stops before the first other item, which the general scanner then
+// reads.
 
-// run reads plain ids.
+// run is the fast path for a JSON list of plain token ids.
 func (s *scan) run(dst []rollout.TokenID) []rollout.TokenID {
 	for {
 		rest, id := form(s.b[s.i:]).number()
@@ -22,7 +23,7 @@ func (s *scan) run(dst []rollout.TokenID) []rollout.TokenID {
 	}
 }
 
-// namedRun reads ids in the form "token_id:17".
+// namedRun is the fast path for a JSON list of token ids in the form "token_id:17".
 func (s *scan) namedRun(dst []rollout.TokenID) []rollout.TokenID {
 	for {
 		rest, id := form(s.b[s.i:]).after(`"` + namePrefix).number()
@@ -35,7 +36,7 @@ func (s *scan) namedRun(dst []rollout.TokenID) []rollout.TokenID {
 	}
 }
 
-// entryRun reads the logprobs of vLLM's /inference/v1/generate. Each has itself as its only alternative:
+// entryRun is the fast path for the logprobs of vLLM's /inference/v1/generate. Each entry has itself as its only alternative:
 //
 //	{"token_id":17,"logprob":-0.25,"rank":1,"top_logprobs":[{"token_id":17,"logprob":-0.25,"rank":1}]},
 func (r *reply) entryRun(s *scan) {
@@ -57,7 +58,7 @@ func (r *reply) entryRun(s *scan) {
 	}
 }
 
-// tripleRun reads the logprobs of SGLang: [-0.25,17,null],
+// tripleRun is the fast path for the logprobs of SGLang, whose entries have the form [-0.25,17,null].
 func (r *reply) tripleRun(s *scan) {
 	for {
 		rest, logprob := form(s.b[s.i:]).after(`[`).float()
@@ -72,7 +73,7 @@ func (r *reply) tripleRun(s *scan) {
 	}
 }
 
-// form is text that a run has yet to read. It is nil from the first part that does not match.
+// form is the JSON text that a fast path has yet to read. It becomes nil at the first part that does not match.
 type form []byte
 
 func (f form) after(text string) form {

@@ -16,10 +16,10 @@ import (
 // alternatives has the logprobs of the most likely ids at one position.
 type alternatives map[rollout.TokenID]float32
 
-// errFewIDs would be the same on another try.
+// errFewIDs says that a server returned fewer of the most likely ids than were asked for. A retry would not help.
 var errFewIDs = errors.New("the reply has too few of the most likely ids")
 
-// addTop gives a piece the o.Top most likely ids for each id of the prompt after position o.ScoreFrom.
+// addTop reads the o.Top most likely ids at each position of a scored prompt after o.ScoreFrom, and adds them to p.
 func (d *Dialect) addTop(p *Piece, body []byte, o *Request) error {
 	all, err := d.scoredTop(body)
 	if err != nil {
@@ -33,7 +33,7 @@ func (d *Dialect) addTop(p *Piece, body []byte, o *Request) error {
 		if len(ids) < o.Top {
 			return fmt.Errorf("%w: %d at position %d, but %d were asked for", errFewIDs, len(ids), i+1, o.Top)
 		}
-		for _, id := range ids[:o.Top] { // vLLM adds the id of the prompt
+		for _, id := range ids[:o.Top] { // vLLM can send one more: the prompt's own id
 			p.TopIDs = append(p.TopIDs, id)
 			p.TopLogprobs = append(p.TopLogprobs, at[id])
 		}

@@ -12,7 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// sglangMaxStops is MAX_STOP_COUNT in srt/sampling/sampling_params.py of SGLang 1.0.1.
+// sglangMaxStops is the most stop strings that SGLang accepts (MAX_STOP_COUNT in srt/sampling/sampling_params.py of
+// SGLang 1.0.1).
 const sglangMaxStops = 32
 
 // SGLang returns the dialect of SGLang's /generate.
@@ -27,7 +28,7 @@ func SGLang() *Dialect {
 	}
 }
 
-// rid ends the id of a request, because an abort stops all requests whose id begins with its own
+// rid appends a dot to the id of a request, because SGLang aborts all requests whose id begins with the given one
 // (SGLang 1.0.1, srt/managers/io_struct.py). Without the dot, an abort of "a-1" would also stop "a-10".
 func rid(id string) string { return id + "." }
 
@@ -60,7 +61,8 @@ func encodeSGLang(b []byte, o *Request) []byte {
 	return append(appendJSON(append(appendScheduling(b, o), `,"rid":`...), rid(o.ID)), '}')
 }
 
-// sglangWeights asks the newer route first, because the older one writes a warning to the log.
+// sglangWeights returns the version name of SGLang's weights. It asks the newer route first, because the older one
+// writes a warning to the server's log.
 func sglangWeights(ctx context.Context, c *Conn) (string, error) {
 	if name, err := weightsAt("/model_info")(ctx, c); err == nil {
 		return name, nil
@@ -94,8 +96,8 @@ func sglangLoad(ctx context.Context, c *Conn) (loads []pool.Load, err error) {
 	return loads, nil
 }
 
-// sglangReserve is how many ids at the end of its window SGLang does not accept in a prompt
-// (SGLang 1.0.1, max_req_input_len in srt/managers/utils.py).
+// sglangReserve is how many ids at the end of the context length SGLang does not accept in a prompt (SGLang 1.0.1,
+// max_req_input_len in srt/managers/utils.py).
 const sglangReserve = 6
 
 var contextLength = regexp.MustCompile(`context length (?:of|is) (\d+)`)
@@ -118,7 +120,7 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 		Storage   string `json:"hicache_storage_backend"`
 	}
 	for _, path := range []string{"/get_model_info", "/get_server_info"} {
-		got.Weights = ""                 // only the last route has the name of the start
+		got.Weights = "" // only the last route has the version that the server was started with
 		_ = c.Call(ctx, path, nil, &got) // each field is optional
 		id.ModelPath = cmp.Or(id.ModelPath, got.Model)
 	}
@@ -131,10 +133,11 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 	id.NoPrefixCache = got.Uncached
 	id.NoTokenizer = got.OnlyIDs
 	if !got.Uncached && !got.Spills {
-		id.Cache = got.Cache // it is that of one rank
+		id.Cache = got.Cache // SGLang reports the cache size of one rank
 	}
 	if id.Window == 0 {
-		// The router does not tell the window, but it passes on a refusal that does.
+		// The router does not report the context length, but it passes on a worker's refusal of a huge request, which
+		// names it.
 		err := c.Call(ctx, "/generate", json.RawMessage(`{"input_ids":[0],"sampling_params":{"max_new_tokens":1000000000}}`), nil)
 		if m := contextLength.FindStringSubmatch(fmt.Sprint(err)); m != nil {
 			id.Window, _ = strconv.Atoi(m[1])

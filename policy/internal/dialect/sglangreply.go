@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// sglangField skips output_ids: the logprobs have the ids too, and some releases begin that list
-// with the end of the prompt.
+// sglangField reads one top-level field of a reply of SGLang. It skips output_ids: the logprobs have the ids too, and
+// some releases begin that list with the end of the prompt.
 func sglangField(r *reply, s *scan, key []byte) {
 	switch string(key) {
 	case "prompt_token_ids":

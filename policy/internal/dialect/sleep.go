@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// Sleep says whether a vLLM has given its GPU memory back. A load or a sample would then end its engine.
+// Sleep says whether a vLLM has given its GPU memory back. To load weights or to sample would then crash its engine.
 type Sleep int
 
-// The states of a server. One that is only paused is Awake.
+// These are the values of [Sleep]. A server that is only paused is Awake.
 const (
 	Awake Sleep = iota
-	// PausedOrAsleep is a server without the metric that tells the two apart, as with --disable-log-stats.
+	// PausedOrAsleep is the state of a server that lacks the metric which tells a pause from sleep, as with
+	// --disable-log-stats.
 	PausedOrAsleep
 	Asleep
 )
@@ -26,7 +27,7 @@ func VLLMSleep(ctx context.Context, c *Conn) Sleep {
 		return Awake
 	}
 	var text []byte
-	_ = c.Call(ctx, "/metrics", nil, &text) // without an answer the state stays open
+	_ = c.Call(ctx, "/metrics", nil, &text) // without metrics the state stays PausedOrAsleep
 	state := PausedOrAsleep
 	for line := range strings.Lines(string(text)) {
 		if !strings.HasPrefix(line, "vllm:engine_sleep_state{") || !strings.Contains(line, `sleep_state="awake"`) {

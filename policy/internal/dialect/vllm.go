@@ -12,7 +12,7 @@ import (
 	"focus/rollout"
 )
 
-// vllmMaxStops is the default of VLLM_MAX_STOP_STRINGS in envs.py of vLLM 0.32.0.
+// vllmMaxStops is the most stop strings that vLLM accepts by default (VLLM_MAX_STOP_STRINGS in envs.py of vLLM 0.32.0).
 const vllmMaxStops = 4
 
 // VLLM returns the dialect of vLLM's /v1/completions.
@@ -58,7 +58,7 @@ func encodeCompletion(b []byte, o *Request) []byte {
 func encodeGenerate(b []byte, o *Request) []byte {
 	b = append(appendPrompt(append(b, `{"token_ids":`...), o), `,"sampling_params":{`...)
 	if o.Score {
-		// Unlike the other route, this one must sample an id after the prompt.
+		// Unlike /v1/completions, this route cannot score a prompt without sampling a token after it.
 		one := *o
 		one.Max = 1
 		o = &one
@@ -89,8 +89,9 @@ func closeVLLM(b []byte, o *Request) []byte {
 	return append(appendJSON(append(b, `,"request_id":`...), o.ID), '}')
 }
 
-// setVLLMAborts names a request in the form that its route gives to the engine. See vLLM 0.32.0,
-// entrypoints/openai/completion/serving.py and entrypoints/scale_out/token_in_token_out/serving.py.
+// setVLLMAborts sets the functions that write the body of an abort. form is the pattern by which the route derives the
+// engine's id from a request's id. See vLLM 0.32.0, entrypoints/openai/completion/serving.py and
+// entrypoints/scale_out/token_in_token_out/serving.py.
 func (d *Dialect) setVLLMAborts(form string) {
 	list := func(ids []string) any {
 		var named []string
@@ -103,7 +104,8 @@ func (d *Dialect) setVLLMAborts(form string) {
 	d.AbortBody = func(id string) any { return list([]string{id}) }
 }
 
-// vllmAccepts has the limits of sampling_params.py in vLLM 0.32.0.
+// vllmAccepts refuses a temperature that vLLM would change or refuse. The limits are from sampling_params.py in vLLM
+// 0.32.0.
 func vllmAccepts(sp rollout.SamplingParams) error {
 	if sp.Temperature > 0 && sp.Temperature < 0.01 {
 		return fmt.Errorf("temperature %v: vLLM samples at 0.01 instead; use 0 (greedy) or at least 0.01", sp.Temperature)
@@ -143,7 +145,7 @@ func vllmPaused(ctx context.Context, c *Conn) bool {
 	return c.Call(ctx, "/is_paused", nil, &got) == nil && got.Paused
 }
 
-// vllmMetrics returns the names in v1/metrics/loggers.py of vLLM 0.32.0.
+// vllmMetrics returns the names of vLLM's metrics of its load, from v1/metrics/loggers.py of vLLM 0.32.0.
 func vllmMetrics() loadMetrics {
 	return loadMetrics{
 		running: "vllm:num_requests_running", waiting: "vllm:num_requests_waiting",
@@ -167,7 +169,7 @@ var (
 	label     = regexp.MustCompile(`(\w+)="([^"]*)"`)
 )
 
-// readVLLMMetrics sets Ranks, and what the metrics tell about the cache.
+// readVLLMMetrics sets the number of ranks and the fields about the KV cache from vLLM's Prometheus metrics.
 func (id *Identity) readVLLMMetrics(metrics string) {
 	id.Ranks = max(1, len(vllmMetrics().parse(metrics)))
 	engines := cacheInfo.FindAllString(metrics, -1)
@@ -184,8 +186,8 @@ func (id *Identity) readVLLMMetrics(metrics string) {
 	if id.NoPrefixCache || id.Offloads {
 		return
 	}
-	// The tokens are those of one engine, but the blocks are the sum of all (vLLM 0.32.0, _apply_ready_response
-	// in v1/engine/core_client.py).
+	// kv_cache_size_tokens is the size of one engine's cache, but num_gpu_blocks is the sum over all engines (vLLM
+	// 0.32.0, _apply_ready_response in v1/engine/core_client.py).
 	blocks := int(gauge(labels["num_gpu_blocks"])) / id.Ranks
 	id.Cache = cmp.Or(int(gauge(labels["kv_cache_size_tokens"])), blocks*int(gauge(labels["block_size"])))
 }

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// seeds is the number of plays of which a figure is the mean.
+// seeds is the number of simulations, each with its own seed, that are averaged for one figure.
 const seeds = 3
 
 // storedSeed is the first seed of the figures in loop.tsv.
 const storedSeed = 1
 
-// mean plays a cell with each seed.
+// mean simulates a cell of the matrix once with each seed, and returns the mean result.
 func mean(c cell, newClient func(*world) client) (m result) {
 	for seed := range uint64(seeds) {
 		r := play(c, c.seed+seed, newClient)
@@ -25,23 +25,24 @@ func mean(c cell, newClient func(*world) client) (m result) {
 	return m
 }
 
-// baseline is the plain loop in a setting.
+// baseline is how the plain loop, with which focus is compared, performs in a setting.
 type baseline struct {
-	// limit is the best number of rollouts at once, and best the time with it over the least work.
+	// limit is the loop's best number of rollouts at once. best is its time with that limit, divided by the least time
+	// that the GPUs need.
 	limit int
 	best  float64
-	// unlimited is the same ratio without a limit.
+	// unlimited is the loop's time without a limit on rollouts, divided by the least time that the GPUs need.
 	unlimited float64
 }
 
 func withLimit(n int) func(*world) client { return func(w *world) client { return newLoop(w, n) } }
 
-// loopRatio returns the time of the loop with a limit, over the least work.
+// loopRatio returns the time of the plain loop with a limit on rollouts, divided by the least time that the GPUs need.
 func (s setting) loopRatio(limit int) float64 {
 	return mean(cell{setting: s, epoch: 1}, withLimit(limit)).ratio
 }
 
-// rollouts returns the most rollouts that can play at once.
+// rollouts returns the most rollouts that can run at once in the simulated job.
 func (s setting) rollouts() int {
 	sh := shapes()[s.job]
 	if sh.async {
@@ -50,15 +51,15 @@ func (s setting) rollouts() int {
 	return group * s.taskCount(sh)
 }
 
-// search finds the best limit to within a factor of 1.19.
+// search finds the plain loop's best limit on rollouts at once, to within a factor of 1.19.
 func (s setting) search() baseline {
 	all := s.rollouts()
-	// One seed and steps of a factor of 2 find the valley, of which there can be two.
+	// First halve the limit step by step, with one seed, to find the region of the best time. There can be two minima.
 	around, lowest := all, math.Inf(1)
 	for limit := all; limit >= 2*s.gpus; limit /= 2 {
 		ratio := play(cell{setting: s, epoch: 1}, s.seed, withLimit(limit)).ratio
 		if ratio > 2*lowest {
-			break // the GPUs are idle
+			break // the limit is so low that the GPUs are idle
 		}
 		if ratio < lowest {
 			around, lowest = limit, ratio

@@ -9,18 +9,20 @@ import (
 	"strings"
 )
 
-// cell is a job on some servers. It is written as words, such as "job=real gpus=4".
+// cell is one case of the matrix: a simulated job on some simulated servers. It is written as words, such as "job=real
+// gpus=4".
 type cell struct {
 	text string
 	setting
-	// The rest says what focus knows. It changes nothing for the loop.
+	// The remaining fields say what focus knows about the servers and the tasks. They change nothing for the plain
+	// loop.
 	told              float64
 	hits              string
 	hidden, connector bool
 	epoch             int
 }
 
-// setting is the part of a cell that decides the time of the loop.
+// setting is the part of a cell on which the time of the plain loop depends.
 type setting struct {
 	job, tools              string
 	slower                  float64
@@ -32,11 +34,11 @@ type setting struct {
 	accept, draftCost       float64
 	loops                   float64
 	repeated                int
-	// seed is the first of the seeds.
+	// seed is the first of the seeds with which the cell is simulated.
 	seed uint64
 }
 
-// words returns the words of a cell, which write to c.
+// words returns the flags that parse a cell's words, such as gpus=4, into c.
 func (c *cell) words() *flag.FlagSet {
 	f := flag.NewFlagSet("cell", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
@@ -91,7 +93,7 @@ func parseCell(text string) (c cell, err error) {
 	return c, nil
 }
 
-// name returns the words of s that are not the default.
+// name returns the setting as words such as "job=real gpus=4", without the words that have their default.
 func (s setting) name() string {
 	var c cell
 	f := c.words()

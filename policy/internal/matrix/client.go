@@ -10,25 +10,26 @@ import (
 	"focus/rollout"
 )
 
-// client is focus or the plain loop.
+// client is what sends requests to the simulated servers: focus, or the plain loop.
 type client interface {
-	// limit returns how many rollouts may play now.
+	// limit returns how many rollouts may run at once now.
 	limit() int
 	begin(t *task) conversation
-	// updated says that the servers have new weights.
+	// updated tells the client that the servers have new weights.
 	updated()
 }
 
 // conversation sends the requests of one rollout.
 type conversation interface {
-	// sample asks for a reply that has n more ids, and returns how many it got. A reply that loops goes on for
-	// up to beyond ids after those, until its request ends.
+	// sample asks for a reply that has n more tokens, and returns how many it got. A reply that repeats itself goes on
+	// for up to beyond further tokens, until its request ends.
 	sample(p *process, prompt text, id rollout.TokenID, n, beyond int) int
 	score(p *process, row text)
 	end()
 }
 
-// loop plays a fixed number of rollouts at once. A rollout stays at the server or rank that had the fewest at its start.
+// loop is the plain client with which focus is compared. It runs a fixed number of rollouts at once, and keeps each on
+// the server or rank that had the fewest rollouts at its start.
 type loop struct {
 	atOnce  int
 	servers []*server
@@ -75,19 +76,20 @@ type focus struct {
 	*world
 	pool    *pool.Pool[*server]
 	members []*pool.Member[*server]
-	// loads has the last report of each.
+	// loads has the last load report of each server.
 	loads []pool.Load
-	// inParts says that long replies are sampled in parts.
+	// inParts says that a long reply is sampled in several requests.
 	inParts bool
 	rule    concurrency.Rule
-	// asking counts the rollouts that wait for a reply.
+	// atOnce is the current limit on rollouts, and asking counts the rollouts that wait for a reply.
 	atOnce, asking int
 }
 
 func newFocus(w *world) client {
 	f := &focus{world: w, pool: pool.New[*server](1<<20, w.clock.now)}
 	told := int(w.told * float64(w.model.Cache))
-	// A router tells no size, and package dialect ignores that of a server with a flag for offload.
+	// focus knows no cache size here: a router reports none, and package dialect ignores the size of a server that has
+	// a flag for offloading.
 	if w.scatter > 1 || w.hasOffloadFlag() {
 		told = 0
 	}

@@ -12,7 +12,7 @@ type clock struct {
 	elapsed time.Duration
 	events  events
 	made    int
-	// stops end the processes.
+	// stops has a function for each simulated process that ends it.
 	stops []func()
 }
 
@@ -29,7 +29,7 @@ func (c *clock) every(period time.Duration, f func()) {
 	c.after(period, func() { c.every(period, f) })
 }
 
-// runUntil runs events until done says yes.
+// runUntil runs events until done returns true.
 func (c *clock) runUntil(done func() bool) {
 	for !done() {
 		e := heap.Pop(&c.events).(*event)
@@ -48,7 +48,7 @@ type process struct {
 // stopped is the panic that unwinds a process which still waits at the end of the simulation.
 type stopped struct{}
 
-// spawn runs f as a process.
+// spawn runs f as a simulated process, which can wait in virtual time.
 func (c *clock) spawn(f func(*process)) {
 	p := &process{clock: c}
 	next, stop := iter.Pull(func(yield func(struct{}) bool) {
@@ -72,7 +72,7 @@ func (c *clock) stop() {
 	}
 }
 
-// wait returns after a call of wake.
+// wait suspends a simulated process until its method wake is called.
 func (p *process) wait() {
 	if !p.yield(struct{}{}) {
 		panic(stopped{})

@@ -12,27 +12,29 @@ import (
 // group is the number of rollouts of a task.
 const group = 8
 
-// shape describes a job.
+// shape describes a kind of simulated job: the lengths of its prompts, replies and tool calls.
 type shape struct {
 	tasksPerGPU int
-	// system is the length of the prompt that all tasks share, and root that of a task's own.
+	// system is the length of the system prompt that all tasks share, and root is the length of a task's own prompt.
 	system, root, maxReply int
-	// turns draws a rollout of a task. level is the task's own draw from a normal distribution.
+	// turns draws the turns of one rollout of a task. level is a number that the task has drawn from a normal
+	// distribution.
 	turns func(random *rand.Rand, task int, level float64) []turn
-	// A task branches after trunk turns, and a conversation that is longer than foldAbove is folded.
+	// A task's rollouts share their first trunk turns and then branch. A conversation with more than foldAbove tokens
+	// is folded.
 	trunk, foldAbove int
-	// attend is the cost of [gpu.Model], which counts in long prompts.
+	// attend is the cost of attention in [gpu.Model], which matters for long prompts.
 	attend float64
-	// oneTurn says that there is no environment, async that a trainer takes batches, and teacher that
-	// the same servers score each row.
+	// oneTurn says that there is no environment, async that a trainer takes batches, and teacher that the same servers
+	// score each training sequence.
 	oneTurn, async, teacher bool
 }
 
-// turn is a reply, and the output and the time of the tool that it calls.
+// turn is one simulated turn: the lengths of a reply and of its tool's output, and the time that the tool takes.
 type turn struct {
 	reply, output int
 	tool          time.Duration
-	// beyond is how many more ids a reply that is cut in a loop would have had.
+	// beyond is how many more tokens a reply that repeats itself would have had if it had not been stopped.
 	beyond int
 }
 
@@ -67,7 +69,7 @@ func agentTurns(random *rand.Rand, task int, level float64) []turn {
 	return turns
 }
 
-// slowTurns has tools of 26 s on average.
+// slowTurns draws the turns of an agent whose tools take 26 s on average.
 func slowTurns(random *rand.Rand, task int, level float64) []turn {
 	turns := agentTurns(random, task, level)
 	for i := range turns {
@@ -80,7 +82,7 @@ func reasoningTurns(random *rand.Rand, _ int, level float64) []turn {
 	return []turn{{reply: min(24_000, 1+int(3000*math.Exp(0.7*level+0.35*random.NormFloat64())))}}
 }
 
-// realTurns has the lengths of 450 stretches of at least 10 tool calls in the traces of Claude Code at
+// realTurns draws turns whose lengths follow 450 stretches of at least 10 tool calls in the traces of Claude Code at
 // github.com/callanjfox/kv-cache-tester. That the task explains 64 % of the variance of the turns is a guess.
 func realTurns(random *rand.Rand, _ int, level float64) (turns []turn) {
 	const room = 131_072 - 17_000
@@ -101,8 +103,9 @@ func realTurns(random *rand.Rand, _ int, level float64) (turns []turn) {
 	return turns
 }
 
-// toolTimes returns seconds, cut at 300. calls follows the figures of github.com/uw-syfi/TraceLab for Claude's
-// tools. gaps are the pauses in the traces of Claude Code, in which people also approve calls. quick is a guess.
+// toolTimes returns three distributions of the time of a tool call, in seconds and capped at 300. calls follows the
+// figures of github.com/uw-syfi/TraceLab for Claude's tools. gaps are the pauses in the traces of Claude Code, in which
+// people also approve calls. quick is a guess.
 func toolTimes() map[string]quantiles {
 	return map[string]quantiles{
 		"calls": {{0, .01}, {.5, .13}, {.7, 1}, {.951, 60}, {.985, 300}, {1, 300}},
@@ -111,7 +114,8 @@ func toolTimes() map[string]quantiles {
 	}
 }
 
-// quantiles are points of a distribution. Between two, the logarithm of the value is linear.
+// quantiles are points of a probability distribution. Between two points, the logarithm of the value is interpolated
+// linearly.
 type quantiles []struct{ probability, value float64 }
 
 func (q quantiles) at(probability float64) float64 {
@@ -123,15 +127,17 @@ func (q quantiles) at(probability float64) float64 {
 	return low.value * math.Pow(high.value/low.value, (probability-low.probability)/(high.probability-low.probability))
 }
 
-// seconds rounds to milliseconds, which hides the last bits in which processors' math.Exp differs.
+// seconds converts seconds to a duration in whole milliseconds. The rounding hides the last bits in which math.Exp
+// differs between processors.
 func seconds(s float64) time.Duration { return time.Duration(math.Round(1000*s)) * time.Millisecond }
 
-// draw returns the rollouts of a task in an epoch. The last epoch is 0, and those before it are negative.
+// draw returns the simulated rollouts of a task in an epoch. The last epoch is 0, and earlier epochs are negative.
 func (s setting) draw(sh shape, seed uint64, task, epoch int) (rollouts [group][]turn) {
 	level := rand.New(rand.NewPCG(seed, uint64(task))).NormFloat64()
 	random := rand.New(rand.NewPCG(seed, uint64(task+(1-epoch)<<32)))
 	tools := toolTimes()[s.tools]
-	// These draws are apart, so that the other replies are the same with and without loops.
+	// Whether a reply repeats itself is drawn from a separate generator, so that the other replies are the same with
+	// and without such loops.
 	looping := rand.New(rand.NewPCG(^seed, uint64(task+(1-epoch)<<32)))
 	for i := range rollouts {
 		turns := sh.turns(random, task, level)
@@ -150,15 +156,15 @@ func (s setting) draw(sh shape, seed uint64, task, epoch int) (rollouts [group][
 	return rollouts
 }
 
-// withLoop lets a reply repeat itself from where it would have ended.
+// withLoop lengthens a turn, as if its reply began to repeat itself where it would have ended.
 func (s setting) withLoop(t turn, maxReply int) turn {
 	t.reply = min(maxReply, t.reply+cmp.Or(s.repeated, maxReply))
 	t.beyond = maxReply - t.reply
 	return t
 }
 
-// taskCount returns the size of a job. More than 4 GPUs get no more tasks, so they have few rollouts each.
+// taskCount returns the number of tasks in a job. More than 4 GPUs get no more tasks, so they have few rollouts each.
 func (s setting) taskCount(sh shape) int { return cmp.Or(s.tasks, sh.tasksPerGPU*min(s.gpus, 4)) }
 
-// batchSize returns the groups of a trainer's batch.
+// batchSize returns the number of groups in a trainer's batch.
 func (s setting) batchSize() int { return cmp.Or(s.batch, 4*min(s.gpus, 4)) }

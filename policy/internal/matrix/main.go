@@ -12,10 +12,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// tolerance is how many times the time of the loop with its best limit focus may take.
+// tolerance is the most time that focus may take, as a multiple of the time of the plain loop with its best limit.
 const tolerance = 1.05
 
-// tolerated returns the tolerance of a cell. Two cells are known to miss it, and must not get slower.
+// tolerated returns how much slower than the plain loop focus may be in a cell. Two cells are known to miss the usual
+// tolerance, and must not get slower.
 func (c cell) tolerated() float64 {
 	misses := map[string]float64{"job=agent offload=2": 1.06, "job=async offload=2": 1.07}
 	if limit, known := misses[c.text]; known && c.seed == storedSeed {
@@ -55,14 +56,14 @@ func usage() {
 	new(cell).words().VisitAll(func(w *flag.Flag) { fmt.Fprintf(os.Stderr, "  %-16s %s\n", w.Name+"="+w.DefValue, w.Usage) })
 }
 
-// matrix returns each job on each kind of servers.
+// matrix returns the cells to measure by default: each job on each kind of servers.
 func matrix() (cells []string) {
 	for _, job := range jobNames() {
 		for _, servers := range matrixServers() {
 			cells = append(cells, "job="+job+" "+servers)
 		}
 	}
-	// This cache holds only five conversations, so holding them back does not pay.
+	// This cell's cache holds only five conversations, so it does not pay to make conversations wait for room.
 	return append(cells, "job=agent tasks=16 cache=0.15")
 }
 
@@ -99,7 +100,8 @@ func printLines(out io.Writer, cells []cell, lineOf func(cell) (string, error)) 
 	return errors.Join(errs...)
 }
 
-// compare prints a line for each cell. It returns an error for each in which focus is too slow.
+// compare prints a line for each cell that compares focus with the plain loop. It returns an error for each cell in
+// which focus is too slow.
 func compare(out io.Writer, cells []cell) error {
 	if _, err := fmt.Fprintf(out, "%-40s %7s %6s %10s %6s %9s %13s\n", "cell", "seconds", "focus", "best loop", "limit", "no limit", "focus / best"); err != nil {
 		return err
@@ -118,7 +120,8 @@ func compare(out io.Writer, cells []cell) error {
 	})
 }
 
-// printBaselines prints a line for each setting among the cells.
+// printBaselines searches the plain loop's best limit for each setting among the cells, and prints its line for
+// loop.tsv.
 func printBaselines(out io.Writer, cells []cell) error {
 	seen := map[setting]bool{}
 	var distinct []cell

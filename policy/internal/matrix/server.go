@@ -7,10 +7,11 @@ import (
 	"focus/policy/internal/pool"
 )
 
-// blockSize is larger than vLLM's default, which makes the simulation faster.
+// blockSize is the number of tokens in a block of the simulated KV cache. It is larger than vLLM's default, which makes
+// the simulation faster.
 const blockSize = 64
 
-// model returns the GPU of a setting.
+// model returns the speed and the cache sizes of a simulated GPU in this setting.
 func (s setting) model(sh shape) gpu.Model {
 	m := gpu.H100(1)
 	m.Block = blockSize
@@ -23,11 +24,11 @@ func (s setting) model(sh shape) gpu.Model {
 	return m
 }
 
-// engine is one GPU in virtual time.
+// engine is one simulated GPU.
 type engine struct {
 	*gpu.Scheduler
 	clock *clock
-	// busy is the time of all its steps.
+	// busy is the total time of the GPU's steps.
 	busy     time.Duration
 	stepping bool
 }
@@ -49,13 +50,13 @@ func (e *engine) step() {
 	}
 }
 
-// server is what a client can choose: one engine, or several that take turns behind a balancer.
+// server is a simulated address that a client can choose: one GPU, or several that take turns behind a load balancer.
 type server struct {
 	engines  []*engine
 	requests int
 }
 
-// serversOf puts each n engines behind one balancer.
+// serversOf makes one server of every n simulated GPUs, which share a load balancer.
 func serversOf(engines []*engine, n int) (servers []*server) {
 	for i := 0; i < len(engines); i += n {
 		servers = append(servers, &server{engines: engines[i : i+n]})
@@ -63,7 +64,7 @@ func serversOf(engines []*engine, n int) (servers []*server) {
 	return servers
 }
 
-// send returns when the request has ended.
+// send gives a request to the server's next GPU, and waits in virtual time until the request has ended.
 func (s *server) send(p *process, r *gpu.Request) {
 	s.requests++
 	chosen := s.engines[s.requests%len(s.engines)]

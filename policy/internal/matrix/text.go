@@ -7,17 +7,17 @@ import (
 	"focus/rollout"
 )
 
-// text is a prompt: its ids for the pool, and the hashes of its blocks for the GPU. Each rollout repeats an id
-// of its own. The zero text is empty.
+// text is a simulated prompt: its token ids for the pool, and the hashes of its blocks for the GPU. The tokens of a
+// rollout all have one id, which no other rollout uses. The zero text is empty.
 type text struct {
 	ids    rollout.Tokens
 	hashes []uint64
 }
 
-// fork returns a text that can grow apart from t.
+// fork returns a copy of a prompt that can grow without changing the original.
 func (t text) fork() text { return text{t.ids, slices.Clip(t.hashes)} }
 
-// with returns t and then n times an id.
+// with returns the prompt t followed by n copies of an id.
 func (t text) with(id rollout.TokenID, n int) text {
 	return text{t.ids.Append(slices.Repeat([]rollout.TokenID{id}, n)...), t.hashesWith(id, n)}
 }
@@ -35,7 +35,7 @@ func (t text) hashesWith(id rollout.TokenID, n int) []uint64 {
 	return hashes
 }
 
-// request returns a request whose reply is n times an id.
+// request returns a simulated request with the prompt t, whose reply is n copies of an id.
 func (t text) request(id rollout.TokenID, n int) *gpu.Request {
 	return gpu.NewRequest(t.hashesWith(id, n), t.ids.Len(), n)
 }

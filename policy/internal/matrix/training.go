@@ -5,19 +5,20 @@ import (
 	"time"
 )
 
-// The steps of a training before those that are measured, and those that are.
+// A simulated training first takes warmSteps steps that are not measured, and then measuredSteps that are.
 const warmSteps, measuredSteps = 3, 6
 
-// trainer takes batches as `focus serve` gives them. Each of its updates empties the caches.
+// trainer is a simulated trainer that takes batches as `focus serve` gives them. Each of its updates empties the KV
+// caches.
 type trainer struct {
 	*world
 	// open has the groups that no batch has taken, the oldest first.
 	open []pending
-	// started counts all groups.
+	// started counts the groups that have been started.
 	started int
 }
 
-// pending is a group, with the number of updates before its start.
+// pending is a group that no batch has taken yet, with the number of weight updates before its start.
 type pending struct {
 	*task
 	version int
@@ -60,7 +61,7 @@ func (t *trainer) pass(d time.Duration) {
 	t.clock.runUntil(func() bool { return passed })
 }
 
-// take removes a batch of the oldest groups that have ended, and reports whether there is one.
+// take removes a batch of the oldest groups that have ended, and reports whether a batch was ready.
 func (t *trainer) take(size int) bool {
 	missing := size
 	rest := slices.DeleteFunc(slices.Clone(t.open), func(g pending) bool {
@@ -74,7 +75,8 @@ func (t *trainer) take(size int) bool {
 		return false
 	}
 	for place, g := range rest {
-		// The batch waits for a group that would be too old for the later batch in which it has a place.
+		// Hold the batch back if an unfinished group would be too stale for the later batch that it would then fall
+		// into.
 		if t.updates+1+place/size > g.version+t.staleness {
 			return false
 		}

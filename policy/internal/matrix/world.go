@@ -9,34 +9,34 @@ import (
 )
 
 const (
-	// roundTrip is the time between two requests of a rollout, beside that of its tool.
+	// roundTrip is the time between two requests of a rollout, in addition to the time of its tool.
 	roundTrip = 10 * time.Millisecond
-	// notes is the length of what a fold keeps.
+	// notes is the number of tokens that a fold keeps.
 	notes = 500
 )
 
-// world is one play of a cell.
+// world is the state of one simulation of a cell.
 type world struct {
 	cell
 	shape shape
 	model gpu.Model
-	// drawn is the seed of this play.
+	// drawn is the seed of this simulation.
 	drawn   uint64
 	clock   *clock
 	engines []*engine
 	client  client
-	// ready has the rollouts that wait for the client's limit, and playing counts the others.
+	// ready has the rollouts that wait because of the client's limit, and playing counts the rollouts that run.
 	ready   []func(*process)
 	playing int
-	// least is the least time of one GPU for the requests so far, in seconds.
+	// least is the least time in seconds that one GPU would need for the requests so far.
 	least float64
-	// lastID is the last id that a text got for itself.
+	// lastID is the last token id that was handed out to make a simulated text unique.
 	lastID rollout.TokenID
-	// updates counts the trainer's steps, and awaited the groups that it waits for.
+	// updates counts the trainer's steps, and awaited is the number of groups that the trainer waits for.
 	updates, awaited int
 }
 
-// task is a group of rollouts.
+// task is the group of rollouts of one simulated task.
 type task struct {
 	row, epoch int
 	// open counts the rollouts and scores that have not ended.
@@ -44,16 +44,17 @@ type task struct {
 	rows []text
 }
 
-// result is the time of a play.
+// result is what one simulation has measured.
 type result struct {
 	seconds float64
-	// ratio is the time over the least work of the GPUs, and idle the part of it in which they had no request.
+	// ratio is the time taken, divided by the least time that the GPUs need. idle is the part of the ratio in which the
+	// GPUs had no request.
 	ratio, idle float64
-	// computed is the number of prompt tokens that they computed.
+	// computed is the number of prompt tokens that the GPUs computed.
 	computed float64
 }
 
-// play plays a cell with the client that a function makes.
+// play simulates a cell once, with the client that newClient returns.
 func play(c cell, seed uint64, newClient func(*world) client) result {
 	w := &world{cell: c, shape: shapes()[c.job], drawn: seed, clock: &clock{}}
 	defer w.clock.stop()
@@ -72,7 +73,7 @@ func play(c cell, seed uint64, newClient func(*world) client) result {
 	return w.measure(func() { w.playEpoch(0) })
 }
 
-// measure returns the time of what a function plays.
+// measure runs f, and returns the virtual time and the GPU work that it took.
 func (w *world) measure(f func()) (r result) {
 	spent := func() (busy, computed float64) {
 		for _, e := range w.engines {
@@ -148,7 +149,7 @@ func (w *world) start(row, epoch int) *task {
 	return t
 }
 
-// converse plays turns after a prompt, and returns the prompt that would come next.
+// converse simulates the turns of a rollout after a prompt, and returns the prompt that would come next.
 func (w *world) converse(p *process, t *task, from text, turns []turn) text {
 	c := w.client.begin(t)
 	prompt, id := from.fork(), w.newID()
@@ -172,7 +173,8 @@ func (w *world) converse(p *process, t *task, from text, turns []turn) text {
 	return prompt
 }
 
-// finish takes a rollout that has ended. A teacher scores the rows when the group is whole.
+// finish records a rollout that has ended. If the job has a teacher, that scores the group's sequences once all its
+// rollouts have ended.
 func (w *world) finish(t *task, row text) {
 	if !w.shape.teacher {
 		t.open--
@@ -193,13 +195,13 @@ func (w *world) finish(t *task, row text) {
 	}
 }
 
-// leastToCompute returns the seconds for n prompt tokens after others.
+// leastToCompute returns the seconds that a GPU needs to compute n prompt tokens that follow before tokens.
 func (w *world) leastToCompute(before, n int) float64 {
 	return float64(n) * (w.model.Prompt + w.model.Attend*float64(before+n/2))
 }
 
-// leastToSample returns the seconds for a reply of n tokens, if each step has a full cache or no free slot.
-// The first tokens of the prompt are shared with other rollouts, and need no room.
+// leastToSample returns the seconds of GPU time that a reply of n tokens needs, if each step has a full cache or no
+// free slot. The first shared tokens of the prompt also belong to other rollouts, and need no room.
 func (w *world) leastToSample(shared, prompt, n int) float64 {
 	m := w.model
 	length := float64(prompt) + float64(n)/2

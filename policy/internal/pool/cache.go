@@ -3,28 +3,30 @@ package pool
 import "cmp"
 
 const (
-	// growthHeadroom is the part of the residents' tokens that an admission leaves free, so that they can grow.
+	// growthHeadroom is the room in the KV cache that an admission must leave free so that the residents can grow, as a
+	// share of their tokens.
 	growthHeadroom = 0.02
-	// idleHeadroom is the same for the tokens of idle residents. A server reuses its oldest free blocks
-	// first, so those of a conversation in a tool call go before those of one that has just ended
-	// (vLLM 0.32.0, FreeKVCacheBlockQueue in v1/core/kv_cache_utils.py).
+	// idleHeadroom is further room that an admission must leave free, as a share of the tokens of idle residents. A
+	// server reuses its oldest free blocks first, so it drops the blocks of a conversation in a tool call before the
+	// blocks of one that has just ended (vLLM 0.32.0, FreeKVCacheBlockQueue in v1/core/kv_cache_utils.py).
 	idleHeadroom = 0.15
 )
 
 // cache is the pool's count of what a member's conversations hold in the KV cache of its server.
 type cache[S any] struct {
 	capacity capacity
-	// residents has the lowest rank on top, which is the next to be evicted.
+	// residents has the conversations whose tokens count against this cache. The lowest rank is on top, and is the next
+	// to be evicted.
 	residents rankHeap[S]
 	// idle has the residents that are between two requests, the oldest first.
 	idle fifo[S]
-	// blocks counts, for the key of each block, the residents that have it.
+	// blocks counts, for the hash of each block of a prompt, how many residents have that block.
 	blocks map[uint64]int32
 	// used is the number of the residents' tokens. A block that several of them have counts once.
 	used int
 	// draining counts the tokens of evicted conversations whose request is still open.
 	draining int
-	// shared is the last result of [Member.sharedBlocks]. Each change of blocks drops it.
+	// shared caches the last result of [Member.sharedBlocks]. Each change of the map blocks clears it.
 	shared lastSearch
 }
 
@@ -36,12 +38,12 @@ func (m *Member[S]) Cache() (tokens int, full bool) {
 	return cmp.Or(m.capacity.given(), m.capacity.told, m.capacity.size), m.pool.cachesFull
 }
 
-// budget returns how many tokens the residents may have.
+// budget returns how many tokens the pool's conversations may keep in this server's KV cache.
 func (m *Member[S]) budget() int {
 	return m.capacity.tokens(1 - m.foreignShare)
 }
 
-// hold counts the tail of c, and its blocks from the one with the index from.
+// hold adds the tokens of c to the count of the server's cache: its tail, and its blocks from the index from on.
 func (m *Member[S]) hold(c *Conversation[S], from int) {
 	m.shared = lastSearch{}
 	m.used += c.tail
@@ -56,7 +58,8 @@ func (m *Member[S]) hold(c *Conversation[S], from int) {
 	}
 }
 
-// release undoes hold. A block is free only when its last holder has released it.
+// release takes the tail of c, and its blocks from the index from on, out of the count of the server's cache. A block
+// is free only when its last holder has released it.
 func (m *Member[S]) release(c *Conversation[S], from int) {
 	m.shared = lastSearch{}
 	m.used -= c.tail
@@ -70,12 +73,12 @@ func (m *Member[S]) release(c *Conversation[S], from int) {
 	}
 }
 
-// newTokens returns how many tokens of c no resident has.
+// newTokens returns how many tokens c would add to the server's cache, because no resident has them.
 func (m *Member[S]) newTokens(c *Conversation[S]) int {
 	return c.size() - m.sharedBlocks(c)*block
 }
 
-// sharedBlocks returns how many blocks of c a resident has.
+// sharedBlocks returns how many blocks at the start of c's prompt some resident of this server has too.
 func (m *Member[S]) sharedBlocks(c *Conversation[S]) int {
 	if m.shared.request != c.requestOrder {
 		blocks := leading(len(c.keys), func(i int) bool { return m.blocks[c.keys[i]] > 0 })
@@ -84,8 +87,8 @@ func (m *Member[S]) sharedBlocks(c *Conversation[S]) int {
 	return m.shared.result
 }
 
-// tryToFit reports whether the member can admit c. Like [Member.reclaim], it may evict idle residents, also
-// if the answer is no. So ask it last in a condition.
+// tryToFit reports whether the server's cache has room for c. It may evict idle residents, even if the answer is no, so
+// call it last in a condition.
 func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
 	if c.urgent {
 		return true
@@ -97,7 +100,7 @@ func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
 	// and a resident of 6,000 in a tool call. The headroom is 900 + 120, so c may add 2,980.
 	headroom := int(idleHeadroom*float64(m.idle.tokens) + growthHeadroom*float64(m.used))
 	reserved := m.draining + headroom
-	// Nobody shares the tail. If even that has no room, the search for shared blocks is not needed.
+	// The tail of a conversation is never shared. If even the tail has no room, skip the search for shared blocks.
 	mayFit := m.used+c.tail+reserved <= m.budget() || m.overdue() != nil
 	if mayFit && m.reclaim(m.newTokens(c)+reserved) {
 		return true
@@ -107,7 +110,7 @@ func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
 	return m.residents.Len() == 0
 }
 
-// reclaim reports whether the budget has this many free tokens. To free them, it evicts the residents that
+// reclaim reports whether the server's budget has this many free tokens. To free them, it evicts the residents that
 // have been idle for longer than the idle limit, and no others.
 func (m *Member[S]) reclaim(tokens int) bool {
 	for m.used+tokens > m.budget() {
@@ -117,7 +120,8 @@ func (m *Member[S]) reclaim(tokens int) bool {
 			// eviction would make the server compute all 6,000 again.
 			return false
 		}
-		// Its tool may run for minutes, in which its 6,000 tokens could serve another conversation.
+		// This conversation's tool may run for minutes, in which its room in the cache could serve another
+		// conversation.
 		oldest.evict()
 	}
 	return true
@@ -132,10 +136,11 @@ func (m *Member[S]) overdue() *Conversation[S] {
 	return oldest
 }
 
-// admit makes c a resident. It does not check that c fits.
+// admit makes c a resident, whose tokens count against this server's cache. It does not check that c fits.
 func (m *Member[S]) admit(c *Conversation[S]) {
 	c.home = m
-	// The server need only have what c shares with a resident. That is no new work, even in the first request of c.
+	// Expect a cache hit only for the prefix that c shares with a resident. That prefix has been computed before, even
+	// if this is the first request of c.
 	shared := c.size() - m.newTokens(c)
 	c.expectedCached = max(0, shared-missSlack)
 	c.repeated = max(c.repeated, shared)
@@ -155,7 +160,8 @@ func (m *Member[S]) evictUntilFits() {
 	}
 }
 
-// evict takes a resident from its home. An open request goes on, and a queued one waits for a new home.
+// evict takes the tokens of a resident out of the count of its server's cache. An open request goes on, and a queued
+// one waits to be admitted again.
 func (c *Conversation[S]) evict() {
 	m := c.home
 	c.unlink()

@@ -3,52 +3,56 @@ package pool
 import "cmp"
 
 const (
-	// unlimited is the size of a cache about which nothing is known.
+	// unlimited stands for the size of a KV cache about which nothing is known.
 	unlimited = 1 << 30
-	// Misses set in steeply, so a size with many of them shrinks only to shrinkShare. A probe has also grown
-	// in the rounds until its misses showed, so safeShare of its size is safe.
+	// Cache misses begin suddenly, so a size with many of them shrinks only by the factor shrinkShare. A trial of a
+	// larger size has kept growing until its misses showed, so only safeShare of its last size is safe.
 	shrinkShare, safeShare = 0.85, 0.82
-	// leastGauge is the use of a cache below which the server's gauge says too little about its size.
+	// leastGauge is the reported use of a KV cache below which the report says too little about the cache's size.
 	leastGauge = 0.6
-	// heavyLoss is the part of the prefixes whose loss in a single round shrinks the size.
+	// heavyLoss is the share of prefixes that, if missed in a single round of requests, shrinks the estimated cache
+	// size at once.
 	heavyLoss = 0.15
-	// Each good round of a probe grows the size faster than the one before. It takes 10 rounds to add 15 %,
-	// and 15 to double it.
+	// These set how fast a trial of a larger cache size grows: each round without misses adds more than the one before.
+	// It takes 10 rounds to add 15 %, and 15 to double the size.
 	firstGrowth, acceleration, maxGrowth = 0.001, 1.35, 0.16
-	// The good rounds before the next probe double with each probe that has failed, within these bounds.
+	// These bound the number of good rounds before the next trial of a larger cache size. The number doubles with each
+	// trial that has failed.
 	leastWait, longestWait = 32, 256
 )
 
-// capacity is the number of tokens that a server's cache can keep for conversations. It starts with what
-// the server tells. It shrinks while the residents miss their prefixes. While they do not, and others wait, it
-// probes a larger size. All sizes are for the whole server.
+// capacity estimates how many tokens a server's KV cache can keep for conversations. It starts with the size that the
+// server reports, and shrinks while the residents miss their prefixes. While they do not, and others wait, it tries a
+// larger size, which is called a probe. All sizes are for the whole server.
 type capacity struct {
-	// told is the size that the server gives, or 0. fixed is the argument of [Pool.FixCacheSize].
+	// told is the cache size that the server reports, or 0. fixed is the size that was set with [Pool.FixCacheSize].
 	told, fixed int
-	// size is in force, and safe is the size to which a probe returns. 0 is no limit.
+	// size is the current estimate, and safe is the size to return to if a trial of a larger size fails. 0 is no limit.
 	size, safe int
-	// lastGood is what safe was at the last good round.
+	// lastGood is the value of safe at the last round of requests without cache misses.
 	lastGood int
-	// proven is the most that the residents have held in a good round.
+	// proven is the most tokens that the residents have held in a round without cache misses.
 	proven int
-	// growth is the last step of the present probe.
+	// growth is the share by which the current trial of a larger size last raised the size.
 	growth float64
-	// wait counts the good rounds until the next probe. patience is what the last failed probe has set it to.
+	// wait counts the good rounds that are left until the next trial of a larger size. patience is the wait that the
+	// last failed trial has set.
 	wait, patience int
-	// skip counts the coming rounds whose misses are from before a change.
+	// skip counts the coming rounds to ignore, because their cache misses stem from before a change.
 	skip int
-	// afterBad says that the last round was bad.
+	// afterBad says that the previous round of requests had too many cache misses.
 	afterBad bool
 }
 
-// verdict is what a round of requests says about the size.
+// verdict is what a round of requests says about the estimated size of a KV cache.
 type verdict struct {
 	// A round is good if no prefixes were lost, and bad if computing them again has cost more than the larger
 	// batches have saved. It can be neither.
 	good, bad bool
-	// lost is the part of the residents' prefixes that was not found.
+	// lost is the share of the residents' prefixes that the server did not find in its cache.
 	lost float64
-	// used is what the residents hold, and wanted says that more room would have let others run.
+	// used is the number of tokens that the residents hold, and wanted says that more room would have let other
+	// conversations run.
 	used   int
 	wanted bool
 }
@@ -57,10 +61,10 @@ func newCapacity(told, fixed int) capacity {
 	return capacity{told: told, fixed: fixed, size: told, safe: told}
 }
 
-// given returns the size that the user or else the server gives, or 0.
+// given returns the cache size that the user has set, or else the size that the server reports, or 0.
 func (c *capacity) given() int { return max(0, cmp.Or(c.fixed, c.told)) }
 
-// tokens returns the size for a pool that has a share of the server.
+// tokens returns the number of tokens in the cache for a pool that has this share of the server.
 func (c *capacity) tokens(share float64) int {
 	size := cmp.Or(c.fixed, c.size)
 	if size <= 0 {
@@ -69,7 +73,8 @@ func (c *capacity) tokens(share float64) int {
 	return max(1, int(share*float64(min(size, unlimited))))
 }
 
-// settle sets the size. The next probe begins after a number of good rounds.
+// settle sets the estimated cache size, and takes it as safe. The next trial of a larger size begins after wait good
+// rounds.
 func (c *capacity) settle(size, wait int) {
 	c.size = size
 	c.safe = size
@@ -79,7 +84,7 @@ func (c *capacity) settle(size, wait int) {
 	c.afterBad = false
 }
 
-// judge changes the size after a round.
+// judge adjusts the estimated cache size after a round of requests.
 func (c *capacity) judge(v verdict) {
 	if c.skip > 0 {
 		c.skip--
@@ -97,7 +102,8 @@ func (c *capacity) judge(v verdict) {
 	case v.bad && c.size > c.safe:
 		c.endProbe()
 	case v.bad && (afterBad || v.lost > heavyLoss):
-		// One slow tool can spoil a round, so it takes two, or one with heavy losses.
+		// One slow tool can spoil a round, so the size shrinks only after two bad rounds, or after one with heavy
+		// losses.
 		tooLarge := min(v.used, cmp.Or(c.size, unlimited))
 		c.settle(max(1, int(shrinkShare*float64(tooLarge))), 0)
 		c.patience = 0
@@ -115,35 +121,38 @@ func (c *capacity) judge(v verdict) {
 	}
 }
 
-// endProbe goes back from a size that has caused misses.
+// endProbe ends a trial of a larger cache size that has caused misses, and goes back to a safe size.
 func (c *capacity) endProbe() {
 	if found := int(safeShare * float64(c.size)); found > c.safe {
-		// The probe began at 175,000 tokens and failed at 420,000, so the cache is larger than it seemed.
+		// The trial has found more room. If it began at 175,000 tokens and failed at 420,000, the cache is larger than
+		// it seemed.
 		c.settle(found, leastWait/2)
 		return
 	}
-	// The safe size was right. A probe costs some misses, so the next one comes later.
+	// The safe size was right. A trial of a larger size costs some cache misses, so the next one comes later.
 	c.patience = min(max(2*c.patience, leastWait), longestWait)
 	c.settle(c.safe, c.patience)
 }
 
-// bound lowers the size to what the server's gauge allows, before any prefix is lost. The running requests hold
-// at most what all residents do. So if those hold 380,000 tokens and the gauge shows 0.95, the cache has at
-// most 400,000, whatever the server tells.
+// bound lowers the estimated cache size to what the server's reported use of its cache (the gauge) allows, before any
+// prefix is lost. The running requests hold at most what all residents do. So if the residents hold 380,000 tokens and
+// the gauge shows 0.95, the cache has at most 400,000, whatever the server tells.
 func (c *capacity) bound(used int, gauge float64) {
 	if c.told == 0 || gauge < leastGauge {
-		// Without a told size, replies are not sampled in parts. A long one then holds far more than is counted.
+		// If the server reports no cache size, replies are not sampled in parts. A long reply then holds far more
+		// tokens than the pool counts, so the gauge proves nothing.
 		return
 	}
 	most := int(float64(used) / gauge)
-	// With offload, the residents may hold more than the GPU, so only a bound below the told size counts.
-	// One that is far below comes from the requests of other clients.
+	// With offloading, the residents may hold more than the GPU, so only a bound below the reported size counts. A
+	// bound far below it comes from the requests of other clients, and is ignored.
 	if 20*most < 19*min(c.size, c.told) && 4*most > c.told {
 		c.settle(most, leastWait/2)
 	}
 }
 
-// forgive takes back what the last misses have caused, because new weights have emptied the cache.
+// forgive undoes the last shrinking of the estimated cache size, because new weights have emptied the cache and so
+// caused the misses.
 func (c *capacity) forgive() {
 	if c.size > 0 && c.size < c.lastGood {
 		c.settle(c.lastGood, 0)

@@ -13,62 +13,68 @@ import (
 type Conversation[S any] struct {
 	pool *Pool[S]
 	task *task
-	// scout says that it is the first of its task, or its first branch.
+	// scout says that this is the first conversation of its task, or the task's first branch. It may go ahead, to show
+	// how long the others get.
 	scout bool
-	// urgent says that it is one short request, for which other conversations wait.
+	// urgent says that the conversation is one short request for which other conversations wait.
 	urgent bool
-	// length is in the unit of [lengths], and began is the clock there from which its age counts.
+	// length is the conversation's length so far, in the unit of [lengths]. began is the value of [lengths].clock from
+	// which its age counts.
 	length, began float64
 
-	// prompt is that of the last request, and keys has one key for each of its whole blocks.
+	// prompt is the prompt of the last request, and keys has one hash for each of its whole blocks.
 	prompt rollout.Tokens
 	keys   []uint64
-	// tail is the number of its tokens after the last key: the rest of the prompt, the reply that it has
-	// or expects, and the observation that it expects. They are never shared.
+	// tail is the number of the conversation's tokens after its last whole block: the rest of the prompt, the reply
+	// that it has or expects, and the observation that it expects. These tokens are never shared.
 	tail int
-	// draining is its part of the draining tokens of the member that serves it.
+	// draining is the number of tokens that the conversation's open request still holds on its server after an
+	// eviction.
 	draining int
 
 	rank
-	// home is the member whose resident it is, and serving the one with its open request. Each can be nil.
+	// home is the server against whose cache the conversation's tokens count, and serving is the server that has its
+	// open request. Each can be nil.
 	home, serving *Member[S]
-	// heapIndex is its index in the residents of its home, or else in the pool's waiting.
+	// heapIndex is the conversation's index in the heap of its server's residents, or else in the pool's heap of
+	// waiting conversations.
 	heapIndex int
 	link[S]
 
 	// pending is true from Acquire until the request is granted.
 	pending bool
 	avoid   *Member[S]
-	// requestOrder is the pool's counter at its last request; 0 before the first.
+	// requestOrder is the value of the pool's counter at the conversation's last request, or 0 before the first.
 	requestOrder uint64
-	// onGrant gets the member of a request, or nil if no member is up. That of Acquire sends it to granted.
+	// onGrant is called with the server that takes a request, or with nil if no server is up. Acquire sets it to a
+	// function that sends the server to the channel granted.
 	onGrant func(*Member[S])
 	granted chan *Member[S]
-	// since is when its last request began or ended.
+	// since is the time at which the conversation's last request began or ended.
 	since time.Time
 
 	// repeated is how many ids of the prompt any server has computed before.
 	repeated int
 	// lastLength is the length of the last prompt with its reply.
 	lastLength int
-	// expectedCached is how many ids of the prompt its home should have.
+	// expectedCached is how many tokens of the prompt the conversation's server should find in its cache.
 	expectedCached int
-	// flushes is that of the pool at its last grant.
+	// flushes is the number of weight updates that the pool had seen when the conversation's last request was granted.
 	flushes int
 	// samples says that the last request is for a reply, and not for logprobs of its prompt.
 	samples bool
 }
 
-// Request is what a conversation asks for.
+// Request describes the next request of a conversation to the pool.
 type Request[S any] struct {
 	Prompt rollout.Tokens
 	// Max is the most ids of the reply.
 	Max int
-	// Avoid is the member on which the last attempt failed.
+	// Avoid is the server on which the last attempt of this request failed.
 	Avoid *Member[S]
 }
 
-// Reply is what a request got. It is zero if the request sampled nothing.
+// Reply tells the pool the result of a request. It is zero if the request sampled nothing.
 type Reply struct {
 	// Tokens is the number of sampled ids.
 	Tokens int
@@ -77,10 +83,11 @@ type Reply struct {
 	Version rollout.PolicyVersion
 }
 
-// Begin returns a new conversation of a task, which the caller must end. The name can be empty.
+// Begin returns a new conversation of a task, which the caller must end. The task's name can be empty.
 func (p *Pool[S]) Begin(task string) *Conversation[S] { return p.BeginRow(task, "") }
 
-// BeginRow is like Begin for a task that can come again. row is its name in every epoch, or empty.
+// BeginRow is like Begin for a task that can come again in a later epoch. row is a name that the task has in every
+// epoch, or empty.
 func (p *Pool[S]) BeginRow(task, row string) *Conversation[S] {
 	c := &Conversation[S]{pool: p, granted: make(chan *Member[S], 1)}
 	p.mu.Lock()
@@ -97,13 +104,15 @@ func (p *Pool[S]) BeginUrgent() *Conversation[S] {
 	return c
 }
 
-// Of reports whether p has begun the conversation.
+// Of reports whether the conversation belongs to the pool p.
 func (c *Conversation[S]) Of(p *Pool[S]) bool { return c.pool == p }
 
-// size returns the number of its tokens, with those that it expects.
+// size returns the number of tokens that the conversation needs in a KV cache, including the reply and the observation
+// that it expects.
 func (c *Conversation[S]) size() int { return len(c.keys)*block + c.tail }
 
-// Acquire waits for a member. Unless it returns an error, the caller must call Release.
+// Acquire waits until a server may take the conversation's request, and returns that server. Unless it returns an
+// error, the caller must call Release.
 func (c *Conversation[S]) Acquire(ctx context.Context, r Request[S]) (*Member[S], error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -122,7 +131,8 @@ func (c *Conversation[S]) Acquire(ctx context.Context, r Request[S]) (*Member[S]
 			c.withdraw()
 			return
 		}
-		// The grant came at the same time as the cancellation. The caller will not release its slot.
+		// The request was granted at the same time as it was cancelled. Free its slot here, because the caller will not
+		// call Release.
 		if m := <-c.granted; m != nil {
 			c.endRequest(Reply{})
 		}
@@ -130,11 +140,11 @@ func (c *Conversation[S]) Acquire(ctx context.Context, r Request[S]) (*Member[S]
 	return nil, ctx.Err()
 }
 
-// Submit is like Acquire for a caller that cannot wait. onGrant gets the member, or nil if none is up. It is
-// called under the pool's lock.
+// Submit is like Acquire for a caller that cannot wait. onGrant gets the server for the request, or nil if none is up.
+// It is called under the pool's lock.
 func (c *Conversation[S]) Submit(r Request[S], onGrant func(*Member[S])) {
-	// Only this goroutine writes the keys, so the new ones are computed outside the lock. A prompt that
-	// does not continue the last one, as after a fold, keeps none of the old keys.
+	// Only this goroutine writes the hashes of the prompt's blocks, so the new ones are computed outside the lock. A
+	// prompt that does not continue the last one, as after a fold, keeps none of the old hashes.
 	var keys []uint64
 	if r.Prompt.HasPrefix(c.prompt) {
 		keys = c.keys
@@ -147,7 +157,8 @@ func (c *Conversation[S]) Submit(r Request[S], onGrant func(*Member[S])) {
 	})
 }
 
-// submit makes the conversation queued or waiting. The first kept of the keys are those of the last request.
+// submit queues a request on the conversation's server, or lets it wait for admission. keys are the hashes of the
+// prompt's blocks, of which the first kept are unchanged since the last request.
 func (c *Conversation[S]) submit(r Request[S], keys []uint64, kept int) {
 	p := c.pool
 	home := c.home
@@ -160,8 +171,8 @@ func (c *Conversation[S]) submit(r Request[S], keys []uint64, kept int) {
 		p.addObservation(r.Prompt.Len()-c.repeated, p.now().Sub(c.since))
 	}
 	if home != nil {
-		// A turn keeps all blocks, and releases only the tail. A fold from 6,400 tokens to 1,500 releases
-		// all 100 blocks, and those of the new prompt are held below.
+		// An ordinary turn keeps all its blocks in the count of the cache, and releases only the tail. A fold from
+		// 6,400 tokens to 1,500 releases all 100 blocks, and the blocks of the new prompt are counted below.
 		c.unlink()
 		home.release(c, kept)
 	}
@@ -180,7 +191,8 @@ func (c *Conversation[S]) submit(r Request[S], keys []uint64, kept int) {
 		c.rerank()
 		p.placeBranch(c)
 	default:
-		// It is new or was evicted, and must not take tokens from the residents.
+		// The conversation is new or was evicted. It waits for admission, because it must not take room from the
+		// residents.
 		p.waiting.add(c)
 	}
 }
@@ -204,15 +216,15 @@ func (c *Conversation[S]) setRequest(r Request[S], keys []uint64) {
 func (c *Conversation[S]) withdraw() {
 	c.pending = false
 	if c.home != nil {
-		// Its new prompt was counted, but never reached the server.
+		// The conversation's new prompt was counted against the cache, but never reached the server.
 		c.evict()
 	} else {
 		c.pool.waiting.remove(c)
 	}
 }
 
-// Release ends the open request. A resident keeps its tokens.
-// It returns how many ids of the prompt had been computed before.
+// Release ends the conversation's open request. A resident keeps its room in the cache. Release returns how many tokens
+// of the prompt had been computed before.
 func (c *Conversation[S]) Release(r Reply) (repeated int) {
 	c.pool.change(func() {
 		repeated = c.repeated
@@ -242,13 +254,14 @@ func (c *Conversation[S]) endRequest(r Reply) {
 	c.serving = nil
 	c.since = now
 	if c.home != nil {
-		// The reply takes the place of its reserve. If 1,024 tokens were reserved and 100 came, 924 are free.
+		// Count the real reply in place of the tokens that were reserved for it. If 1,024 tokens were reserved and 100
+		// came, 924 are free.
 		m.used += c.tail - reserved
 		m.idle.push(c)
 	}
 }
 
-// End frees the tokens of a conversation that has no open request.
+// End frees a conversation's room in the cache. The conversation must have no open request.
 func (c *Conversation[S]) End() {
 	c.pool.change(func() {
 		if c.home != nil {

@@ -4,7 +4,8 @@ package pool
 type fifo[S any] struct {
 	first, last *Conversation[S]
 	len         int
-	// tokens is the sum of their sizes. The size of a conversation must not change while it is in a list.
+	// tokens is the sum of the sizes of the conversations in the list. The size of a conversation must not change while
+	// it is in a list.
 	tokens int
 }
 

@@ -3,23 +3,27 @@ package pool
 import "focus/rollout"
 
 const (
-	// maxMissesPerStep is how many missed tokens in each step of a server make a round bad. An H100 computes
-	// about so many in the time in which it reads the weights, which is all that a larger batch can save.
+	// maxMissesPerStep is how many missed prompt tokens per decoding step of a server make a round of requests bad. An
+	// H100 computes about so many tokens in the time in which it reads the weights, which is all that a larger batch
+	// can save.
 	maxMissesPerStep = 150
-	// missSlack is the end of a prefix that a server may not find, because it caches whole blocks.
+	// missSlack is the number of tokens at the end of a prefix that a server may not find, because it caches whole
+	// blocks.
 	missSlack = 128
-	// repliesInRound is the least length of a round whose hits come from replies. They come later than
-	// counters, and those with a miss come last.
+	// repliesInRound is the least number of requests in a round if the cache hits are read from replies. Replies come
+	// later than the server's counters, and the replies with a miss come last.
 	repliesInRound = 64
-	// toleranceDecay lets the pool forget, within some hundred rounds, that holding back did not pay.
+	// toleranceDecay shrinks the tolerated cache misses after each round. So the pool forgets, within some hundred
+	// rounds, that holding conversations back did not pay.
 	toleranceDecay = 0.998
 )
 
 // misses counts the prompt tokens that a server computes although the pool has kept room for them.
 type misses struct {
-	// tokens is negative if the server found more than was expected.
+	// expected counts the tokens that should have been in the cache, and tokens counts the missed ones. tokens is
+	// negative if the server found more than was expected.
 	expected, tokens float64
-	// steps is about how many steps the server has taken meanwhile.
+	// steps estimates how many decoding steps the server has taken while these misses were counted.
 	steps float64
 }
 
@@ -32,42 +36,46 @@ func (m *misses) add(more misses) {
 func (m *misses) lost() float64    { return m.tokens / max(1, m.expected) }
 func (m *misses) perStep() float64 { return m.tokens / max(1, m.steps) }
 
-// hits follows the hits of a member's cache in rounds of requests.
-// The hits come from the replies if those tell them, and otherwise from the server's counters.
+// hits follows the hits of a server's prefix cache, in rounds of requests. It reads them from the replies if these
+// report cached tokens, and otherwise from the server's counters.
 type hits struct {
-	// inReplies and inCounters say where the server has shown hits, and found that it has had one.
+	// inReplies and inCounters say that the server reports cache hits in its replies or in its counters. found says
+	// that it has had at least one hit.
 	inReplies, inCounters, found bool
-	// last is the last report.
+	// last is the server's last report of its load.
 	last Load
-	// prompts has the granted tokens that it had not counted, and expected those of them that should be in the cache.
+	// prompts is the number of prompt tokens that were sent but are not in the server's counters yet. expected is how
+	// many of them should be in the cache.
 	prompts, expected float64
-	// version is that of the last reply.
+	// version is the version of the weights that sampled the last reply.
 	version rollout.PolicyVersion
-	// tolerated are the misses in a step which a smaller size did not remove at a gain.
+	// tolerated is the number of missed tokens per decoding step that the pool accepts, because a smaller cache size
+	// did not make the server faster.
 	tolerated float64
-	// before has the misses in a step of the last round.
+	// before is the number of missed tokens per decoding step in the previous round.
 	before float64
 
-	// The rest is for the present round. full says that a conversation did not fit in it.
+	// The remaining fields describe the current round of requests. full says that a conversation did not fit into the
+	// cache during it.
 	round    misses
 	requests int
 	full     bool
 }
 
-// observeGrant records what the server should find for a request.
+// observeGrant records how many tokens of a request the server should find in its prefix cache.
 func (m *Member[S]) observeGrant(c *Conversation[S]) {
 	if c.flushes != m.pool.flushes {
-		// Its prefix was computed with older weights.
+		// The conversation's prefix was computed with older weights, so the cache no longer has it.
 		c.flushes = m.pool.flushes
 		c.expectedCached = 0
 	}
-	if c.samples { // for logprobs of the prompt, vLLM neither reads its cache nor counts
+	if c.samples { // for logprobs of a prompt, vLLM neither reads its cache nor counts the tokens
 		m.hits.prompts += float64(c.prompt.Len())
 		m.hits.expected += float64(c.expectedCached)
 	}
 }
 
-// observeReply records a reply that has sampled tokens.
+// observeReply adds a reply that has sampled tokens to the statistics of the server's cache hits and speed.
 func (m *Member[S]) observeReply(c *Conversation[S], r Reply) {
 	h := &m.hits
 	if r.Version != h.version && h.version != "" {
@@ -84,11 +92,12 @@ func (m *Member[S]) observeReply(c *Conversation[S], r Reply) {
 	m.observeRate(c, r)
 }
 
-// observeReport records the counters of a report.
+// observeReport updates the estimate of a server's cache from the counters in its load report.
 func (m *Member[S]) observeReport(l Load) {
 	h := &m.hits
 	if l.Offloads && !h.last.Offloads {
-		// The told size is only that of the GPU. If CPU memory is small too, misses will show it.
+		// The server offloads its cache, so the size that it reports covers only the GPU. Lift the limit: if CPU memory
+		// is small too, misses will show it.
 		m.capacity = capacity{told: m.capacity.told, fixed: m.capacity.fixed}
 	}
 	m.capacity.bound(m.ofWhole(m.used+m.draining), l.Cache)
@@ -99,19 +108,21 @@ func (m *Member[S]) observeReport(l Load) {
 		return
 	}
 	if queried < 0 || found < 0 || h.prompts == 0 {
-		return // the server has restarted, or all requests were those of other clients
+		return // the server has restarted, or only other clients have sent requests
 	}
 	h.inCounters = true
-	// The counters also have other clients, and lack requests that still wait. So only rates are compared.
+	// The server's counters include other clients, and lack requests that still wait. So only hit rates are compared.
 	own := min(queried, h.prompts)
 	expected := h.expected * own / h.prompts
-	// Half of the rest is dropped, because a request that is aborted while it waits is never counted.
+	// Drop half of the tokens that the server has not counted yet, because a request that is aborted while it waits is
+	// never counted.
 	h.prompts = (h.prompts - own) / 2
 	h.expected = (h.expected - expected) / 2
 	m.observeHits(expected, own*found/queried)
 }
 
-// observeHits adds to the round, and ends it if it is long enough.
+// observeHits adds expected and found cache hits to the current round of requests. If the round is long enough, it ends
+// the round and adjusts the estimated cache size.
 func (m *Member[S]) observeHits(expected, found float64) {
 	h := &m.hits
 	h.found = h.found || found > 0
@@ -128,7 +139,7 @@ func (m *Member[S]) observeHits(expected, found float64) {
 	h.full = false
 }
 
-// roundIsWhole reports whether the present round has enough requests for a verdict.
+// roundIsWhole reports whether the current round has enough requests to judge the estimated cache size.
 func (m *Member[S]) roundIsWhole() bool {
 	h := &m.hits
 	residents := m.residents.Len()
@@ -147,8 +158,9 @@ func (m *Member[S]) roundIsWhole() bool {
 func (m *Member[S]) verdict() verdict {
 	h := &m.hits
 	v := verdict{lost: h.round.lost(), used: m.ofWhole(m.used)}
-	// If running requests fill the GPU, more of them would only be preempted, which the hits do not show. With
-	// tools, more residents still fill the gaps, and too many lose their prefixes.
+	// If running requests fill the GPU, more of them would only be preempted, which the hits do not show. A job with
+	// tools is different: more residents still fill the gaps of tool calls, and too many of them show up as lost
+	// prefixes.
 	saturated := h.last.Cache >= fullCache && m.pool.observationReserve() == 0
 	v.wanted = h.full && !saturated
 	switch perStep := h.round.perStep(); {
@@ -158,14 +170,15 @@ func (m *Member[S]) verdict() verdict {
 	case perStep <= h.tolerated:
 		v.good = true
 	case perStep < 0.7*h.before:
-		// The misses are dying down after a change.
+		// The cache misses are dying down after a change, so the round is neither good nor bad.
 	default:
 		v.bad = perStep > maxMissesPerStep+1.5*h.tolerated && m.residents.Len() > 2
 	}
 	return v
 }
 
-// ofWhole returns the tokens of all pools that share the server, if each fills its share as this one does.
+// ofWhole scales a number of this pool's tokens to the whole server. It assumes that each pool that shares the server
+// fills its share as this one does.
 func (m *Member[S]) ofWhole(tokens int) int {
 	return int(float64(tokens) / max(0.01, 1-m.foreignShare))
 }

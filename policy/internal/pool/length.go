@@ -4,25 +4,29 @@ const (
 	// requestLength is what a request adds to the length of a conversation beside its sampled tokens. It stands
 	// for the time of a tool and of the tool's output.
 	requestLength = 200
-	// lastEpochWeight is the number of ended conversations for which the last epoch of a task counts.
+	// lastEpochWeight is the weight of a task's mean length in its last epoch when a length is predicted, counted in
+	// conversations that have ended.
 	lastEpochWeight = 4
-	// outlive is the part of its length for which a conversation is expected to go on at least.
+	// outlive is the share of its current length by which a running conversation is expected to grow at least.
 	outlive = 0.25
-	// meanOver is about how many of the last conversations the mean length has.
+	// meanOver is roughly the number of recent conversations that the mean length covers.
 	meanOver = 256
-	// maxRows bounds the tasks whose last epoch is remembered, at about 6 MB.
+	// maxRows limits the number of tasks whose length in the last epoch is remembered. They take about 6 MB.
 	maxRows = 1 << 18
 )
 
 // lengths says how long the conversations of the pool get. A length is in sampled tokens, plus
 // requestLength for each request.
 type lengths struct {
-	// mean is that of the ended conversations, and longest that of any.
+	// mean is the mean length of the conversations that have ended, and longest is the greatest length of any
+	// conversation.
 	mean, longest float64
 	ended         int
-	// lastEpoch has the mean length of each task, by the hash of its name in every epoch.
+	// lastEpoch has the mean length of each task's conversations, under the hash of the name that the task has in every
+	// epoch.
 	lastEpoch map[uint64]float32
-	// clock is the length that a conversation would have if it had been a resident from the start.
+	// clock measures age in the unit of lengths: it is the length that a conversation would have if it had been a
+	// resident since the pool began.
 	clock float64
 }
 
@@ -31,7 +35,7 @@ func (l *lengths) usual() float64 {
 	if l.ended == 0 {
 		return (1 + outlive) * max(requestLength, l.longest)
 	}
-	// The first to end are the shortest, so their mean is too low.
+	// The first conversations to end are the shortest, so their mean is too low.
 	return max(l.mean, l.longest/4)
 }
 
@@ -49,10 +53,10 @@ func (c *Conversation[S]) advance(tokens int) {
 	p.lengths.clock += added / float64(max(1, residents))
 }
 
-// recordLength learns from a conversation that has ended.
+// recordLength adds the length of a conversation that has ended to the statistics that predict lengths.
 func (c *Conversation[S]) recordLength() {
 	if c.length == 0 {
-		return // it has failed, or has only asked for logprobs
+		return // the conversation has failed, or has only asked for logprobs
 	}
 	l, t := &c.pool.lengths, c.task
 	l.ended++
@@ -75,7 +79,8 @@ func (c *Conversation[S]) expectedLength() float64 {
 	}
 	switch {
 	case count > 0 && t.longest > sum/count:
-		// The ended ones are the short ones of the task. The longest so far counts as one more.
+		// The conversations that have ended are the short ones of the task. So the longest one so far counts as one
+		// more value in the mean.
 		return (sum + (1+outlive)*t.longest) / (count + 1)
 	case count > 0:
 		return sum / count
@@ -83,8 +88,8 @@ func (c *Conversation[S]) expectedLength() float64 {
 	return max(c.pool.lengths.usual(), (1+outlive)*t.longest)
 }
 
-// markBranch records that c continues another conversation of its task. What has ended before the first branch
-// was a trunk, and says nothing about the length of branches.
+// markBranch records that c continues another conversation of its task. The conversations that ended before the first
+// branch were the trunk of the tree, and say nothing about the length of branches.
 func (c *Conversation[S]) markBranch() {
 	t := c.task
 	if t.branched {

@@ -11,7 +11,8 @@ type Load struct {
 	// Queried counts the prompt tokens that the server has looked up in its cache, and Hits those that it found.
 	// Tokens that it loads from other memory are hits too.
 	Queried, Hits float64
-	// Offloads says that the server also keeps blocks outside the GPU, so its cache is larger than it tells.
+	// Offloads says that the server also keeps blocks outside the GPU, so its cache is larger than the size that it
+	// reports.
 	Offloads bool
 }
 
@@ -22,13 +23,13 @@ const (
 	minQueue = 4
 )
 
-// requestLimit says how many requests a member has, and how many it may have.
+// requestLimit says how many open requests a server has, and how many it may have.
 type requestLimit struct {
 	// open counts the requests of this pool.
 	open int
-	// limit is for all pools that share the server.
+	// limit is the most open requests of all pools together that share the server.
 	limit int
-	// peak is the highest value of open since the last report.
+	// peak is the most open requests of this pool since the server's last load report.
 	peak int
 	// others counts the requests of other clients.
 	others int
@@ -40,10 +41,10 @@ type requestLimit struct {
 	foreignShare float64
 }
 
-// ownLimit returns this pool's part of the limit.
+// ownLimit returns this pool's share of the limit on a server's open requests.
 func (r *requestLimit) ownLimit() int {
 	if r.foreignShare == 0 {
-		return max(1, r.limit) // each change asks all members several times, and rounding is slow
+		return max(1, r.limit) // a fast path: this runs many times for each change, and rounding is slow
 	}
 	return max(1, int(math.Round(float64(r.limit)*(1-r.foreignShare))))
 }
@@ -53,20 +54,22 @@ func (r *requestLimit) hasFreeSlot() bool { return r.open < r.ownLimit() }
 // shortQueue returns how many requests may wait at a server that runs this many.
 func shortQueue(running int) int { return max(minQueue, running/2) }
 
-// adjust sets the limit so that the server's own queue is short but not empty.
+// adjust sets the limit on a server's open requests so that the server's own queue is short but not empty.
 func (r *requestLimit) adjust(l Load) {
-	// The report is from some moment since the last one, so any of the peak requests may be in it.
+	// The server measured its load at some moment since the last report, so up to peak of the requests may be this
+	// pool's own.
 	r.others = max(0, l.Running+l.Waiting-r.peak)
 
-	// Only a server with a queue shows that it can run no more. If it runs more later, the number was too low.
+	// Only a server with a queue shows the most requests that it can run. If it runs more later, that number was too
+	// low.
 	if l.Waiting > 0 || r.maxRunning > 0 && l.Running > r.maxRunning {
 		r.maxRunning = l.Running
 	}
 
 	switch {
 	case r.overloaded:
-		// The server has accepted the open requests. With 40 of them, a limit of 64 falls to 40. With 10 it
-		// falls only to 32, because the others may just have ended.
+		// The server has turned a request away, but has accepted the open ones. With 40 of them, a limit of 64 falls to
+		// 40. With 10 it falls only to 32, because the others may just have ended.
 		r.limit = max(minQueue, min(r.limit, max(r.open, r.limit/2)))
 	case l.Cache >= fullCache:
 		// More requests would only preempt the running ones. With 40 running, the limit is at most 44.
@@ -77,14 +80,15 @@ func (r *requestLimit) adjust(l Load) {
 		inTransit := max(0, r.open-l.Running-l.Waiting)
 		r.limit = l.Running + shortQueue(l.Running) + inTransit
 	case r.peak >= r.ownLimit():
-		// The server ran all that it got, so only the limit held it back.
+		// The server ran all requests that it got, so only the limit held it back. Double the limit.
 		r.limit = min(2*r.limit, math.MaxInt32/2)
 	}
 	r.peak = r.open
 	r.overloaded = false
 }
 
-// Report adjusts the member's limit. The Load of a server that reports none is zero.
+// Report adjusts the limit on a server's open requests to its reported load. The Load of a server that reports none is
+// zero.
 func (m *Member[S]) Report(l Load) {
 	m.pool.change(func() {
 		m.observeReport(l)
@@ -101,10 +105,10 @@ func (m *Member[S]) Report(l Load) {
 	})
 }
 
-// Overloaded says that the server has turned a request away.
+// Overloaded tells the pool that the server has turned a request away.
 func (m *Member[S]) Overloaded() { m.pool.change(func() { m.overloaded = true }) }
 
-// Open returns how many requests the member has, and how many it may have.
+// Open returns how many open requests the server has from this pool, and how many it may have.
 func (m *Member[S]) Open() (open, limit int) {
 	m.pool.mu.Lock()
 	defer m.pool.mu.Unlock()

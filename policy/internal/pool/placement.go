@@ -4,13 +4,15 @@ const (
 	// moveCost is how many cached tokens a GPU reads in the time in which it computes one. On an H100 it
 	// is about 640; the rest is a margin.
 	moveCost = 1500
-	// minGap is the part of a member's tokens by which another one must be emptier to get one of its residents.
+	// minGap is the share of a server's tokens by which another server's cache must be emptier before a resident moves
+	// there.
 	minGap = 0.1
 )
 
 // step grants, admits or moves one request, and reports whether it did.
 func (p *Pool[S]) step() bool {
-	// Residents come first: their tokens are in a cache, and are of no use while they wait.
+	// Residents come before waiting conversations: their tokens take room in a cache, and are of no use while they
+	// wait.
 	if c := p.longestQueued(); c != nil {
 		p.grant(c)
 		return true
@@ -22,8 +24,9 @@ func (p *Pool[S]) step() bool {
 	if leastBusy == nil {
 		return false // an admitted conversation would hold tokens, but could not run
 	}
-	// Only the highest rank is tried. If it has 8,000 tokens and 5,000 are free, one of 100 waits too:
-	// otherwise small ones would take all tokens that come free, and the large one would starve.
+	// Only the waiting conversation with the highest rank is tried. If it has 8,000 tokens and 5,000 are free, a
+	// conversation of 100 waits too: otherwise small ones would take all tokens that come free, and the large one would
+	// starve.
 	if p.waiting.Len() > 0 && p.tryAdmit(p.waiting.top()) {
 		return true
 	}
@@ -44,7 +47,7 @@ func (p *Pool[S]) longestQueued() (longest *Conversation[S]) {
 	return longest
 }
 
-// grant gives a queued resident a slot on its home, and so ends its Acquire.
+// grant lets a queued resident send its request to its server, and so ends its call of Acquire.
 func (p *Pool[S]) grant(c *Conversation[S]) {
 	m := c.home
 	c.unlink()
@@ -53,7 +56,7 @@ func (p *Pool[S]) grant(c *Conversation[S]) {
 	m.open++
 	m.peak = max(m.peak, m.open)
 	m.lastGrant = p.counter
-	if len(p.up) > 1 && !m.uncached { // the prefixes only serve to choose between members
+	if len(p.up) > 1 && !m.uncached { // remembered prefixes only serve to choose between servers
 		m.see(c)
 	}
 	m.observeGrant(c)
@@ -63,7 +66,8 @@ func (p *Pool[S]) grant(c *Conversation[S]) {
 	c.onGrant(m)
 }
 
-// tryAdmit makes a waiting conversation a queued resident, and reports whether it fitted somewhere.
+// tryAdmit admits a waiting conversation to a server and queues its request there. It reports whether the conversation
+// fitted into any cache.
 func (p *Pool[S]) tryAdmit(c *Conversation[S]) bool {
 	m := p.chooseHome(c)
 	p.cachesFull = m == nil
@@ -81,8 +85,8 @@ func (p *Pool[S]) chooseHome(c *Conversation[S]) *Member[S] {
 	withPrefix := p.longestPrefix(c)
 	leastBusy := p.leastBusy(c)
 	if withPrefix != nil {
-		// If a sibling has sent the same 6,000 tokens there, the server need not compute them again. That
-		// is worth some waiting, but not a wait behind a much longer queue.
+		// If another rollout of the task has sent the same 6,000 tokens to a server, that server need not compute them
+		// again. That is worth some waiting, but not a wait behind a much longer queue.
 		tooBusy := leastBusy != nil && withPrefix.muchBusier(leastBusy)
 		// A prompt of 400 tokens is nothing beside a reply of 3,000, and it is better to spread a group of long replies.
 		tooShort := leastBusy != nil && 2*c.prompt.Len() < c.tail
@@ -93,8 +97,8 @@ func (p *Pool[S]) chooseHome(c *Conversation[S]) *Member[S] {
 	if leastBusy != nil || c.avoid == nil {
 		return leastBusy
 	}
-	// This is a retry, and the only free slots may be on the member that it avoids. As the highest rank it
-	// would keep all others from those slots. So it joins the queue of any other member where it fits.
+	// This is a retry, and the only free slots may be on the member that it avoids. With the highest rank, it would
+	// keep all other conversations from those slots. So it joins the queue of any other member where it fits.
 	var home *Member[S]
 	for _, m := range p.up {
 		if p.mayServe(m, c) && m.tryToFit(c) {
@@ -108,7 +112,8 @@ func (p *Pool[S]) chooseHome(c *Conversation[S]) *Member[S] {
 // whether it did.
 func (p *Pool[S]) moveQueued(to *Member[S]) bool {
 	for _, m := range p.up {
-		// The last of a queue would wait longest, so it gains the most from computing its prefix elsewhere.
+		// The last conversation in a queue would wait longest, so it gains the most from computing its prefix on
+		// another server.
 		c := m.queue.last
 		if c != nil && c.avoid != to && m.muchBusier(to) && to.tryToFit(c) {
 			c.moveTo(to)
@@ -118,11 +123,13 @@ func (p *Pool[S]) moveQueued(to *Member[S]) bool {
 	return false
 }
 
-// placeResident finds the place for the new request of a resident. Afterwards it is queued or waiting.
+// placeResident chooses the server for a new request of a resident. Afterwards the conversation is queued on a server,
+// or waits for admission.
 func (p *Pool[S]) placeResident(c *Conversation[S]) {
 	m := c.home
 	if !p.mayServe(m, c) {
-		// Its last attempt failed here, so it gives up its prefix and waits for another member.
+		// The conversation's last attempt failed on this server, so it gives up its cached prefix and waits for another
+		// server.
 		c.evict()
 		return
 	}
@@ -130,21 +137,21 @@ func (p *Pool[S]) placeResident(c *Conversation[S]) {
 		c.moveTo(other)
 		return
 	}
-	// It may have grown, say from 4,000 tokens to 4,500. It is queued first, because it can itself be the
-	// one that is evicted.
+	// The conversation may have grown, say from 4,000 tokens to 4,500, so that the residents no longer fit. It is
+	// queued before the evictions, because it can itself be the one that is evicted.
 	m.queue.push(c)
 	m.evictUntilFits()
 }
 
-// placeBranch finds the place for the first request of a conversation that continues another one of its task.
+// placeBranch chooses the server for the first request of a conversation that continues another one of its task.
 func (p *Pool[S]) placeBranch(c *Conversation[S]) {
 	m := p.longestPrefix(c)
 	if m == nil {
 		p.waiting.add(c) // no member has a prefix that could be lost
 		return
 	}
-	// It is admitted even into a full cache, and then competes by its rank like a resident that has grown.
-	// If a resident holds 8,960 of its 9,000 tokens, it adds only its tail.
+	// A branch is admitted even into a full cache, and then competes by its rank like a resident that has grown. If a
+	// resident holds 8,960 of the branch's 9,000 tokens, the branch adds only its tail.
 	m.admit(c)
 	p.placeResident(c)
 }
@@ -152,12 +159,13 @@ func (p *Pool[S]) placeBranch(c *Conversation[S]) {
 // moveTo makes a resident with a pending request a queued resident of another member.
 func (c *Conversation[S]) moveTo(m *Member[S]) {
 	c.evict()
-	c.pool.waiting.remove(c) // evict has put it there
+	c.pool.waiting.remove(c) // evict has just added it to the waiting conversations
 	m.admit(c)
 	m.queue.push(c)
 }
 
-// betterHome returns a member on which it pays to compute the prefix of a resident again, or nil.
+// betterHome returns another server to which a resident should move, although that server must compute its prefix
+// again. It returns nil if no move pays.
 func (p *Pool[S]) betterHome(c *Conversation[S]) *Member[S] {
 	if len(p.up) == 1 {
 		return nil
@@ -188,8 +196,8 @@ func (p *Pool[S]) emptierHome(c *Conversation[S]) *Member[S] {
 	if gap <= minGap*float64(home.used) {
 		return nil
 	}
-	// For each token of a reply, a server reads the cache of all its running requests. The tail stands for
-	// the length of the reply. With a tail of 500 and a size of 10,000, a move pays above a gap of 30,000.
+	// For each token of a reply, a server reads the cache of all its running requests. The tail stands for the length
+	// of the reply. With a tail of 500 tokens and a conversation of 10,000, a move pays above a gap of 30,000.
 	saved := gap * float64(c.tail)
 	cost := moveCost * float64(c.size())
 	if saved > cost && !emptiest.muchBusier(home) && emptiest.tryToFit(c) {
@@ -198,11 +206,11 @@ func (p *Pool[S]) emptierHome(c *Conversation[S]) *Member[S] {
 	return nil
 }
 
-// fillWith returns the part of its cache that m would use with more tokens. It is not that of its budget, or
-// all residents would move to a member whose budget happens to have no limit.
+// fillWith returns the share of the server's cache that would be used with more tokens. It divides by the given size of
+// the cache and not by the budget, or all residents would move to a server whose budget happens to have no limit.
 func (m *Member[S]) fillWith(more int) float64 { return float64(m.used+more) / m.ownSize() }
 
-// ownSize returns the pool's share of the given size of the cache.
+// ownSize returns this pool's share, in tokens, of the cache size that the user or the server gives.
 func (m *Member[S]) ownSize() float64 { return 1 + float64(m.capacity.given())*(1-m.foreignShare) }
 
 // mayServe reports whether m may get the request of c. A retry avoids the member on which it failed, unless
@@ -211,8 +219,8 @@ func (p *Pool[S]) mayServe(m *Member[S], c *Conversation[S]) bool {
 	return m != c.avoid || len(p.up) == 1
 }
 
-// longestPrefix returns the member that has seen the longest prefix of c in its task, or nil. Of two with
-// the same prefix it returns the less busy one. An only member is returned whatever it has seen.
+// longestPrefix returns the server that has seen the longest prefix of c's prompt within c's task, or nil. Of two
+// servers with the same prefix it returns the less busy one. If only one server is up, it returns that one.
 func (p *Pool[S]) longestPrefix(c *Conversation[S]) (best *Member[S]) {
 	if len(p.up) == 1 {
 		return p.up[0]
@@ -264,7 +272,7 @@ func (m *Member[S]) lessBusy(other *Member[S]) bool {
 	return m.requests() < other.requests()
 }
 
-// muchBusier reports whether computing a prefix again on other is better than staying with m.
+// muchBusier reports whether the server m is so much busier than other that it pays to compute a prefix again on other.
 func (m *Member[S]) muchBusier(other *Member[S]) bool {
 	if m.maxRunning > 0 && other.maxRunning > 0 {
 		// A move from one queue into another would only add work. So the request must wait on m and run at
@@ -274,7 +282,7 @@ func (m *Member[S]) muchBusier(other *Member[S]) bool {
 		runsThere := other.requests() < other.maxRunning
 		return waitsHere && runsThere && 2*m.requests()*other.maxRunning > 3*other.requests()*m.maxRunning
 	}
-	// It is not known how many each can run. A member may be ahead by a group, so that 16 rollouts of a prompt
-	// of 6,000 tokens compute it once, also beside an empty member.
+	// It is not known how many requests each server can run. A server may be ahead by one group, so that 16 rollouts
+	// compute their prompt of 6,000 tokens only once, even if another server is empty.
 	return m.requests() > other.requests()*3/2+min(usualGroup, m.limit/2)
 }

@@ -11,26 +11,28 @@ import (
 // ErrEmpty says that no member is up.
 var ErrEmpty = errors.New("no server is up")
 
-// usualGroup is the size that is assumed for a group of rollouts. An idle pool keeps so many together on one
-// member. It is also the least number of requests in a round of hits.
+// usualGroup is the size that is assumed for a group of rollouts. An idle pool keeps so many rollouts together on one
+// server. It is also the usual minimum of requests in a round over which cache hits are judged.
 const usualGroup = 16
 
 // Pool shares conversations among servers of type S. It is safe for concurrent use.
 type Pool[S any] struct {
 	now func() time.Time
-	// upCount is len(up), for readers without the lock.
+	// upCount is the number of servers that are up, for readers without the lock.
 	upCount atomic.Int32
 
-	// mu guards the rest, and all members and conversations.
+	// mu guards the remaining fields, and all members and conversations.
 	mu sync.Mutex
 	up []*Member[S]
-	// seenBy has, by the salt of a task, the members with that salt in their prefixes.
+	// seenBy has, under the hash of a task's name, the servers that remember prefixes of that task.
 	seenBy map[uint64][]*Member[S]
-	// waiting has the conversations with a request and without a home, the highest rank on top.
+	// waiting has the conversations that have a request but are not admitted to any server, with the highest rank on
+	// top.
 	waiting rankHeap[S]
-	// cachesFull says that there is a free slot for the first of them, but it fits into no cache.
+	// cachesFull says that a server has a free slot for the first waiting conversation, but that the conversation fits
+	// into no cache.
 	cachesFull bool
-	// changesSinceRerank is for [Pool.rerankWaiting].
+	// changesSinceRerank counts the calls of [Pool.rerankWaiting] since it last renewed the ranks.
 	changesSinceRerank int
 	tasks              tasks
 	lengths            lengths
@@ -41,9 +43,9 @@ type Pool[S any] struct {
 	shareOf func(S) float64
 	// flushes counts the calls of [Pool.Flushed].
 	flushes int
-	// interrupted says that there were residents at the last one.
+	// interrupted says that conversations were in progress at the last update of the weights.
 	interrupted bool
-	// fixedSize is the argument of [Pool.FixCacheSize].
+	// fixedSize is the cache size that was set with [Pool.FixCacheSize].
 	fixedSize int
 	// counter grows with each new member, conversation, request and grant, and so gives their order.
 	counter uint64
@@ -56,21 +58,23 @@ type Member[S any] struct {
 	pool *Pool[S]
 	requestLimit
 	cache[S]
-	// saturating is what the residents hold when their running requests fill the GPU's cache; 0 is unknown.
+	// saturating estimates how many tokens the residents hold when their running requests fill the GPU's cache. 0 is
+	// unknown.
 	saturating float64
 	hits       hits
 	rate       rate
-	// seen has the prefixes of its recent requests, also of conversations that are no residents any more.
+	// seen has the prefixes of the server's recent requests, including conversations that are no longer residents.
 	seen prefixes
 	// uncached says that the server has no prefix cache, so seen stays empty.
 	uncached bool
 	// queue has the residents that wait for a slot.
 	queue fifo[S]
-	// upOrder and lastGrant are the pool's counter when it came up, and at its last grant.
+	// upOrder and lastGrant are the values of the pool's counter when the server came up, and when it last got a
+	// request.
 	upOrder, lastGrant uint64
 }
 
-// New returns a pool with at most this many open requests, and with a clock.
+// New returns a pool that has at most maxOpen open requests, and reads the time from now.
 func New[S any](maxOpen int, now func() time.Time) *Pool[S] {
 	return &Pool[S]{
 		now:         now,
@@ -98,7 +102,7 @@ func (p *Pool[S]) Share(requests int, shareOf func(S) float64) {
 // no conversation waits for room. With 0, the pool finds the size. Call it before a member is up.
 func (p *Pool[S]) FixCacheSize(tokens int) { p.change(func() { p.fixedSize = tokens }) }
 
-// Member returns a member that is down.
+// Member returns a new member of the pool for a server. It takes no requests until [Member.Up] is called.
 func (p *Pool[S]) Member(server S) *Member[S] {
 	m := &Member[S]{Server: server, pool: p}
 	m.blocks = map[uint64]int32{}
@@ -124,8 +128,8 @@ func (m *Member[S]) Up(limit, tokens int) {
 		p.up = append(p.up, m)
 		p.counter++
 		m.upOrder = p.counter
-		// It may be another process than before, so all that was learned is dropped. Requests from before
-		// can still be open, and will be released.
+		// The server may be another process than before, so all that the pool has learned about it is dropped. Earlier
+		// requests can still be open, and will be released.
 		m.requestLimit = requestLimit{open: m.open, limit: limit, foreignShare: 1 - p.shareOf(m.Server)}
 		m.capacity = newCapacity(tokens, p.fixedSize)
 		m.hits = hits{}
@@ -134,11 +138,11 @@ func (m *Member[S]) Up(limit, tokens int) {
 	})
 }
 
-// Uncached says that the server keeps no prefixes, until the member is down. A group then gains nothing from
-// staying together on it.
+// Uncached tells the pool that the server has no prefix cache, until the server next goes down. A group then gains
+// nothing from staying together on it.
 func (m *Member[S]) Uncached() { m.pool.change(func() { m.uncached = true }) }
 
-// Down gives the member's conversations to others, and forgets its prefixes.
+// Down takes a server out of use. Its conversations go to other servers, and the pool forgets its prefixes.
 func (m *Member[S]) Down() {
 	p := m.pool
 	p.change(func() {
@@ -158,7 +162,7 @@ func (p *Pool[S]) change(f func()) {
 	f()
 	p.upCount.Store(int32(len(p.up)))
 
-	// Without a member, each request fails with ErrEmpty. Its caller knows how long to wait for an outage.
+	// While no server is up, each request fails with ErrEmpty. Its caller knows how long to wait for an outage.
 	for len(p.up) == 0 && p.waiting.Len() > 0 {
 		c := p.waiting.top()
 		c.withdraw()

@@ -7,10 +7,11 @@ import (
 )
 
 const (
-	// block is the number of ids from one key of a prompt to the next. It is the pool's own unit, and
-	// need not be that of a server.
+	// block is the number of tokens of a prompt that get one hash. It is the pool's own unit, and can differ from a
+	// server's block size.
 	block = 64
-	// keysPerGeneration is how many keys a member remembers at least: those of 4 million ids.
+	// keysPerGeneration is the least number of block hashes that the pool remembers for a server. They cover 4 million
+	// tokens.
 	keysPerGeneration = 1 << 16
 
 	// These are the constants of the hash FNV-1a.
@@ -18,8 +19,8 @@ const (
 	fnvPrime  = 1099511628211
 )
 
-// appendKeys returns all keys of a prompt, given its first ones. A key is the hash of a block and of all ids
-// and pictures before it, as in vLLM 0.32.0 (hash_block_tokens in v1/core/kv_cache_utils.py).
+// appendKeys returns the keys of all whole blocks of a prompt, given the keys of its first blocks. A key is the hash of
+// a block and of all ids and pictures before it, as in vLLM 0.32.0 (hash_block_tokens in v1/core/kv_cache_utils.py).
 func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
 	hash := uint64(fnvOffset)
 	if len(keys) > 0 {
@@ -29,12 +30,13 @@ func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
 	pictures := prompt.Pictures(at)
 	keys = slices.Grow(keys, prompt.Len()/block-len(keys))
 	end := 0
-	for chunk := range prompt.Chunks() { // a copy of the new ids would be garbage in each turn
+	for chunk := range prompt.Chunks() { // read in place, because a copy of the new ids would be garbage in each turn
 		start := end
 		end += len(chunk)
 		for at < end {
 			blockEnd := (len(keys) + 1) * block
-			// Two pictures of one size have the same ids. Each counts in the block in which it begins.
+			// Two images of one size have the same token ids. So each image's own hash is mixed into the block in which
+			// it begins.
 			for ; len(pictures) > 0 && pictures[0].Start < blockEnd; pictures = pictures[1:] {
 				if pictures[0].Start >= at {
 					hash = (hash ^ saltOf(pictures[0].SHA256)) * fnvPrime
@@ -51,7 +53,7 @@ func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
 	return keys
 }
 
-// hashOn continues a hash with ids.
+// hashOn continues an FNV-1a hash with some token ids.
 func hashOn(hash uint64, ids []rollout.TokenID) uint64 {
 	for _, id := range ids {
 		hash = (hash ^ uint64(id)) * fnvPrime
@@ -67,20 +69,22 @@ func saltOf(name string) (hash uint64) {
 	return hash
 }
 
-// prefixes is the set of the keys of recent prompts. Each key is mixed with the salt of its task: otherwise a
-// common system prompt would draw all tasks to one server.
+// prefixes is the set of the block hashes (keys) of the prompts that a server got recently. Each key is mixed with the
+// salt of its task, which is the hash of the task's name: otherwise a common system prompt would draw all tasks to one
+// server.
 //
-// When recent is full it becomes old, and what was old is forgotten. A map that has a key also has all
-// keys before it, and the salt itself.
+// When recent is full it becomes old, and what was old is forgotten. A map that has a key also has all keys before it,
+// and the salt itself.
 type prefixes struct {
 	recent, old map[uint64]bool
-	// recentSalts and oldSalts have the salts in each of them.
+	// recentSalts and oldSalts list the salts of the tasks that have keys in the maps recent and old.
 	recentSalts, oldSalts []uint64
-	// matched is the last result of [Member.seenBlocks]. Each change of the maps drops it.
+	// matched caches the last result of [Member.seenBlocks]. Each change of the maps clears it.
 	matched lastSearch
 }
 
-// seenBlocks returns the match of c with the prefixes of a member that has seen its task.
+// seenBlocks returns how much of the prompt of c the server has seen, as [prefixes.match] counts it. The server must
+// have seen the task of c.
 func (m *Member[S]) seenBlocks(c *Conversation[S]) int {
 	seen := &m.seen
 	if seen.matched.request != c.requestOrder {
@@ -91,11 +95,13 @@ func (m *Member[S]) seenBlocks(c *Conversation[S]) int {
 
 func (p *prefixes) has(key uint64) bool { return p.recent[key] || p.old[key] }
 
-// match returns how many of the keys are known, and one more if the task has a name. The salt must be known.
+// match returns how many blocks at the start of a prompt are in the set, plus one if the task has a name. The task's
+// salt must be in the set.
 func (p *prefixes) match(salt uint64, keys []uint64) int {
 	known := leading(len(keys), func(i int) bool { return p.has(keys[i] ^ salt) })
 	if salt != 0 {
-		// A prompt of 50 tokens has no key, but should still go where its siblings went.
+		// A prompt of 50 tokens has no whole block, but should still go to the server that got the other rollouts of
+		// its task.
 		known++
 	}
 	return known
@@ -115,7 +121,8 @@ func (m *Member[S]) see(c *Conversation[S]) {
 		seen.recent[salt] = true
 		seen.recentSalts = append(seen.recentSalts, salt)
 	}
-	// The keys before a known one are known too, so a turn costs only its new keys.
+	// Walk backwards to the first known block hash. All hashes before it are known too, so a turn costs only its new
+	// blocks.
 	for i := len(c.keys) - 1; i >= 0 && !seen.recent[c.keys[i]^salt]; i-- {
 		seen.recent[c.keys[i]^salt] = true
 	}
@@ -136,7 +143,7 @@ func (m *Member[S]) forgetOld() {
 	m.seen = prefixes{recent: map[uint64]bool{}, old: m.seen.recent, oldSalts: m.seen.recentSalts}
 }
 
-// forgetPrefixes forgets the member's prefixes of both generations.
+// forgetPrefixes forgets all prefixes that the server has seen, both the recent and the old ones.
 func (m *Member[S]) forgetPrefixes() {
 	m.forgetOld()
 	m.forgetOld()

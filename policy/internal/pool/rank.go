@@ -9,7 +9,8 @@ import (
 type rank struct {
 	// priority is set by rerank. The higher one wins.
 	priority float64
-	// beginOrder is the pool's counter when it began. Of equal priorities, the earlier one wins.
+	// beginOrder is the value of the pool's counter when the conversation began. Of equal priorities, the earlier
+	// conversation wins.
 	beginOrder uint64
 }
 
@@ -18,7 +19,8 @@ func (a *rank) above(b *rank) bool {
 }
 
 const (
-	// These are added to the priority, in usual lengths.
+	// These bonuses raise the priority of a task's first conversation and of an evicted one. Their unit is the usual
+	// length of a conversation.
 	scoutBonus, evictedBonus = 0.5, 0.5
 	// reranksPerChange is the mean number of waiting conversations whose rank is renewed after a reply or an end.
 	reranksPerChange = 8
@@ -46,13 +48,13 @@ func (c *Conversation[S]) rerank() {
 		c.priority += scoutBonus * usual
 	}
 	if c.length > 0 {
-		// It was evicted, and the server may still have a part of its prefix.
+		// The conversation was evicted, and the server may still have a part of its prefix.
 		c.priority += evictedBonus * usual
 	}
 }
 
-// rerankWaiting is called after each change of what is known about lengths. A long heap is renewed less often,
-// so the work for a request does not grow with it.
+// rerankWaiting renews the ranks of the waiting conversations, after the predicted lengths have changed. It skips more
+// calls the more conversations wait, so the work for a request does not grow with their number.
 func (p *Pool[S]) rerankWaiting() {
 	p.changesSinceRerank++
 	if reranksPerChange*p.changesSinceRerank < p.waiting.Len() {
@@ -76,7 +78,7 @@ func (h *rankHeap[S]) add(c *Conversation[S])    { heap.Push(h, c) }
 func (h *rankHeap[S]) remove(c *Conversation[S]) { heap.Remove(h, c.heapIndex) }
 func (h *rankHeap[S]) fix(c *Conversation[S])    { heap.Fix(h, c.heapIndex) }
 
-// The other methods implement [heap.Interface].
+// The remaining methods of rankHeap implement [heap.Interface].
 
 func (h *rankHeap[S]) Len() int           { return len(h.all) }
 func (h *rankHeap[S]) Less(i, j int) bool { return h.all[i].above(&h.all[j].rank) != h.lowestOnTop }

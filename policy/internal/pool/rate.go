@@ -3,52 +3,59 @@ package pool
 import "time"
 
 const (
-	// leastWindow is the least number of replies in a window. Its rate is then right to about 10 %.
+	// leastWindow is the least number of replies over which a server's speed is measured. The result is then right to
+	// about 10 %.
 	leastWindow = 160
-	// leastWindowTime is the time below which a single stall can decide a window.
+	// leastWindowTime is the least duration of a trusted measurement of speed. In a shorter one, a single stall can
+	// decide the result.
 	leastWindowTime = 2 * time.Second
-	// checkAfter is the number of the window after an undo that shows whether it has paid.
+	// checkAfter is the number of measurements of speed after which the pool checks whether raising the cache limit has
+	// paid.
 	checkAfter = 3
-	// releaseEvery is the least number of windows between two trials without a limit.
+	// releaseEvery is the least number of measurements of speed between two trials without a cache limit.
 	releaseEvery = 64
-	// These are shares of the best rate. Above nearBest nothing is wrong, below clearFall the difference is no
-	// noise, and below collapse it is that of a cache that overflows.
+	// These are shares of a server's best measured speed. Above nearBest nothing is wrong, below clearFall the
+	// difference is more than noise, and below collapse it points to a cache that overflows.
 	nearBest, clearFall, collapse = 0.9, 0.85, 0.78
-	// bestDecay lowers the best rate with each window, because the job changes.
+	// bestDecay lowers the best measured speed after each measurement, because the job changes over time.
 	bestDecay = 0.99
 )
 
-// rate follows how fast a member samples, in windows of requests. It checks that holding back pays.
+// rate follows how fast a server samples, in windows of requests. It checks that holding conversations back makes the
+// server faster.
 type rate struct {
 	window window
 	// best is the window with the highest rate.
 	best window
-	// beforeUndo is the window that caused the last undo, and untilCheck counts the windows until it is checked.
+	// beforeUndo is the measurement after which the cache limit was last raised or lifted. untilCheck counts the
+	// measurements until that decision is checked.
 	beforeUndo window
 	untilCheck int
-	// untilRelease counts the windows until the limit may be lifted again.
+	// untilRelease counts the measurements of speed until the cache limit may be lifted again.
 	untilRelease int
 }
 
-// window is a stretch of a member's replies.
+// window is one measurement of a server's speed, over consecutive replies.
 type window struct {
 	began time.Time
 	took  time.Duration
-	// replies counts all, and whileFull those that came while a conversation waited for room.
+	// replies counts all replies of the measurement, and whileFull the replies that came while a conversation waited
+	// for room in a cache.
 	replies, whileFull int
-	// work has each sampled token times the length of its context. Plain tokens a second fall as the
-	// conversations grow, whatever the pool does.
+	// work is the sum of the context lengths of all sampled tokens. Speed is measured in this unit, because plain
+	// tokens per second fall as the conversations grow, whatever the pool does.
 	work float64
 	// prompts counts the tokens of the prompts, tokens the sampled ones, and serving is the time of the requests.
 	prompts, tokens int
 	serving         time.Duration
-	// used is the mean of the residents' tokens.
+	// used is the mean number of tokens that the residents held.
 	used      float64
 	misses    misses
 	perSecond float64
 }
 
-// observeRate adds a reply to the window, and ends that if it is long enough.
+// observeRate adds a reply to the current measurement of the server's speed, and ends the measurement if it is long
+// enough.
 func (m *Member[S]) observeRate(c *Conversation[S], r Reply) {
 	w := &m.rate.window
 	now := m.pool.now()
@@ -72,7 +79,8 @@ func (m *Member[S]) observeRate(c *Conversation[S], r Reply) {
 	}
 }
 
-// endWindow compares a window with the best one.
+// endWindow compares a finished measurement of the server's speed with the best one, and may change the cache limit as
+// a result.
 func (m *Member[S]) endWindow(w window) {
 	best := &m.rate.best
 	best.perSecond *= bestDecay
@@ -85,13 +93,15 @@ func (m *Member[S]) endWindow(w window) {
 	m.rate.untilRelease--
 	switch before := &m.rate.beforeUndo; {
 	case m.rate.untilCheck > 0:
-		// The residents are still growing into the larger size.
+		// It is too early to judge the larger cache limit, because the residents are still growing into it.
 	case m.rate.untilCheck == 0 && w.perSecond < before.perSecond:
-		// The best rate was from an easier phase of the job, and has not come back. So the limit did pay.
+		// Raising the cache limit did not bring the best speed back, which came from an easier phase of the job. So
+		// restore the lower limit.
 		m.capacity.settle(int(before.used), leastWait)
 		m.hits.tolerated = max(0, before.misses.perStep())
 	case m.rate.untilCheck == 0 && size == 0:
-		// The server is faster without a limit. More misses than now would be a reason to try one again.
+		// The server is faster without a cache limit. Accept the current misses, and try a limit again only if they
+		// grow.
 		m.hits.tolerated = max(0, w.misses.perStep())
 		*best = w
 	case w.held() && size > 0 && m.rate.untilRelease < 0 && m.waitsForTools(&w):
@@ -103,8 +113,9 @@ func (m *Member[S]) endWindow(w window) {
 		m.rate.untilCheck = checkAfter
 		m.rate.untilRelease = releaseEvery
 	case heldBelowBest && w.perSecond < w.fallToUndo()*best.perSecond:
-		// The server sampled faster with more residents, in spite of their misses. These may have another cause,
-		// such as a balancer that ignores prefixes. So the limit is undone, and so many misses are accepted.
+		// The server sampled faster with more residents, in spite of their misses. The misses may have another cause,
+		// such as a balancer that ignores prefixes. So the cache limit is raised again, and so many misses are
+		// accepted.
 		m.capacity.settle(int(best.used), leastWait)
 		m.hits.tolerated = max(m.hits.tolerated, best.misses.perStep(), w.misses.perStep()*best.used/w.used)
 		m.rate.beforeUndo = w
@@ -115,24 +126,27 @@ func (m *Member[S]) endWindow(w window) {
 	}
 }
 
-// fallToUndo returns the share of the best rate below which the limit of this window does not pay.
+// fallToUndo returns the share of the server's best speed below which the cache limit during this measurement counts as
+// harmful.
 func (w *window) fallToUndo() float64 {
 	if w.misses.lost() > 0.25 {
-		// The cache may still overflow. The rate is then low at any size, and rises only with a further step down.
+		// The cache may still overflow. The speed is then low at any size, and rises only if the limit is lowered
+		// further.
 		return 0.7
 	}
 	return clearFall
 }
 
-// held reports whether conversations have waited for room during most of the window.
+// held reports whether conversations have waited for room in a cache during most of the measurement.
 func (w *window) held() bool { return 2*w.whileFull > w.replies }
 
-// verdict is for a server that shows no hits. Its only sign of misses is a rate that collapses while the
-// residents grow.
+// verdict judges the estimated cache size from the speed of a server that reports no cache hits. The only sign of
+// misses is then a speed that collapses while the residents grow.
 func (w *window) verdict(best *window, c *capacity) verdict {
 	share := w.perSecond / best.perSecond
 	v := verdict{good: share > nearBest, used: int(w.used), wanted: w.held()}
-	// Slower tools lower the rate too, but then the server answers faster.
+	// Slower tools lower the measured speed too, but then each request is answered faster, and in an overflow it is
+	// slower.
 	overflows := w.used > best.used && w.tokenTime() > best.tokenTime()/collapse && w.took >= leastWindowTime
 	switch {
 	case overflows && share < collapse:
@@ -140,7 +154,7 @@ func (w *window) verdict(best *window, c *capacity) verdict {
 		v.lost = 1 - share
 		v.used = int(best.used)
 	case overflows && share < clearFall:
-		// This is enough to end a probe, which costs nothing if the fall was noise.
+		// This smaller fall is enough to end a trial of a larger cache size, which costs nothing if the fall was noise.
 		v.bad = c.size > c.safe
 	}
 	return v

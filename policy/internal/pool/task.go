@@ -1,28 +1,34 @@
 package pool
 
-// maxHeadStart is how many usual lengths a new conversation of an old task may be ahead of a new task.
+// maxHeadStart limits the priority that a new conversation of an old task has over a new task. Its unit is the usual
+// length of a conversation.
 const maxHeadStart = 8
 
-// task has what its conversations know about each other.
+// task has what the pool knows about the conversations of one task, above all their lengths.
 type task struct {
 	name string
-	// live counts its conversations. ended counts those that have ended with a reply, and endedLength is their length.
+	// live counts the task's conversations that have not ended. ended counts the ones that have ended with a reply, and
+	// endedLength is the sum of their lengths.
 	live, ended int
 	endedLength float64
-	// longest is the length of its longest conversation so far, and lastEpoch their mean in its last epoch, or 0.
+	// longest is the length of the task's longest conversation so far. lastEpoch is the mean length of its
+	// conversations in its last epoch, or 0.
 	longest, lastEpoch float64
-	// salt is the hash of its name, and row that of its name in every epoch. Each can be 0.
+	// salt is the hash of the task's name, and row is the hash of the name that the task has in every epoch. Each is 0
+	// if that name is empty.
 	salt, row uint64
-	// began is the clock of the lengths at its start.
+	// began is the value of [lengths].clock when the task began.
 	began float64
-	// firstPrompt is the length of its first prompt, and branched says that a conversation began with a longer one.
+	// firstPrompt is the length of the task's first prompt, and branched says that a conversation began with a longer
+	// prompt.
 	firstPrompt int
 	branched    bool
 }
 
 // tasks has the tasks by their names. A task without conversations stays for a while, because its tree may go on.
 type tasks struct {
-	// active has those with a conversation. The others are in resting, and later in fading.
+	// active has the tasks that have a conversation. The other tasks are in resting, and later in fading, before they
+	// are forgotten.
 	active, resting, fading map[string]*task
 }
 
@@ -41,7 +47,7 @@ func (ts *tasks) take(name string) *task {
 	return nil
 }
 
-// rest takes note of a task whose last conversation has ended.
+// rest moves a task whose last conversation has ended to the resting tasks, and may forget older resting tasks.
 func (ts *tasks) rest(name string) {
 	if len(ts.resting) >= max(leastResting, len(ts.active)) {
 		ts.fading = ts.resting
@@ -72,7 +78,7 @@ func (p *Pool[S]) join(c *Conversation[S], name, row string) {
 	c.began = max(t.began, l.clock-maxHeadStart*l.usual())
 }
 
-// leave takes out a conversation that has ended.
+// leave removes a conversation that has ended from its task, and records its length.
 func (p *Pool[S]) leave(c *Conversation[S]) {
 	c.recordLength()
 	c.task.live--

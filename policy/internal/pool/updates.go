@@ -4,7 +4,8 @@ package pool
 // update of the weights than it adds to the batches until then.
 const trainingShare = 0.75
 
-// Flushed says that new weights have emptied the caches. The misses that follow say nothing about their size.
+// Flushed tells the pool that new weights have emptied the servers' caches. The misses that follow say nothing about
+// the size of the caches.
 func (p *Pool[S]) Flushed() {
 	p.change(func() {
 		p.flushes++
@@ -16,7 +17,7 @@ func (p *Pool[S]) Flushed() {
 	})
 }
 
-// forgive drops what the member has observed around a change of its weights.
+// forgive drops the cache misses and the speed that were measured on a server around a change of its weights.
 func (m *Member[S]) forgive() {
 	m.capacity.forgive()
 	m.rate.window = window{}
@@ -24,12 +25,14 @@ func (m *Member[S]) forgive() {
 	m.hits.expected = 0
 }
 
-// observeGauge learns how many tokens the residents need to fill the GPU. If they hold 400,000 while the
-// running ones fill 0.8 of it, that is 500,000.
+// observeGauge learns how many tokens the residents need to fill the GPU. If they hold 400,000 while the running ones
+// fill 0.8 of the GPU's cache, that is 500,000.
 func (m *Member[S]) observeGauge(l Load) {
-	// A low gauge says little, unless the residents are near the last estimate. Then the tools have got slower.
+	// A low reported use of the cache says little, unless the residents' tokens are near the last estimate. In that
+	// case the tools have become slower.
 	nearEstimate := m.saturating > 0 && float64(m.used) > leastGauge*m.saturating && l.Cache > 0.1
-	// Behind a queue, more residents would not raise the gauge. Other clients raise it without any.
+	// Ignore the report if the server has a queue, because more residents would not raise its use of the cache. Ignore
+	// it too if other clients raise that use.
 	if l.Cache < leastGauge && !nearEstimate || l.Waiting > minQueue || l.Running > m.peak {
 		return
 	}

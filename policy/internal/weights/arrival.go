@@ -11,20 +11,22 @@ import (
 	"focus/policy/internal/checkpoint"
 )
 
-// usesChecksums reports whether this update is worth their time. They do not cover an adapter.
+// usesChecksums reports whether this update should ask the servers for checksums of their weights, which takes time.
+// Checksums do not cover a LoRA adapter.
 func (u *Update) usesChecksums() bool {
 	adapter := u.Checkpoint != nil && u.Checkpoint.Adapter
 	return u.Text != nil && !adapter && u.History.wantsChecksums()
 }
 
-// readChecksumsBefore asks a paused server, unless the last update has left the answer.
+// readChecksumsBefore gets the checksums of a paused server's old weights, unless they are known from the last update.
 func (r *replica) readChecksumsBefore(ctx context.Context) {
 	if r.update.usesChecksums() && r.sumsBefore == nil && !r.maySleep {
 		r.sumsBefore = r.readChecksums(ctx)
 	}
 }
 
-// checkArrival stops each replica whose checksums prove that it lacks the checkpoint. All are still paused.
+// checkArrival stops each replica whose checksums prove that it has not loaded the checkpoint. All replicas are still
+// paused at this point.
 func (u *Update) checkArrival(ctx context.Context, all []*replica) {
 	if !u.usesChecksums() {
 		return
@@ -47,7 +49,8 @@ func (u *Update) checkArrival(ctx context.Context, all []*replica) {
 	u.warnOfDifferences(copiesOf(all...))
 }
 
-// refuseIf withdraws r after an error, and makes it prove its next update.
+// refuseIf takes a replica out of use if err is not nil. The replica must then prove with checksums that its next
+// update has arrived.
 func (r *replica) refuseIf(ctx context.Context, err error) error {
 	if err != nil {
 		r.last.lostUpdate = true
@@ -55,7 +58,8 @@ func (r *replica) refuseIf(ctx context.Context, err error) error {
 	return r.withdrawIf(ctx, err)
 }
 
-// warnOfMissingChecksums is for servers that have given them before. The start has warned of the others.
+// warnOfMissingChecksums warns about each server that gave checksums before the update, but none after it. The start of
+// the training has warned about servers that never give any.
 func (u *Update) warnOfMissingChecksums(all []*replica) {
 	for _, r := range all {
 		if r.sumsBefore != nil && r.sumsAfter == nil {
@@ -65,7 +69,8 @@ func (u *Update) warnOfMissingChecksums(all []*replica) {
 	}
 }
 
-// checkAgainstFiles looks for a tensor that has changed in the files, and not in the server.
+// checkAgainstFiles returns an error if a tensor has changed between the old and the new checkpoint, but not in the
+// server.
 func (r *replica) checkAgainstFiles(ctx context.Context) error {
 	u := r.update
 	old := r.last.digests
@@ -81,9 +86,11 @@ func (r *replica) checkAgainstFiles(ctx context.Context) error {
 		case kept != nil:
 			return notArrived(fmt.Sprintf("its tensor %s still has the values of an earlier checkpoint", slices.Min(kept)))
 		case !c.unchanged(), changed == nil && len(old) > 0:
-			// Either something has arrived, or the step was too small to survive the rounding.
+			// Nothing proves a lost update: either something has arrived, or the training step was too small to survive
+			// the rounding.
 		case changed != nil && r.last.digests != nil && r.keepsPlainWeights(ctx):
-			// It splits its tensors, so they match no file. But two different checkpoints have given it the same checksums.
+			// The server splits its tensors, so their checksums match no file. But two different checkpoints have given
+			// it the same checksums.
 			return notArrived(fmt.Sprintf("none of its checksums has changed, although the tensor %s has", slices.Min(changed)))
 		case c.after.unlikeOtherLayers(u.digests) != "" && r.keepsPlainWeights(ctx):
 			return notArrived(fmt.Sprintf("none of its checksums has changed, and its tensor %s differs from the checkpoint's", c.after.unlikeOtherLayers(u.digests)))
@@ -97,8 +104,8 @@ func (r *replica) checkAgainstFiles(ctx context.Context) error {
 	return nil
 }
 
-// changedInFiles returns the tensors of c that differ between an old checkpoint and the new one, and those of them
-// that still have the old values.
+// changedInFiles returns the tensors of a server's copy that differ between an old checkpoint and the new one. kept
+// lists the ones among them for which the server still has the old values.
 func (c weightsCopy) changedInFiles(old map[string]checkpoint.Digest) (changed, kept []string) {
 	for s, sum := range c.after {
 		was, inOld := old[s.tensor]
@@ -114,7 +121,8 @@ func (c weightsCopy) changedInFiles(old map[string]checkpoint.Digest) (changed, 
 	return changed, kept
 }
 
-// keepsPlainWeights reports whether r is known not to quantise, which could round a step away.
+// keepsPlainWeights reports whether the server is known not to quantise its weights. Quantising could round a small
+// training step away.
 func (r *replica) keepsPlainWeights(ctx context.Context) bool {
 	method, known := r.quantisation(ctx)
 	return known && method == ""
@@ -124,8 +132,9 @@ func notArrived(proof string) error {
 	return fmt.Errorf("it reported success, but the new weights have not arrived: %s; see its log, and make sure that it sees the same files under that path", proof)
 }
 
-// checkAgainstPeers fails if two copies were equal before the update, and are no longer. Either can be the wrong
-// one: after a step that changes nothing, it is the one that has changed. So both fail, unless the files decide.
+// checkAgainstPeers returns an error if two copies of the weights were equal before the update, and differ after it.
+// Either copy can be the wrong one: after a step that changes nothing, it is the one that has changed. So both fail,
+// unless the checkpoint shows which is right.
 func (r *replica) checkAgainstPeers(all []weightsCopy) error {
 	for _, own := range copiesOf(r) {
 		for _, peer := range all {
@@ -144,7 +153,8 @@ func (r *replica) checkAgainstPeers(all []weightsCopy) error {
 	return nil
 }
 
-// warnOfDifferences does not stop, because other types or kernels store the same weights with other bytes.
+// warnOfDifferences warns if two copies of the weights have different checksums. That is no error, because other number
+// types or kernels store the same weights with other bytes.
 func (u *Update) warnOfDifferences(copies []weightsCopy) {
 	for i, a := range copies {
 		for _, b := range copies[:i] {
@@ -157,7 +167,8 @@ func (u *Update) warnOfDifferences(copies []weightsCopy) {
 	}
 }
 
-// checksumFinding says what the checksums of r have shown. Its first copy stands for all.
+// checksumFinding returns the part of the report line that says what a replica's checksums have shown. It describes
+// only the first copy of the weights.
 func (r *replica) checksumFinding() (text string) {
 	copies := copiesOf(r)
 	if copies == nil && r.owner == "focus" {

@@ -10,17 +10,19 @@ import (
 	"focus/policy/tinylm"
 )
 
-// These are mean differences of logprobs, in nats.
+// These are limits on the mean difference between two sets of logprobs, in nats.
 const (
-	// maxIdentical is the most between two answers of one server with the same weights in float32.
+	// maxIdentical is the largest difference between two answers of one server with the same weights in float32.
 	maxIdentical = 1e-5
-	// maxRounding is the most that another engine or 16-bit numbers may explain.
+	// maxRounding is the largest difference in logprobs that another engine or 16-bit numbers may explain.
 	maxRounding = 0.15
-	// maxRoundingIfUnchanged is the limit for a server that answers exactly as before the update.
+	// maxRoundingIfUnchanged is the stricter limit on the difference in logprobs for a server that answers exactly as
+	// before the update.
 	maxRoundingIfUnchanged = 0.05
 )
 
-// predictBefore does not wait long for a server that is busy or paused: the check works without it.
+// predictBefore records the logprobs of a fixed text on each rank before the update. It does not wait long for a server
+// that is busy or paused, because the check works without them.
 func (r *replica) predictBefore(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -37,8 +39,9 @@ func (k *rank) unchanged() bool {
 	return k.before != nil && meanDifference(k.before, k.after) <= maxIdentical
 }
 
-// check compares each rank of each replica with the reference. If that is nil, a rank whose logprobs have
-// changed is the measure for the others. One rank that fails stops its whole replica, because all have one label.
+// check compares the logprobs of each rank of each replica with the reference, which is the local engine with the new
+// checkpoint. If the reference is nil, a rank whose logprobs have changed serves as the reference. One rank that fails
+// stops its whole replica, because all its ranks have one label.
 func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
 	each(all, func(r *replica) error {
 		err := r.eachRank(func(k *rank) (err error) {
@@ -46,7 +49,7 @@ func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
 			return err
 		})
 		if now, versionErr := r.version(ctx); versionErr == nil && now != r.label.String() {
-			return errRestarted // its logprobs are no measure for the others
+			return errRestarted // a restarted server must not serve as the reference for the others
 		}
 		return r.withdrawIf(ctx, err)
 	})
@@ -59,7 +62,8 @@ func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
 	})
 }
 
-// check compares k with the reference, or without one with the first of the changed ranks.
+// check compares the logprobs of one rank with the local engine, or else with the first rank whose logprobs the update
+// has changed.
 func (k *rank) check(ctx context.Context, reference *tinylm.Engine, changed []*rank) error {
 	if k.unchanged() {
 		k.finding = "; logprobs are the same as before"
@@ -90,8 +94,8 @@ func (k *rank) compare(source string, want []prediction) error {
 	return nil
 }
 
-// withdrawIf stops a replica that has failed the check, and takes the new name back. With its old name,
-// a running job would think that the trainer has gone back to the old weights.
+// withdrawIf pauses a replica that has failed the check, and removes the new version name from its weights. It does not
+// restore the old name, or a running job would think that the trainer has gone back to the old weights.
 func (r *replica) withdrawIf(ctx context.Context, why error) error {
 	if why == nil {
 		return nil

@@ -22,16 +22,17 @@ type shard struct{ gpu, tensor string }
 // checksums has the SHA-256 of each shard of one copy of the weights. A server has a copy for each data-parallel rank.
 type checksums map[shard]string
 
-// ofNothing is the checksum of an empty tensor. vLLM on a CPU keeps its linear layers elsewhere, and reports it for them.
+// ofNothing is the checksum of an empty tensor. vLLM on a CPU reports it for its linear layers, whose weights it keeps
+// elsewhere.
 const ofNothing = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
-// trainedName leaves out what can change without an update: buffers, the scales of the KV cache, and joined experts,
-// which a server may move between its GPUs.
+// trainedName matches the tensors that only an update changes. It leaves out buffers, the scales of the KV cache, and
+// joined experts, which a server may move between its GPUs.
 var trainedName = regexp.MustCompile(`\.(weight|bias|qweight|weight_packed)$`)
 
-// readChecksums returns those of each copy, or nil if the server gives none. Its weights must be awake.
-// The routes are weight_checker in entrypoints/rl/online/api_router.py of vLLM 0.32.0, and check_weights in
-// srt/entrypoints/http_server.py of SGLang 1.0.1.
+// readChecksums returns the checksums of each of a server's copies of the weights, or nil if the server gives none. The
+// weights must be in GPU memory. The routes are weight_checker in entrypoints/rl/online/api_router.py of vLLM 0.32.0,
+// and check_weights in srt/entrypoints/http_server.py of SGLang 1.0.1.
 func (r *replica) readChecksums(ctx context.Context) (copies []checksums) {
 	ctx, cancel := context.WithTimeout(ctx, checksumLimit)
 	defer cancel()
@@ -69,7 +70,8 @@ func (r *replica) readChecksums(ctx context.Context) (copies []checksums) {
 	return copies
 }
 
-// sameShards reports whether two copies are split in the same way, so that their checksums can be compared.
+// sameShards reports whether two copies of the weights are split over their GPUs in the same way, so that their
+// checksums can be compared.
 func (c checksums) sameShards(other checksums) bool {
 	return maps.EqualFunc(c, other, func(string, string) bool { return true })
 }
@@ -83,8 +85,8 @@ func (c checksums) differences(other checksums) (n int) {
 	return n
 }
 
-// matches counts the shards that equal a tensor of a checkpoint, and those that have its name but another checksum.
-// The second proves nothing: a server may split, pad, reorder or quantise a tensor.
+// matches counts the shards whose checksum equals a checkpoint's tensor of the same name, and the shards whose checksum
+// differs. A different checksum proves nothing: a server may split, pad, reorder or quantise a tensor.
 func (c checksums) matches(digests map[string]checkpoint.Digest) (equal, other int) {
 	for s, sum := range c {
 		if d, ok := digests[s.tensor]; ok && d.Matches(sum) {
@@ -99,7 +101,8 @@ func (c checksums) matches(digests map[string]checkpoint.Digest) (equal, other i
 var layerNumber = regexp.MustCompile(`\.\d+\.`)
 
 // unlikeOtherLayers returns a tensor that differs from a checkpoint's, although the same tensor of another layer is
-// equal to it. A server without quantisation stores both in the same way, so the values must differ. It may return "".
+// equal to it. A server without quantisation stores both in the same way, so the values must differ. It returns "" if
+// there is no such tensor.
 func (c checksums) unlikeOtherLayers(digests map[string]checkpoint.Digest) (tensor string) {
 	storedWhole := map[string]bool{}
 	var others []string
@@ -119,7 +122,8 @@ func (c checksums) unlikeOtherLayers(digests map[string]checkpoint.Digest) (tens
 	return ""
 }
 
-// weightsCopy is one copy of the weights around an update. before is nil if it is not known.
+// weightsCopy has the checksums of one copy of a server's weights before and after an update. before is nil if it is
+// not known.
 type weightsCopy struct {
 	replica       *replica
 	before, after checksums
@@ -127,7 +131,7 @@ type weightsCopy struct {
 
 func (c weightsCopy) unchanged() bool { return maps.Equal(c.before, c.after) }
 
-// copiesOf returns the copies of the replicas that have no error.
+// copiesOf returns the checksums of all copies of the weights in the replicas on which no step has failed.
 func copiesOf(all ...*replica) (copies []weightsCopy) {
 	for _, r := range withoutError(all) {
 		for i, after := range r.sumsAfter {

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// A server hashes all its weights for the checksums. So they end when enoughChanges updates have changed them, or
-	// after maxHashedUpdates. One change is too few: a server that caches a folder takes the first update.
+	// A server hashes all its weights for the checksums, which is slow. So focus stops asking for them when
+	// enoughChanges updates have changed them, or after maxHashedUpdates. One change is too few: a server that caches a
+	// folder takes only the first update.
 	enoughChanges    = 2
 	maxHashedUpdates = 8
 	// maxUnchanged is how many updates in a row may change nothing without a warning. A trainer may send its first
@@ -21,11 +22,12 @@ const (
 	largeMove = 0.5
 )
 
-// History is what the updates of one policy leave for the next. Its zero value is ready for use.
-// Only [History.Metrics] may be called during an update.
+// History is what one update of a policy's weights needs to know about the earlier ones. Its zero value is ready for
+// use. Only [History.Metrics] may be called during an update.
 type History struct {
 	servers map[string]observation
-	// These count the updates with checksums, those that changed some, and those since the last change.
+	// hashed counts the updates with checksums, changes counts the updates that changed some checksum, and unchanged
+	// counts the updates since the last change.
 	hashed, changes, unchanged int
 	metrics                    atomic.Pointer[map[string]float64]
 }
@@ -34,15 +36,16 @@ type History struct {
 type observation struct {
 	sums        []checksums
 	predictions []prediction
-	// digests are those of the checkpoint that it had loaded.
+	// digests has the hashes of the tensors in the checkpoint that the server had loaded.
 	digests map[string]checkpoint.Digest
-	// lostUpdate says that the checksums have refused a later update. The other fields are from before that.
+	// lostUpdate says that the server's checksums have shown that a later update did not arrive. The other fields are
+	// from before that update.
 	lostUpdate bool
-	// timeouts counts the updates in a row after which it has held the request for predictions.
+	// timeouts counts the updates in a row after which the server did not answer the request for test logprobs in time.
 	timeouts int
 }
 
-// Metrics returns the numbers of the last update.
+// Metrics returns the metrics of the last update of the weights.
 func (h *History) Metrics() map[string]float64 {
 	if m := h.metrics.Load(); m != nil {
 		return maps.Clone(*m)
@@ -53,14 +56,14 @@ func (h *History) Metrics() map[string]float64 {
 func (h *History) wantsChecksums() bool {
 	for _, o := range h.servers {
 		if o.lostUpdate {
-			return true // without them, its next load would look like a success
+			return true // without checksums, this server's next load would look like a success
 		}
 	}
 	return h.changes < enoughChanges && h.hashed < maxHashedUpdates
 }
 
-// remember replaces the observations. A server that has failed in another way than by its checksums may have any
-// weights, so it keeps none of them.
+// remember stores each server's checksums and logprobs for the next update. A server that has failed in another way
+// than by its checksums may have any weights, so nothing about its weights is stored.
 func (u *Update) remember(all []*replica) {
 	u.History.servers = map[string]observation{}
 	for _, r := range all {
@@ -80,7 +83,7 @@ func (u *Update) remember(all []*replica) {
 	}
 }
 
-// record adds an update to the history, and warns if it has changed too much or too little.
+// record adds an update to the history, and warns if the update has changed the model too much or too little.
 func (u *Update) record(all []*replica) {
 	metrics := map[string]float64{}
 	if move, known := largestMove(all); known {

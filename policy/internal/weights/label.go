@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// Label is what a server calls its weights. A server forgets it when it restarts, so a mark in it
-// shows that the process is still the one that got the mark. Its text is NAME[~MARK[~trained]].
+// Label is the version name that a server reports for its weights. A server forgets its label when it restarts, so a
+// random mark in the label shows that the process is still the one that got the mark. Its text is
+// NAME[~MARK[~trained]].
 type Label struct {
 	// Name is empty for weights without a name.
 	Name, Mark string
@@ -20,7 +21,7 @@ const markLength = 12
 
 var marked = regexp.MustCompile(`(?s)^(.*)~([A-Z2-7]{12})(~trained)?$`)
 
-// NewMark returns a mark that no process has.
+// NewMark returns a random mark for a [Label], which no server has yet.
 func NewMark() string { return rand.Text()[:markLength] }
 
 // ParseLabel reads the text of a label.

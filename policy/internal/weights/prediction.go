@@ -13,8 +13,9 @@ import (
 	"focus/rollout"
 )
 
-// prediction is the most likely id after a prefix of the text. The check does not ask for the logprobs of
-// a prompt: on a CPU, a busy vLLM with --enable-lora dies of that. Predictions also read the prefix cache.
+// prediction is a server's most likely token after a prefix of a fixed text, with its logprob. The check of new weights
+// uses predictions and not the logprobs of a prompt: on a CPU, a busy vLLM with --enable-lora dies of a request for
+// those. Predictions also go through the prefix cache.
 type prediction struct {
 	id      rollout.TokenID
 	logprob float64
@@ -29,7 +30,7 @@ func (u *Update) prefixes() (all [][]rollout.TokenID) {
 
 func isValidLogprob(logprob float64) bool { return logprob > -9999 && logprob < 1e-3 }
 
-// predictions returns one for each prefix.
+// predictions asks one rank for its most likely token after each prefix of the fixed text.
 func (k *rank) predictions(ctx context.Context) (all []prediction, err error) {
 	r := k.replica
 	prefixes := r.update.prefixes()
@@ -57,8 +58,8 @@ func (k *rank) predictions(ctx context.Context) (all []prediction, err error) {
 	return all, nil
 }
 
-// meanDifference is the mean difference of the logprobs. If rounding changes the most likely id, the highest
-// logprob hardly changes.
+// meanDifference returns the mean absolute difference between the logprobs of two lists of predictions. It ignores the
+// ids: if rounding changes the most likely id, the highest logprob hardly changes.
 func meanDifference(a, b []prediction) (mean float64) {
 	for i := range a {
 		mean += math.Abs(a[i].logprob-b[i].logprob) / float64(len(a))
@@ -66,10 +67,11 @@ func meanDifference(a, b []prediction) (mean float64) {
 	return mean
 }
 
-// maxReference is the largest checkpoint that focus computes itself, in bytes.
+// maxReference is the size in bytes of the largest checkpoint that focus runs in its local engine to check the servers.
 const maxReference = 1 << 30
 
-// reference returns the embedded engine with the checkpoint, or nil if it cannot run that.
+// reference loads the checkpoint into the local engine, with which the servers are compared. It returns nil if that
+// engine cannot run the checkpoint.
 func (u *Update) reference(ctx context.Context) (*tinylm.Engine, error) {
 	if u.Text == nil || u.Checkpoint.Adapter || u.Checkpoint.Bytes > maxReference {
 		return nil, nil
@@ -92,7 +94,7 @@ func (u *Update) reference(ctx context.Context) (*tinylm.Engine, error) {
 	return engine, nil
 }
 
-// rescore returns the same ids with the logprobs of the reference.
+// rescore returns a server's predictions with the logprobs that the local engine gives to the same tokens.
 func (u *Update) rescore(ctx context.Context, reference *tinylm.Engine, theirs []prediction) ([]prediction, error) {
 	ours := slices.Clone(theirs)
 	for i, prefix := range u.prefixes() {

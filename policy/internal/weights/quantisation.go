@@ -9,11 +9,12 @@ import (
 	"focus/policy/internal/checkpoint"
 )
 
-// onlyFromFiles matches the methods that a server cannot apply to plain weights.
+// onlyFromFiles matches the methods of quantisation that need quantised files, because a server cannot apply them to
+// plain weights.
 var onlyFromFiles = regexp.MustCompile(`awq|gptq|compressed-tensors`)
 
-// checkQuantisation refuses a checkpoint that is not stored like the one that r was started with. So a server that
-// quantises by a flag takes plain weights. An adapter leaves the weights alone, and fits any server.
+// checkQuantisation refuses a checkpoint that is not quantised like the one that the server was started with. So a
+// server that quantises by a flag takes plain weights. A LoRA adapter leaves the weights alone, and fits any server.
 func (r *replica) checkQuantisation(ctx context.Context) error {
 	u := r.update
 	if u.Checkpoint.Adapter {
@@ -24,14 +25,15 @@ func (r *replica) checkQuantisation(ctx context.Context) error {
 		return u.Checkpoint.QuantisedLike(r.served)
 	}
 	method, known := r.quantisation(ctx)
-	if known && method == "" && !r.sglang() { // SGLang may report only its flag
+	if known && method == "" && !r.sglang() { // SGLang may report no method unless a flag has set it
 		r.served = u.otherModel(u.Model)
 		return u.Checkpoint.QuantisedIf("")
 	}
 	if u.Locate != nil {
 		r.served = u.otherModel(u.Locate(ctx, r.root))
 	}
-	// A plain model in policy.tokenizer says nothing, because a quantised copy has the same tokenizer.
+	// An unquantised model in policy.tokenizer says nothing about the server, because a quantised copy has the same
+	// tokenizer.
 	if own := u.otherModel(u.Model); r.served == nil && own != nil && own.Quantisation() != "" && method != "" {
 		r.served = own
 	}
@@ -47,7 +49,8 @@ func (r *replica) checkQuantisation(ctx context.Context) error {
 	return nil
 }
 
-// otherModel returns the model in a folder. It is nil if there is none, or if the trainer has written over it.
+// otherModel reads the model in a folder, to compare the new checkpoint with it. It returns nil if there is no model,
+// or if the trainer has saved the new checkpoint over it.
 func (u *Update) otherModel(folder string) *checkpoint.Checkpoint {
 	c := checkpoint.Served(folder)
 	if c == nil || c.Folder == u.Checkpoint.Folder {
@@ -56,12 +59,12 @@ func (u *Update) otherModel(folder string) *checkpoint.Checkpoint {
 	return c
 }
 
-// quantisation returns the server's own word for its method, which is empty if it has none.
+// quantisation returns the server's name for its method of quantisation, which is empty if it does not quantise.
 func (r *replica) quantisation(ctx context.Context) (method string, known bool) {
 	route, key := "/server_info?config_format=json", "vllm_config.model_config.quantization"
 	if r.sglang() {
 		route, key = "/get_server_info", "quantization"
 	}
-	info, _ := r.get(ctx, route) // not every server has it
+	info, _ := r.get(ctx, route) // not every server has this route
 	return info.Get(key).Str, info.Get(key).Exists()
 }

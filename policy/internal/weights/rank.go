@@ -15,13 +15,14 @@ import (
 type rank struct {
 	replica *replica
 	index   int
-	// before and after are its predictions around the update. finding says what they show.
+	// before and after are the rank's predictions on a fixed text before and after the update. finding says what they
+	// show, for the report.
 	before, after []prediction
 	finding       string
 }
 
-// findRanks sets r.ranks, if the update has a check. A server that does not answer is refused, because the
-// check could miss one of its ranks.
+// findRanks asks how many data-parallel ranks a server has, if the update checks logprobs. A server that does not
+// answer is refused, because the check could miss one of its ranks.
 func (r *replica) findRanks(ctx context.Context) (err error) {
 	if r.update.Text == nil {
 		return nil
@@ -48,7 +49,7 @@ func (r *replica) findRanks(ctx context.Context) (err error) {
 	return nil
 }
 
-// eachRank makes a step at once on all ranks of r, and returns the first error.
+// eachRank runs step on all ranks of a replica at the same time, and returns the first error.
 func (r *replica) eachRank(step func(*rank) error) error {
 	errs := make([]error, len(r.ranks))
 	var steps sync.WaitGroup
@@ -64,7 +65,8 @@ func (r *replica) eachRank(step func(*rank) error) error {
 	return cmp.Or(errs...)
 }
 
-// finding says what the check has shown. The ranks have passed it, so the first stands for all.
+// finding returns the part of the report line that says what the check of logprobs has shown. All ranks have passed the
+// check, so it describes only the first.
 func (r *replica) finding() string {
 	switch len(r.ranks) {
 	case 0:
@@ -82,7 +84,7 @@ func (k *rank) name() string {
 	return fmt.Sprintf("rank %d of %s", k.index, k.replica.conn.Name)
 }
 
-// sample sends a request that only k may answer.
+// sample sends a sampling request to this one data-parallel rank of the server.
 func (k *rank) sample(ctx context.Context, route string, request object) (gjson.Result, error) {
 	r := k.replica
 	if len(r.ranks) == 1 {

@@ -23,32 +23,37 @@ import (
 type replica struct {
 	update *Update
 	conn   *dialect.Conn
-	// routed says that a router gives it work.
+	// routed says that the server is a worker behind a router.
 	routed bool
-	// listed is the name under which the job has it or its router, and label what it calls the new weights.
+	// listed is the address under which the job lists the server or its router. label is the server's name for the new
+	// weights.
 	listed string
 	label  Label
-	// owner is the server's name for itself, such as vllm. model is what it scores with.
+	// owner is the server's name for itself, such as vllm. model is the name of the model in the requests that check
+	// the weights.
 	owner, model string
 	oldVersion   string
-	// root is the folder or the name of the model that it was started with. served is that model, or nil.
+	// root is the folder or the name of the model that the server was started with. served is that model, or nil if
+	// focus cannot read it.
 	root   string
 	served *checkpoint.Checkpoint
 	// servesAdapter says that the job samples from a LoRA adapter.
 	servesAdapter bool
-	// wasPaused and maySleep are its state before the update.
+	// wasPaused says that the server was paused before the update, and maySleep that it may have given its GPU memory
+	// back.
 	wasPaused, maySleep bool
-	// last is what it showed after the last update.
+	// last has the server's checksums and logprobs after the previous update.
 	last observation
-	// sumsBefore and sumsAfter are nil if they are not known.
+	// sumsBefore and sumsAfter are the server's checksums before and after the update. They are nil if they are not
+	// known.
 	sumsBefore, sumsAfter []checksums
 	// ranks has one entry for each copy of the weights that is checked.
 	ranks []*rank
-	// err is the first step that failed.
+	// err is the error of the first step of the update that failed on this server.
 	err error
 }
 
-// replicas finds out what is behind each address.
+// replicas returns the servers to update. A router's address is replaced by its workers, and no server is listed twice.
 func (u *Update) replicas(ctx context.Context) (all []*replica) {
 	found := make([][]*replica, len(u.Servers))
 	var asking sync.WaitGroup
@@ -71,7 +76,7 @@ func (u *Update) replicas(ctx context.Context) (all []*replica) {
 	return all
 }
 
-// rankSuffix ends the address of a data-parallel worker in a router's list.
+// rankSuffix matches the rank at the end of a data-parallel worker's address in a router's list.
 var rankSuffix = regexp.MustCompile(`@\d+$`)
 
 // workers returns the servers behind a router, which would pass a request to only one of them.
@@ -96,7 +101,7 @@ func (r *replica) workers(ctx context.Context) (all []*replica) {
 	return all
 }
 
-// answerLimit is the time for a question that costs a server almost nothing.
+// answerLimit is the time limit for a request that costs a server almost nothing.
 const answerLimit = 15 * time.Second
 
 type object = map[string]any
@@ -121,7 +126,7 @@ var (
 	errRestarted = errors.New("it has restarted during the update")
 )
 
-// call sends a request up to three times if its connection breaks. Every step can be repeated.
+// call sends a request up to three times if its connection breaks. Every step of an update is safe to repeat.
 func call(ctx context.Context, conn *dialect.Conn, route string, body any) (answer gjson.Result, err error) {
 	var text []byte
 	var e *policy.Error
@@ -139,7 +144,7 @@ func call(ctx context.Context, conn *dialect.Conn, route string, body any) (answ
 	if e == nil {
 		return answer, err
 	}
-	// The advice about api_key_env would be wrong for the admin key.
+	// Remove the advice about api_key_env from the message, because it would be wrong for the admin key.
 	message, _, _ := strings.Cut(strings.TrimPrefix(e.Detail, "key rejected: "), "; set api_key_env")
 	err = fmt.Errorf("%s: status %d: %s", route, e.Status, message)
 	switch e.Status {

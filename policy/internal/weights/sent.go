@@ -10,14 +10,15 @@ import (
 	"focus/internal/notice"
 )
 
-// Begin notes what the servers have at the start of a training, and warns of those on which the arrival of an update
-// cannot be proven. It needs no Checkpoint, and changes no server.
+// Begin records the servers' checksums and logprobs at the start of a training, and warns about the servers on which
+// the arrival of an update cannot be proven. It needs no Checkpoint, and changes no server.
 func (u Update) Begin(ctx context.Context) {
 	all := u.observe(ctx)
 	u.remember(all)
 	var names []string
 	for _, r := range all {
-		// focus serve replaces its whole model or fails. The sampler in a trainer's own process names no owner.
+		// focus's own servers need no checksums: `focus serve` replaces its whole model or fails, and the sampler in a
+		// trainer's own process is known by naming no owner.
 		own := r.owner == "focus" || r.owner == "" && r.err == nil
 		if r.sumsAfter == nil && !own {
 			names = append(names, r.conn.Name)
@@ -29,14 +30,15 @@ func (u Update) Begin(ctx context.Context) {
 	}
 }
 
-// CheckSent examines weights that a trainer has sent itself. It needs no Checkpoint, and changes no server. Only the
-// trainer knows whether its weights have changed, so the only error is that the servers no longer agree.
+// CheckSent examines weights that a trainer has sent to the servers by itself. It needs no Checkpoint, and changes no
+// server. Only the trainer knows whether its weights have changed, so the only error is that the servers no longer
+// agree.
 func (u Update) CheckSent(ctx context.Context) error {
 	all := u.observe(ctx)
 	copies := copiesOf(all...)
 	for _, r := range all {
 		if err := r.checkAgainstPeers(copies); err != nil {
-			return err // the history stays, so the next attempt meets the same check
+			return err // the history stays unchanged, so the next attempt meets the same check
 		}
 	}
 	u.warnOfDifferences(copies)
@@ -49,14 +51,15 @@ func (u Update) CheckSent(ctx context.Context) error {
 
 // observe asks the servers for predictions and checksums. What a server does not tell stays unknown.
 func (u *Update) observe(ctx context.Context) []*replica {
-	// A trainer need not empty the prefix cache.
+	// Use a new cache salt, because a trainer need not empty the prefix cache when it sends weights.
 	u.salt = rand.Text()
 	all := u.replicas(ctx)
 	each(all, func(r *replica) error {
 		if err := r.predictIfAwake(ctx); err != nil {
 			return err
 		}
-		// An answer shows that the weights are in memory. SGLang 1.0.1 holds the request while its cache sleeps.
+		// Ask for checksums only after a prediction has shown that the weights are in memory. SGLang 1.0.1 holds the
+		// request while its cache sleeps.
 		if r.ranks != nil && !r.servesAdapter && u.usesChecksums() {
 			r.sumsAfter = r.readChecksums(ctx)
 		}
@@ -65,7 +68,8 @@ func (u *Update) observe(ctx context.Context) []*replica {
 	return all
 }
 
-// predictIfAwake gives r one rank, which stands for all, with its predictions.
+// predictIfAwake asks a server for its predictions on the fixed text, unless it may be paused or asleep. It stores them
+// in one rank, which stands for all.
 func (r *replica) predictIfAwake(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
@@ -73,7 +77,7 @@ func (r *replica) predictIfAwake(ctx context.Context) (err error) {
 		return err
 	}
 	if !slices.Contains([]string{"vllm", "sglang", "focus"}, r.owner) {
-		return nil // it may not take several prompts in one request
+		return nil // an unknown server may not take several prompts in one request
 	}
 	if !r.maySample(ctx) {
 		return nil
@@ -92,10 +96,12 @@ func (r *replica) predictIfAwake(ctx context.Context) (err error) {
 	return err
 }
 
-// maxTimeouts ends the predictions on a server that its trainer resumes only after the pause of the job.
+// maxTimeouts is the number of timeouts in a row after which a server is no longer asked for predictions. They happen
+// if the trainer resumes the server only after the job's pause has ended.
 const maxTimeouts = 2
 
-// maySample reports whether a request can neither harm r nor cost each update its time limit.
+// maySample reports whether it is safe to ask a server for predictions: the request can neither crash the server nor
+// delay each update by its time limit.
 func (r *replica) maySample(ctx context.Context) bool {
 	if r.last.timeouts >= maxTimeouts {
 		return false
@@ -104,7 +110,7 @@ func (r *replica) maySample(ctx context.Context) bool {
 		r.findVLLMState(ctx)
 		return !r.wasPaused
 	}
-	// An older SGLang may sleep unseen, and would then sample from memory that it has given back.
+	// An older SGLang cannot say whether it sleeps, and would then sample from memory that it has given back.
 	started, err := r.get(ctx, "/get_server_info")
 	return err == nil && (!started.Get("enable_memory_saver").Bool() || canWakeSGLang(started))
 }

@@ -14,9 +14,9 @@ import (
 	"focus/internal/notice"
 )
 
-// The steps of an update, for SGLang and for vLLM. focus serve has the routes of vLLM.
-// The routes are in entrypoints/rl/online/api_router.py of vLLM 0.32.0, and in srt/entrypoints/http_server.py
-// of SGLang 1.0.1.
+// This file has the steps of an update of the weights, for SGLang and for vLLM. focus serve has the routes of vLLM. The
+// routes are in entrypoints/rl/online/api_router.py of vLLM 0.32.0, and in srt/entrypoints/http_server.py of SGLang
+// 1.0.1.
 
 // pauseLimit is the time in which a server must end its running requests.
 const pauseLimit = 2 * time.Minute
@@ -24,7 +24,7 @@ const pauseLimit = 2 * time.Minute
 func (r *replica) sglang() bool    { return r.owner == "sglang" }
 func (r *replica) needsHead() bool { return !r.sglang() && r.owner != "focus" }
 
-// findModel asks what the server is, and what it serves.
+// findModel asks which program the server is, and which model it serves.
 func (r *replica) findModel(ctx context.Context) error {
 	models, err := r.get(ctx, "/v1/models")
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *replica) findModel(ctx context.Context) error {
 	return nil
 }
 
-// identify refuses a server that cannot take the checkpoint.
+// identify finds out what kind of server a replica is, and returns an error if that server cannot take the checkpoint.
 func (r *replica) identify(ctx context.Context) error {
 	err := r.findModel(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func (r *replica) identify(ctx context.Context) error {
 	return r.checkQuantisation(ctx)
 }
 
-// checkSGLang refuses an update that SGLang would take in part.
+// checkSGLang refuses an update of which SGLang would load only a part, or that would damage its draft model.
 func (r *replica) checkSGLang(ctx context.Context) error {
 	started, _ := r.get(ctx, "/get_server_info") // each field is optional
 	model, draft := started.Get("model_path").Str, started.Get("speculative_draft_model_path").Str
@@ -90,12 +90,13 @@ func (r *replica) checkSGLang(ctx context.Context) error {
 		return err
 	}
 	if method := started.Get("quantization").Str; method != "" && r.update.Checkpoint.Quantisation() == "" {
-		// Only some methods have restore_weights_before_loading (srt/layers/quantization of SGLang 1.0.1).
+		// SGLang can quantise new weights only with the methods that have restore_weights_before_loading
+		// (srt/layers/quantization of SGLang 1.0.1).
 		r.update.warn(notice.WeightsUnchecked, "flag", fmt.Sprintf("server %s has --quantization %s, and SGLang cannot quantise new weights with every method. "+
 			"If the load fails or the logprobs move far, start it without that flag", r.conn.Name, method))
 	}
 	if model == r.update.Checkpoint.Folder {
-		model = "" // the trainer has written over it
+		model = "" // the trainer has saved the new checkpoint over the served model
 	}
 	if err := r.update.Checkpoint.NamesLike(model, r.update.Model); err != nil {
 		return fmt.Errorf("SGLang would keep a part of its old weights: %w", err)
@@ -133,7 +134,7 @@ func (r *replica) loadAndLabel(ctx context.Context, withHead string) error {
 		return err
 	}
 	label := r.label.String()
-	// A mark comes first: if it is still there after the load, no restart came between the two.
+	// Set the marked label before the load. If the server still has it afterwards, it has not restarted in between.
 	markFirst := r.label.Mark != "" && !r.sglang()
 	if markFirst {
 		if err := r.setLabel(ctx, label); err != nil {
@@ -142,7 +143,8 @@ func (r *replica) loadAndLabel(ctx context.Context, withHead string) error {
 	}
 	switch err := r.load(ctx, withHead); {
 	case errors.Is(err, errNoRoute) && !r.wasPaused && !r.maySleep:
-		return errors.Join(err, r.setLabel(ctx, r.oldVersion), r.resume(ctx)) // it has not begun to load
+		// the server has not begun to load, so it can go on with its old weights
+		return errors.Join(err, r.setLabel(ctx, r.oldVersion), r.resume(ctx))
 	case died(err):
 		return err
 	case err != nil:
@@ -161,8 +163,8 @@ func (r *replica) loadAndLabel(ctx context.Context, withHead string) error {
 	if err := r.setLabel(ctx, label); err != nil || r.sglang() {
 		return err
 	}
-	// Without a mark, only the pause shows a restart: a new process is not paused. It has its first weights,
-	// so it must not keep the new name.
+	// Without a mark, only the pause shows a restart: a new process is not paused. Such a process has the weights that
+	// it was started with, so it must not keep the new name.
 	if state, _ := r.get(ctx, "/is_paused"); state.Get("is_paused").Type == gjson.False {
 		return errors.Join(errRestarted, r.setLabel(ctx, "default"))
 	}
@@ -185,13 +187,13 @@ func (r *replica) loadAdvice(err error) string {
 	return "find the cause in its log"
 }
 
-// awaitIdle waits until a paused SGLang has no request left, which it shows by emptying its cache. Its pause waits
-// only for requests that still have a client, and a load fails if it finds one of the others.
+// awaitIdle waits until a paused SGLang has no request left, which it shows by emptying its cache. Its pause waits only
+// for requests that still have a client, and a load fails if a request without a client is still running.
 func (r *replica) awaitIdle(ctx context.Context) error {
 	for limit := time.Now().Add(pauseLimit); ; time.Sleep(100 * time.Millisecond) {
 		err := r.post(ctx, "/flush_cache", object{})
 		if errors.Is(err, errNoRoute) {
-			return nil // a proxy hides it, and the load still fails safely
+			return nil // a proxy hides this route; a load on a busy server still fails safely
 		}
 		if !errors.Is(err, errRefused) || time.Now().After(limit) {
 			return err
@@ -199,7 +201,7 @@ func (r *replica) awaitIdle(ctx context.Context) error {
 	}
 }
 
-// unnamed returns a label for weights that are in doubt.
+// unnamed returns a label without a version name, for a server whose weights may be old, new or mixed.
 func unnamed() string { return Label{Mark: NewMark(), Trained: true}.String() }
 
 func (r *replica) load(ctx context.Context, withHead string) error {
@@ -222,7 +224,8 @@ func (r *replica) load(ctx context.Context, withHead string) error {
 	return r.post(ctx, "/collective_rpc", object{"method": "reload_weights", "kwargs": object{"weights_path": folder}})
 }
 
-// setLabel gives the weights a version, unless they have it.
+// setLabel sets the version name of a server's weights, unless they have it already, and checks that the server reports
+// it.
 func (r *replica) setLabel(ctx context.Context, version string) error {
 	if now, err := r.version(ctx); err == nil && now == version {
 		return nil

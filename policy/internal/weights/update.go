@@ -21,39 +21,42 @@ import (
 // timeLimit is the time for pausing, loading and checking all replicas.
 const timeLimit = 30 * time.Minute
 
-// Update gives a checkpoint to servers.
+// Update loads a new checkpoint into running servers.
 type Update struct {
-	// Servers get the update. A router stands for its workers, which Connect opens.
+	// Servers are the servers to update. A router among them is replaced by its workers, to which Connect opens
+	// connections.
 	Servers []*dialect.Conn
 	Connect func(address string) (*dialect.Conn, error)
-	// AdminKey is for the routes that change a server. It may be empty.
+	// AdminKey is the API key for the routes that change a server. It may be empty.
 	AdminKey   string
 	Checkpoint *checkpoint.Checkpoint
 	Version    rollout.PolicyVersion
 	// Model is the folder of the job's tokenizer, which may have the weights that the servers began with.
 	Model string
-	// Adapter is the name for a checkpoint that is a LoRA adapter.
+	// Adapter is the name under which the servers load a checkpoint that is a LoRA adapter.
 	Adapter string
-	// Text is continued to check the new weights. Without it, only their name is checked.
+	// Text is a fixed text whose logprobs are used to check the new weights. Without it, only their version name is
+	// checked.
 	Text []rollout.TokenID
 	// Report gets a line for each replica that has the new weights. It may be nil.
 	Report func(string)
-	// Hold keeps the caller's own requests away while the servers are paused. Its drain returns when the
-	// caller is done with the replies that the pause has ended. It may be nil.
+	// Hold keeps the caller's own requests away while the servers are paused. The function drain that it returns waits
+	// until the caller is done with the replies that the pause has ended. Hold may be nil.
 	Hold func(context.Context) (drain, release func())
 	// OnLoaded is set under a trainer, and is nil otherwise. With it, each label gets a mark that is unique to this
 	// update and its server. It is called before the release, with the label of each server that has the weights.
 	OnLoaded func(map[string]Label)
 	// Locate returns the folder of a model that a server names, or "". It may be nil.
 	Locate func(ctx context.Context, name string) string
-	// History links the updates of a policy. [Update.Run] also works without it.
+	// History has what the earlier updates of the policy have observed. [Update.Run] also works without it.
 	History *History
-	// Warnings may be nil.
+	// Warnings receives the warnings of the update. It may be nil.
 	Warnings *notice.Channel
 
-	// digests are those of Checkpoint, once a server has given checksums.
+	// digests has the hashes of the tensors in Checkpoint. They are computed once a server has given checksums.
 	digests map[string]checkpoint.Digest
-	// salt keeps the predictions away from the prefix cache, if it is set.
+	// salt, if it is set, is the cache salt of the requests for predictions, so that they use no old entry of the
+	// prefix cache.
 	salt string
 }
 
@@ -63,7 +66,7 @@ func (u *Update) warn(code notice.Code, subject, text string) {
 	}
 }
 
-// Run updates every replica that it can. The error names each other one. It is
+// Run updates every replica that it can. The error names each replica that was not updated. It is
 // [policy.ErrWeightsKept] if no server was touched.
 func (u Update) Run(ctx context.Context) error {
 	u.History = cmp.Or(u.History, &History{})
@@ -77,7 +80,7 @@ func (u Update) Run(ctx context.Context) error {
 		return Kept(err)
 	}
 	if reference != nil {
-		defer func() { _ = reference.Close() }() // it cannot fail
+		defer func() { _ = reference.Close() }() // closing the local engine cannot fail
 	}
 	withHead := u.Checkpoint.Folder
 	if u.Checkpoint.LacksHead() && slices.ContainsFunc(withoutError(all), (*replica).needsHead) {
@@ -120,7 +123,8 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 	u.checkArrival(ctx, all)
 	each(all, func(r *replica) error { return r.wakeAndResume(ctx) })
 	if u.OnLoaded != nil && u.Text != nil {
-		// The check comes before the release, so that a trainer gets no reply of weights that fail it.
+		// The check comes before requests are let through again, so that a trainer gets no reply from weights that fail
+		// the check.
 		check(ctx, all, reference)
 	}
 	if u.OnLoaded != nil && len(withoutError(all)) > 0 {
@@ -138,7 +142,7 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 	return u.outcome(all)
 }
 
-// swap loads and names the weights.
+// swap loads the new weights into the paused replicas, and gives them their version name.
 func swap(ctx context.Context, paused []*replica, withHead string) {
 	load := func(r *replica) error { return r.loadAndLabel(ctx, withHead) }
 	first, others := paused[0], paused[1:]
@@ -171,7 +175,7 @@ func withoutError(all []*replica) []*replica {
 	return slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.err != nil })
 }
 
-// each makes a step at once on all replicas without an error.
+// each runs step at the same time on all replicas on which no step has failed, and stores each one's error.
 func each(all []*replica, step func(*replica) error) {
 	var steps sync.WaitGroup
 	for _, r := range withoutError(all) {
@@ -194,13 +198,14 @@ func (u Update) outcome(all []*replica) error {
 	}
 	err := errors.Join(append(errs, fmt.Errorf("%d of %d replicas took version %s", len(withoutError(all)), len(all), u.Version))...)
 	if len(errs) == len(all) || slices.ContainsFunc(all, func(r *replica) bool { return r.routed && r.err != nil }) {
-		// A job cannot go on: it has no replica with the weights, or a router would still use a worker without them.
+		// The job cannot go on: no replica has the new weights, or a router would still use a worker without them.
 		return err
 	}
 	return Partial{err}
 }
 
-// Partial is the error of an update that some replicas took, where no router gives work to the others.
+// Partial is the error of an update that only some replicas took. The job can go on with these, because no router sends
+// work to the others.
 type Partial struct{ error }
 
 // Kept marks the error of an update that has changed no server.

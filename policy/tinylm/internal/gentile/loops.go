@@ -6,48 +6,50 @@ import (
 )
 
 const (
-	rowBytes = 64 // of a panel
-	unrolled = 8  // rows in the inner loop
+	rowBytes = 64 // the size of one row of a panel
+	unrolled = 8 // the number of rows in one iteration of the inner loop
 )
 
-// counter is a register that steers the loops.
+// counter names a register that controls a loop of the generated assembly.
 type counter int
 
 const (
 	tokensLeft counter = iota
-	rowsLeft           // of the panel, after the present partial sum
-	rowsOfSum          // that the present partial sum still gets
-	share              // bytes that an inner loop prefetches
+	rowsLeft // the rows of the panel that are left after the current partial sum
+	rowsOfSum // the rows that are still to be added to the current partial sum
+	share // the bytes of the next panel that one inner loop prefetches
 )
 
-// instructions spells the steps of a kernel. A pass multiplies the whole panel by a few tokens.
+// instructions writes the steps of a matrix kernel in the assembly of one architecture. A pass multiplies the whole
+// panel of weights by the vectors of a few tokens.
 type instructions interface {
 	// enter reads the arguments. It divides the prefetch of the next panel equally among all inner loops of all passes.
 	enter()
 	leave()
-	// prefetch asks for the bytes at an offset from the present share, and nextShare goes on to the following one.
+	// prefetch prefetches the bytes at an offset in the current share of the next panel. nextShare moves on to the
+	// following share.
 	prefetch(offset int)
 	nextShare()
 	jumpIfLess(c counter, than int, label string)
 	jumpIfAtLeast(c counter, least int, label string)
 
-	// beginPass goes to the first row, and endPass to the tokens after those of the pass.
+	// beginPass moves to the first row of the panel, and endPass moves to the tokens of the next pass.
 	beginPass(tokens int)
 	endPass(tokens int)
 	// takeRows moves up to most rows from rowsLeft to rowsOfSum.
 	takeRows(most string)
-	// advance goes that many rows on, and counts them off rowsOfSum.
+	// advance moves forward by so many rows of the panel, and subtracts them from the counter rowsOfSum.
 	advance(rows, tokens int)
 
 	zero(register int)
-	// loadRow and multiply are parts of a macro, in which k counts the rows from the present one.
+	// loadRow and multiply write parts of an assembly macro, whose parameter k counts the rows from the current one.
 	loadRow()
 	multiply(token int)
 	// addSums adds the partial sums to y.
 	addSums(tokens int)
 }
 
-// kernel is one function of the assembly.
+// kernel is one generated assembly function, which multiplies a panel of weights by the vectors of some tokens.
 type kernel struct {
 	target
 	fused, paired bool
@@ -74,7 +76,8 @@ func (k *kernel) mostTokens() int {
 	return k.tokens
 }
 
-// bytesRead is how much of each row the kernel reads. Pairs have twice the sums, so narrow registers take half a row.
+// bytesRead returns how many bytes of each row of a panel the kernel reads. Pairs of bfloat16 need twice as many sums,
+// so with narrow registers the kernel takes half a row.
 func (k *kernel) bytesRead() int {
 	if k.paired {
 		return max(k.bytes, rowBytes/2)
@@ -82,10 +85,11 @@ func (k *kernel) bytesRead() int {
 	return rowBytes
 }
 
-// loads is the number of vectors that are read from a row.
+// loads returns the number of vector registers that the kernel reads from one row of a panel.
 func (k *kernel) loads() int { return k.bytesRead() / k.bytes }
 
-// vectors is the number of vectors of float32 that they give. The low halves of pairs come first.
+// vectors returns the number of float32 vectors that one row of a panel gives. With pairs of bfloat16, the low halves
+// come first.
 func (k *kernel) vectors() int {
 	if k.paired {
 		return 2 * k.loads()
@@ -98,7 +102,8 @@ func (k *kernel) offset(vector int) int {
 	return vector/k.loads()*rowBytes + vector%k.loads()*k.bytes
 }
 
-// The numbers of the vector registers. A fused kernel needs no product.
+// These methods return the number of the vector register for each purpose. A kernel with fused multiply-add needs no
+// register for the product.
 func (k *kernel) sum(token, vector int) int { return token*k.vectors() + vector }
 func (k *kernel) weight(vector int) int     { return k.sum(k.mostTokens(), vector) }
 func (k *kernel) input() int                { return k.weight(k.vectors()) }
@@ -126,7 +131,7 @@ func (k *kernel) assembly() string {
 	return k.text.String()
 }
 
-// row names the macro that multiplies a row by that many tokens.
+// row returns the name of the assembly macro that multiplies a row of the panel by so many tokens.
 func (k *kernel) row(tokens int) string { return fmt.Sprintf("%sRow%d", k.symbol(), tokens) }
 
 func (k *kernel) defineRow(in instructions, tokens int) {
@@ -186,7 +191,7 @@ func (k *kernel) rows(in instructions, rows, tokens int, loop, end string) {
 
 func (k *kernel) prefetchShare(in instructions, end string) {
 	in.prefetch(0)
-	in.jumpIfLess(share, rowBytes+1, end) // a prompt has so many passes that one row is enough
+	in.jumpIfLess(share, rowBytes+1, end) // a prompt has so many passes that it is enough to prefetch one row in each loop
 	for offset := rowBytes; offset < k.wholeShare(); offset += rowBytes {
 		in.prefetch(offset)
 	}
@@ -194,5 +199,5 @@ func (k *kernel) prefetchShare(in instructions, end string) {
 	in.nextShare()
 }
 
-// wholeShare is what an inner loop prefetches if there is only one pass.
+// wholeShare returns the bytes that one inner loop prefetches if the kernel makes only one pass over the panel.
 func (k *kernel) wholeShare() int { return unrolled * k.bytesRead() }

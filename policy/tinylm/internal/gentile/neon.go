@@ -1,6 +1,6 @@
 package main
 
-// arm spells a kernel for NEON. Its general registers:
+// arm writes a matrix kernel for NEON. Its general registers:
 //
 //	R0, R1      the first token of the pass in y and in x
 //	R2, R3      the bytes of a row of y and of x
@@ -12,7 +12,7 @@ type arm struct{ *kernel }
 
 func newARM(k *kernel) instructions { return arm{k} }
 
-// Go's assembler does not know these instructions, so they are written as words.
+// Go's assembler does not know these NEON instructions, so they are written as their 32-bit encodings.
 const (
 	fadd = 0x4e20d400 // FADD Vd.4S, Vn.4S, Vm.4S
 	fmul = 0x4f809000 // FMUL Vd.4S, Vn.4S, Vm.S[0]
@@ -124,7 +124,7 @@ func (a arm) multiply(token int) {
 }
 
 func (a arm) addSums(tokens int) {
-	a.emitf("MOVD R0, R9") // rowsOfSum is used up
+	a.emitf("MOVD R0, R9") // the register of rowsOfSum is free at this point
 	for token := range tokens {
 		if token > 0 {
 			a.emitf("ADD R2, R9")

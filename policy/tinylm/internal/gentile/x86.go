@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// x86 spells a kernel for SSE2, AVX2 or AVX-512. Its general registers:
+// x86 writes a matrix kernel for SSE2, AVX2 or AVX-512. Its general registers:
 //
 //	DI, R11            the first token of the pass in y and in x
 //	R12, R9            the bytes of a row of y and of x
@@ -156,7 +156,8 @@ func (a x86) multiply(token int) {
 	}
 	suffix := ""
 	if a.isAVX512() && !indexed {
-		// This saves an instruction and costs a load. With every second token, neither holds up the arithmetic.
+		// A broadcast from memory inside the instruction saves an instruction and costs a load. Used for every second
+		// token, neither instructions nor loads hold up the arithmetic.
 		suffix = ".BCST"
 	} else {
 		a.broadcast(input, a.input())
@@ -174,7 +175,7 @@ func (a x86) multiply(token int) {
 }
 
 func (a x86) addSums(tokens int) {
-	a.emitf("MOVQ DI, CX") // rowsOfSum is used up
+	a.emitf("MOVQ DI, CX") // the register of rowsOfSum is free at this point
 	for token := range tokens {
 		if token > 0 {
 			a.emitf("ADDQ R12, CX")
@@ -187,7 +188,7 @@ func (a x86) addSums(tokens int) {
 
 func (a x86) addTo(address string, sum int) {
 	total := address
-	if a.isSSE() { // its arithmetic reads only aligned memory
+	if a.isSSE() { // the arithmetic of SSE can read only aligned memory
 		total = a.vector(a.input())
 		a.move(address, total)
 	}
