@@ -9,7 +9,8 @@ import (
 	"focus/rollout"
 )
 
-// AgentCredit is the credit of an edge for the turns of one agent. Its fields are as in [Checkpoint].
+// AgentCredit has the advantages and weights that one agent's turns get on an edge of a tree. Its fields mean the same
+// as in [Checkpoint].
 type AgentCredit struct {
 	Advantages []float64
 	Weight     float64
@@ -17,7 +18,7 @@ type AgentCredit struct {
 	LeftOut    string
 }
 
-// weightOf returns the weight of a turn of the edge.
+// weightOf returns the training weight of the turn with this index on the edge.
 func (c AgentCredit) weightOf(turn int) float64 {
 	if c.Weights != nil {
 		return c.Weights[turn]
@@ -27,7 +28,8 @@ func (c AgentCredit) weightOf(turn int) float64 {
 
 func (c AgentCredit) masks(turn int) bool { return c.Weights != nil && c.Weights[turn] == 0 }
 
-// RolloutReward returns the reward of the whole rollout. That is Reward, unless its agents have their own.
+// RolloutReward returns the reward of the whole rollout. It equals the row's Reward, unless the rollout's agents have
+// rewards of their own.
 func (s *Sample) RolloutReward() *float64 {
 	if s.Info.AgentRewards != nil {
 		return s.Info.RolloutReward
@@ -35,7 +37,8 @@ func (s *Sample) RolloutReward() *float64 {
 	return s.Reward
 }
 
-// creditOf returns the credit of an edge for a turn.
+// creditOf returns the advantages and weights of an edge that apply to a turn. If agents are scored separately, they
+// belong to the turn's agent.
 func (c Checkpoint) creditOf(t *rollout.Turn) AgentCredit {
 	if c.Agents != nil {
 		return c.Agents[t.AgentName()]
@@ -43,8 +46,8 @@ func (c Checkpoint) creditOf(t *rollout.Turn) AgentCredit {
 	return AgentCredit{Advantages: c.Advantages, Weight: c.Weight, Weights: c.Weights}
 }
 
-// hasSeveralNames reports whether the turns of a tree have more than one name of an agent. One rollout does not
-// tell, because a game can end after the first move.
+// hasSeveralNames reports whether the turns of a tree come from agents with different names. It looks at the whole
+// tree, because one rollout of a game can end after the first move.
 func hasSeveralNames(edges [][]*rollout.Turn) bool {
 	first := ""
 	for _, turns := range edges {
@@ -60,7 +63,8 @@ func hasSeveralNames(edges [][]*rollout.Turn) bool {
 	return false
 }
 
-// scoredState returns the end of the rollout, with the scores that the row of a region has.
+// scoredState returns the final state of the rollout, with the rewards that belong in the training sequence of a
+// region. If agents are scored separately, these are the rewards of the region's agent.
 func (r *rolloutRows) scoredState(region rollout.Region) rollout.State {
 	if r.end.Agents == nil {
 		return r.end.State
@@ -68,7 +72,7 @@ func (r *rolloutRows) scoredState(region rollout.Region) rollout.State {
 	return r.end.State.ScoredAs(region.Turns[0].AgentName())
 }
 
-// nameAgent writes into a row which agent it is, and what the agents of its rollout have earned.
+// nameAgent writes into a row the name of the agent whose turns it has, and the rewards of all agents of its rollout.
 func (r *rolloutRows) nameAgent(s *Sample, region rollout.Region) {
 	name := strings.ToValidUTF8(region.Turns[0].AgentName(), "\uFFFD")
 	if r.severalNames || r.end.Agents != nil {
@@ -77,7 +81,7 @@ func (r *rolloutRows) nameAgent(s *Sample, region rollout.Region) {
 	if r.end.Agents == nil {
 		return
 	}
-	// Rows are compared by this name, so the main agent has it too.
+	// Rows are compared by the name of their agent, so the main agent's rows get a name too.
 	s.Agent = name
 	s.Info.RolloutReward = scored(r.end.State).reward
 	s.Info.AgentRewards = map[string]*float64{}
@@ -92,7 +96,7 @@ func (r *rolloutRows) nameAgent(s *Sample, region rollout.Region) {
 // sameNumber reports whether two numbers are equal, or both missing.
 func sameNumber(x, y *float64) bool { return (x == nil) == (y == nil) && (x == nil || *x == *y) }
 
-// scoresAgree reports whether a row has the scores that the first row of its rollout gives it.
+// scoresAgree reports whether a row's rewards match what the first row of its rollout says about them.
 func scoresAgree(s, first *Sample) bool {
 	if first.Info.AgentRewards == nil {
 		return s.Info.AgentRewards == nil && equalScores(s, first)
@@ -102,7 +106,7 @@ func scoresAgree(s, first *Sample) bool {
 		maps.EqualFunc(s.Info.AgentRewards, first.Info.AgentRewards, sameNumber)
 }
 
-// writeRewards prints the rewards of a rollout for a person. rows are all its rows.
+// writeRewards prints the rewards of a rollout for a person. rows are all training sequences of the rollout.
 func writeRewards(b *strings.Builder, rows []*Sample) {
 	first := rows[0]
 	if first.Info.AgentRewards == nil {

@@ -12,15 +12,16 @@ import (
 	"focus/rollout"
 )
 
-// arrayType is an entry of the column `arrays`.
+// arrayType is the Arrow type of an entry of the column `arrays`.
 var arrayType = arrow.StructOf(
 	arrow.Field{Name: "name", Type: text},
 	// dtype: NumPy's name for the numbers in data, which are little-endian.
 	arrow.Field{Name: "dtype", Type: text},
-	// shape: the number of rows, and then the shape of a row.
+	// shape: the number of rows of the array, and then the shape of one row.
 	arrow.Field{Name: "shape", Type: listOf(i32)},
 	arrow.Field{Name: "data", Type: arrow.BinaryTypes.Binary},
-	// offsets: empty unless the rows are sets. Row i then has the numbers from offsets[i] to offsets[i+1].
+	// offsets: empty unless each row of the array is a set, as in a sampling mask. Row i then has the numbers from
+	// offsets[i] to offsets[i+1].
 	arrow.Field{Name: "offsets", Type: listOf(i32)},
 )
 
@@ -31,7 +32,7 @@ func (c *cursor) arrays(s *Sample) {
 	entries := c.list().(*array.StructBuilder)
 	for _, name := range s.Arrays.Names() {
 		if name == rollout.ArrayTeacherLogprobs {
-			continue // it has a column of its own
+			continue // the teacher's logprobs have a column of their own
 		}
 		a, _ := s.Arrays.Whole(name, s.Len())
 		shape := shapeOf(a)
@@ -66,7 +67,7 @@ func reserveArrays(b *array.RecordBuilder, rows []*Sample) {
 	}
 }
 
-// shapeOf returns the number of rows and the shape of a row.
+// shapeOf returns the number of rows of an array, followed by the shape of one row.
 func shapeOf(a rollout.Array) []int32 {
 	shape := []int32{int32(a.Len())}
 	for _, d := range a.Shape {
@@ -101,7 +102,8 @@ func (s *scan) arrays(n int) rollout.Arrays {
 			}
 		}
 		a.Data = bytes.Clone(f.must().(*array.Binary).Value(i))
-		// The file does not say which arrays are of the prompt. Only those lack the row of the last token.
+		// The file does not say which arrays cover the prompt too. They are the only arrays that lack a row for the
+		// last token.
 		a.Prompt = rows == n-1
 		if offsets := f.int32s(); len(offsets) > 0 {
 			a.Ends = offsets[1:]
@@ -115,7 +117,8 @@ func (s *scan) arrays(n int) rollout.Arrays {
 	return out
 }
 
-// withArray appends an array that was read, if it has the rows that its entry states.
+// withArray appends an array that was read from a shard. It records an error unless the array has the stated number of
+// rows, and that number fits the n tokens.
 func (s *scan) withArray(to rollout.Arrays, a rollout.Array, rows, n int) rollout.Arrays {
 	err := a.Check()
 	if err == nil {

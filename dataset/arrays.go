@@ -7,7 +7,8 @@ import (
 	"focus/rollout"
 )
 
-// arraysOf returns the parts of the arrays of a region. They share their bytes with the turns.
+// arraysOf returns the parts of the per-token arrays, such as routed experts, for one training sequence. The parts
+// share their bytes with the turns.
 func arraysOf(region rollout.Region) rollout.Arrays {
 	var out rollout.Arrays
 	for _, t := range region.Turns {
@@ -17,15 +18,15 @@ func arraysOf(region rollout.Region) rollout.Arrays {
 			}
 		}
 	}
-	// The rows of the prompt can come from turns of other regions, such as those before a fold.
+	// An array's rows for the prompt can come from turns of other training sequences, such as the turns before a fold.
 	last := region.Turns[len(region.Turns)-1]
 	if len(last.Arrays) == 0 && last.Begun > 0 && last.Earlier != nil {
 		last = last.Earlier // a last segment without ids had no request, so it has no arrays
 	}
 	for _, name := range last.Arrays.Names() {
-		// A turn has only the rows that no earlier turn had. So the walk goes back, and takes from each
-		// part what lies before the rows found so far. After a fold that keeps the first 100 ids, an
-		// earlier part with 900 rows gives 100, because the others are about ids that are gone.
+		// A turn has only the rows of an array that no earlier turn had. So the walk goes back, and takes from each
+		// part what lies before the rows found so far. After a fold that keeps the first 100 ids, an earlier part with
+		// 900 rows gives 100, because its other rows are about ids that are gone.
 		until := last.Context.Len()
 		for t := last; t != nil; t = t.Earlier {
 			for _, a := range slices.Backward(t.Arrays) {
@@ -60,7 +61,8 @@ func (s *Sample) arrayBytes() int {
 	return size
 }
 
-// checkArrays checks that the parts of each array can be joined, and what is known about its values.
+// checkArrays checks that the parts of each per-token array of a row can be joined. For the teacher's logprobs and the
+// sampling mask, it also checks the values.
 func checkArrays(s *Sample, say say) {
 	for _, name := range s.Arrays.Names() {
 		if !checkArrayParts(s, name, say) {
@@ -80,7 +82,7 @@ func checkArrays(s *Sample, say say) {
 	}
 }
 
-// checkArrayParts reports whether the parts with a name can be joined to one array.
+// checkArrayParts reports whether the parts of the named per-token array can be joined to one array.
 func checkArrayParts(s *Sample, name string, say say) bool {
 	parts := slices.DeleteFunc(slices.Clone(s.Arrays), func(a rollout.Array) bool { return a.Name != name })
 	first, end := parts[0], 0
@@ -110,9 +112,9 @@ func checkArrayParts(s *Sample, name string, say say) bool {
 	return true
 }
 
-// sameRowForm reports whether the rows of two parts fit into one array.
+// sameRowForm reports whether two parts of a per-token array have compatible types and shapes.
 func sameRowForm(a, b rollout.Array) bool {
-	// [rollout.Arrays.Whole] widens uint8 to uint16.
+	// The types uint8 and uint16 may be mixed, because [rollout.Arrays.Whole] widens uint8 to uint16.
 	unsigned := func(a rollout.Array) bool {
 		return a.Ends == nil && (a.Type == rollout.Uint8 || a.Type == rollout.Uint16)
 	}
@@ -120,7 +122,8 @@ func sameRowForm(a, b rollout.Array) bool {
 	return typesFit && slices.Equal(a.Shape, b.Shape) && a.Prompt == b.Prompt && (a.Ends == nil) == (b.Ends == nil)
 }
 
-// checkSamplingMask checks that each set belongs to a sampled token, and has that token.
+// checkSamplingMask checks that each set of ids in the sampling mask belongs to a sampled token, and contains that
+// token.
 func checkSamplingMask(s *Sample, say say) {
 	a, _ := s.Arrays.Whole(rollout.ArraySamplingMask, s.Len())
 	if a.Type != rollout.Int32 || a.Ends == nil {

@@ -11,7 +11,7 @@ import (
 // littleEndian returns the bytes of numbers. They can share memory with v, so do not write to them.
 func littleEndian[T int8 | int32 | float32](v []T) []byte {
 	if endian.IsBigEndian {
-		b, _ := binary.Append(nil, binary.LittleEndian, v) // it fails only for other types
+		b, _ := binary.Append(nil, binary.LittleEndian, v) // Append fails only for types that T cannot be
 		return b
 	}
 	return arrow.GetBytes(v)

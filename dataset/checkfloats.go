@@ -14,8 +14,9 @@ func checkCredit(name string, values []float32, sampled []int8, say say) {
 	checkFloats(name, values, sampled, indexNotFinite, ErrCredit, say)
 }
 
-// checkFloats checks that a column is 0 where nothing was sampled, and that indexBad finds nothing elsewhere.
-// It goes from reply to reply, because package bytes checks a long run much faster than a loop does.
+// checkFloats checks that a per-token column is 0 where nothing was sampled, and that indexBad finds no bad value among
+// the sampled tokens. It goes from reply to reply, because package bytes checks a long run much faster than a loop
+// does.
 func checkFloats(name string, values []float32, sampled []int8, indexBad func([]float32) int, err error, say say) {
 	for at := 0; at < len(values); {
 		from := nextOf(sampled, at, 1)
@@ -32,7 +33,8 @@ func checkFloats(name string, values []float32, sampled []int8, indexBad func([]
 	}
 }
 
-// nextOf returns the first position from at on where a mask has a value, or the length of the mask.
+// nextOf returns the first index, from at on, at which a mask has the value. It returns the length of the mask if there
+// is none.
 func nextOf(mask []int8, at int, value byte) int {
 	if i := bytes.IndexByte(littleEndian(mask[at:]), value); i >= 0 {
 		return at + i
@@ -65,7 +67,7 @@ func firstIfSame(values []float32) []float32 {
 	return values
 }
 
-// finite reports whether x is neither NaN nor infinite: these have all bits of the exponent set.
+// finite reports whether x is neither NaN nor infinite. Both have all bits of the exponent set.
 func finite(x float32) bool {
 	const exponent = 0xff << 23
 	return math.Float32bits(x)&exponent != exponent

@@ -49,8 +49,8 @@ func checkPictures(s *Sample, say say) {
 	}
 }
 
-// joinPictures checks that the rows of a rollout have the same pictures as its edges, in the same places. So
-// rollouts that share an edge share its pictures too.
+// joinPictures checks that the rows of a rollout have the same images, at the same positions, as its edges in the table
+// `nodes`. So rollouts that share an edge share its images too.
 func joinPictures(rows []*Sample, turns []rowTurn, edges []*Node, into *[]*RefusedError) {
 	var inRows, inEdges []PictureSpan
 	at := 0

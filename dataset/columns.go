@@ -2,10 +2,11 @@ package dataset
 
 import "sync"
 
-// spareColumns has the memory of rows that are written. A row is several times as large as its rollout.
+// spareColumns recycles the memory of training sequences that have been written. A sequence takes several times as much
+// memory as its rollout.
 var spareColumns = sync.Pool{New: func() any { return new(columns) }}
 
-// columns is the memory for the lists of one tree that have a value for each token.
+// columns is the memory for the per-token lists, such as ids and masks, of all training sequences of one tree.
 type columns struct {
 	ids    slab[int32]
 	masks  slab[int8]
@@ -23,10 +24,11 @@ func (r Rows) Recycle() {
 	}
 }
 
-// slab hands out the parts of one array. The zero value has none, and allocates each list.
+// slab hands out slices of one large array, to save allocations. The zero value has no array, and allocates each slice.
 type slab[T any] struct {
 	array []T
-	// asked counts the items since the last reset, also those that did not fit.
+	// asked counts the items that were requested since the last reset, including the ones that did not fit into the
+	// array.
 	asked int
 }
 
@@ -42,7 +44,8 @@ func (s *slab[T]) take(n int) []T {
 	return list
 }
 
-// reset ends all lists, and makes room for as many items as they had.
+// reset invalidates all slices that the slab has handed out, and makes its array large enough for as many items as they
+// had.
 func (s *slab[T]) reset() {
 	if s.asked > len(s.array) {
 		s.array = make([]T, s.asked+s.asked/8)

@@ -6,8 +6,8 @@ import "encoding/json"
 // near 1,000 levels, and then a trainer could not read the row at all.
 const maxDepth = 512
 
-// shallow returns JSON as it is or, if it is nested too deep, as the text of the object
-// {"too_deep": "…"}.
+// shallow returns JSON unchanged, unless it is nested too deep. Then it returns the object {"too_deep": "…"}, with the
+// JSON as a string.
 func shallow(raw json.RawMessage) json.RawMessage {
 	if !tooDeep(raw) {
 		return raw

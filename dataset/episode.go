@@ -11,10 +11,11 @@ import (
 
 // EpisodePiece is a part of the episode of a rollout whose context was rewritten. Read it with [Sample.Episode].
 type EpisodePiece struct {
-	// Message is one that no row has in its place, such as the last result before a summary. It is a list of one,
-	// in the form of the column `messages`.
+	// Message is set for a message that no row has in its place, such as the last tool result before a summary. It is a
+	// list of one message, in the form of the column `messages`.
 	Message json.RawMessage `json:"message,omitempty"`
-	// Without it, the piece has the messages of a row of the same rollout, from Start to before End.
+	// If Message is empty, the piece stands for the messages from Start to before End of the row numbered Row in the
+	// same rollout.
 	Row   int32 `json:"row,omitempty"`
 	Start int   `json:"start,omitempty"`
 	End   int   `json:"end,omitempty"`
@@ -39,7 +40,8 @@ func noteEpisode(rows []builtRow, end *rollout.State) error {
 		if reply.Turns[0].Kind() == rollout.SubAgentAction {
 			continue // the main agent has seen neither the reply of a sub-agent nor its results
 		}
-		// What is new before a reply mostly stands right before it in its row. A given reply has no row.
+		// The new messages before a reply mostly stand right before it in its row, so they can be stored as references.
+		// A reply that was given and not sampled has no row.
 		news = slices.Concat(news, reply.Before, []rollout.Message{reply.Message})
 		t := reply.Turns[len(reply.Turns)-1]
 		row := rowOf[t]
@@ -62,7 +64,8 @@ func noteEpisode(rows []builtRow, end *rollout.State) error {
 	return nil
 }
 
-// taskMessages returns those of the column `messages`, if they are the state's own conversation.
+// taskMessages returns the messages in a row's column `messages`, if they are the rollout's own conversation.
+// Otherwise, as for an agent program, the list is empty.
 func (r builtRow) taskMessages(end *rollout.State) (none rollout.List[rollout.Message]) {
 	if r.Sample == nil || r.Messages == nil {
 		return none
@@ -84,7 +87,7 @@ func appendQuote(pieces []EpisodePiece, row int32, at int) []EpisodePiece {
 }
 
 // Episode returns all messages of a rollout up to its last reply, as if no context manager had rewritten them. They
-// have the form of the column `messages`. s is the last row, and rows are those of its rollout. It returns nil if no
+// have the form of the column `messages`. s is the last row, and rows are all rows of its rollout. It returns nil if no
 // manager has rewritten anything, and for a run of a release before 0.5.0. It has no messages of sub-agents.
 func (s *Sample) Episode(rows []*Sample) (messages json.RawMessage, err error) {
 	if s.Info.Volatile == nil || s.Info.Volatile.Episode == nil {

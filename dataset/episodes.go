@@ -18,11 +18,12 @@ type Episode struct {
 	// Row has the columns of the task, and Truth is its ground truth, or nil.
 	Row   map[string]any
 	Truth any
-	// Messages is the whole conversation, which begins with Prompt. For an agent program, it is the main one.
+	// Messages is the whole conversation, which begins with Prompt. For an agent program, it is the main agent's
+	// conversation.
 	Messages []rollout.Message
 	// Prompt has the messages before the first sampled reply.
 	Prompt []rollout.Message
-	// Turns has the replies of all agents in the order of time, without those of folds.
+	// Turns has the replies of all agents in the order of time, without the replies that folds have sampled.
 	Turns []Turn
 	// Answer is the last reply, without its reasoning and its calls.
 	Answer string
@@ -31,18 +32,18 @@ type Episode struct {
 	// Notes are the summaries that the model has written and that were kept. Folds counts the compactions.
 	Notes []string
 	Folds int
-	// Tokens counts the sampled tokens, also those of notes and of other replies to a context manager.
+	// Tokens counts the sampled tokens, including the tokens of notes and of other replies to a context manager.
 	Tokens int
 	// QuestionTokens has the sampled tokens of each question of a context manager. Questions share a list if the main
 	// agent has sampled nothing between them.
 	QuestionTokens [][]int
 	// Reward is nil if the rollout has none.
 	Reward *float64
-	// Rewards has the value of each reward of the job by its name, without its weight. Extras has what each has
+	// Rewards has the value of each reward of the job by its name, without its weight. Extras has what each reward has
 	// returned beside its value.
 	Rewards map[string]*float64
 	Extras  map[string]any
-	// Value is what the value model has said of the finished rollout, or nil.
+	// Value is the value model's estimate for the finished rollout, or nil.
 	Value      *float64
 	StopReason rollout.StopReason
 	// Truncated says that a limit has ended the rollout or cut one of its replies.
@@ -53,22 +54,23 @@ type Episode struct {
 	Branch []int32
 }
 
-// Turn is a whole reply of an [Episode].
+// Turn is one whole reply of the model in an [Episode], with the observations after it.
 type Turn struct {
 	// Message is the reply, and Observations are what the model was told after it.
 	Message      rollout.Message
 	Observations []rollout.Message
-	// Calls has the calls of Message with their results.
+	// Calls has the tool calls of the reply, with their results.
 	Calls []Call
 	// Text is what the policy has sampled, with reasoning and tool calls, and without special tokens. Given is the
 	// text of the reply that was not sampled.
 	Text, Given string
-	// Agent is the name of its agent in a program. Delegated says that a sub-agent of a context manager has replied.
+	// Agent is the name of the agent of an agent program that has replied. Delegated says that a sub-agent of a context
+	// manager has replied.
 	Agent     string
 	Delegated bool
 	// Reward is the environment's reward for this turn.
 	Reward float64
-	// Tokens counts the sampled tokens. Logprobs has one number for each, or is nil if the policy gave none.
+	// Tokens counts the sampled tokens. Logprobs has one number for each token, or is nil if the policy gave none.
 	Tokens   int
 	Logprobs []float32
 	// Segments has one entry for each request that has sampled a part of the reply.
@@ -79,7 +81,7 @@ type Turn struct {
 type Segment struct {
 	Text   string
 	Tokens int
-	// Node is the first node of the tree after it.
+	// Node is the first node of the tree after the segment.
 	Node int32
 }
 
@@ -92,12 +94,12 @@ type Call struct {
 	Result *rollout.Message
 }
 
-// ErrNoEpisode says that the rows of a rollout do not store its episode. Those of a release before 0.6.0 do not, nor
-// those of a [Tree] without Text.
+// ErrNoEpisode says that the rows of a rollout do not store its episode. That is the case for a release before 0.6.0,
+// and for a [Tree] without Text.
 var ErrNoEpisode = errors.New("the rows do not store the episode")
 
-// Episodes iterates over the rollouts that have rows, in the order of the files. It leaves out those that only estimate
-// a value. It holds the rows of one rollout at a time, and stops after an error, such as [ErrNoEpisode].
+// Episodes iterates over the rollouts that have rows, in the order of the files. It leaves out probes, which only
+// estimate a value. It holds the rows of one rollout at a time, and stops after an error, such as [ErrNoEpisode].
 func (r *Run) Episodes() iter.Seq2[*Episode, error] {
 	return func(yield func(*Episode, error) bool) {
 		var reader episodeReader
@@ -111,7 +113,8 @@ func (r *Run) Episodes() iter.Seq2[*Episode, error] {
 			if !row.IsLastRow {
 				continue
 			}
-			// A probe is read too, because it can have the columns of the task for its group.
+			// Read a probe too, although it is not returned, because it can hold the task's columns for its whole
+			// group.
 			e, err := reader.read(rows)
 			if err != nil {
 				yield(nil, fmt.Errorf("read the episode of rollout %s: %w", row.RolloutID, err))

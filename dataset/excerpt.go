@@ -9,11 +9,12 @@ import (
 	"focus/rollout"
 )
 
-// excerptBytes is how much an excerpt keeps of each end of a text. Prompts often begin with the same
+// excerptBytes is how many bytes an excerpt keeps from each end of a long text. Prompts often begin with the same
 // instruction, and then only their ends tell them apart.
 const excerptBytes = 200
 
-// excerpts takes the texts of a tree from a row of its first rollout.
+// excerpts fills the index entry of a tree with short excerpts of its prompt, ground truth and answer, from a row of
+// its first rollout.
 func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 	messages := gjson.ParseBytes(s.Messages).Array()
 	if s.Row == 0 {
@@ -21,14 +22,14 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 		b.excerptFolded = len(s.Info.Turns) > 0 && s.Info.Turns[0].Fold != nil
 	}
 	if s.isUntrainedFold() {
-		return // it stands first, but its question is not the task
+		return // such a row comes first, but its prompt is not the task
 	}
 	// An agent program can ask a helper, such as one for a title, before its main agent begins.
 	replacesHelper := s.Agent == "" && b.excerptAgent != ""
 	if t.Prompt == "" && t.Picture == "" || replacesHelper {
 		prompt := promptOf(messages, int(s.GivenTurns)+s.countReplies(), b.excerptFolded)
 		if !prompt.Exists() && s.GivenTurns > 0 {
-			prompt = gjson.GetBytes(s.Messages, `#(role=="user")`) // a fold has removed given turns
+			prompt = gjson.GetBytes(s.Messages, `#(role=="user")`) // a fold has removed the turns of the prefix
 		}
 		t.Prompt = excerpt(prompt.Get("content").Str)
 		t.Picture = strings.Clone(prompt.Get("pictures.0.sha256").Str)
@@ -47,8 +48,9 @@ func (s *Sample) countReplies() (n int) {
 	return n
 }
 
-// promptOf returns the last message of the user before the last turns of a conversation. Earlier messages
-// of the user are few-shot examples. If it is folded, a manager may have put its own messages right after the task.
+// promptOf returns the task's prompt in a conversation that ends with so many turns: the last user message before these
+// turns. Earlier user messages are few-shot examples. In a folded conversation it skips user messages that a context
+// manager may have put right after the task.
 func promptOf(messages []gjson.Result, turns int, folded bool) gjson.Result {
 	for i := len(messages) - 1; i >= 0; i-- {
 		switch role := rollout.Role(messages[i].Get("role").Str); {
@@ -94,6 +96,6 @@ func excerpt(text string) string {
 		}
 		text = text[:head] + " … " + text[tail:]
 	}
-	// The clone lets go of the row, of which a single word would still be a part.
+	// Clone the result, or a single word would still share the memory of the whole row and keep it alive.
 	return strings.Clone(strings.Join(strings.Fields(text), " "))
 }

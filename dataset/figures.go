@@ -16,7 +16,8 @@ func (s *Sample) role() figures.Role {
 	return figures.Rollout{Scored: s.RolloutReward() != nil, Hinted: s.Info.Hinted, Probe: s.Kind == KindProbe, Apart: s.Info.RewoundTo != nil}.Role()
 }
 
-// countLeftOut counts what the mean leaves out of a part, and its solved tasks.
+// countLeftOut adds one part of a run to the summary's counts: the rollouts that the mean reward leaves out, and the
+// solved tasks.
 func (s *Summary) countLeftOut(p *Part) {
 	tasks := make([]figures.Task, len(p.Trees))
 	for i := range p.Rollouts {
@@ -35,7 +36,7 @@ func (s *Summary) countLeftOut(p *Part) {
 }
 
 func (s Summary) writeLeftOut(w io.Writer) {
-	if s.Unfinished > 0 && s.Tried > 0 { // the success of the rollouts hides these tasks
+	if s.Unfinished > 0 && s.Tried > 0 { // the success rate of the rollouts does not show unfinished tasks
 		_, _ = fmt.Fprintf(w, "solved     %d of %s\n", s.Solved, counted(s.Tried, "task"))
 	}
 	if text := figures.LeftOut(s.LeftOut).Describe(s.Unfinished); text != "" {
@@ -46,7 +47,7 @@ func (s Summary) writeLeftOut(w io.Writer) {
 	}
 }
 
-// markBranches sets Apart and Hinted of the nodes.
+// markBranches marks the nodes at which a separately compared branch or a hinted branch begins.
 func (v *TreeView) markBranches(rows []*Sample) {
 	starts := map[int32]bool{}
 	for _, s := range rows {
@@ -62,8 +63,9 @@ func (v *TreeView) markBranches(rows []*Sample) {
 	}
 }
 
-// earlierStarts finds the branches in rows without [VolatileInfo].ApartAt, which releases before 0.6.0 wrote.
-// All rollouts through the first node of a branch were rewound to a later reply than some rollout through its parent.
+// earlierStarts finds the nodes at which rewound branches begin, in the rows of releases before 0.6.0, which lack
+// [VolatileInfo].ApartAt. All rollouts through the first node of such a branch were rewound to a later reply than some
+// rollout through its parent.
 func (v *TreeView) earlierStarts(rows []*Sample) map[int32]bool {
 	starts := map[int32]bool{}
 	earliest := map[int32]int{}
@@ -85,7 +87,7 @@ func (v *TreeView) earlierStarts(rows []*Sample) map[int32]bool {
 	return starts
 }
 
-// measure sets [NodeView].Expected.
+// measure computes the expected reward at each inner node of the tree, and stores it in [NodeView].Expected.
 func (v *TreeView) measure() {
 	nodes := make([]figures.Node, len(v.Nodes))
 	for i, n := range v.Nodes {
@@ -99,7 +101,7 @@ func (v *TreeView) measure() {
 	}
 }
 
-// writeValue writes the value of a node, and that of the credit if it is another.
+// writeValue prints the expected reward of a node, and also the advantage estimator's value if that differs.
 func (n *NodeView) writeValue(l *line) {
 	if n.Expected == nil {
 		l.number("estimate", n.Value)

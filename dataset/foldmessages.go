@@ -9,27 +9,30 @@ import (
 	"focus/rollout"
 )
 
-// FoldMessages is the conversation of an accepted fold. Read it with [Sample.WithFoldMessages]. It is not in the
-// column `messages`, because that would change the digest and store most of a rollout's text twice.
+// FoldMessages is the conversation of an accepted fold. Read it with [Sample.WithFoldMessages]. The conversation is not
+// in the column `messages`, because that would change the digest and store most of a rollout's text twice.
 type FoldMessages struct {
-	// Messages and Tools are like those columns, but each content is empty.
+	// Messages and Tools have the form of the columns `messages` and `tools`, but the content of each message is empty.
 	Messages json.RawMessage `json:"messages"`
 	Tools    json.RawMessage `json:"tools,omitempty"`
-	// Contents has the pieces of each content.
+	// Contents has, for each message, the pieces that make up its content.
 	Contents [][]FoldPiece `json:"contents"`
 	// Row is the row of the same rollout whose messages are quoted.
 	Row int32 `json:"row"`
-	// Shared is how many messages of that row stand before Messages. It is set for a fold in place.
+	// Shared is how many messages of the quoted row come before Messages. It is set for a fold that continues the
+	// task's own conversation.
 	Shared int `json:"shared,omitempty"`
 }
 
-// FoldPiece is a text, or the content of the message at the position Quote.
+// FoldPiece is a part of the content of a fold's message: a literal Text, or the content of the message at the index
+// Quote in the quoted row.
 type FoldPiece struct {
 	Text  string `json:"text,omitempty"`
 	Quote *int   `json:"quote,omitempty"`
 }
 
-// describeFold stores the conversation of a fold. It refers to the last row with messages.
+// describeFold stores the conversation of a fold in its row. Texts that the last row with messages has too are stored
+// as references.
 func (r *rolloutRows) describeFold(s *Sample, turns []*rollout.Turn) (err error) {
 	c := turns[len(turns)-1].Fold
 	stored := &FoldMessages{Row: r.describedRow}
@@ -54,7 +57,7 @@ func (r *rolloutRows) describeFold(s *Sample, turns []*rollout.Turn) (err error)
 	return err
 }
 
-// sharedWith counts the messages with which both a fold in place and the task turns of its row begin.
+// sharedWith counts the messages at the start of a fold's conversation that equal the task's messages in the same row.
 func (r *rolloutRows) sharedWith(c *rollout.FoldConversation) int {
 	for i, m := range r.described {
 		if i == len(c.Messages) || m.Role != c.Messages[i].Role || m.Content != strings.Join(c.Contents[i], "") {
@@ -64,7 +67,8 @@ func (r *rolloutRows) sharedWith(c *rollout.FoldConversation) int {
 	return len(r.described)
 }
 
-// piece returns a text as an entry of [FoldMessages].Contents.
+// piece returns a text as a [FoldPiece]: a reference if a message of the quoted row has that content, and else the text
+// itself.
 func (r *rolloutRows) piece(text string) FoldPiece {
 	if at := slices.IndexFunc(r.described, func(m rollout.Message) bool { return m.Content == text }); at >= 0 {
 		return FoldPiece{Quote: new(at)}
@@ -72,9 +76,9 @@ func (r *rolloutRows) piece(text string) FoldPiece {
 	return FoldPiece{Text: strings.ToValidUTF8(text, "\uFFFD")}
 }
 
-// WithFoldMessages returns the row of an accepted fold with Messages and Tools. rows are those of its rollout.
-// If a row of the task ends with a fold in place, its messages then go on to the end of that fold.
-// Any other row is returned as it is, and so is a fold of a release before 0.5.0.
+// WithFoldMessages returns the row of an accepted fold with Messages and Tools. rows are all rows of its rollout. If a
+// row of the task ends with a fold in place, its messages then go on to the end of that fold. Any other row is returned
+// as it is, and so is a fold of a release before 0.5.0.
 func (s *Sample) WithFoldMessages(rows []*Sample) (*Sample, error) {
 	if s.Info.Volatile == nil || s.Info.Volatile.Fold == nil {
 		return s, nil
@@ -98,7 +102,7 @@ func (s *Sample) WithFoldMessages(rows []*Sample) (*Sample, error) {
 	return &out, err
 }
 
-// quoted returns the messages of the row to which the fold of s refers, or nil.
+// quoted returns the messages of the row from which a stored fold quotes its texts, or nil if rows lacks that row.
 func (f *FoldMessages) quoted(s *Sample, rows []*Sample) ([]rollout.Message, error) {
 	if f.Shared > 0 {
 		return s.Conversation()

@@ -14,7 +14,8 @@ func (in Inspection) program(b *strings.Builder, last *Sample) {
 		return
 	}
 	if last.StopReason == rollout.StopProgramFailed {
-		// The first line has the exit code and repeats the last line. Tracebacks matter at their end, so nothing is cut.
+		// The first line of the detail has the exit code, and repeats the last line of the output. The output is
+		// printed in full, because the end of a traceback matters most.
 		how, output, _ := strings.Cut(v.FailureDetail, "\n")
 		fmt.Fprintf(b, "  the program crashed: %s\n", oneLine(how))
 		Inspection{}.text(b, output, rollout.PieceObservation)

@@ -11,8 +11,8 @@ import (
 // LargeColumns says how a run stores the large values of a task: its ground truth and each of its columns, from 4 KiB
 // of JSON. It is "repeat", which is also the meaning of "", or "once".
 //
-// With "repeat", each row has them in its info. With "once", each is a file in the folder columns/, named by its hash,
-// and the run has format 6. A [Run] gives whole tasks in both cases.
+// With "repeat", each row has these values in its column `info`. With "once", each value is a file in the folder
+// columns/, named by its hash, and the run has format 6. A [Run] gives whole tasks in both cases.
 type LargeColumns string
 
 const (
@@ -28,7 +28,7 @@ func (l LargeColumns) Validate() error {
 	return nil
 }
 
-// Format returns the format of a new run.
+// Format returns the format version of a new run with this setting.
 func (l LargeColumns) Format() int {
 	if l == largeOnce {
 		return formatOnce
@@ -36,8 +36,8 @@ func (l LargeColumns) Format() int {
 	return FormatVersion
 }
 
-// checkResumed refuses to go on in another way than a run has begun. The digest covers a value that is stored once by
-// its hash, so it would depend on the moment of the change.
+// checkResumed returns an error if a resumed run has another output.large_columns than it began with. The digest covers
+// a value that is stored once by its hash, so it would depend on the moment of the change.
 func (l LargeColumns) checkResumed(m Manifest) error {
 	began := largeRepeated
 	if m.Format == formatOnce {
@@ -49,32 +49,34 @@ func (l LargeColumns) checkResumed(m Manifest) error {
 	return fmt.Errorf("the run has begun with output.large_columns: %s, which cannot change: set that, or start a new run with --reuse", began)
 }
 
-// infoStart begins the column info, and noTask is the zero [TaskInfo] after it.
+// infoStart is the text with which the JSON of the column `info` begins, and noTask is the JSON of a zero [TaskInfo].
 const (
 	infoStart = `{"task":`
 	noTask    = `{"index":0,"seed":0}`
 )
 
-// infoJSON is the column info of a row, in two parts. Rows with a large task share its text.
+// infoJSON is the JSON of a row's column `info`, in two parts, so that rows with a large task can share the task's
+// text.
 type infoJSON struct {
-	// head reaches to the end of the task. It is empty if the task is small, and rest has all.
+	// head is the JSON up to the end of the task, and rest is the remainder. If the task is small, head is empty and
+	// rest has everything.
 	head, rest []byte
 }
 
 func (j infoJSON) len() int { return len(j.head) + len(j.rest) }
 
-// restOf returns the JSON of an info after its task.
+// restOf returns the part of the JSON of a row's info that follows its task.
 func restOf(i Info) ([]byte, error) {
 	i.Task = TaskInfo{}
 	text, err := marshal(i)
 	return bytes.TrimPrefix(text, []byte(infoStart+noTask)), err
 }
 
-// infoEncoder writes the infos of one group. It encodes a large task once.
+// infoEncoder writes the column `info` for the rows of one group. It encodes a large task only once.
 type infoEncoder struct {
-	// cuts says that references take the place of large values.
+	// cuts says that the large values of a task are replaced by references to files.
 	cuts bool
-	// values has the large values that the infos refer to.
+	// values has the large values that the encoded rows refer to.
 	values []largevalue.Value
 
 	task TaskInfo
@@ -106,7 +108,7 @@ func (e *infoEncoder) encode(i Info) (infoJSON, error) {
 
 func (t TaskInfo) isLarge() bool { return len(t.Truth)+len(t.Meta) >= largevalue.Bytes }
 
-// equal is quick for rows that share the memory of their task.
+// equal reports whether two tasks are the same. It is quick for rows that share the memory of their task.
 func (t TaskInfo) equal(o TaskInfo) bool {
 	return t.Family == o.Family && t.Index == o.Index && t.Seed == o.Seed && t.Source == o.Source && t.Draw == o.Draw &&
 		bytes.Equal(t.Truth, o.Truth) && bytes.Equal(t.Meta, o.Meta) && bytes.Equal(t.TemplateKwargs, o.TemplateKwargs)
@@ -123,7 +125,7 @@ func (t TaskInfo) withParts(p largevalue.Task) TaskInfo {
 	return t
 }
 
-// storeValues makes large values durable. Only then may a row name them.
+// storeValues writes the large values of tasks durably to the folder columns/. Only then may a row refer to them.
 func (w *Writer) storeValues(values []largevalue.Value) error {
 	for _, v := range values {
 		if err := w.columns.Put(rollout.Picture{SHA256: v.SHA256, File: v}); err != nil {

@@ -6,10 +6,12 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 )
 
-// loans reads rows without copying their long columns. A row is valid until it is given back.
+// loans reads rows that share the memory of their Arrow batch, so that long columns need no copy. A row is valid until
+// it is given back.
 type loans[R any] struct {
 	decode func(*scan) (*R, error)
-	// batches has the batch of each row that is not given back, oldest first. It is nil for a row that is a copy.
+	// batches has the Arrow batch of each row that has not been given back, oldest first. The entry is nil for a row
+	// that is a copy.
 	batches []arrow.Record
 }
 
@@ -25,7 +27,7 @@ func (l *loans[R]) read(rec arrow.Record, row int) (*R, error) {
 	return decoded, err
 }
 
-// giveBack ends the oldest n rows.
+// giveBack releases the oldest n rows, which must not be used afterwards.
 func (l *loans[R]) giveBack(n int) {
 	for _, rec := range l.batches[:n] {
 		if rec != nil {
@@ -35,5 +37,5 @@ func (l *loans[R]) giveBack(n int) {
 	l.batches = slices.Delete(l.batches, 0, n)
 }
 
-// close ends all rows.
+// close releases all rows, which must not be used afterwards.
 func (l *loans[R]) close() { l.giveBack(len(l.batches)) }

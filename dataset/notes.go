@@ -9,13 +9,14 @@ import (
 	"focus/rollout"
 )
 
-// These folders have a file of notes for a pair of shards. The files only serve reports: they are not in the
-// manifest or the digest, and a run is whole without them.
+// These folders of a run have a JSON file with extra information for each pair of shards. The files only serve reports:
+// they are not in the manifest or the digest, and a run is whole without them.
 const (
 	// unplayedDir has the rollouts that failed before their first turn. Such a rollout has no row, and nodes do not
 	// name their task.
 	unplayedDir = "unplayed"
-	// secondsDir has [Rows].Seconds. In a row, they would make the rows of equal runs differ.
+	// secondsDir has the measured times of rollouts, from [Rows].Seconds. They are kept out of the rows, where they
+	// would make equal runs differ.
 	secondsDir = "seconds"
 )
 
@@ -26,7 +27,8 @@ func notesFile(run, folder string, pair int) string {
 	return filepath.Join(run, folder, fmt.Sprintf("%06d.json", pair))
 }
 
-// writeNotes writes the notes of the open shards, if there are any, and clears them.
+// writeNotes writes the extra information about the trees in the open shards to a folder, if there is any, and clears
+// the map.
 func writeNotes[T any](w *Writer, folder string, notes map[rollout.TreeID]T) error {
 	if len(notes) == 0 {
 		return nil
@@ -42,7 +44,7 @@ func writeNotes[T any](w *Writer, folder string, notes map[rollout.TreeID]T) err
 	return replaceFile(w.cfg.FS, notesFile(w.cfg.Dir, folder, w.manifest.next()), text)
 }
 
-// readNotes returns the notes of a pair of shards, or nil if they cannot be read.
+// readNotes returns the extra information in a folder about the trees of a pair of shards, or nil if it cannot be read.
 func readNotes[T any](r *Run, folder string, pair int) map[rollout.TreeID]T {
 	text, err := os.ReadFile(notesFile(r.Dir, folder, pair))
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 	"focus/rollout"
 )
 
-// noteOutline stores the outline of the episode in the last row. taskRow is nil except for the first rollout of a group.
+// noteOutline stores the outline of a rollout's episode in its last row. taskRow has the columns of the task for the
+// first rollout of a group, and is nil for the others.
 func (r *rolloutRows) noteOutline(rows []builtRow, w *outline.Writer, taskRow json.RawMessage) (err error) {
 	if w.Text == nil {
 		return nil
@@ -38,11 +39,12 @@ func (r *rolloutRows) noteOutline(rows []builtRow, w *outline.Writer, taskRow js
 	return err
 }
 
-// inRows is the [outline.Form] that refers to the rows of a rollout.
+// inRows is the [outline.Form] that stores an episode as references to the messages and turns in the rollout's rows.
 type inRows struct {
 	messages [][]rollout.Message
 	turns    map[*rollout.Turn]outline.Segment
-	// byText finds a message. It is built on demand, because the last row mostly has all of them in order.
+	// byText finds a message in the rows by its text. It is built on demand, because the last row mostly has all
+	// messages in order.
 	byText map[messageText]outline.Piece
 }
 
@@ -73,7 +75,7 @@ func (f *inRows) Pieces(messages []rollout.Message) []outline.Piece {
 	return pieces
 }
 
-// find returns a piece of one message.
+// find returns a reference to a message in the rollout's rows, or the message itself if no row has it.
 func (f *inRows) find(m *rollout.Message) outline.Piece {
 	if f.byText == nil {
 		f.byText = map[messageText]outline.Piece{}
@@ -89,7 +91,7 @@ func (f *inRows) find(m *rollout.Message) outline.Piece {
 	return outline.Literal(*m)
 }
 
-// has reports whether a message of a row has the same JSON as m.
+// has reports whether the message at a position of a row would have the same JSON as m.
 func (f *inRows) has(row, at int, m *rollout.Message) bool {
 	if at >= len(f.messages[row]) {
 		return false
@@ -106,7 +108,8 @@ func (f *inRows) has(row, at int, m *rollout.Message) bool {
 // longestColumn is the size in bytes up to which a column of a task is stored. The tests of a code task can have 100 MB.
 const longestColumn = 64 << 10
 
-// pictureStarts are a data URL, and the first bytes of PNG, JPEG, GIF and WebP in base64.
+// pictureStarts are the ways in which a JSON string with an image begins: a data URL, or the first bytes of PNG, JPEG,
+// GIF and WebP in base64.
 var pictureStarts = []string{`"data:image`, `"iVBORw0KGg`, `"/9j/`, `"\/9j\/`, `"R0lGOD`, `"UklGR`}
 
 // storedColumns returns the row of a task without large columns, pictures and the files of a task folder. It is nil
@@ -117,10 +120,10 @@ func storedColumns(t *rollout.Task) json.RawMessage {
 	}
 	limit := longestColumn
 	for _, m := range t.Messages {
-		limit += len(`\u0000`) * len(m.Content) // so a prompt always fits
+		limit += len(`\u0000`) * len(m.Content) // raise the limit so that the prompt always fits, even if each byte is escaped
 	}
 	var members []string
-	for name, value := range gjson.Parse(unsafe.String(&t.Row[0], len(t.Row))).ForEach { // ParseBytes would copy it
+	for name, value := range gjson.Parse(unsafe.String(&t.Row[0], len(t.Row))).ForEach { // ParseBytes would copy the row
 		if len(value.Raw) <= limit && name.Str != taskfolder.Column && isStorable(value.Raw) {
 			members = append(members, name.Raw+":"+value.Raw)
 		}

@@ -28,12 +28,12 @@ func (p PictureSpan) Picture() rollout.Picture {
 	return rollout.Picture{SHA256: p.SHA256, Width: int(p.Width), Height: int(p.Height)}
 }
 
-// spanOf returns the entry of a picture whose ids have moved by shift.
+// spanOf returns the entry of the column `pictures` for an image, with its position moved by shift tokens.
 func spanOf(p rollout.PictureSpan, shift int) PictureSpan {
 	return PictureSpan{SHA256: p.SHA256, Start: int32(p.Start + shift), Length: int32(p.End - p.Start), Width: int32(p.Width), Height: int32(p.Height)}
 }
 
-// pictureSource gives a picture its bytes.
+// pictureSource attaches the bytes to an image that is known only by its hash.
 type pictureSource interface {
 	Attach(rollout.Picture) rollout.Picture
 }
@@ -52,7 +52,7 @@ func (f pictureFiles) add(p rollout.Picture) {
 	}
 }
 
-// attach returns p with its bytes, if the row knows where they are.
+// attach returns an image with its bytes, if the row knows where they are stored.
 func (s *Sample) attach(p rollout.Picture) rollout.Picture {
 	if s.source == nil {
 		return p
@@ -60,8 +60,8 @@ func (s *Sample) attach(p rollout.Picture) rollout.Picture {
 	return s.source.Attach(p)
 }
 
-// Tokens returns the ids of the row with their pictures. In a row from [Build] or from a [Run], the pictures have
-// their bytes. Only a row from Build knows their marks.
+// Tokens returns the ids of the row with their pictures. In a row from [Build] or from a [Run], the pictures have their
+// bytes. Only a row from Build knows the placeholder tokens of each picture.
 func (s *Sample) Tokens() rollout.Tokens {
 	var out rollout.Tokens
 	for i, p := range s.Pictures {
@@ -116,9 +116,10 @@ func (s *Sample) Conversation() ([]rollout.Message, error) {
 	return list, nil
 }
 
-// mayShowPictures is false if no message has a picture. It decodes nothing, so text rows pay almost nothing.
+// mayShowPictures returns false if no message of the row has an image. It decodes nothing, so it costs almost nothing
+// for rows of text.
 func (s *Sample) mayShowPictures() bool {
-	// A search for the whole key would stop at each quotation mark. Brackets are rarer.
+	// Split at brackets, because they are rare. A search for the whole key would stop at each quotation mark.
 	for before := range bytes.SplitAfterSeq(s.Messages, []byte("[")) {
 		if bytes.HasSuffix(before, []byte(`"pictures":[`)) {
 			return true
@@ -127,7 +128,7 @@ func (s *Sample) mayShowPictures() bool {
 	return false
 }
 
-// AllPictures returns each picture of the row's ids and messages once.
+// AllPictures returns the distinct pictures in the row's token ids and in its messages.
 func (s *Sample) AllPictures() []rollout.Picture {
 	var all []rollout.Picture
 	for _, p := range s.Pictures {
@@ -145,14 +146,14 @@ func (s *Sample) AllPictures() []rollout.Picture {
 	return distinct(all)
 }
 
-// Pictures returns each picture that a sample or a node names once. They have their bytes if the rows come from
-// [Build]. For other rows, the run must have the files before [Writer.Write] is called.
+// Pictures returns the distinct pictures that the samples and the nodes name. They have their bytes if the rows come
+// from [Build]. For other rows, the run must have the files before [Writer.Write] is called.
 func (r Rows) Pictures() []rollout.Picture {
 	var all []rollout.Picture
 	for _, s := range r.Samples {
 		all = append(all, s.AllPictures()...)
 	}
-	// A node that the search has left open is in no row.
+	// The nodes can have further images, because a node that the search has left open is in no row.
 	for _, n := range r.Nodes {
 		for _, p := range n.Pictures {
 			all = append(all, r.files.Attach(p.Picture()))
@@ -174,8 +175,8 @@ func distinct(all []rollout.Picture) []rollout.Picture {
 	})
 }
 
-// fillPictures lists the pictures of a row from its tokens. Its messages would be the wrong source: they can
-// have a picture whose ids are not in the row, and a fold has no messages.
+// fillPictures lists the pictures of a row from its tokens. The row's messages would be the wrong source: they can have
+// a picture whose ids are not in the row, and a fold has no messages.
 func (r *rolloutRows) fillPictures(s *Sample, tokens rollout.Tokens) error {
 	if tokens.CutsPicture() {
 		return fmt.Errorf("a picture has lost some of its ids: %w", ErrPicture)

@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 )
 
-// pictureType is an entry of the column `pictures`; see [PictureSpan].
+// pictureType is the Arrow type of an entry of the column `pictures`; see [PictureSpan].
 var pictureType = arrow.StructOf(
 	arrow.Field{Name: "sha256", Type: text},
 	arrow.Field{Name: "start", Type: i32},
@@ -16,7 +16,7 @@ var pictureType = arrow.StructOf(
 	arrow.Field{Name: "height", Type: i32},
 )
 
-// pictureBytes is the size of an entry in a batch.
+// pictureBytes is the size in bytes of one entry of the column `pictures` in an Arrow batch.
 const pictureBytes = 4 + 64 + 4*4
 
 func (c *cursor) pictures(spans []PictureSpan) {
@@ -31,7 +31,7 @@ func (c *cursor) pictures(spans []PictureSpan) {
 	}
 }
 
-// pictures reads the column of a row with n ids. Older formats do not have it.
+// pictures reads the column `pictures` of a row with n token ids. Older formats do not have that column.
 func (s *scan) pictures(n int) []PictureSpan {
 	if !s.has(picturesColumn) {
 		return nil
@@ -48,14 +48,15 @@ func (s *scan) pictures(n int) []PictureSpan {
 		out = append(out, PictureSpan{SHA256: f.text(), Start: f.int32(), Length: f.int32(), Width: f.int32(), Height: f.int32()})
 		s.err = f.err
 	}
-	// Those who read a row cut its ids at these positions.
+	// Check the positions now, because the readers of a row slice its token ids at them.
 	if err := checkPictureSpans(out, n); err != nil && s.err == nil {
 		s.err = fmt.Errorf("%w: %w", err, ErrPicture)
 	}
 	return out
 }
 
-// pictures hashes the column. A row without pictures keeps the hash that it has in format 4.
+// pictures adds the column `pictures` to the hash of a row. A row without pictures keeps the hash that it has in format
+// 4.
 func (h *rowHash) pictures(spans []PictureSpan) {
 	for _, p := range spans {
 		h.text(picturesColumn)

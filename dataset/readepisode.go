@@ -13,15 +13,15 @@ import (
 	"focus/rollout"
 )
 
-// errOutline says that a stored outline refers to something that its rows do not have.
+// errOutline says that the stored outline of an episode refers to something that the rollout's rows do not have.
 var errOutline = fmt.Errorf("%w: info.volatile.outline does not fit the rows", ErrDamaged)
 
-// episodeReader reads the rollouts of a run in order. python/focus_rollouts/_stored.py has the same rules.
+// episodeReader reads the episodes of a run's rollouts in order. python/focus_rollouts/_stored.py has the same rules.
 type episodeReader struct {
 	// columns is the row of the task, which only the first rollout of the group stores.
 	columns json.RawMessage
 	group   rollout.GroupID
-	// row and truth are decoded from columns and task. Episodes share their texts.
+	// row and truth are the decoded columns and ground truth of task. The episodes of a group share their strings.
 	task  TaskInfo
 	row   map[string]any
 	truth any
@@ -66,7 +66,8 @@ func (e *Episode) setRewards(last *Sample, o *outline.Outline) {
 			e.Extras[part.Name] = decoded(part.Extra)
 		}
 	}
-	// With scores for agents, the row has the rewards of its agent.
+	// If agents are scored separately, the row has its own agent's rewards, so take the rewards of the whole rollout
+	// instead.
 	if last.Info.AgentRewards != nil {
 		e.Reward = last.Info.RolloutReward
 		for name := range e.Rewards {
@@ -125,7 +126,8 @@ func messagesOfPieces(rows []*Sample, pieces []outline.Piece) (all []rollout.Mes
 	return all, nil
 }
 
-// withWrittenArguments unpacks the arguments that are stored as a text, because they need not be JSON.
+// withWrittenArguments restores the arguments of tool calls that are stored as a JSON string. They are stored so
+// because the model's arguments need not be valid JSON.
 func withWrittenArguments(calls []rollout.ToolCall) []rollout.ToolCall {
 	calls = slices.Clone(calls)
 	for i, c := range calls {
@@ -189,7 +191,7 @@ func callsWithResults(reply rollout.Message, observations []rollout.Message) (ca
 	for _, c := range reply.ToolCalls {
 		call := Call{Name: c.Name}
 		call.Arguments, _ = decoded(c.Arguments).(map[string]any)
-		// Results without ids answer the calls in their order.
+		// Tool results without ids answer the calls in their order.
 		answers := func(m rollout.Message) bool {
 			return m.Role == rollout.RoleTool && (m.ToolCallID == c.ID || m.ToolCallID == "")
 		}
@@ -202,7 +204,8 @@ func callsWithResults(reply rollout.Message, observations []rollout.Message) (ca
 	return calls
 }
 
-// rowOfTask joins the stored columns of a task with its meta, which has most of those that were too large to store.
+// rowOfTask merges the stored columns of a task with its Meta, which has most of the columns that were too large to
+// store.
 func rowOfTask(columns, meta json.RawMessage) map[string]any {
 	row := map[string]any{}
 	for _, text := range []json.RawMessage{meta, columns} {
@@ -219,7 +222,7 @@ func decoded(text json.RawMessage) (value any) {
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	_ = d.Decode(&value) // it is valid
+	_ = d.Decode(&value) // the JSON was checked above
 	return value
 }
 

@@ -7,14 +7,16 @@ import (
 )
 
 // RewritesOf returns the folds that follow the turns of each row of one rollout. Agent programs and releases before
-// 0.5.0 store none. Their folds follow from the turns and context versions, and have no numbers of tokens.
+// 0.5.0 store none. For them, the folds are inferred from the turns and context versions, and have no numbers of
+// tokens.
 func RewritesOf(rows []*Sample) [][]RewriteInfo {
 	out := make([][]RewriteInfo, len(rows))
 	stored := false
 	for i, s := range rows {
 		if v := s.Info.Volatile; v != nil && len(v.Rewrites) > 0 {
 			stored = true
-			// No digest covers them, so a file can name a turn that the row lacks.
+			// No digest covers the stored folds, so a damaged file can name a turn that the row lacks. Drop such
+			// entries.
 			out[i] = slices.DeleteFunc(slices.Clone(v.Rewrites), func(r RewriteInfo) bool { return r.Turn < NoTurn || r.Turn >= len(s.Info.Turns) })
 		}
 	}
@@ -24,13 +26,14 @@ func RewritesOf(rows []*Sample) [][]RewriteInfo {
 	return out
 }
 
-// inferRewrites adds to out each accepted fold, and each new context version that no such fold explains.
+// inferRewrites finds the folds in rows that store none. It adds to out each accepted fold, and each new context
+// version that no such fold explains.
 func inferRewrites(rows []*Sample, out [][]RewriteInfo) {
 	type position struct {
 		row, turn int
 		version   int32
 	}
-	lastOf := map[string]position{} // each agent has its own versions
+	lastOf := map[string]position{} // each agent has its own context versions
 	for i, s := range rows {
 		last, known := lastOf[s.Agent]
 		if !known {
@@ -50,7 +53,7 @@ func inferRewrites(rows []*Sample, out [][]RewriteInfo) {
 	}
 }
 
-// foldGoesOn reports whether the second row belongs to the fold of the first. That happens if the chat template
+// foldGoesOn reports whether rows[1] continues the fold in rows[0]. A fold needs a second row if the chat template
 // changes an earlier turn of the fold.
 func foldGoesOn(rows []*Sample, version int32) bool {
 	if len(rows) < 2 || rows[1].Agent != rows[0].Agent {
@@ -63,7 +66,7 @@ func foldGoesOn(rows []*Sample, version int32) bool {
 	return false
 }
 
-// contextVersions walks the index and the context version of each turn.
+// contextVersions iterates over the turns of a row, with the index and the context version of each.
 func (s *Sample) contextVersions() iter.Seq2[int, int32] {
 	return func(yield func(int, int32) bool) {
 		span := 0
@@ -85,9 +88,10 @@ type foldPlace struct {
 	number int
 }
 
-// foldPlaces returns the folds of a rollout.
+// foldPlaces returns the position in the tree of each fold of a rollout.
 func foldPlaces(rows []*Sample) (out []foldPlace) {
-	// A number in the rollout would differ between branches, because the rows of untrained folds stand first.
+	// Number the folds after each turn. A number counted over the whole rollout would differ between branches, because
+	// the rows of untrained folds stand first.
 	counts := map[place]int{}
 	for i, rewrites := range RewritesOf(rows) {
 		for _, r := range rewrites {

@@ -14,15 +14,16 @@ import (
 	"focus/internal/picture"
 )
 
-// storedTask is a task that is large or has references. The rows that were read with it share it.
+// storedTask is a task in a run's rows that is large, or refers to large values in files. All rows that were read with
+// this task share one storedTask.
 type storedTask struct {
-	// head is the column info up to the end of the task.
+	// head is the JSON of the column `info` up to the end of the task.
 	head []byte
 	// info is the task as the rows have it.
 	info TaskInfo
-	// whole returns it with the values of its references.
+	// whole returns the task with its references replaced by the large values in the run's files.
 	whole func() (TaskInfo, error)
-	// isCanonical reports whether focus would write the task as head has it.
+	// isCanonical reports whether focus would write exactly the JSON in head for this task.
 	isCanonical func() bool
 }
 
@@ -33,7 +34,8 @@ type taskReader struct {
 	last atomic.Pointer[storedTask]
 }
 
-// read returns the task with which an info begins, or nil for an ordinary one. It keeps no part of text.
+// read returns the task with which the JSON of a row's `info` begins. It returns nil if the task is small and has no
+// references. The result shares no memory with text.
 func (r *taskReader) read(text string) (*storedTask, error) {
 	if r == nil {
 		return nil, nil
@@ -45,7 +47,7 @@ func (r *taskReader) read(text string) (*storedTask, error) {
 		return nil, nil
 	}
 	raw := gjson.Get(text, "task").Raw
-	// The list of references is the last field of a task.
+	// A task with references to large values ends with "]]}", because their list is its last field.
 	if len(raw) < largevalue.Bytes && !strings.HasSuffix(raw, "]]}") {
 		return nil, nil
 	}
@@ -74,7 +76,7 @@ func (t TaskInfo) resolved(dir string) (TaskInfo, error) {
 	return t.withParts(whole), nil
 }
 
-// decodeInfo fills Info from the column. The task has its references.
+// decodeInfo fills Info from the JSON of the column `info`. The task keeps its references to large values unresolved.
 func (s *Sample) decodeInfo(text string) error {
 	if s.task == nil {
 		s.infoText = strings.Clone(text)
@@ -86,7 +88,8 @@ func (s *Sample) decodeInfo(text string) error {
 	return err
 }
 
-// steadyInfo returns what the digest covers of the info of a row that was read.
+// steadyInfo returns the JSON of the part of a row's `info` that the digest covers. The row must have been read from a
+// shard.
 func (s *Sample) steadyInfo() (infoJSON, error) {
 	if s.task == nil {
 		text, err := marshal(s.Info.steady())
@@ -96,7 +99,7 @@ func (s *Sample) steadyInfo() (infoJSON, error) {
 	return infoJSON{s.task.head, rest}, err
 }
 
-// hasCanonicalInfo reports whether focus would write the info of a row as it was read.
+// hasCanonicalInfo reports whether focus would write exactly the JSON that was read for the row's `info`.
 func (s *Sample) hasCanonicalInfo() bool {
 	if s.task == nil {
 		text, err := marshal(s.Info)
@@ -106,7 +109,7 @@ func (s *Sample) hasCanonicalInfo() bool {
 	return err == nil && string(rest) == s.infoText && s.task.isCanonical()
 }
 
-// checkLargeValues reads the files that the rows of a tree name.
+// checkLargeValues checks that the files with the large values that a tree's rows refer to can be read.
 func (p *pair) checkLargeValues(t treeRows) {
 	var checked *storedTask
 	for _, s := range t.samples {

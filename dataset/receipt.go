@@ -8,19 +8,21 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// receipt is what a writer remembers of a shard. A job reads its shards back at its end, and quick
-// hashes then show that bytes are still those whose SHA-256 is known.
+// receipt has the hashes that a writer remembers of a shard. A job verifies its shards at its end, and a quick hash
+// then shows that the bytes are unchanged, so the slow SHA-256 need not be computed again.
 //
 // A receipt only saves work: whatever does not match it gets the full check. Nothing matches the zero receipt.
 type receipt struct {
-	// sha256 and quick are two hashes of the file.
+	// sha256 and quick are two hashes of the shard's file: the one in the manifest, and one that is much faster to
+	// compute.
 	sha256 string
 	quick  xxh3.Uint128
-	// prefixes has the fingerprint of each sample.
+	// prefixes has, for each row of the shard, a quick hash of its prefix hashes and of the tokens that they cover.
 	prefixes []fingerprint
 }
 
-// covers reports whether a file is the one that was written, and whether s describes it.
+// covers reports whether a shard's file is still the one that was written, and whether its entry s in the manifest
+// describes that file.
 func (r receipt) covers(s Shard, f *os.File) bool {
 	if r.sha256 == "" || r.sha256 != s.SHA256 {
 		return false
@@ -30,7 +32,7 @@ func (r receipt) covers(s Shard, f *os.File) bool {
 	return err == nil && n == s.Bytes && h.Sum128() == r.quick
 }
 
-// prefixesOf returns the fingerprint of a sample, or zero.
+// prefixesOf returns the fingerprint of a row of the shard, or zero if the receipt has none.
 func (r receipt) prefixesOf(row int) fingerprint {
 	if row >= len(r.prefixes) {
 		return fingerprint{}
@@ -41,7 +43,8 @@ func (r receipt) prefixesOf(row int) fingerprint {
 // fingerprint is a quick hash of the prefix hashes of a row, and of all that they were computed from.
 type fingerprint = xxh3.Uint128
 
-// fingerprintOf returns the fingerprint of a row without pictures. ids has read the ids before its last turn.
+// fingerprintOf returns the fingerprint of a row without pictures. The hasher ids must already have read the token ids
+// before the row's last turn.
 func fingerprintOf(ids *xxh3.Hasher, turns []TurnInfo) fingerprint {
 	var b []byte
 	for _, t := range turns {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// recycled is the memory of batches that are written or verified. Arrow allocates several times the size
+// recycled is the allocator for the Arrow batches that are written or verified. Arrow allocates several times the size
 // of each batch, and its default allocator leaves all of that to the garbage collector.
 var recycled = &recycler{}
 
@@ -27,7 +27,7 @@ func (r *recycler) Reallocate(size int, b []byte) []byte {
 		r.Free(old)
 	}
 	if size > len(b) {
-		clear(b[len(b):size]) // Arrow writes padding and the places of nulls to the file
+		clear(b[len(b):size]) // clear the new bytes, because Arrow writes padding and the slots of nulls to the file
 	}
 	return b[:size]
 }
@@ -38,7 +38,8 @@ func (r *recycler) Free(b []byte) {
 	}
 }
 
-// uncleared is the allocator of a reader, which fills each buffer before it uses it.
+// uncleared is an Arrow allocator that does not clear its buffers. It is for a reader, which fills each buffer before
+// it uses it.
 type uncleared struct{ *recycler }
 
 func (u uncleared) Allocate(size int) []byte { return u.take(sizeClass(size))[:size] }

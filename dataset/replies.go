@@ -6,9 +6,9 @@ import (
 	"focus/rollout"
 )
 
-// ReplyPositions returns where the reply of each of [Info].Turns is in the row's [Sample.Conversation], or −1.
-// The segments of a reply have the same position. All other messages of the assistant are context in this row.
-// The turns of a fold in place have −1, except in the result of [Sample.WithFoldMessages].
+// ReplyPositions returns, for each of [Info].Turns, the index of its reply in the row's [Sample.Conversation], or −1.
+// The segments of a reply have the same position. All other messages of the assistant are context in this row. The
+// turns of a fold in place have −1, except in the result of [Sample.WithFoldMessages].
 func (s *Sample) ReplyPositions(conversation []rollout.Message) []int {
 	positions := slices.Repeat([]int{-1}, len(s.Info.Turns))
 	turns := s.turnsOfMessages()
@@ -20,7 +20,8 @@ func (s *Sample) ReplyPositions(conversation []rollout.Message) []int {
 	return positions
 }
 
-// turnsOfMessages returns the turns of the row without those of a fold that continues task turns.
+// turnsOfMessages returns the turns that the row's column `messages` shows: all its turns, except a fold that follows
+// task turns in the same row.
 func (s *Sample) turnsOfMessages() []TurnInfo {
 	if at := slices.IndexFunc(s.Info.Turns, func(t TurnInfo) bool { return t.Fold != nil }); at > 0 {
 		return s.Info.Turns[:at]
@@ -28,7 +29,8 @@ func (s *Sample) turnsOfMessages() []TurnInfo {
 	return s.Info.Turns
 }
 
-// lastReplies pairs the turns with the last messages of the assistant, because a row only grows at its end.
+// lastReplies returns the index in a conversation of each turn's reply. It pairs the turns with the last messages of
+// the assistant, because a row only grows at its end.
 func lastReplies(turns []TurnInfo, conversation []rollout.Message) []int {
 	positions := make([]int, len(turns))
 	at := replyBefore(conversation, len(conversation))
@@ -53,15 +55,15 @@ func replyBefore(conversation []rollout.Message, end int) int {
 	return -1
 }
 
-// allReplies reports whether the positions are in order, and each is that of a message of the assistant.
+// allReplies reports whether the positions are in order, and each points to a message of the assistant.
 func allReplies(positions []int, conversation []rollout.Message) bool {
 	return slices.IsSorted(positions) && !slices.ContainsFunc(positions, func(at int) bool {
 		return at < 0 || at >= len(conversation) || conversation[at].Role != rollout.RoleAssistant
 	})
 }
 
-// noteReplies stores the positions of the replies if they do not follow from the row. For example, a program
-// has written a message of the assistant between two replies, or the result of a search into one.
+// noteReplies stores where each reply is in a row's messages, if a reader could not infer that. For example, an agent
+// program has put its own assistant message between two replies, or the result of a search into a reply.
 func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Message) {
 	positions := make([]int, len(turns))
 	for i, t := range turns {
@@ -80,7 +82,8 @@ func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Messa
 	}
 }
 
-// noteSplitReplies marks the rows that share a reply. Their tokens do not tell that from a reply that was cut.
+// noteSplitReplies marks the rows between which one reply is split. From the tokens alone, a reader could not tell that
+// from a reply that was truncated.
 func noteSplitReplies(rows []builtRow) {
 	var before *builtRow
 	for i, row := range rows {
@@ -99,7 +102,7 @@ func noteSplitReplies(rows []builtRow) {
 	}
 }
 
-// volatile returns the part of the info that the digest leaves out, and adds it if there is none.
+// volatile returns the part of the row's `info` that the digest leaves out, and creates it if there is none.
 func (s *Sample) volatile() *VolatileInfo {
 	if s.Info.Volatile == nil {
 		s.Info.Volatile = &VolatileInfo{}

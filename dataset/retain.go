@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// ErrDeleted says that a shard has left its run since the manifest was read; see [Config].MaxBytes.
+// ErrDeleted says that the job has deleted a shard since the manifest was read; see [Config].MaxBytes.
 var ErrDeleted = errors.New("the job has deleted it to stay below output.max_mib")
 
 // commit writes the manifest without the oldest shards that exceed [Config].MaxBytes, and then deletes
@@ -24,8 +24,8 @@ func (w *Writer) commit() error {
 	for w.cfg.MaxBytes > 0 && len(m.Shards) > 0 {
 		s := m.Shards[0]
 		_, number, _ := s.parse()
-		// The samples and the nodes of a tree are in two shards with one number, which go together. The
-		// newest pair always stays, even if it alone is above the limit.
+		// The samples and the nodes of a tree are in two shards with one number, which go together. The newest pair of
+		// shards always stays, even if it alone is above the limit.
 		startsPair := number != deletedPair
 		newest := number == m.next()-1
 		if startsPair && (size <= w.cfg.MaxBytes || newest) {
@@ -50,8 +50,8 @@ func (w *Writer) commit() error {
 	return nil
 }
 
-// bytesWithNotes returns what a shard counts for the limit. The seconds of short rollouts can be as large as their
-// compressed rows, so they count with the nodes.
+// bytesWithNotes returns the bytes that a shard counts against [Config].MaxBytes. The file of measured times counts
+// with the shard of nodes, because for short rollouts it can be as large as their compressed rows.
 func (w *Writer) bytesWithNotes(s Shard) int64 {
 	t, number, _ := s.parse()
 	if w.cfg.MaxBytes <= 0 || t != tableNodes {
@@ -59,7 +59,7 @@ func (w *Writer) bytesWithNotes(s Shard) int64 {
 	}
 	notes, err := os.Stat(notesFile(w.cfg.Dir, secondsDir, number))
 	if err != nil {
-		return s.Bytes // a run is whole without them
+		return s.Bytes // the file of measured times is optional
 	}
 	return s.Bytes + notes.Size()
 }

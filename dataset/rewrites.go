@@ -14,9 +14,11 @@ type RewriteInfo struct {
 	// not sampled a turn yet.
 	Turn   int    `json:"turn"`
 	Effect string `json:"effect"`
-	// Reason says why the manager was called. It is empty if the model has made the rewrite, or an earlier release.
+	// Reason says why the context manager was called. It is empty if the model has made the rewrite with a tool, or if
+	// an earlier release has written the run.
 	Reason string `json:"reason,omitempty"`
-	// Before and After are the tokens of the context, or 0 if they are not known.
+	// Before and After are the lengths of the context in tokens before and after the rewrite, or 0 if they are not
+	// known.
 	Before int `json:"before"`
 	After  int `json:"after"`
 	// Notes says that the policy has written notes, and Cut that a limit has ended them.

@@ -8,19 +8,21 @@ import (
 	"focus/rollout"
 )
 
-// recentIDs is how many ids Verify keeps in memory.
+// recentIDs is how many ids of groups, trees and rollouts Verify keeps in memory.
 const recentIDs = 1 << 14
 
-// errRepeats says that an id came again after it had left the maps, where the other checks look for it.
+// errRepeats says that the id of a group, tree or rollout occurs twice, too far apart for the checks that look only at
+// recent ids.
 var errRepeats = errors.New("an id is in the run twice")
 
-// seen has the ids that a verifier has read: the recent ones in maps, the others as hashes.
+// seen has the ids of the groups, trees and rollouts that a verifier has read: the recent ones in maps, the others as
+// hashes.
 type seen struct {
 	// groups says for each group whether all its rollouts have the same return.
 	groups   map[rollout.GroupID]bool
 	trees    map[rollout.TreeID]bool
 	rollouts map[rollout.RolloutID]bool
-	// limit is the size of the maps at which they are set aside.
+	// limit is the number of recent ids at which they are moved out of the maps.
 	limit int
 	// aside has the hashes of the ids that have left the maps.
 	aside hashsort.Sorter
@@ -32,7 +34,7 @@ func newSeen(limit int) *seen {
 
 func (s *seen) full() bool { return len(s.groups)+len(s.trees)+len(s.rollouts) >= s.limit }
 
-// setAside counts the recent ids in a report and empties the maps.
+// setAside adds the recent ids to the counts of a report, and moves them from the maps to the sorted hashes.
 func (s *seen) setAside(r *Report) {
 	for _, same := range s.groups {
 		r.NoSpread += oneIf(same)
@@ -50,7 +52,7 @@ func moveIDs[ID ~string](to *hashsort.Sorter, kind string, ids map[ID]bool) int 
 	return len(ids)
 }
 
-// distinct returns errRepeats if an id was set aside twice.
+// distinct returns errRepeats if an id was moved out of the maps twice.
 func (s *seen) distinct() error {
 	var last hashsort.Hash
 	var repeats error

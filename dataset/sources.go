@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// SourceLine has the numbers of one source of a mixture. They are counted like those of [Summary].
+// SourceLine has the numbers of one source of a mixture. They are counted as in [Summary].
 type SourceLine struct {
 	Name       string  `json:"name"`
 	Groups     int     `json:"groups"`
@@ -22,7 +22,7 @@ type SourceLine struct {
 	Successes  int     `json:"successes"`
 }
 
-// sourcesOf returns the sources by name, or nil if the run is no mixture.
+// sourcesOf returns the statistics of each source of a mixture, sorted by name, or nil if the run is no mixture.
 func sourcesOf(parts []*Part) []SourceLine {
 	lines := map[string]*SourceLine{}
 	for _, p := range parts {
@@ -79,7 +79,7 @@ func (l SourceLine) text() string {
 	return fmt.Sprintf("%s: %s in %s, %s; %d truncated, %d failed", oneLine(l.Name), counted(l.Rollouts, "rollout"), counted(l.Groups, "group"), reward, l.Truncated, l.Failed)
 }
 
-// taskName names a task for a person. Two sources can have tasks with the same id.
+// taskName names a task for a person. It includes the source, because two sources can have tasks with the same id.
 func taskName(source string, id rollout.TaskID) string {
 	if source == "" {
 		return oneLine(string(id))
@@ -87,8 +87,8 @@ func taskName(source string, id rollout.TaskID) string {
 	return oneLine(source + "/" + string(id))
 }
 
-// Pooled adds up the groups of each task that was played several times, for example in several
-// epochs. Tree, Draw, Part and Members are those of its first group.
+// Pooled adds up the groups of each task that was played several times, for example in several epochs. Tree, Draw, Part
+// and Members come from the task's first group.
 func Pooled(groups []TaskLine) []TaskLine {
 	at := map[[2]string]int{}
 	var out []TaskLine

@@ -45,13 +45,14 @@ func Encode(rows []*Sample) (Encoded, error) {
 	if err := errors.Join(w.Write(record), w.Close()); err != nil {
 		return nil, err
 	}
-	// The schema comes first: a marker and its length, of four bytes each, and then itself.
+	// Cut off the schema and the end mark. The stream begins with a marker and the schema's length, of four bytes each,
+	// and then the schema.
 	b := out.Bytes()
 	return b[8+binary.LittleEndian.Uint32(b[4:]) : len(b)-endOfStream], nil
 }
 
-// Stream returns the parts of an Arrow stream with these record batches. It has the schema of a samples
-// shard, and more keys in its metadata.
+// Stream returns the parts of an Arrow stream with these record batches. The stream has the schema of a shard of
+// `samples`, with the keys in more added to its metadata.
 func Stream(m Metadata, more map[string]string, batches []Encoded) ([][]byte, error) {
 	schema := m.schema(tableSamples, FormatVersion)
 	keys := schema.Metadata().ToMap()

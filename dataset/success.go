@@ -12,10 +12,10 @@ func (m Metadata) SolvedAbove() float64 {
 	return keys.Above
 }
 
-// Success reports whether the reward is above [Metadata.SolvedAbove].
+// Success reports whether the rollout's reward is above [Metadata.SolvedAbove].
 func (e *Entry) Success() bool { return e.success }
 
-// solvedAbove is [Metadata.SolvedAbove] of the run.
+// solvedAbove returns the reward above which a rollout of this run is a success.
 func (p *Part) solvedAbove() float64 {
 	if p.Pair.Samples == nil {
 		return p.at.Nodes.Metadata.SolvedAbove()
@@ -23,7 +23,7 @@ func (p *Part) solvedAbove() float64 {
 	return p.at.Samples.Metadata.SolvedAbove()
 }
 
-// markSuccesses prepares [Entry.Success], which the cache does not keep.
+// markSuccesses computes [Entry.Success] for all rollouts of the part, because the cached index does not store it.
 func (p *Part) markSuccesses() {
 	above := p.solvedAbove()
 	for i := range p.Rollouts {

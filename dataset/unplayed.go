@@ -25,8 +25,8 @@ func (t Tree) unplayed() unplayedTrees {
 	return nil
 }
 
-// Unplayed returns why a rollout of the tree failed before its first turn, or "". Such a rollout has no
-// row, so the exported fields of [Rows] do not have this text.
+// Unplayed returns why a rollout of the tree failed before its first turn, or "". Such a rollout has no row, so no
+// exported field of [Rows] has this text.
 func (r Rows) Unplayed() string {
 	for _, u := range r.unplayed {
 		return u.Error
@@ -34,7 +34,7 @@ func (r Rows) Unplayed() string {
 	return ""
 }
 
-// WithUnplayed returns the rows of a task with the text of [Rows.Unplayed].
+// WithUnplayed returns the rows of a task with why recorded as the result of [Rows.Unplayed].
 func (r Rows) WithUnplayed(t rollout.Task, why string) Rows {
 	if why != "" && len(r.Nodes) > 0 {
 		r.unplayed = unplayedTrees{r.Nodes[0].Tree: {t.ID, t.Source, t.Draw, why}}

@@ -12,7 +12,7 @@ import (
 // notePictures remembers the pictures that the rows of a tree name.
 func (v *verifier) notePictures(t treeRows) {
 	for _, p := range (Rows{Samples: t.samples, Nodes: t.nodes}).Pictures() {
-		// The checks of the row report a text that is no hash.
+		// Skip an invalid hash, which the checks of the row report.
 		if picture.ValidHash(p.SHA256) {
 			sum, _ := hex.DecodeString(p.SHA256)
 			v.pictures.Add(hashsort.Hash(sum))
@@ -20,8 +20,8 @@ func (v *verifier) notePictures(t treeRows) {
 	}
 }
 
-// checkPictureFiles reads each picture that a row names, once. The folder can have others, which belong to the log
-// of replies or to rollouts that were tried again.
+// checkPictureFiles reads each picture that a row names, once. The folder can have other pictures, which belong to the
+// log of replies or to rollouts that were tried again.
 func (v *verifier) checkPictureFiles() error {
 	store := picture.NewStore(v.run.Dir)
 	last := ""

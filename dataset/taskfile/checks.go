@@ -14,19 +14,19 @@ import (
 
 var (
 	mediaColumn = lazyregexp.New(`(?i)^\s*(decoded_)?(image|img|picture|photo|video|audio)s?(_?(\d+|urls?|paths?|files?|data|bytes|base64))?\s*$`)
-	// mediaValue matches files, addresses, base64 and the objects of Hugging Face datasets. It
-	// does not match the name of a container, which coding tasks have in a column "image".
+	// mediaValue matches a value that looks like an image, a video or sound: files, addresses, base64 and the objects
+	// of Hugging Face datasets. It does not match the name of a container, which coding tasks have in a column "image".
 	mediaValue = lazyregexp.New(`(?i)\.(png|jpe?g|gif|webp|bmp|tiff?|svg|mp[34]|avi|mov|webm|wav|flac|ogg)\b|"(https?:|data:|iVBOR|/9j/|bytes":)`)
 	mediaMark  = lazyregexp.New(`<(image|video|audio)[ _]?\d*>|<\|(image|video|audio)\w*\|>`)
 
-	// turnMarks begin a turn in the chat templates of the usual models.
+	// turnMarks are the tokens that begin a turn in the chat templates of the usual models.
 	turnMarks = []string{
 		"<|im_start|>", "<|start_header_id|>", "<|header_start|>", "<start_of_turn>", "[INST]", "<|user|>", "<|assistant|>",
 		"<｜User｜>", "<｜Assistant｜>", "<|start|>", "<|im_user|>", "<|start_of_role|>", "<|START_OF_TURN_TOKEN|>",
 	}
 )
 
-// checkMedia refuses a row whose question needs more than the text and the pictures that its messages have.
+// checkMedia refuses a row whose question needs video, sound or an image that the task's messages do not have.
 func (r *row) checkMedia(messages []rollout.Message) error {
 	if r.config.IgnoreMedia || len(messages) == 0 {
 		return nil
@@ -34,7 +34,8 @@ func (r *row) checkMedia(messages []rollout.Message) error {
 	marks := matches(messages, mediaMark)
 	guessed := r.config.Columns.Pictures == ""
 	forPictures := len(slices.DeleteFunc(slices.Clone(marks), func(mark string) bool { return !strings.Contains(mark, "image") }))
-	// In a set of texts, <image> can be a tag of SVG. Among rows with pictures, it shows that one is missing.
+	// In a data set of texts, <image> can be a tag of SVG. In a data set with images, it shows that this row's image is
+	// missing.
 	if forPictures > 0 && r.marked == nil && (r.setHasPictures || r.config.Columns.pictureNames() != nil) {
 		return r.badCount(forPictures, nil)
 	}
@@ -69,7 +70,8 @@ func (r *row) noteChatTemplate(messages []rollout.Message) {
 	}
 }
 
-// noteTruthAsText warns of a cell of CSV that was probably a list of answers before it was saved.
+// noteTruthAsText warns about a ground truth in CSV that is read as a text, but was probably a list of answers before
+// it was saved.
 func (r *row) noteTruthAsText(name string, truth gjson.Result) {
 	if r.kind == rowfile.Cells && strings.ContainsAny(truth.Str, `"'`) && unquoted(truth).Type == gjson.JSON {
 		r.note(fmt.Sprintf("%s looks like a list or an object, but the cells of CSV are texts; tasks.json_columns: [%[1]s] reads it as JSON", name))

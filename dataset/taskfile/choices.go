@@ -20,9 +20,9 @@ var (
 	usualChoices = []string{"choices", "options", "answer_choices", "endings"}
 	// optionLetter matches the letter that an option begins with: "A. ", "(A)" or "A)".
 	optionLetter = lazyregexp.New(`^\(?([A-Za-z])(\s?\)|[.:]\s)`)
-	// enumeration matches a prompt that counts options.
+	// enumeration matches a prompt that lists options with letters or numbers.
 	enumeration = lazyregexp.New(`(?s)\b[Aa][.):\]].*\b[Bb][.):\]]|\b1[.):]\s.*\b[02][.):]\s|\b0[.):]\s.*\b1[.):]\s`)
-	// pointsAtOption matches a truth that is letters or positions.
+	// pointsAtOption matches a ground truth that names options by their letters or positions, such as "B" or "2".
 	pointsAtOption = lazyregexp.New(`^\W*(([A-Z]{1,4}|[a-z]|\d\d?)\b\W*)+$`)
 )
 
@@ -40,7 +40,8 @@ func (r *row) showChoices(messages []rollout.Message, truth gjson.Result) error 
 		return r.checkUnreadableChoices(name, messages)
 	}
 	r.noteTextOrPosition(options, truth)
-	// A column that the user names is always added. Any other is only a guess.
+	// Options from a column that the user names are always added. Options from any other column are added only if a
+	// guess says that the prompt lacks them.
 	if r.config.Choices != "" || r.guessToAdd(name, options, messages, truth) {
 		messages[last].Content += "\n" + lettered(options)
 	}
@@ -53,7 +54,7 @@ func (r *row) checkUnreadableChoices(name string, messages []rollout.Message) er
 	if name == "" {
 		return nil
 	}
-	// An empty list is no mistake: a data set can mix open questions with those that have options.
+	// An empty list is no mistake: a data set can mix open questions with multiple-choice questions.
 	v := r.get(name)
 	if r.config.Choices != "" && v.Raw != "[]" {
 		return r.bad(fmt.Sprintf("%s is %s", name, clip(v.Raw)), "name a column with a list of texts in tasks.choices")
@@ -77,7 +78,8 @@ func (r *row) noteTextOrPosition(options []string, truth gjson.Result) {
 	}
 }
 
-// guessToAdd reports whether to add options that the user has not asked for, and notes the guess.
+// guessToAdd reports whether to add the options of a multiple-choice question to the prompt, although the user has not
+// asked for that. It records a warning about the guess.
 func (r *row) guessToAdd(name string, options []string, messages []rollout.Message, truth gjson.Result) bool {
 	if len(options) < 2 || r.showsOptions(messages, options, truth) {
 		return false
@@ -94,14 +96,15 @@ func (r *row) guessToAdd(name string, options []string, messages []rollout.Messa
 	return true
 }
 
-// choices returns the options of the row and their column. If each has a column of its own, such
-// as A, B and C, the name is that of the first.
+// choices returns the options of a multiple-choice row and the name of their column. If each option has a column of its
+// own, such as A, B and C, it returns the name of the first.
 func (r *row) choices() (string, []string) {
 	name, v := r.pick(r.config.Choices, usualChoices)
 	if options := optionsOf(unquoted(v)); options != nil {
 		return name, options
 	}
-	// No column has a list, so each option may have a column. The name of the first one ends with "a".
+	// No column has a list of options, so each option may have a column of its own. The name of the first such column
+	// ends with "a".
 	firsts := candidates(r.config.Choices, []string{"A", "option_a", "choice_a", "option A", "opa"})
 	first, _ := r.pick("", firsts)
 	if first == "" {
@@ -128,8 +131,8 @@ func (r *row) choices() (string, []string) {
 	return first, options
 }
 
-// optionsOf reads a list of texts or of objects, an object with such a list under "text" as in ARC,
-// or an object with the keys A, B and so on. It returns nil for all other values.
+// optionsOf reads the options of a multiple-choice question from a list of texts or of objects, an object with such a
+// list under "text" as in ARC, or an object with the keys A, B and so on. It returns nil for all other values.
 func optionsOf(v gjson.Result) []string {
 	if v.IsObject() && !v.Get("text").IsArray() {
 		return byLetter(members(v), "")
@@ -153,7 +156,8 @@ func optionsOf(v gjson.Result) []string {
 	return options
 }
 
-// optionIn returns the text of {"A": text} or of {"label": "A", "text": text}, if it has this letter or none.
+// optionIn returns the text of an option in the form {"A": text} or {"label": "A", "text": text}. It returns nothing if
+// the option has another letter than the given one.
 func optionIn(object gjson.Result, letter string) gjson.Result {
 	r := row{columns: children(object)}
 	// Options get their letters by position. If the first one has the label B, the truth "B" would
@@ -185,8 +189,8 @@ func textsOf(list gjson.Result) (texts []string) {
 	return texts
 }
 
-// showsOptions reports whether the messages have all options, in a form that lets the model give
-// the truth: "Which is larger, 3 or 4?" has both, but does not say which one is B.
+// showsOptions reports whether the messages have all options, of a multiple-choice question, in a form that lets the
+// model give the ground truth. "Which is larger, 3 or 4?" has both options, but does not say which one is B.
 func (r *row) showsOptions(messages []rollout.Message, options []string, truth gjson.Result) bool {
 	var all strings.Builder
 	for _, m := range messages {
@@ -197,12 +201,14 @@ func (r *row) showsOptions(messages []rollout.Message, options []string, truth g
 			return false
 		}
 	}
-	// The model needs letters or numbers only if the truth is one, and is not the text of an option.
+	// The prompt must label the options only if the ground truth is a letter or a number, and is not the text of an
+	// option.
 	needsLabels := pointsAtOption.MatchString(truth.String()) && !slices.Contains(options, truth.Str)
 	return r.template != nil || !needsLabels || enumeration.MatchString(all.String())
 }
 
-// lettered returns one line for each option, with a letter unless all have theirs.
+// lettered returns one line for each option, with the letters A, B and so on in front, unless all options already begin
+// with their letters.
 func lettered(options []string) string {
 	lines := make([]string, len(options))
 	haveLetters := true

@@ -20,28 +20,30 @@ type Config struct {
 	Quotes *bool
 	// System is the system message of each row that has none.
 	System string
-	// PromptOptional says that the environment can write the prompt. If the files have no column for it, their
+	// PromptOptional says that the environment can write the prompt. If the files have no column for the prompt, their
 	// tasks then have only the system message, or no message.
 	PromptOptional bool
-	// Choices is the column with the options that are added to the prompt, or "none". Empty
-	// means that they are added if the row looks like a multiple-choice question without them.
+	// Choices is the column with the options that are added to the prompt, or "none". Empty means that options are
+	// added if the row looks like a multiple-choice question whose prompt lacks them.
 	Choices string
-	// Prefill says whether a last message of the assistant stays in the task, for the model to
-	// continue. Nil means that it is cut off with a note.
+	// Prefill says whether a last message of the assistant stays in the task, for the model to continue. Nil means that
+	// it is cut off, with a warning.
 	Prefill *bool
-	// Solved is the column with a conversation that solves the task. Tasks have it in no other field.
+	// Solved is the column with a conversation that solves the task. The column is removed from all other fields of the
+	// task.
 	Solved string
-	// IgnoreMedia gives the model only the text of rows with pictures, video or sound. Without it, tasks have
-	// their pictures, and a row with video or sound is no task.
+	// IgnoreMedia gives the model only the text of rows with pictures, video or sound. Without it, tasks have their
+	// pictures, and a row with video or sound is refused.
 	IgnoreMedia bool
-	// DownloadPictures fetches a picture that a row gives as an address. Without it, such a row is no task.
+	// DownloadPictures fetches a picture that a row gives as an address. Without it, such a row is refused.
 	DownloadPictures bool
 	// PictureFolder is where relative paths of pictures begin. Empty means the folder of the row's file.
 	PictureFolder string
-	// textParts refuses a message with a picture among its parts. The caller of [Read] has not asked to lose it.
+	// textParts refuses a message that has an image among its parts. [Read] sets it, because its caller has not asked
+	// to drop images.
 	textParts bool
-	// Code says that replies are run against the tests of their row. A prompt that is the text of one
-	// column then also says what form the code must have.
+	// Code says that replies are run against the tests of their row. A prompt that comes from one text column is then
+	// extended to say what form the code must have.
 	Code bool
 	// Terminal says that the tasks are played in a terminal. Paths can then be task folders of Harbor or
 	// Terminal-Bench, and the columns of SWE-bench are known.

@@ -12,8 +12,9 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 )
 
-// hashAsText gives a file of a task folder the hash of its text, if it is UTF-8. The row has a large file of zeros
-// in base64, but that of release 0.3.0 has it as text, and the runs of that release must keep their fingerprint.
+// hashAsText hashes a base64 file of a task folder as if it were stored as text, if its content is UTF-8. Release 0.3.0
+// stored a large file of zeros as text, where the row now has base64, and the runs of that release must keep their
+// fingerprint.
 func hashAsText(file []jsontext.Member) {
 	for i, m := range file {
 		if m.Name != "base64" {
@@ -26,12 +27,13 @@ func hashAsText(file []jsontext.Member) {
 	}
 }
 
-// hashOfText is the hash that [jsontext.Hasher] gives a text, without the whole of it in memory.
+// hashOfText returns the hash that [jsontext.Hasher] gives to a JSON string with this content, without holding the
+// whole content in memory.
 func hashOfText(content io.Reader) (hash uint64, isText bool) {
 	const quote = `"`
 	in := bufio.NewReader(content)
 	sum := xxh3.New()
-	_, _ = sum.WriteString(quote) // a hash takes all
+	_, _ = sum.WriteString(quote) // writing to a hash cannot fail
 	var piece, quoted []byte
 	for {
 		r, size, err := in.ReadRune()

@@ -16,13 +16,13 @@ func (c *Config) folders(path string) (files []*file, err error) {
 		return nil, fmt.Errorf("%s has task folders, and so no subset or split: remove tasks.subset and tasks.split", path)
 	}
 	for _, dir := range dirs {
-		above, _ := filepath.Abs(filepath.Join(dir, "..")) // it only names the family, so an error does no harm
+		above, _ := filepath.Abs(filepath.Join(dir, "..")) // the path only names the task's family, so an error does no harm
 		files = append(files, &file{path: dir, family: filepath.Base(above), folder: true})
 	}
 	return files, err
 }
 
-// needsTerminal explains why a path with task folders has no rows.
+// needsTerminal returns an error that tells the user to set `env: terminal` if a path has task folders, and else nil.
 func needsTerminal(path string) error {
 	if dirs, _ := taskfolder.Find(path); dirs != nil {
 		return fmt.Errorf("%s is a task folder, which needs `env: terminal`", dirs[0])

@@ -18,14 +18,14 @@ import (
 	"focus/internal/lazyregexp"
 )
 
-// indexer finds what a task needs to know about the other rows: their columns, and which have
-// the same id. It only hashes the rows, which is many times faster than making their tasks.
+// indexer finds what a task needs to know about the other rows: their columns, and which rows have the same id. It only
+// hashes the rows, which is many times faster than making their tasks.
 type indexer struct {
 	set    *Set
 	file   *file
 	hasher jsontext.Hasher
 	row    row
-	// columns has the columns of all rows, and inFile those of the current file.
+	// columns has the names of the columns of all rows, and inFile has the columns of the current file.
 	columns map[string]bool
 	inFile  map[string]indexedColumn
 	// current has the columns of the current row.
@@ -34,8 +34,8 @@ type indexer struct {
 	ids []uint64
 }
 
-// indexedColumn has the name of a column in the file and its normalised name,
-// and says what the column may contain.
+// indexedColumn has the name of a column as the file writes it and its normalised name. It says whether the column may
+// hold the task's id or its tools.
 type indexedColumn struct {
 	written, name string
 	id, tools     bool
@@ -71,7 +71,8 @@ func (x *indexer) add(b *batch) error {
 // rowsFromPython matches the temporary file in which the Python package stores tasks that are objects.
 var rowsFromPython = lazyregexp.New(`^python-rows-[0-9a-f]{24}\.jsonl$`)
 
-// familyOfTasks keeps the name of a temporary file out of the rows of a run.
+// familyOfTasks returns the name of the data set that a file's tasks record. It keeps the name of a temporary file out
+// of the rows of a run.
 func familyOfTasks(f *file) string {
 	if rowsFromPython.MatchString(filepath.Base(f.path)) {
 		return "tasks"
@@ -87,8 +88,8 @@ func defaultPictureFolder(path string) string {
 	return filepath.Dir(path)
 }
 
-// members returns the columns of a row, and learns the new ones. It learns nothing from a row
-// that is not JSON.
+// members returns the columns of a row, and adds the names that are new to the index. It adds nothing for a row that is
+// not JSON.
 func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
 	text := unsafe.String(unsafe.SliceData(r.Text), len(r.Text)) // no copy: only clones outlive the row
 	x.hasher.Inner = nil
@@ -127,8 +128,8 @@ func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
 	return members, nil
 }
 
-// lookUp sets x.current, and reports whether all columns are known. Most rows have those of the
-// row before.
+// lookUp finds the columns of a row in the index and stores them in x.current. It reports whether all are known. Most
+// rows have the same columns as the row before.
 func (x *indexer) lookUp(members []jsontext.Member) bool {
 	if slices.EqualFunc(members, x.current, func(m jsontext.Member, c indexedColumn) bool { return m.Name == c.written }) {
 		return true
@@ -144,10 +145,11 @@ func (x *indexer) lookUp(members []jsontext.Member) bool {
 	return true
 }
 
-// maxColumns limits the size of a task, whose Row has the columns of all rows.
+// maxColumns limits the number of distinct columns in a data set. That bounds the size of a task, whose Row has the
+// columns of all rows.
 const maxColumns = 10_000
 
-// addRow adds a row to the fingerprint, and keeps a hash of its id.
+// addRow adds a row to the fingerprint of the data set, and keeps a hash of the row's id.
 func (x *indexer) addRow(kind rowfile.Kind, members []jsontext.Member) {
 	s, r := x.set, &x.row
 	r.columns = r.columns[:0]
@@ -167,8 +169,8 @@ func (x *indexer) addRow(kind rowfile.Kind, members []jsontext.Member) {
 	hash := jsontext.Sum(members)
 	s.fingerprint = jsontext.Chain(s.fingerprint, hash)
 	if s.config.Solved != "" {
-		// A task without an id is named by its other columns. So two rows that differ only in their
-		// solved conversations have the same id, and must be found as a repeat.
+		// A task without an id gets one from its columns, except the solved conversation. So two rows that differ only
+		// in their solved conversations have the same id, and must be found as a repeat.
 		hash = jsontext.Sum(slices.DeleteFunc(slices.Clone(members), func(m jsontext.Member) bool { return sameName(m.Name, s.config.Solved) }))
 	}
 	r.columns = sortMembers(r.columns)
@@ -193,8 +195,8 @@ func (x *indexer) finish() {
 	}
 }
 
-// firstOccurrences returns for each hash the position where it is first, or nil if all differ.
-// Its table has only positions, because a map would need several times the memory.
+// firstOccurrences returns for each hash the index of its first occurrence, or nil if all differ. Its own hash table
+// has only positions, because a map would need several times the memory.
 func firstOccurrences(hashes []uint64) []int32 {
 	table := make([]int32, len(hashes)*3/2+1) // a position plus 1, or 0 for a free slot
 	first := make([]int32, len(hashes))

@@ -34,7 +34,7 @@ func (r *row) messages(items []gjson.Result) (out []rollout.Message, err error) 
 			toolOfCall[call.ID] = call.Name
 		}
 		if kind == "function_call_output" {
-			// Such an item has only the id of its call, and no name of a tool.
+			// A function_call_output has only the id of its call, so look up the name of the tool.
 			m.Name = toolOfCall[m.ToolCallID]
 		}
 		// The items reasoning, function_call, function_call are one reply with two calls. As three
@@ -61,7 +61,7 @@ func (r *row) parseItem(kind string, item gjson.Result) (m rollout.Message, err 
 		return r.parseMessage(item)
 	case kind == "function_call":
 		m.ToolCalls, err = r.parseCalls(item)
-	case item.Get("from").Str == "function_call": // ShareGPT
+	case item.Get("from").Str == "function_call": // the format of ShareGPT
 		m.ToolCalls, err = r.parseCalls(unquoted(item.Get("value")))
 	case kind == "reasoning":
 		m.Reasoning, err = r.parts(item.Get("content"))

@@ -13,10 +13,11 @@ import (
 	"focus/dataset/taskfile/internal/spool"
 )
 
-// blocksInFlight lets the reading of files get ahead of the index.
+// blocksInFlight is how many blocks of rows the reading of files may be ahead of the indexer.
 const blocksInFlight = 32
 
-// bytesInFlight limits these blocks by their size, because a row with pictures is a block of megabytes.
+// bytesInFlight limits the total size of the blocks that are read but not yet stored, because a row with images is a
+// block of megabytes.
 const bytesInFlight = 8 << 20
 
 // errEnough ends the reading after Count rows.
@@ -26,17 +27,18 @@ var errEnough = errors.New("enough rows")
 type batch struct {
 	spool.Block
 	file *file
-	// weight is its part of bytesInFlight.
+	// weight is the number of bytes that this batch counts against bytesInFlight.
 	weight int64
 }
 
 // loader reads the files of a set.
 type loader struct {
 	set *Set
-	// toIndex has the batches that were read, and free those whose memory can be used again.
+	// toIndex has the batches that were read and wait for the indexer. free has the batches whose memory can be used
+	// again.
 	toIndex, free chan *batch
 	inFlight      *semaphore.Weighted
-	// rowsRead counts the rows so far, with those before the offset.
+	// rowsRead counts the rows read so far, including the rows that the offset skips.
 	rowsRead int
 }
 
@@ -161,7 +163,8 @@ func (l *loader) read(ctx context.Context, f *file) error {
 			}
 			full := b
 			b = l.newBatch(f)
-			// Half of the limit lets the next block be read while a large one is stored.
+			// A block counts for at most half of the limit, so that the next block can be read while a large one is
+			// stored.
 			full.weight = min(int64(len(r.Text)), bytesInFlight/2)
 			if err := l.inFlight.Acquire(ctx, full.weight); err != nil {
 				return err
@@ -172,7 +175,7 @@ func (l *loader) read(ctx context.Context, f *file) error {
 	if l.rowsRead == before {
 		l.set.notes.add(f.path, "the file has no rows")
 	}
-	// The last batch is sent also after an error, because errEnough is one.
+	// Send the last batch even after an error, because errEnough only says that enough rows were read.
 	return cmp.Or(send(ctx, l.toIndex, b), err)
 }
 

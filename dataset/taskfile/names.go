@@ -12,7 +12,7 @@ import (
 // lowerName returns the name of a column in lower case, without spaces around it.
 func lowerName(name string) string { return strings.ToLower(strings.TrimSpace(name)) }
 
-// among returns a test for these names in any spelling.
+// among returns a function that reports whether a column's name is one of names, in any spelling.
 func among(names []string) func(string) bool {
 	return func(name string) bool {
 		return slices.ContainsFunc(names, func(other string) bool { return sameName(name, other) })
@@ -21,7 +21,7 @@ func among(names []string) func(string) bool {
 
 func sameName(a, b string) bool { return strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b)) }
 
-// spelling says which columns of a file have their [lowerName] in ids and in Meta. Nil means none.
+// spelling says which column names of a file are put in lower case in task ids and in Meta. Nil means none.
 type spelling func(name string) bool
 
 func (s spelling) of(name string) string {
@@ -53,12 +53,13 @@ func (c *Config) spellingOf(names []string, kind rowfile.Kind) (spelling, error)
 	prompts := heads(c.promptColumns())
 	exactPrompt := slices.ContainsFunc(names, func(name string) bool { return slices.Contains(prompts, name) })
 	if exactPrompt && kind != rowfile.Cells {
-		// The ids of existing runs depend on the names of such a file. None of those runs has read CSV.
+		// Keep the names of such a file as they are, because the task ids of existing runs depend on them. None of
+		// those runs has read CSV.
 		return nil, nil
 	}
 	return func(name string) bool {
 		if ambiguous[lowerName(name)] {
-			return false // one of the two columns would hide the other
+			return false // in lower case, one of the two columns would hide the other
 		}
 		// A file with "Question" and "Answer" gives the same tasks as one with "question" and "answer".
 		// If CSV has the exact name of the prompt, only the columns that tasks are made from change.
@@ -66,7 +67,7 @@ func (c *Config) spellingOf(names []string, kind rowfile.Kind) (spelling, error)
 	}, nil
 }
 
-// usualPrompts returns the names that are tried for the prompt.
+// usualPrompts returns the column names that are tried for the prompt by default.
 func (c *Config) usualPrompts() []string {
 	if c.Code {
 		return slices.Concat(usual.prompt, codetask.Questions)
@@ -77,10 +78,10 @@ func (c *Config) usualPrompts() []string {
 	return usual.prompt
 }
 
-// issueColumn has the issue in a row of SWE-bench.
+// issueColumn is the column of SWE-bench that has the text of the issue.
 const issueColumn = "problem_statement"
 
-// usualIDs returns the names that are tried for the id.
+// usualIDs returns the column names that are tried for the task's id by default.
 func (c *Config) usualIDs() []string {
 	if c.Code {
 		return append(slices.Clip(usual.id), "question_id", "problem_id") // LiveCodeBench, APPS
@@ -91,7 +92,7 @@ func (c *Config) usualIDs() []string {
 	return usual.id
 }
 
-// promptColumns returns the names from which the prompt can come.
+// promptColumns returns the names of the columns from which the prompt can come.
 func (c *Config) promptColumns() []string {
 	return slices.Concat(candidates(c.Columns.Prompt, c.usualPrompts()), parseTemplate(c.Columns.Prompt).columns())
 }
@@ -113,7 +114,7 @@ func heads(names []string) []string {
 	return out
 }
 
-// listed returns the first names, for an error message.
+// listed returns the first 40 names as a list for an error message.
 func listed(names []string) string {
 	const most = 40
 	var out []string

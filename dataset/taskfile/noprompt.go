@@ -18,7 +18,8 @@ func (s *Set) leavesPromptOut() bool {
 	return c.PromptOptional && !named && !slices.ContainsFunc(s.columns, among(heads(c.usualPrompts())))
 }
 
-// checkWithoutPrompt refuses a column that looks like a misspelt prompt, and names those that could hold a question.
+// checkWithoutPrompt checks a row whose prompt the environment writes. It refuses a column whose name looks like a
+// misspelt prompt, and warns about the columns that could hold a question.
 func (r *row) checkWithoutPrompt(from Columns) error {
 	c := r.config
 	hasMeaning := among(heads(slices.Concat(candidates(c.Columns.System, usual.system), candidates(c.Columns.ID, c.usualIDs()), []string{from.Truth})))
@@ -53,7 +54,7 @@ func hasText(v gjson.Result) bool {
 
 func isNumber(text string) bool { return gjson.Valid(text) && gjson.Parse(text).Type == gjson.Number }
 
-// systemAlone returns the messages of a row whose environment writes the prompt.
+// systemAlone returns the messages of a row whose environment writes the prompt: at most a system message.
 func (r *row) systemAlone(from *Columns) []rollout.Message {
 	// Beside "prompt": [], a column such as system_prompt is for the environment, unless the job asks for a system message.
 	if !r.withoutPrompt && r.config.System == "" && r.config.Columns.System == "" {

@@ -7,7 +7,7 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 )
 
-// object returns an object with these members, or nothing if there are none.
+// object returns a JSON object with these members, or nil if there are none.
 func object(members []member, write func([]byte, member) []byte) json.RawMessage {
 	if len(members) == 0 {
 		return nil
@@ -23,7 +23,7 @@ func asWritten(dst []byte, m member) []byte {
 	return append(jsontext.AppendKey(dst, m.name), m.value.Raw...)
 }
 
-// ifOther returns the original of a value only if the normalised one differs.
+// ifOther returns the original JSON of a value if it differs from the normalised JSON, and else nil.
 func ifOther(original, normalised []byte) json.RawMessage {
 	if bytes.Equal(original, normalised) {
 		return nil

@@ -19,8 +19,8 @@ func (c *Config) archiveColumn() string {
 	return ""
 }
 
-// unpacked turns a packed row into the row of its task folder, with the column path as its id. Its other columns
-// stay. Any other row is returned as it is.
+// unpacked turns a row that holds a task folder as an archive into the row of that folder, with the column `path` as
+// its id. Its other columns stay. Any other row is returned as it is.
 func (c *Config) unpacked(r rowfile.Row) rowfile.Row {
 	if !c.Terminal || r.Kind != rowfile.Columnar {
 		return r
@@ -47,7 +47,8 @@ func (c *Config) unpacked(r rowfile.Row) rowfile.Row {
 	return rowfile.Row{Kind: rowfile.Folder, At: r.At, Text: append(text, '}')}
 }
 
-// explainPacked replaces the error about the prompt of a packed row, for which no other column would help.
+// explainPacked replaces the error about a missing prompt if the row holds a task folder as an archive, because naming
+// another column would not help.
 func (r *row) explainPacked(err error) error {
 	if !gjson.Get(r.text, taskfolder.ArchiveColumn).Exists() {
 		return err

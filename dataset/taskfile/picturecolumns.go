@@ -10,23 +10,25 @@ import (
 	"focus/internal/lazyregexp"
 )
 
-// noPictures is the value of [Columns].Pictures that shows those of no column.
+// noPictures is the value of [Columns].Pictures with which the model sees the images of no column.
 const noPictures = "none"
 
 const fixPictureColumns = `name the columns that the model sees in tasks.columns.pictures, in their order, as in "left, right"; none shows no column`
 
 var (
-	// pictureColumn matches the usual names of a column with pictures, and pictureWord other likely ones.
+	// pictureColumn matches the usual names of a column with pictures, and pictureWord matches other names that suggest
+	// pictures.
 	pictureColumn = lazyregexp.New(`(?i)^\s*(decoded_)?(image|img|picture|photo)s?(_?(\d+|urls?|paths?|files?|data|bytes|base64))?\s*$`)
 	pictureWord   = lazyregexp.New(`(?i)image|picture|photo|screenshot|(\b|_)(img|figure|diagram|chart|frame)s?(\b|_|\d)`)
-	// solutionWord matches the name of a picture that tells the answer, and resultWord that of one that may.
+	// solutionWord matches the name of a column whose images reveal the answer, and resultWord the name of a column
+	// whose images may do so.
 	solutionWord = lazyregexp.New(`(?i)solution|answer|explanation|rationale|truth|reward|(\b|_)(gt|sol)(\b|_)`)
 	resultWord   = lazyregexp.New(`(?i)target|label|mask|output|result|expected|reference|annotat|edited|completion|response|chosen|rejected`)
-	// numberedName matches a name such as image_2.
+	// numberedName matches a column name such as image_2.
 	numberedName = lazyregexp.New(`^(.*?)[ _-]?(\d{1,3})$`)
 )
 
-// picturesOf are the pictures at one place of a row.
+// picturesOf has the images in one column of a row, or in one field nested in a column.
 type picturesOf struct {
 	place
 	pictures []*rowPicture
@@ -36,17 +38,17 @@ func (c picturesOf) has(test func(*rowPicture) bool) bool {
 	return slices.ContainsFunc(c.pictures, test)
 }
 
-// number splits a name such as image_2. The number is -1 if the name has none.
+// number splits a column name such as image_2 into its stem and its number. The number is -1 if the name has none.
 func (c picturesOf) number() (stem string, n int) {
 	m := numberedName.FindStringSubmatch(lowerName(c.column))
 	if m == nil {
 		return "", -1
 	}
-	n, _ = strconv.Atoi(m[2]) // it has only digits
+	n, _ = strconv.Atoi(m[2]) // the pattern matches only digits
 	return m[1], n
 }
 
-// isUsual reports whether this is the column that verl and TRL show.
+// isUsual reports whether this is the column `image` or `images`, whose images verl and TRL show to the model.
 func (c picturesOf) isUsual() bool {
 	return sameName(c.column, "images") || sameName(c.column, "image")
 }
@@ -66,7 +68,7 @@ func flattened(columns []picturesOf) (all []*rowPicture) {
 	return all
 }
 
-// pictureNames returns the columns that the job names.
+// pictureNames returns the columns that the job names in tasks.columns.pictures.
 func (c Columns) pictureNames() (names []string) {
 	if c.Pictures == "" || c.Pictures == noPictures {
 		return nil
@@ -87,8 +89,8 @@ func (r *row) namedPictures() (columns []picturesOf) {
 	return columns
 }
 
-// likelyPictures returns the columns whose pictures may belong to the question. wanted is the number of places
-// that the prompt has for them.
+// likelyPictures returns the columns whose pictures may belong to the question. wanted is the number of placeholders
+// for pictures in the prompt.
 func (r *row) likelyPictures(all []picturesOf, wanted int) []picturesOf {
 	var likely, doubtful []picturesOf
 	for _, c := range all {
@@ -103,7 +105,7 @@ func (r *row) likelyPictures(all []picturesOf, wanted int) []picturesOf {
 			doubtful = append(doubtful, c)
 		}
 	}
-	// A mark such as <image> shows that "logo.png" is meant as a picture.
+	// A placeholder such as <image> in the prompt shows that a doubtful value like "logo.png" is meant as an image.
 	if likely == nil && wanted > 0 {
 		return doubtful
 	}
@@ -122,8 +124,8 @@ func (r *row) likelyPictures(all []picturesOf, wanted int) []picturesOf {
 	return likely
 }
 
-// foundColumns groups the pictures by their places. It leaves out those that are placed already, or that are in
-// another part of the task, such as its truth.
+// foundColumns groups the images that were found in a row by their columns. It leaves out images that are in the
+// messages already, or that belong to another part of the task, such as its ground truth.
 func (r *row) foundColumns(from Columns, placed []*rowPicture) (columns []picturesOf) {
 	tools, _ := r.pick(r.config.Columns.Tools, usual.tools)
 	taken := []string{from.Prompt, from.Truth, tools}
@@ -141,7 +143,8 @@ func (r *row) foundColumns(from Columns, placed []*rowPicture) (columns []pictur
 	return columns
 }
 
-// showsItself reports whether a value or the name of its column shows that it is a picture for the model.
+// showsItself reports whether a value is clearly an image for the model to see, judged by the value itself or by the
+// name of its column.
 func (r *row) showsItself(p *rowPicture) bool {
 	if pictureColumn.MatchString(p.top()) || r.pictureColumns[p.path] {
 		return true
@@ -150,12 +153,14 @@ func (r *row) showsItself(p *rowPicture) bool {
 	if r.config.Code || r.config.Terminal {
 		return p.certain && pictureWord.MatchString(p.top())
 	}
-	// The name of a result, as in output_image: "plot.png", says what the model must make.
+	// A column that is named like a result, as in output_image: "plot.png", says what the model must make, and is no
+	// input.
 	named := pictureWord.MatchString(p.top()) && !resultWord.MatchString(p.top())
 	return p.certain || named || p.Exists() && !r.inTemplate(p)
 }
 
-// mayBeMissed reports whether a user may expect the model to see a value that does not show itself.
+// mayBeMissed reports whether a user may expect the model to see a value as an image, although it is not clearly one.
+// Such a value gets a warning.
 func (r *row) mayBeMissed(p *rowPicture) bool {
 	if r.config.Code || r.config.Terminal {
 		return p.certain && p.path == p.top()
@@ -163,16 +168,16 @@ func (r *row) mayBeMissed(p *rowPicture) bool {
 	return p.path == p.top() && !strings.Contains(p.Text, " ") && (!r.inTemplate(p) || p.Exists())
 }
 
-// inTemplate reports whether the prompt has the value as a text, as in "Open {file}".
+// inTemplate reports whether the prompt's template inserts the value as a text, as in "Open {file}".
 func (r *row) inTemplate(p *rowPicture) bool { return among(r.template.columns())(p.path) }
 
-// guessPictures chooses among the likely columns, and notes the guess.
+// guessPictures chooses which of the likely columns have the images for the model, and warns about the guess.
 func (r *row) guessPictures(likely []picturesOf, wanted int) ([]picturesOf, error) {
 	if len(likely) == 0 {
 		return nil, nil
 	}
 	if isSeries(likely) {
-		// Two of a series can be equal, as in "Do these differ?", so none is dropped as a copy.
+		// Two images in numbered columns can be equal, as in "Do these differ?", so none is dropped as a copy.
 		slices.SortStableFunc(likely, func(a, b picturesOf) int {
 			_, first := a.number()
 			_, second := b.number()
@@ -184,7 +189,7 @@ func (r *row) guessPictures(likely []picturesOf, wanted int) ([]picturesOf, erro
 		return likely, r.refuseResult(likely[0])
 	}
 	likely = withoutCopies(likely)
-	// In the forms of verl and TRL, the marks stand for the column images, whatever else the row has.
+	// In the formats of verl and TRL, the placeholders stand for the column `images`, whatever else the row has.
 	if first := likely[0]; len(likely) > 1 && first.isUsual() && !likely[1].isUsual() && len(first.pictures) == wanted {
 		r.noteUnseenPictures(likely[1:])
 		likely = likely[:1]
@@ -202,7 +207,8 @@ func (r *row) guessPictures(likely []picturesOf, wanted int) ([]picturesOf, erro
 	return likely, nil
 }
 
-// refuseResult refuses a column such as target_image. It can be what the model must draw, or what it must find.
+// refuseResult refuses to guess about a column such as target_image. Its image can be what the model must draw, or what
+// it must find.
 func (r *row) refuseResult(c picturesOf) error {
 	if !resultWord.MatchString(c.path) {
 		return nil
@@ -216,7 +222,7 @@ func (r *row) noteUnseenPictures(columns []picturesOf) {
 	}
 }
 
-// learn keeps the columns in which the first rows have pictures.
+// learn remembers that these columns have images, while the first rows of the data set are surveyed.
 func (r *row) learn(columns []picturesOf) {
 	if !r.surveying {
 		return
@@ -226,7 +232,7 @@ func (r *row) learn(columns []picturesOf) {
 	}
 }
 
-// isSeries reports whether the names of all columns differ only in a number.
+// isSeries reports whether the names of all columns differ only in a number, as image_1 and image_2 do.
 func isSeries(columns []picturesOf) bool {
 	first, _ := columns[0].number()
 	return !slices.ContainsFunc(columns, func(c picturesOf) bool {
@@ -235,7 +241,8 @@ func isSeries(columns []picturesOf) bool {
 	})
 }
 
-// withoutCopies drops each column whose pictures another one has too. The usual column comes first.
+// withoutCopies drops each column whose images another column has too. The column `image` or `images` comes first in
+// the result.
 func withoutCopies(columns []picturesOf) (kept []picturesOf) {
 	if len(columns) == 1 {
 		return columns

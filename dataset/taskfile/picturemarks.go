@@ -13,11 +13,11 @@ import (
 	"focus/rollout"
 )
 
-// While a prompt is put together, a picture stands in its text as a number between two fences. The number is
-// a position in row.marked. No row has the fence, because it is not UTF-8.
+// While a prompt is put together, a picture stands in its text as a number between two fence bytes. The number is a
+// position in row.marked. No row has the fence, because it is not UTF-8.
 const (
 	fence = "\xff"
-	// emptyPart stands for {"type": "image"}, whose picture is in a column.
+	// emptyPart stands in a prompt's text for the part {"type": "image"}, whose image is in a column.
 	emptyPart = fence + "?" + fence
 )
 
@@ -26,7 +26,7 @@ var (
 	numberedMark = lazyregexp.New(`<\|?image[ _]?(\d{1,3})\|?>`)
 )
 
-// mark returns the text that stands for pictures.
+// mark returns the internal placeholder that stands for some images while a prompt is put together.
 func (r *row) mark(pictures ...*rowPicture) string {
 	var text strings.Builder
 	for _, p := range pictures {
@@ -36,7 +36,7 @@ func (r *row) mark(pictures ...*rowPicture) string {
 	return text.String()
 }
 
-// markOfPart returns the text that stands for a part of a message's content with a picture.
+// markOfPart returns the internal placeholder for an image part of a message's content.
 func (r *row) markOfPart(part gjson.Result) string {
 	if r.config.IgnoreMedia {
 		return ""
@@ -50,7 +50,8 @@ func (r *row) markOfPart(part gjson.Result) string {
 	return emptyPart
 }
 
-// markOfColumn returns the text that stands for {name} in a template, or "" if the column has no pictures.
+// markOfColumn returns the internal placeholder for the images that {name} inserts in a template, or "" if the column
+// has no images.
 func (r *row) markOfColumn(name string) string {
 	if r.config.IgnoreMedia {
 		return ""
@@ -69,8 +70,8 @@ func (r *row) markOfColumn(name string) string {
 	return r.mark(pictures...)
 }
 
-// showPictures puts the pictures of the row into messages. They are not read yet: see [Set.loadPictures].
-// It returns the columns that they are from.
+// showPictures puts the pictures of the row into messages. Their bytes are not read yet: see [Set.loadPictures]. It
+// returns the columns that the pictures are from.
 func (r *row) showPictures(messages []rollout.Message, from Columns) (string, error) {
 	if r.config.IgnoreMedia || len(messages) == 0 {
 		return "", nil
@@ -87,7 +88,8 @@ func (r *row) showPictures(messages []rollout.Message, from Columns) (string, er
 	return r.placeMarked(messages)
 }
 
-// markCopiedBytes finds the pictures that have got into the text as base64, for example as options of a question.
+// markCopiedBytes replaces images that have got into the prompt's text as base64, for example as options of a question,
+// with placeholders.
 func (r *row) markCopiedBytes(messages []rollout.Message) {
 	for _, p := range r.found {
 		if p.certain && p.Embedded() && count(messages, p.written) > 0 {
@@ -97,7 +99,8 @@ func (r *row) markCopiedBytes(messages []rollout.Message) {
 	}
 }
 
-// markColumns gives the pictures of columns their places. parts is the number of empty parts.
+// markColumns decides where in the messages the images of the row's columns go, and puts placeholders there. parts is
+// the number of parts {"type": "image"} without an image of their own.
 func (r *row) markColumns(messages []rollout.Message, from Columns, parts int) (err error) {
 	plain, numbered := matches(messages, plainMark), matches(messages, numberedMark)
 	wanted := parts
@@ -116,7 +119,8 @@ func (r *row) markColumns(messages []rollout.Message, from Columns, parts int) (
 	case wanted == 0 && numbered != nil:
 		return r.markNumbered(messages, columns, numbered)
 	case wanted == 0 && placed != nil:
-		// The prompt has its pictures in it. A named column that it lacks is still shown.
+		// The prompt already contains its images. A column that the job names is still shown if the prompt lacks its
+		// images.
 		columns = slices.DeleteFunc(columns, func(c picturesOf) bool { return c.isCopyOf(placed) })
 		if guessed {
 			r.noteUnseenPictures(columns)
@@ -161,7 +165,7 @@ func (r *row) badCount(marks int, columns []picturesOf) error {
 		"write one mark for each image, or name the columns with the images in tasks.columns.pictures")
 }
 
-// markBeforeQuestion puts pictures where TRL does: before the first text of the user.
+// markBeforeQuestion puts the placeholders for images where TRL puts images: before the first text of the user.
 func (r *row) markBeforeQuestion(messages []rollout.Message, pictures []*rowPicture) error {
 	i := slices.IndexFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleUser })
 	if i < 0 {
@@ -171,7 +175,8 @@ func (r *row) markBeforeQuestion(messages []rollout.Message, pictures []*rowPict
 	return nil
 }
 
-// markNumbered replaces marks such as <image 2> by the column image_2, or else by the second picture of the row.
+// markNumbered replaces a placeholder such as <image 2> with the image in the column image_2, or else with the second
+// image of the row.
 func (r *row) markNumbered(messages []rollout.Message, columns []picturesOf, marks []string) (err error) {
 	byNumber := map[int][]*rowPicture{}
 	used := map[int]bool{}
@@ -179,7 +184,8 @@ func (r *row) markNumbered(messages []rollout.Message, columns []picturesOf, mar
 		used[numberOf(mark)] = true
 	}
 	if isSeries(columns) {
-		// MMMU also has the pictures of its explanations in these columns. No mark of the question names them.
+		// MMMU also has the images of its explanations in the numbered columns. No placeholder in the question names
+		// them.
 		for _, c := range columns {
 			_, n := c.number()
 			byNumber[n] = c.pictures
@@ -217,11 +223,12 @@ func (r *row) markNumbered(messages []rollout.Message, columns []picturesOf, mar
 }
 
 func numberOf(mark string) int {
-	n, _ := strconv.Atoi(numberedMark.FindStringSubmatch(mark)[1]) // it has only digits
+	n, _ := strconv.Atoi(numberedMark.FindStringSubmatch(mark)[1]) // the pattern matches only digits
 	return n
 }
 
-// pieces splits a text at its pictures. There is one text more than pictures. An empty part is a nil picture.
+// pieces splits a message's text at its image placeholders. There is one text more than images. The image of a part
+// {"type": "image"} is nil.
 func (r *row) pieces(content string) (texts []string, pictures []*rowPicture) {
 	for i, piece := range strings.Split(content, fence) {
 		if i%2 == 0 {
@@ -237,7 +244,7 @@ func (r *row) pieces(content string) (texts []string, pictures []*rowPicture) {
 	return texts, pictures
 }
 
-// markedIn returns the pictures that have their places in messages.
+// markedIn returns the images whose placeholders are in the messages.
 func (r *row) markedIn(messages []rollout.Message) (all []*rowPicture) {
 	for _, m := range messages {
 		_, pictures := r.pieces(m.Content)
@@ -246,7 +253,8 @@ func (r *row) markedIn(messages []rollout.Message) (all []*rowPicture) {
 	return slices.DeleteFunc(all, func(p *rowPicture) bool { return p == nil })
 }
 
-// placeMarked moves the pictures out of the texts, and returns their columns.
+// placeMarked replaces the placeholders in the messages' texts with the images themselves, and returns the names of
+// their columns.
 func (r *row) placeMarked(messages []rollout.Message) (string, error) {
 	if count(messages, fence)/2 > picture.MaxInRollout {
 		return "", r.bad("the row has "+picture.ErrTooMany.Error(), "remove some")
@@ -267,7 +275,8 @@ func (r *row) placeMarked(messages []rollout.Message) (string, error) {
 	return strings.Join(columns, ", "), nil
 }
 
-// withoutMarks returns the text of a message that the model does not get.
+// withoutMarks returns a message's text without its image placeholders. It is for a message that the model does not
+// get.
 func (r *row) withoutMarks(content string) string {
 	texts, _ := r.pieces(content)
 	return strings.Join(texts, "")

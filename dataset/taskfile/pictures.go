@@ -17,8 +17,9 @@ import (
 	"focus/rollout"
 )
 
-// RowsWithPictures returns the positions of some tasks with pictures: those among the [Set.FirstRows], and the first
-// one with a data URL or bytes. A later row can have a path to a picture although it returns nil. Do not change the result.
+// RowsWithPictures returns the positions of some tasks with pictures: all such tasks among the [Set.FirstRows], and the
+// first one with a data URL or bytes. A later row can have a path to a picture even if the result is nil. Do not change
+// the result.
 func (s *Set) RowsWithPictures() []int { return s.withPictures }
 
 // HasOutsidePictures reports whether a task so far had a picture from a file or an address. [Set.Fingerprint] does
@@ -46,8 +47,8 @@ func picturesOfMessages(messages []rollout.Message) iter.Seq[*rollout.Picture] {
 	}
 }
 
-// loadPictures reads and decodes the pictures of a task. That takes far longer than the rest of its row, so it
-// needs no lock.
+// loadPictures reads and decodes the pictures of a task. That takes far longer than the rest of its row, so it runs
+// outside the set's lock.
 func (s *Set) loadPictures(t rollout.Task) error {
 	failed := s.download(t)
 	for p := range picturesOfTask(t) {
@@ -72,7 +73,7 @@ func (s *Set) loadPictures(t rollout.Task) error {
 // downloadsAtOnce is how many pictures of one task are fetched together.
 const downloadsAtOnce = 4
 
-// download fetches the addresses of a task, and returns the error of each picture.
+// download fetches the images that a task gives as URLs, and returns the error of each.
 func (s *Set) download(t rollout.Task) map[*rowPicture]error {
 	if !s.config.DownloadPictures {
 		return nil
@@ -89,7 +90,8 @@ func (s *Set) download(t rollout.Task) map[*rowPicture]error {
 	var group errgroup.Group
 	group.SetLimit(downloadsAtOnce)
 	for i, from := range sources {
-		// Those that have begun go on, so the first error in the row's order does not depend on which ends first.
+		// Start no more downloads after a failure. The running ones go on, so the first error in the row's order does
+		// not depend on which ends first.
 		if failed.Load() {
 			break
 		}
@@ -99,7 +101,7 @@ func (s *Set) download(t rollout.Task) map[*rowPicture]error {
 			return nil
 		})
 	}
-	_ = group.Wait() // errs has them
+	_ = group.Wait() // the errors are in errs
 	bySource := map[*rowPicture]error{}
 	for i, from := range sources {
 		bySource[from] = errs[i]
@@ -115,7 +117,8 @@ func (p *rowPicture) decode() (rollout.Picture, error) {
 	return picture.New(data)
 }
 
-// badPicture names the row in an error about a picture. Such errors end with what to do, after a colon.
+// badPicture adds the row and the column to an error about an image. The text of such an error ends with what to do,
+// after a colon.
 func badPicture(origin string, p *rowPicture, err error) error {
 	reason, fix, found := strings.Cut(err.Error(), ": ")
 	if !found {
@@ -134,11 +137,12 @@ func identityOfFiles(messages []rollout.Message) (hashes string) {
 	return hashes
 }
 
-// longestPictureAsTruth is a length of base64 that a model can still write, so a reward may compare it as a text.
+// longestPictureAsTruth is the longest image in base64 that stays in a ground truth. A model can still write so much,
+// so a reward may compare it as a text.
 const longestPictureAsTruth = 4096
 
-// leaveOutBytes puts hashes in place of pictures in the Meta and the Truth, because every row of a run has these.
-// Row and Original keep the bytes.
+// leaveOutBytes replaces the images in a task's Meta and Truth with their hashes, because every training sequence of a
+// run stores these fields. Row and Original keep the bytes.
 func (r *row) leaveOutBytes(t *rollout.Task) {
 	// The files of a code or terminal task stay in its Meta, because the digests of existing runs cover them.
 	onlyFiles := (r.config.Code || r.config.Terminal) && r.marked == nil && r.kind != rowfile.Columnar
@@ -151,8 +155,8 @@ func (r *row) leaveOutBytes(t *rollout.Task) {
 	}
 }
 
-// firstPictures is how many pixels and bytes of pictures the first rows may have together. That is about 16
-// screenshots, or a third of a second to decode them.
+// firstPictures is how many pixels and bytes of pictures the rows that are checked before a job starts may have
+// together. That is about 16 screenshots, or a third of a second to decode them.
 const firstPictures = 16 << 20
 
 // pictureCost returns the pixels that a task must decode, and the bytes of pictures that it holds.

@@ -17,9 +17,10 @@ import (
 type rowPicture struct {
 	*picturesource.Source
 	place
-	// written is the value as a template would show it.
+	// written is the value as a prompt's template would insert it.
 	written string
-	// certain says that the value is more than a name, such as logo.png, which a task can merely mention.
+	// certain says that the value is surely an image, and not just a name such as logo.png, which a task can merely
+	// mention.
 	certain bool
 }
 
@@ -40,13 +41,13 @@ func (p place) child(key string) place {
 	return p
 }
 
-// under reports whether the value is in a column, at any depth.
+// under reports whether the value is in the named column, at any depth.
 func (p place) under(column string) bool {
 	n := len(column)
 	return sameName(p.path, column) || n < len(p.path) && p.path[n] == '.' && sameName(p.path[:n], column)
 }
 
-// top returns the name of the row's own column.
+// top returns the name of the top-level column that has the value.
 func (p place) top() string {
 	name, _, _ := strings.Cut(p.path, ".")
 	return name
@@ -59,7 +60,7 @@ func (r *row) findPictures() {
 		return
 	}
 	for _, m := range r.columns {
-		// These have the files and tests of a task, and can have many megabytes.
+		// Skip the columns with the files and tests of a task, which can have many megabytes.
 		if m.name == taskfolder.Column || r.config.Code && slices.Contains(bulky, m.name) {
 			continue
 		}
@@ -94,9 +95,9 @@ func (r *row) appendFound(found []*rowPicture, v gjson.Result, at place) []*rowP
 	return found
 }
 
-// guessedPicture returns nil for a text that does not look like a picture.
+// guessedPicture returns a text of a row as a possible image, or nil if the text does not look like one.
 func (r *row) guessedPicture(text string, at place) *rowPicture {
-	// Where other rows have a picture, a damaged one must not pass for a text.
+	// In a column where other rows have an image, a damaged image must not pass for a text.
 	certain := picturesource.IsBase64(text) || r.pictureColumns[at.path] && strings.TrimSpace(text) != ""
 	if certain || picturesource.HasExtension(text) {
 		return r.pictureAt(text, at, certain)
@@ -114,7 +115,7 @@ func (r *row) pictureAt(text string, at place, certain bool) *rowPicture {
 // isImageStruct reports whether a value has the form of Hugging Face's Image: {bytes, path}.
 func isImageStruct(v gjson.Result) (is bool) {
 	for key, field := range v.ForEach {
-		// In a list of files, "bytes" is a size.
+		// In a list of files, "bytes" is a size, so an object with a number is no image.
 		if key.Str != "bytes" && key.Str != "path" || field.Type == gjson.Number {
 			return false
 		}
@@ -125,7 +126,8 @@ func isImageStruct(v gjson.Result) (is bool) {
 
 func (r *row) appendImageStruct(found []*rowPicture, v gjson.Result, at place) []*rowPicture {
 	p := r.imageStruct(v, at)
-	// Sound and other files have the same form. Without bytes or a name, only the column can say what this is.
+	// Sound and other files have the same form {bytes, path}. Without recognisable bytes or a file name, only the
+	// column's name can say that this is an image.
 	p.certain = p.Kind == picturesource.Base64 && p.Text != picturesource.UnknownBytes || picturesource.IsSVG(p.Text) ||
 		picturesource.HasExtension(v.Get("path").Str) || r.pictureColumns[at.path]
 	if p.certain || pictureColumn.MatchString(at.top()) {
@@ -134,7 +136,8 @@ func (r *row) appendImageStruct(found []*rowPicture, v gjson.Result, at place) [
 	return found
 }
 
-// imageStruct reads an Image. As in datasets, its path counts only if it has no bytes.
+// imageStruct reads a value of Hugging Face's type Image. As in the library datasets, its path counts only if it has no
+// bytes.
 func (r *row) imageStruct(v gjson.Result, at place) *rowPicture {
 	data, path := v.Get("bytes"), v.Get("path").Str
 	p := r.pictureAt(picturesource.UnknownBytes, at, true)
@@ -150,10 +153,11 @@ func (r *row) imageStruct(v gjson.Result, at place) *rowPicture {
 	return p
 }
 
-// pictureKeys have the picture in an object of OpenAI, Anthropic, Qwen or transformers.
+// pictureKeys are the keys under which the formats of OpenAI, Anthropic, Qwen and transformers have the image in an
+// object.
 var pictureKeys = []string{"image", "image_url", "source", "url", "data", "base64", "path"}
 
-// picturesIn returns the pictures of a value that is known to have nothing else.
+// picturesIn returns the images in a value that is known to contain only images.
 func (r *row) picturesIn(v gjson.Result, at place) (all []*rowPicture) {
 	v = structured(v)
 	switch {
@@ -225,7 +229,7 @@ func appendWithHashes(dst []byte, v gjson.Result) []byte {
 	case inner.Type != gjson.JSON:
 		return append(dst, v.Raw...)
 	case v.Type == gjson.String:
-		// A value that was stored as a text stays one.
+		// A list or object that the row stored as a JSON string stays a string.
 		if short := string(appendWithHashes(nil, inner)); short != inner.Raw {
 			return jsontext.AppendText(dst, short)
 		}

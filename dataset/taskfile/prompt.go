@@ -20,7 +20,7 @@ import (
 // returned as reply.
 func (r *row) conversation(from *Columns) (out []rollout.Message, reply gjson.Result, err error) {
 	if r.solved.Type != gjson.Null {
-		// A row for supervised training has only its conversation, which then begins with the prompt.
+		// A row for supervised training may have only its solved conversation, which then begins with the prompt.
 		out = r.promptOfSolved()
 		if len(out) > 0 {
 			from.Prompt = r.config.Solved
@@ -75,7 +75,7 @@ func (r *row) userText(text, column string) string {
 // messagesAsText matches the beginning of a list of messages in JSON, or as Python prints it.
 var messagesAsText = lazyregexp.New(`^\s*\[\s*\[?\s*\{\s*["']`)
 
-// prompt returns the text or the list that the messages are made from.
+// prompt returns the text or the list of messages that a row's prompt is made from.
 func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 	given := r.config.Columns.Prompt
 	if r.template != nil {
@@ -111,8 +111,8 @@ func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 
 const fixEmptyPrompt = "write what the policy is asked, or name another column in tasks.columns.prompt"
 
-// pickPrompt finds the column of the prompt. Of the usual columns, an empty one counts only if all are empty:
-// the SWE rows of NeMo Gym have an empty responses_create_params.input beside problem_statement.
+// pickPrompt finds the column of the prompt. Among the default column names, an empty column is chosen only if all are
+// empty: the SWE rows of NeMo Gym have an empty responses_create_params.input beside problem_statement.
 func (r *row) pickPrompt() (string, gjson.Result) {
 	names := r.config.usualPrompts()
 	if r.config.Code {
@@ -162,7 +162,8 @@ func (r *row) noPrompt() error {
 	return r.bad(fmt.Sprintf("the row has no prompt (%s), only the columns %s", strings.Join(wanted, ", "), listed(names)), fix)
 }
 
-// dialogue is [row.conversation] for a list. BFCL has one list of messages for each turn.
+// dialogue returns the first messages of a task whose prompt is a list, as [row.conversation] does. It also reads
+// BFCL's format, which has one list of messages for each turn.
 func (r *row) dialogue(items []gjson.Result, from Columns) (out []rollout.Message, reply gjson.Result, err error) {
 	if items[0].IsArray() && len(items) > 1 {
 		// The later turns are asked only after the model has answered. Joined, they would be another task.
@@ -202,11 +203,11 @@ func (r *row) dialogue(items []gjson.Result, from Columns) (out []rollout.Messag
 	return out[:last], gjson.ParseBytes(jsontext.AppendText(nil, r.withoutMarks(out[last].Content))), nil
 }
 
-// withSystem adds the system message of the row, or else that of the job.
+// withSystem puts the row's system message before the messages, or else the system message of the job.
 func (r *row) withSystem(messages []rollout.Message, from *Columns) []rollout.Message {
 	name, v := r.pick(r.config.Columns.System, usual.system)
 	text := cmp.Or(v.Str, r.config.System)
-	// A system message in the prompt itself wins over both, so that no task has two.
+	// A system message in the prompt itself wins over the row's column and the job's setting, so that no task has two.
 	if text == "" || len(messages) > 0 && messages[0].Role == rollout.RoleSystem {
 		return messages
 	}

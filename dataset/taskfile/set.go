@@ -27,21 +27,22 @@ type Set struct {
 	files  []file
 	// columns has the names of all columns, sorted.
 	columns []string
-	// solvedColumn says that the files have the column of [Config].Solved, which columns leaves out.
+	// solvedColumn says that the files have the column that [Config].Solved names. The field columns leaves it out.
 	solvedColumn bool
-	// firstWithID is the result of [firstOccurrences] for the ids of the rows.
+	// firstWithID has, for each row, the position of the first row with the same id. It is nil if all ids differ.
 	firstWithID []int32
 	fingerprint uint64
 	hasTools    bool
 	notes       notes
-	// firstRows is the result of [Set.FirstRows].
+	// firstRows is the number of rows that are checked before a job starts. See [Set.FirstRows].
 	firstRows int
-	// withPictures is the result of [Set.RowsWithPictures].
+	// withPictures has the positions of some rows with images. See [Set.RowsWithPictures].
 	withPictures []int
 	// firstBase64 is the position of the first row with a data URL, or 0.
 	firstBase64     int
 	outsidePictures atomic.Bool
-	// client downloads pictures. open ends with [Set.Close], or with the context of [Open].
+	// client downloads images. The context open limits the downloads, and ends with [Set.Close] or with the context of
+	// [Open].
 	client *http.Client
 	open   context.Context
 	close  context.CancelFunc
@@ -51,22 +52,22 @@ type Set struct {
 	row  row
 }
 
-// file is one file of a set.
+// file is one file of a data set.
 type file struct {
 	path, family string
-	// folder says that it is a task folder, which is one row.
+	// folder says that the path is a task folder, which counts as one row.
 	folder bool
-	// pictures is the folder where the paths of its pictures begin.
+	// pictures is the folder from which the relative paths of images in this file start.
 	pictures string
 	// key names the list with the rows, if the file is one JSON object.
 	key string
-	// first is the position of its first row in the set.
+	// first is the position of the file's first row in the whole data set.
 	first    int
 	spelling spelling
 }
 
-// Open reads the files once, to count and copy the rows. A damaged or missing file is an error.
-// A row that is no task is an error of [Set.Task] instead. Downloads of pictures end with ctx.
+// Open reads the files once, to count and copy the rows. A damaged or missing file is an error. A row that cannot
+// become a task is an error of [Set.Task] instead. Downloads of pictures end with ctx.
 func Open(ctx context.Context, c Config) (*Set, error) {
 	s := &Set{config: c, client: http.DefaultClient}
 	s.open, s.close = context.WithCancel(ctx)
@@ -83,7 +84,7 @@ func Open(ctx context.Context, c Config) (*Set, error) {
 	return s, nil
 }
 
-// Len returns the number of rows, with those that are no tasks.
+// Len returns the number of rows, including rows that cannot become tasks.
 func (s *Set) Len() int { return s.rows.Len() }
 
 // FirstRows returns how many rows are quick to check before a job starts: 1,000, or fewer if they have pictures.
@@ -92,8 +93,8 @@ func (s *Set) FirstRows() int { return s.firstRows }
 // HasTools reports whether some row may declare tools.
 func (s *Set) HasTools() bool { return s.hasTools }
 
-// Notes returns the guesses and warnings about the files, the [Set.FirstRows], and all rows that
-// were read since. Each kind is there once. New ones are added at the end.
+// Notes returns the guesses and warnings about the files, the [Set.FirstRows], and all rows that were read since. Each
+// kind of warning is there once. New warnings are added at the end.
 func (s *Set) Notes() []string { return s.notes.all() }
 
 // Fingerprint returns a hash of the normalised rows in their order.
@@ -107,7 +108,7 @@ func (s *Set) Close() error {
 	return s.rows.Close()
 }
 
-// Task returns the task at a position from 0 to Len-1, or a [RowError] if the row is none.
+// Task returns the task at a position from 0 to Len-1, or a [RowError] if the row cannot become a task.
 func (s *Set) Task(i int) (rollout.Task, error) {
 	t, _, err := s.Explain(i)
 	return t, err
@@ -128,7 +129,7 @@ func (s *Set) ID(i int) (rollout.TaskID, error) {
 	return t.ID, err
 }
 
-// outline is [Set.Explain] without [Set.loadPictures].
+// outline returns the task at a position and the columns that it was made from, without reading or decoding its images.
 func (s *Set) outline(i int) (t rollout.Task, from Columns, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,7 +147,7 @@ func (s *Set) outline(i int) (t rollout.Task, from Columns, err error) {
 		t.Original.Row = t.Row
 		t.Row = withNulls(t.Row, s.row.written, s.columns)
 	}
-	// The ids of trees and rollouts are derived from that of the task, so two rows must not share one.
+	// The ids of trees and rollouts are derived from the task's id, so two rows must not have the same id.
 	if s.firstWithID != nil && int(s.firstWithID[i]) != i {
 		t.ID, err = s.repeatedID(t, int(s.firstWithID[i]))
 	}
@@ -168,8 +169,8 @@ func (s *Set) fileOf(i int) file {
 
 // repeatedID returns another id for a task whose id an earlier row has. first is the position of that row.
 func (s *Set) repeatedID(t rollout.Task, first int) (rollout.TaskID, error) {
-	// Some data sets repeat rows on purpose, and in some each file numbers its rows from 0. But if the
-	// user has named the column, a repeat shows that it is the wrong one.
+	// Some data sets repeat rows on purpose, and in some each file numbers its rows from 0. But if the user has named
+	// the column of ids, a repeat shows that it is the wrong column.
 	if s.config.Columns.ID == "" {
 		return rollout.TaskID(rollout.DeriveID("task", string(t.ID), strconv.Itoa(t.Index))), nil
 	}
@@ -181,11 +182,11 @@ func (s *Set) repeatedID(t rollout.Task, first int) (rollout.TaskID, error) {
 		"give each row a name of its own, or name another column: tasks.columns.id")
 }
 
-// TasksSHA256 returns the hash by which runs without a [Set.Fingerprint] know their tasks. It
-// reads every row.
+// TasksSHA256 returns the hash with which older runs, which have no [Set.Fingerprint], identify their tasks. It reads
+// every row.
 func (s *Set) TasksSHA256(ctx context.Context) (string, error) {
 	h := sha256.New()
-	// These runs knew neither final_answer nor other spellings.
+	// The releases that wrote this hash knew neither the column final_answer nor other spellings of column names.
 	truths := slices.DeleteFunc(slices.Clone(usual.truth), func(name string) bool { return name == "final_answer" })
 	for i := range s.Len() {
 		t, from, err := s.Explain(i)

@@ -13,8 +13,8 @@ import (
 	"focus/rollout"
 )
 
-// without returns an object without a column, and the value of that column. The name can lead into an object,
-// also one that is stored as text.
+// without returns a JSON object without one column, and the value of that column. The name can be a dotted path into a
+// nested object, even one that is stored as text.
 func without(object gjson.Result, name string) (rest string, value gjson.Result) {
 	head, deeper, nested := strings.Cut(name, ".")
 	out := []byte{'{'}
@@ -51,7 +51,7 @@ func (r *row) solvedConversation() (*rollout.Solved, error) {
 
 func (r *row) messageList(v gjson.Result) ([]rollout.Message, error) {
 	v = unquoted(v)
-	if v.IsObject() && v.Get("messages").Exists() { // a line of focus export
+	if v.IsObject() && v.Get("messages").Exists() { // the form of a line that `focus export` writes
 		v = unquoted(v.Get("messages"))
 	}
 	if !v.IsArray() {
@@ -90,7 +90,7 @@ func (r *row) showSolvedPictures(t rollout.Task, from Columns) (err error) {
 		return nil
 	}
 	messages := t.Solved.Messages
-	// A conversation that begins with the first reply has no place for the pictures of the prompt.
+	// A solved conversation that begins with the first reply has no place for the images of the prompt.
 	if messages[0].Role == rollout.RoleAssistant && count(messages, emptyPart) == 0 {
 		_, err = r.placeMarked(messages)
 		return err
@@ -99,13 +99,14 @@ func (r *row) showSolvedPictures(t rollout.Task, from Columns) (err error) {
 	return err
 }
 
-// promptOfSolved returns what comes before the first reply, for a row that has no other prompt.
+// promptOfSolved returns the messages before the first reply of a row's solved conversation, if the row has no other
+// prompt.
 func (r *row) promptOfSolved() []rollout.Message {
 	_, v := r.pick(r.config.Columns.Prompt, r.config.usualPrompts())
 	if v.Exists() || r.template != nil {
 		return nil
 	}
-	messages, _ := r.messageList(r.solved) // solvedConversation reports it
+	messages, _ := r.messageList(r.solved) // solvedConversation reports the error
 	if i := slices.IndexFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleAssistant }); i >= 0 {
 		return messages[:i:i]
 	}

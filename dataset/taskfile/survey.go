@@ -11,10 +11,10 @@ import (
 	"focus/internal/notice"
 )
 
-// surveyRows is the number of rows whose notes are known at the start.
+// surveyRows is the most rows that are read when a data set is opened, so that their warnings are known at the start.
 const surveyRows = 1000
 
-// survey reads the first rows for their notes, and refuses the names of columns that no row has.
+// survey reads the first rows to collect their warnings. It returns an error if the job names a column that no row has.
 func (s *Set) survey(ctx context.Context) error {
 	tasks := s.readFirstRows()
 	var named []Part
@@ -22,10 +22,11 @@ func (s *Set) survey(ctx context.Context) error {
 		named = append(named, Part{"columns.pictures", column})
 	}
 	if tasks == 0 {
-		// The error of the first row says more, unless it misses the pictures of a column with a wrong name.
+		// No row has become a task. The first row's own error says more than a check of names, unless the job has
+		// misnamed a column of images.
 		return s.checkNames(ctx, named)
 	}
-	for _, part := range s.config.Columns.Parts()[1:] { // a row without the prompt is no task
+	for _, part := range s.config.Columns.Parts()[1:] { // skip the prompt, because a row without it is refused anyway
 		named = append(named, Part{"columns." + part.Name, part.Column})
 	}
 	for _, column := range s.config.JSONColumns {
@@ -37,7 +38,8 @@ func (s *Set) survey(ctx context.Context) error {
 	return s.checkNames(ctx, named)
 }
 
-// readFirstRows returns how many of the first rows are tasks.
+// readFirstRows turns the first rows into tasks, to learn about their tools and images. It returns how many of them
+// have become tasks.
 func (s *Set) readFirstRows() (tasks int) {
 	s.row.surveying = true
 	cost := 0
@@ -62,14 +64,15 @@ func (s *Set) readFirstRows() (tasks int) {
 		look(s.firstBase64)
 	}
 	s.row.surveying = false
-	// The same rows are other tasks with their pictures than without them, so a run must not go on with both.
+	// Change the fingerprint: the same rows are other tasks with their images than without them, so a run must not be
+	// resumed with the other kind.
 	if s.row.setHasPictures {
 		s.fingerprint = jsontext.Chain(s.fingerprint, 1)
 	}
 	return tasks
 }
 
-// checkNames refuses the columns of keys that no row has.
+// checkNames returns an error for each key of the job that names a column which no row has.
 func (s *Set) checkNames(ctx context.Context, named []Part) error {
 	// A row may lack its truth. So without this check, "anwser" in tasks.columns.truth would leave
 	// every task without one, and no row would be refused.
@@ -82,7 +85,7 @@ func (s *Set) checkNames(ctx context.Context, named []Part) error {
 	return cmp.Or(ctx.Err(), errors.Join(errs...))
 }
 
-// someRowHas looks for a column, or for a path into one.
+// someRowHas reports whether any row has a column, or a value at a dotted path into a column.
 func (s *Set) someRowHas(ctx context.Context, name string) bool {
 	isColumn := among(s.columns)
 	if isColumn(name) {
@@ -99,10 +102,10 @@ func (s *Set) someRowHas(ctx context.Context, name string) bool {
 	return false
 }
 
-// notes has the guesses and warnings of a set.
+// notes has the warnings about a data set, including the warnings about guesses.
 type notes struct{ channel, infinities notice.Channel }
 
-// add keeps a note with the first place where it applies.
+// add records a warning, with the first place where it applies.
 func (n *notes) add(place, text string) { n.channel.WarnAbout(notice.TaskGuess, text, place+": "+text) }
 
 func (n *notes) about(place string) func(string) { return func(text string) { n.add(place, text) } }

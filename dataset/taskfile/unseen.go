@@ -12,11 +12,11 @@ import (
 )
 
 var (
-	// materialColumn matches the usual names of what a question is about, and of the question itself.
+	// materialColumn matches the usual names of columns that hold a question, or the material that it is about.
 	materialColumn = lazyregexp.New(`^((passage|context|article|paragraph|document|sentence|table|fact)s?_?\d?|(starter_|source_|input_|buggy_)?code|` +
 		`(passage|context|article|document|input)_text|ctxs?|story|text|body|premise|hypothesis|background|scenario|dialogue|transcript|abstract|evidence|schema|` +
 		`question|problem|instruction|input|query)$`)
-	// optionColumn matches the names of options that each have a column.
+	// optionColumn matches the name of a column that holds one option of a multiple-choice question, such as choice_a.
 	optionColumn = lazyregexp.New(`^(choice|option|opt|ending|answer|ans|sol|solution|candidate|alternative|distractor|(incorrect|wrong)[ _]answer)[ _-]?(\d\d?|[a-j])$`)
 )
 

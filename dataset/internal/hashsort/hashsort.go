@@ -26,12 +26,13 @@ type Sorter struct {
 }
 
 type bucket struct {
-	// blocks are offsets in the file, and rest has the hashes that are not there.
+	// blocks has the offsets of the bucket's blocks in the temporary file, and rest has the hashes that are still in
+	// memory.
 	blocks []int64
 	rest   []byte
 }
 
-// Add adds a hash, also if the sorter has it already.
+// Add adds a hash. It keeps duplicates.
 func (s *Sorter) Add(h Hash) {
 	b := &s.buckets[h[0]]
 	b.rest = append(b.rest, h[:]...)
@@ -52,7 +53,7 @@ func (s *Sorter) write(block []byte) (err error) {
 		if err != nil {
 			return err
 		}
-		// A file without a name does not stay behind after a kill.
+		// Unlink the open file, so that it does not stay behind if the process is killed.
 		if err := os.Remove(s.file.Name()); err != nil {
 			return err
 		}
@@ -91,6 +92,6 @@ func appendHashes(to []Hash, block []byte) []Hash {
 // Close frees the temporary file.
 func (s *Sorter) Close() {
 	if s.file != nil {
-		_ = s.file.Close() // nobody reads it again
+		_ = s.file.Close() // nobody reads the file again, so an error does not matter
 	}
 }

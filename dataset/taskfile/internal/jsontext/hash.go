@@ -9,7 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Member is one key of an object.
+// Member is one key of a JSON object, with its value.
 type Member struct {
 	// Name is the key, and Value its value as JSON.
 	Name, Value string
@@ -18,7 +18,7 @@ type Member struct {
 	Hash uint64
 }
 
-// Hasher hashes the values of objects in one pass. Its memory is used again for the next object.
+// Hasher hashes the values of JSON objects in one pass. Its memory is used again for the next object.
 type Hasher struct {
 	// Inner may change the members of each inner object before it is hashed. It can be nil.
 	Inner func([]Member)
@@ -28,8 +28,8 @@ type Hasher struct {
 	buf   []byte
 }
 
-// Members returns the members of an object. They are valid until the next call. It does not
-// check the text: for one that is not JSON, the result has no meaning.
+// Members returns the members of a JSON object. They are valid until the next call. It does not check the text: for a
+// text that is not JSON, the result has no meaning.
 func (h *Hasher) Members(object string) []Member {
 	h.rest, h.stack = object, h.stack[:0]
 	if h.token() == "{" {
@@ -38,7 +38,7 @@ func (h *Hasher) Members(object string) []Member {
 	return h.stack
 }
 
-// Sum returns the hash of the object with these members. Of two with one name the last counts.
+// Sum returns the hash of the JSON object with these members. Of two members with the same name, the last counts.
 func Sum(members []Member) uint64 {
 	sum := uint64('{')
 	names := make([]uint64, 0, 16)
@@ -57,19 +57,19 @@ func Sum(members []Member) uint64 {
 		} else {
 			names = append(names, name)
 		}
-		// A sum does not depend on the order of the keys.
+		// The hashes of the members are added, so the result does not depend on the order of the keys.
 		sum += Chain(name, m.Hash)
 	}
 	return sum
 }
 
-// Chain returns the hash of two hashes in this order.
+// Chain combines two hashes into one. The result depends on their order.
 func Chain(a, b uint64) uint64 {
 	high, low := bits.Mul64(a^0xa0761d6478bd642f, b^0xe7037ed1a0b428db)
 	return high ^ low
 }
 
-// token returns the next token that is no comma or colon, or an empty text at the end.
+// token returns the next JSON token that is no comma or colon, or an empty text at the end.
 func (h *Hasher) token() string {
 	h.skipMarks()
 	if h.rest == "" {
@@ -101,7 +101,7 @@ func (h *Hasher) pushMembers(depth int) {
 	}
 }
 
-// value returns the hash of the value that begins with a token.
+// value reads the JSON value that begins with token, and returns its hash.
 func (h *Hasher) value(token string, depth int) uint64 {
 	switch {
 	case token == "" || depth > MaxDepth || isNull(token):
@@ -131,7 +131,8 @@ func (h *Hasher) value(token string, depth int) uint64 {
 	return xxh3.Hash(h.buf)
 }
 
-// hasOptionalEscape reports whether [AppendText] may write a JSON string in another way.
+// hasOptionalEscape reports whether a JSON string has an escape, such as \u or \/, that [AppendText] might write
+// differently.
 func hasOptionalEscape(s string) bool {
 	for {
 		i := strings.IndexByte(s, '\\')

@@ -24,8 +24,8 @@ func Literal(text string) (string, error) {
 	return "", err
 }
 
-// withCommas adds the commas to a list as numpy prints it, such as ["a" "b"]. Lists get into CSV in
-// this form from datasets, and from pandas if it has read them from Parquet.
+// withCommas adds the commas to a list as numpy prints it, such as ["a" "b"]. Lists get into CSV in this form from
+// Hugging Face datasets, and from pandas if it has read them from Parquet.
 func withCommas(text string) string {
 	if !strings.HasPrefix(text, "[") {
 		return text
@@ -63,7 +63,7 @@ func fromPython(token string) string {
 	return string(AppendText(nil, string(text)))
 }
 
-// Spaced returns JSON with the spaces of Python's json.dumps.
+// Spaced returns JSON with the spaces after commas and colons that Python's json.dumps writes.
 func Spaced(text string) string {
 	var b strings.Builder
 	for rest := skipSpace(text); rest != ""; {

@@ -12,7 +12,8 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// MaxDepth is the deepest nesting of lists and objects. Python stops at about twice as much.
+// MaxDepth is the deepest nesting of JSON lists and objects that is accepted. Python's parser stops at about twice this
+// depth.
 const MaxDepth = 512
 
 // ErrDeep says that a value is nested deeper than [MaxDepth].
@@ -44,7 +45,7 @@ func Compact(text string) (string, error) {
 			token = "null"
 		}
 		if len(out) > 0 && !endsWord(out[len(out)-1]) && !endsWord(token[0]) {
-			out = append(out, ' ') // 1 2 must not become 12
+			out = append(out, ' ') // keep a space, or the invalid 1 2 would become 12
 		}
 		out = append(out, token...)
 	}

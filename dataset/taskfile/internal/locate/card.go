@@ -28,7 +28,8 @@ type subset struct {
 
 var frontMatter = lazyregexp.New(`(?s)^\s*---\r?\n(.*?)\n---`)
 
-// readCard returns an empty card if there is none.
+// readCard reads the YAML at the top of a data set's README. It returns an empty card if the file or the YAML is
+// missing.
 func readCard(file string) (c card, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -69,7 +70,7 @@ func (s subset) addPatterns(to map[string][]string, split string, files any) {
 	}
 }
 
-// byCard returns the files that the card lists for the subset and split.
+// byCard returns the files that the data set's README lists for the wanted subset and split.
 func (q Query) byCard(names []string, c card) ([]string, error) {
 	s, err := c.subset(q.Subset)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 
 var (
 	dataFile = lazyregexp.New(`(?i)\.(parquet|pq|arrows?|feather|jsonl?|ndjson|csv|tsv)(\.gz|\.zst)?$`)
-	// hidden matches what tools leave beside the data.
+	// hidden matches the hidden files and the metadata files that tools leave beside the data.
 	hidden = lazyregexp.New(`(^|/)([._]|(dataset_infos?|dataset_dict|state|config)\.json$)`)
 	// splitName matches the names that Hugging Face datasets takes for a split.
 	splitName = lazyregexp.New(`(?i)(?:^|[-._ /=\d])(?:(train|training)|(validation|valid|val|dev)|(test|testing|eval|evaluation))[-._ /\d]`)
@@ -82,7 +82,7 @@ func (q Query) bySplitName(names []string) ([]string, error) {
 	return files, checkShards(files, everyShard)
 }
 
-// split returns the entry of the split that is wanted.
+// split returns the files or patterns of the wanted split. By default that is train, or else the only split.
 func (q Query) split(splits map[string][]string) ([]string, error) {
 	if found := splits[cmp.Or(q.Split, "train")]; found != nil {
 		return found, nil

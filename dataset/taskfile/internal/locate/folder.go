@@ -58,7 +58,7 @@ func (q Query) inPlainFolder(dir string) ([]string, error) {
 }
 
 func (q Query) namesIn(dir string) ([]string, error) {
-	// Existing jobs rely on the files train*.parquet being the data set, whatever else the folder has.
+	// Existing jobs rely on a folder's files train*.parquet being its data set, whatever else the folder has.
 	if q.Subset == "" && cmp.Or(q.Split, "train") == "train" {
 		if names, _ := fs.Glob(os.DirFS(dir), "train*.parquet"); len(names) > 0 {
 			return names, checkShards(names, everyShard)

@@ -22,7 +22,7 @@ import (
 type Query struct {
 	// Subset and Split are empty for the default subset and for the split train.
 	Subset, Split string
-	// Notice gets lines about downloads, and Note each guess.
+	// Notice gets lines about downloads, and Note is called with a warning for each guess.
 	Notice io.Writer
 	Note   func(string)
 }
@@ -76,13 +76,14 @@ func matches(pattern string) ([]string, error) {
 	return files, nil
 }
 
-// checkMatches refuses a missing shard only if the pattern would match it. So train-00000-* can read
-// the first shard alone.
+// checkMatches returns an error if a shard of a numbered series is missing, but only if the pattern would match that
+// shard. So train-00000-* can read the first shard alone.
 func checkMatches(pattern string, files []string) error {
 	return checkShards(files, func(name string) bool { return doublestar.PathMatchUnvalidated(filepath.Clean(pattern), name) })
 }
 
-// onHub downloads the files that are wanted, unless they are in the cache.
+// onHub downloads the wanted files of a data set on the Hugging Face hub, unless they are in the cache, and returns
+// their paths.
 func (q Query) onHub(ctx context.Context, address string) ([]string, error) {
 	d, err := hub.OpenDataset(ctx, address, q.Notice)
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 var (
 	// shardName matches train-00001-of-00003.parquet, also with a hash before the extension.
 	shardName = lazyregexp.New(`^(.*?)(\d{1,6})([-_]of[-_](\d{1,6}))([^/]*)$`)
-	// partName matches part-1.parquet and 0001.parquet, which do not say how many there are.
+	// partName matches part-1.parquet and 0001.parquet, whose names do not say how many parts there are.
 	partName = lazyregexp.New(`(?:^|/)(?:(?:part|data|shard|train)[-_.])?(\d{1,6})[-.][^/]*$`)
 )
 
 func everyShard(string) bool { return true }
 
-// checkShards returns an error if the names of the files show that a wanted one is missing.
+// checkShards returns an error if names such as train-00001-of-00003 show that a wanted shard is missing.
 func checkShards(files []string, wanted func(string) bool) error {
 	series := groups(filter(files, shardName.MatchString), func(name string) string { return shardName.ReplaceAllString(name, "$1$3") })
 	for _, key := range keys(series) {

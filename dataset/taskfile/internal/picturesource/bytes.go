@@ -12,10 +12,11 @@ import (
 	"focus/internal/picture"
 )
 
-// IsPicture reports whether bytes begin like a picture file. A text never does: SVG is also source code.
+// IsPicture reports whether bytes begin like an image file. Valid UTF-8 never counts, because an SVG file can also be
+// meant as source code.
 func IsPicture(data []byte) bool { return picture.Format(data) != "" && !utf8.Valid(data) }
 
-// Pixels returns the width times the height that the head of a file states, or 0.
+// Pixels returns the width times the height that the header of an image file states, or 0.
 func Pixels(data []byte) int {
 	head, _, err := image.DecodeConfig(bytes.NewReader(data))
 	if err != nil {
@@ -24,8 +25,8 @@ func Pixels(data []byte) int {
 	return head.Width * head.Height
 }
 
-// AppendURL appends bytes as a data URL in quotes. Bytes that are no picture become [UnknownBytes], unless
-// there are none.
+// AppendURL appends the bytes of an image as a data URL in quotes. Bytes that are no image become [UnknownBytes],
+// unless they are empty.
 func AppendURL(dst, data []byte) []byte {
 	if len(data) == 0 {
 		return append(dst, `"data:image;base64,"`...)

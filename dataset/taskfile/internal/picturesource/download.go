@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// downloadTimeout limits one attempt, with its redirects and its body.
+	// downloadTimeout limits one attempt to download an image, with its redirects and its body.
 	downloadTimeout = 30 * time.Second
 	attempts        = 3
 )
@@ -22,7 +22,7 @@ const (
 // ErrUnavailable says that a download has failed for a reason that may pass, so its row may be good.
 var ErrUnavailable = errors.New("the download of the image has failed")
 
-// Download gets the bytes of an address. It does nothing for other sources.
+// Download fetches the bytes of an image that is given as a URL. It does nothing for other sources.
 func (s *Source) Download(ctx context.Context, client *http.Client) (err error) {
 	if s.Kind != Address || s.data != nil {
 		return nil
@@ -36,7 +36,7 @@ func (s *Source) Download(ctx context.Context, client *http.Client) (err error) 
 	}
 }
 
-// get leaves the address out of its errors, because a signed one is a secret. The row names it.
+// get downloads an image. It leaves the address out of its errors, because a signed address is a secret.
 func get(ctx context.Context, client *http.Client, address string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
@@ -51,7 +51,7 @@ func get(ctx context.Context, client *http.Client, address string) ([]byte, erro
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, service.WithoutURL(err))
 	}
-	defer func() { _ = response.Body.Close() }() // only what was read counts
+	defer func() { _ = response.Body.Close() }() // an error of Close does not change what was read
 	switch status := response.StatusCode; {
 	case status >= http.StatusInternalServerError, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
 		return nil, fmt.Errorf("%w: its server answers with status %d", ErrUnavailable, status)

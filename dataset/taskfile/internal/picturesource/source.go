@@ -22,17 +22,17 @@ import (
 type Kind byte
 
 const (
-	// Base64 is a data URL or bare base64.
+	// Base64 is an image that the row has as a data URL or as bare base64.
 	Base64 Kind = iota
-	// Raw is a text that is the file itself, as for SVG.
+	// Raw is an image whose text in the row is the file itself, as for SVG.
 	Raw
-	// File is a path.
+	// File is an image that the row names by a path.
 	File
-	// Address is an http or https URL.
+	// Address is an image that the row names by an http or https URL.
 	Address
 )
 
-// Source is a picture as a row has it. It is for one goroutine.
+// Source is a picture as a row gives it: as bytes, a path or an address. It is not safe for concurrent use.
 type Source struct {
 	Kind Kind
 	// Text is the value in the row. Folder is where a relative path begins.
@@ -41,7 +41,7 @@ type Source struct {
 	data []byte
 }
 
-// UnknownBytes begins the data URL of bytes that are no picture, in a column that has pictures.
+// UnknownBytes is the data URL that stands for bytes that are no image, in a column that has images.
 const UnknownBytes = "data:application/octet-stream;base64,"
 
 // maxPath is the length of the longest text that is taken for a path.
@@ -49,7 +49,7 @@ const maxPath = 4096
 
 var extensions = []string{".png", ".jpg", ".jpeg", ".jfif", ".gif", ".webp", ".bmp", ".tif", ".tiff", ".svg", ".avif", ".heic"}
 
-// Of returns the source that a text is, if it is known to stand for a picture.
+// Of returns the [Source] for a text that is known to stand for a picture.
 func Of(text, folder string) *Source {
 	s := &Source{Kind: File, Text: text, Folder: folder}
 	switch {
@@ -65,7 +65,7 @@ func Of(text, folder string) *Source {
 
 // IsBase64 reports whether a whole text is a picture in a data URL or in bare base64.
 func IsBase64(text string) bool {
-	// 24 characters are 18 bytes, which name every format.
+	// 24 characters of base64 are 18 bytes, which is enough to recognise every image format.
 	const head = 24
 	body := text
 	if strings.HasPrefix(text, "data:") {
@@ -76,11 +76,11 @@ func IsBase64(text string) bool {
 		first, err := base64.StdEncoding.DecodeString(body[:head])
 		isPicture = err == nil && picture.Format(first) != ""
 	}
-	// A question can begin with a data URL, and go on with words.
+	// A text with spaces is no image: a question can begin with a data URL, and go on with words.
 	return isPicture && !strings.Contains(strings.TrimSpace(body), " ")
 }
 
-// IsAddress reports whether a text begins like an address.
+// IsAddress reports whether a text begins like an http or https URL.
 func IsAddress(text string) bool {
 	return strings.HasPrefix(text, "http://") || strings.HasPrefix(text, "https://")
 }
@@ -103,10 +103,10 @@ func HasExtension(text string) bool {
 	return len(extension) <= longest && slices.Contains(extensions, strings.ToLower(extension)) && !strings.Contains(text, "\n")
 }
 
-// Embedded reports whether the row itself has the bytes.
+// Embedded reports whether the row itself has the bytes of the picture.
 func (s *Source) Embedded() bool { return s.Kind == Base64 || s.Kind == Raw }
 
-// Exists reports whether the source is a file that is there.
+// Exists reports whether the picture is given as the path of an existing file.
 func (s *Source) Exists() bool {
 	if s.Kind != File {
 		return false
@@ -129,7 +129,7 @@ func (s *Source) writtenPath() string {
 	if unescaped, err := url.PathUnescape(path); isURL && err == nil {
 		path = unescaped
 	}
-	// A table that was made on Windows has images\1.png.
+	// A table that was made on Windows has paths with backslashes, such as images\1.png.
 	return filepath.FromSlash(strings.ReplaceAll(path, `\`, "/"))
 }
 
@@ -151,7 +151,8 @@ func (s *Source) Bytes() (_ []byte, err error) {
 	return s.data, err
 }
 
-// Identity is equal for sources with the same bytes. That of an address, or of what cannot be read, is its text.
+// Identity returns a text that is equal for pictures with the same bytes. For an address, or for a picture that cannot
+// be read, it is the value in the row.
 func (s *Source) Identity() string {
 	data, err := s.Bytes()
 	if err != nil {
@@ -162,7 +163,7 @@ func (s *Source) Identity() string {
 }
 
 func (s *Source) readFile() (_ []byte, err error) {
-	// This also keeps a pipe from being opened, which would wait for ever.
+	// Accept only a regular file. That also keeps a pipe from being opened, which would wait for ever.
 	if !s.Exists() {
 		advice := "put it there, or correct the path"
 		if !filepath.IsAbs(s.writtenPath()) {

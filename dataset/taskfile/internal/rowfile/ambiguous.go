@@ -33,8 +33,8 @@ var (
 	sumRow     = ambiguousForm{lazyregexp.New(`^(?i:(grand )?total|sum|summe):?$`), "the prompt %.40q looks like the row with a spreadsheet's sums, and is run as a task; remove that row"}
 )
 
-// ambiguityNoter returns a function that gets each row. In each column, it notes the first cell of each
-// ambiguous form. No cell is changed.
+// ambiguityNoter returns a function to call with each row of a CSV file. In each column, that function warns about the
+// first cell of each ambiguous form. No cell is changed.
 func (r Reader) ambiguityNoter(h header) func(cells []string, line int) {
 	unnoted := make([][]ambiguousForm, len(h.names))
 	for i, name := range h.names {

@@ -46,13 +46,13 @@ func (r Reader) arrowBatches(batches arrio.Reader) error {
 
 var errLongRow = fmt.Errorf("longer than %d MiB: remove or shorten it", maxRow>>20)
 
-// batchWriter writes the rows of batches as JSON.
+// batchWriter turns the rows of Arrow record batches into JSON.
 type batchWriter struct {
 	use func(Row) error
 	// jsonLeaves says for each column of a Parquet file whether its texts are JSON.
 	jsonLeaves []bool
 	base64     string
-	// pictureLeaves is the field of [encoders].
+	// pictureLeaves records which columns of bytes have had an image so far. See [encoders].
 	pictureLeaves map[int]bool
 	rows          int
 	buf           []byte

@@ -20,18 +20,18 @@ import (
 type cellReader struct {
 	lines              *lines
 	separator, padding string
-	// plain says that a quote is a character like any other.
+	// plain says that quotes do not enclose cells, and are characters like any other.
 	plain bool
-	// utf8At and windowsAt are the first lines that prove each encoding, or 0.
+	// utf8At and windowsAt are the numbers of the first lines that prove the encodings UTF-8 and Windows-1252, or 0.
 	utf8At, windowsAt int
 }
 
-// cellsOf returns a reader for the first bytes of a file.
+// cellsOf returns a CSV reader for the first bytes of a file.
 func cellsOf(head []byte, separator string) *cellReader {
 	return &cellReader{lines: newLines(bufio.NewReader(bytes.NewReader(head)), head), separator: separator}
 }
 
-// next returns the cells of a row and its first line, or io.EOF.
+// next returns the cells of the next row of CSV and the number of its first line, or io.EOF.
 func (c *cellReader) next() (cells []string, at int, err error) {
 	rest, err := c.line()
 	at = c.lines.n
@@ -53,7 +53,7 @@ func (c *cellReader) next() (cells []string, at int, err error) {
 	return cells, at, err
 }
 
-// quoted reads up to the closing quote, which can be in a later line.
+// quoted reads a quoted cell of CSV up to its closing quote, which can be in a later line.
 func (c *cellReader) quoted(rest string) (cell, after string, err error) {
 	var b strings.Builder
 	for b.Len() < maxRow {

@@ -12,8 +12,8 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 )
 
-// verifyGroup compares the pages of a row group with their checksums, which the library ignores. It
-// also refuses pages whose size shows a text that is too long, before they take any memory.
+// verifyGroup compares the pages of a Parquet row group with their checksums, which the Arrow library ignores. It also
+// refuses pages whose size shows a text that is too long, before they take any memory.
 func verifyGroup(f io.ReaderAt, group *metadata.RowGroupMetaData) error {
 	for i := range group.NumColumns() {
 		column, err := group.ColumnChunk(i)
@@ -36,8 +36,8 @@ func verifyGroup(f io.ReaderAt, group *metadata.RowGroupMetaData) error {
 	return nil
 }
 
-// verifyPages stops at the first page without a checksum, because writers give one to all pages or to
-// none. It leaves damaged headers to the library.
+// verifyPages compares the pages of a Parquet column with their checksums. It stops at the first page without a
+// checksum, because writers give one to all pages or to none. It leaves damaged headers to the Arrow library.
 func verifyPages(column io.Reader) error {
 	in := bufio.NewReader(column)
 	headers := thrift.NewTCompactProtocolConf(&thrift.StreamTransport{Reader: in}, nil)
@@ -56,7 +56,7 @@ func verifyPages(column io.Reader) error {
 	}
 }
 
-// hasLongValue reports whether the values of some page are on average longer than a row may be.
+// hasLongValue reports whether the values of some page of a Parquet column are on average longer than a row may be.
 func hasLongValue(column io.Reader) bool {
 	in := bufio.NewReader(column)
 	headers := thrift.NewTCompactProtocolConf(&thrift.StreamTransport{Reader: in}, nil)
@@ -89,7 +89,7 @@ func readPageHeader(in thrift.TProtocol) (h pageHeader, err error) {
 		data       = 5
 		dictionary = 7
 		dataV2     = 8
-		values     = 1 // inside data, dictionary and dataV2
+		values     = 1 // this field is inside the headers data, dictionary and dataV2
 	)
 	ctx := context.Background()
 	err = readStruct(in, func(field int16, kind thrift.TType) (err error) {
@@ -117,7 +117,7 @@ func readPageHeader(in thrift.TProtocol) (h pageHeader, err error) {
 	return h, err
 }
 
-// readStruct calls read for each field, which must read or skip its value.
+// readStruct reads a Thrift struct. It calls read for each field, which must read or skip the field's value.
 func readStruct(in thrift.TProtocol, read func(field int16, kind thrift.TType) error) error {
 	ctx := context.Background()
 	if _, err := in.ReadStructBegin(ctx); err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/golang/snappy"
 )
 
-// registerCodecs makes the library accept the same pages as pyarrow. It has one table of codecs
-// for the whole process.
+// registerCodecs makes the Arrow library accept the same compressed Parquet pages as pyarrow. The library has one table
+// of codecs for the whole process.
 var registerCodecs = sync.OnceValue(func() error {
 	lenient, errSnappy := compress.GetCodec(compress.Codecs.Snappy)
 	raw, errLZ4 := compress.GetCodec(compress.Codecs.Lz4Raw)
@@ -19,8 +19,8 @@ var registerCodecs = sync.OnceValue(func() error {
 	return errors.Join(errSnappy, errLZ4)
 })
 
-// strictSnappy refuses damage that the library's codec takes for an extension of the format. It
-// accepts a page without bytes, which Spark writes if all values are null.
+// strictSnappy is a Snappy codec for Parquet. It refuses damage that the Arrow library's codec takes for an extension
+// of the format. It accepts a page without bytes, which Spark writes if all values are null.
 type strictSnappy struct{ compress.Codec }
 
 func (strictSnappy) DecodeWithError(dst, src []byte) ([]byte, error) {
@@ -30,12 +30,13 @@ func (strictSnappy) DecodeWithError(dst, src []byte) ([]byte, error) {
 	return snappy.Decode(dst, src)
 }
 
-// oldLZ4 reads the deprecated codec LZ4. Hadoop writes blocks that each begin with their two
-// sizes, and other writers one block without them.
+// oldLZ4 reads Parquet's deprecated codec LZ4. Hadoop writes blocks that each begin with their two sizes, and other
+// writers one block without them.
 type oldLZ4 struct{ compress.Codec }
 
 func (c oldLZ4) DecodeWithError(dst, src []byte) ([]byte, error) {
-	// Nothing says which of the two forms a page has. If it is not Hadoop's to the last byte, it is one block.
+	// Nothing says which of the two forms of LZ4 a page has. Try Hadoop's form first, and read the page as one block
+	// unless that form fits to the last byte.
 	out, in := dst, src
 	for len(in) >= 8 {
 		size := int64(binary.BigEndian.Uint32(in))

@@ -18,7 +18,7 @@ var jsonLine = lazyregexp.New(`(?m)^(\[\s*)?\{\s*"[^"]`)
 // table reads CSV or TSV.
 func (r Reader) table(text *bufio.Reader, head []byte) error {
 	h := r.findHeader(head)
-	// JSONL with a comment in its first line would otherwise be cut into cells at its commas.
+	// Refuse JSONL with a comment in its first line, which would otherwise be cut into cells at its commas.
 	if at := jsonLine.FindIndex(head); at != nil && h.expected == 0 {
 		return fmt.Errorf("JSON begins in line %d, after a text that is not JSON: remove that text", 1+bytes.Count(head[:at[0]], []byte("\n")))
 	}
@@ -60,13 +60,13 @@ func (r Reader) tableRows(in *cellReader, h header) error {
 		}
 		if r.Quotes == nil && h.mayJoinRows(cells, in.lines.n-line+1) {
 			problem := fmt.Sprintf("a quote joins lines %d to %d, although each has all cells of a row: tasks.quotes: false reads quotes as plain characters, and true confirms that they enclose cells", line, in.lines.n)
-			// In TSV that has needed no quotes so far, this one is more likely a plain character. The
-			// earlier rows are passed on already, so the file cannot be read again in the other way.
+			// In TSV that has needed no quotes so far, this quote is more likely a plain character. The earlier rows
+			// are passed on already, so the file cannot be read again in the other way.
 			if h.separator == "\t" && !needsQuotes {
 				return errors.New(problem)
 			}
 			r.Note(problem)
-			r.Quotes = new(true) // one note is enough
+			r.Quotes = new(true) // this keeps the warning from being repeated
 		}
 		needsQuotes = needsQuotes || in.lines.n > line || slices.ContainsFunc(cells, func(cell string) bool { return strings.Contains(cell, h.separator) })
 		noteAmbiguous(cells, line)
@@ -89,7 +89,7 @@ func (h header) isHeader(cells []string, line int) bool {
 	return same && (line == h.line || h.filled > 1)
 }
 
-// reordered reports whether cells have all names of the header, wherever they stand.
+// reordered reports whether a line of CSV has all names of the header, in any order.
 func (h header) reordered(cells []string) bool {
 	for _, name := range h.names {
 		if name != "" && !slices.ContainsFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) == name }) {

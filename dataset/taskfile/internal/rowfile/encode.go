@@ -16,17 +16,17 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 )
 
-// encoder appends the value at a position of an array as JSON.
+// encoder appends the value at an index of an Arrow array as JSON.
 type encoder func(dst []byte, i int) []byte
 
-// encoders makes the encoders of one batch.
+// encoders makes the JSON encoders for the columns of one Arrow record batch.
 type encoders struct {
-	// jsonLeaves has an entry for each column of a Parquet file that has no encoder yet.
+	// jsonLeaves says whether a column's texts are JSON, for each column of a Parquet file that has no encoder yet.
 	jsonLeaves []bool
-	// base64 is [Reader].Base64.
+	// base64 is the name of the column whose bytes are written in base64. See [Reader].Base64.
 	base64 string
-	// pictureLeaves says which columns of bytes have had a picture so far, by their order. It is nil without
-	// [Reader].Pictures. binaries counts these columns.
+	// pictureLeaves says which columns of bytes have had an image so far, by their position among such columns. It is
+	// nil without [Reader].Pictures. binaries counts the columns of bytes.
 	pictureLeaves map[int]bool
 	binaries      int
 	// tooLong says that a text was left out, because its row would be longer than maxRow.
@@ -56,7 +56,7 @@ func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
 		return func(dst []byte, i int) []byte { return value(dst, a.GetValueIndex(i)) }
 	case *array.Struct:
 		fields := a.DataType().(*arrow.StructType).Fields()
-		// The library takes the inner lists of old Avro writers for objects around a list.
+		// Unwrap a nested list from an old Avro writer, which the Arrow library takes for an object around a list.
 		if len(fields) == 1 && fields[0].Name == "array" && !fields[0].Nullable && fields[0].Type.ID() == arrow.LIST {
 			return e.of(fields[0], a.Field(0))
 		}
@@ -66,7 +66,7 @@ func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
 		}
 		return e.object(fields, columns)
 	case *array.Map:
-		e.takeLeaf() // the keys are a column of the file too
+		e.takeLeaf() // the keys of a map are a column of the Parquet file too
 		item := e.of(a.DataType().(*arrow.MapType).ItemField(), a.Items())
 		return sequence(a, "{}", func(dst []byte, i int) []byte { return item(jsontext.AppendKey(dst, a.Keys().ValueStr(i)), i) })
 	case array.ListLike:
@@ -131,8 +131,8 @@ func sequence(a array.ListLike, brackets string, item encoder) encoder {
 	}
 }
 
-// scalar encodes values without parts. Bytes that are no text, and NaN
-// become null. Times become texts. Task ids depend on these forms.
+// scalar returns the JSON encoder for an Arrow array of scalar values. NaN and bytes that are no text become null.
+// Times become texts. Task ids depend on these forms.
 func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
 	switch a := a.(type) {
 	case interface{ Value(int) string }:
@@ -158,7 +158,7 @@ func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
 		kind := a.DataType().(*arrow.TimestampType)
 		zone, err := kind.GetZone()
 		if err != nil {
-			zone = time.UTC // the same moment
+			zone = time.UTC // with an unknown time zone, UTC gives the same moment
 		}
 		return func(dst []byte, i int) []byte {
 			return a.Value(i).ToTime(kind.Unit).In(zone).AppendFormat(dst, `"2006-01-02 15:04:05.999999999Z0700"`)
@@ -175,7 +175,7 @@ func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
 func appendJSONText(dst []byte, s string) []byte {
 	if value, err := jsontext.Compact(s); err == nil {
 		if jsontext.InfiniteMembers(s) != nil {
-			value = s // as in appendFloat
+			value = s // keep Infinity, so that the reader of the row warns and makes it null
 		}
 		return append(dst, value...)
 	}

@@ -21,13 +21,14 @@ type header struct {
 	names     []string
 	// padding is the space that follows each separator, as in "a, b, c", or empty.
 	padding string
-	// expected counts the names that are looked for, and filled those that are not empty.
+	// expected counts the header's names that have a meaning for tasks, such as "prompt". filled counts the names that
+	// are not empty.
 	expected, filled int
 }
 
-// findHeader tries each separator on the first lines. The header is the first row with the name
-// of a column that is looked for, unless this is a title above a row with more of them. Without
-// such a name it is the first of the widest rows.
+// findHeader finds the header of a CSV file. It tries each separator on the first lines. The header is the first row
+// with the name of a column that is looked for, unless this is a title above a row with more such names. Without such a
+// name it is the first of the widest rows.
 func (r Reader) findHeader(head []byte) (best header) {
 	if len(r.Header) > 0 {
 		return r.givenHeader(head)
@@ -38,7 +39,7 @@ func (r Reader) findHeader(head []byte) (best header) {
 		for in.lines.n < headerLines {
 			cells, line, err := in.next()
 			if err != nil {
-				continue // a title need not be CSV
+				continue // a title above the header need not be valid CSV
 			}
 			if h := r.headerOf(cells, separator, line); h.betterThan(best) {
 				best = h
@@ -46,7 +47,7 @@ func (r Reader) findHeader(head []byte) (best header) {
 		}
 	}
 	if best.expected == 0 {
-		// No name is known, so the separator is the one that gives all rows the same number of cells.
+		// No column has a known name, so the separator is the one that gives all rows the same number of cells.
 		for _, separator := range rarestFirst {
 			if cells, line := evenRows(head, separator); len(cells) > 1 {
 				return r.headerOf(cells, separator, line)
@@ -56,11 +57,12 @@ func (r Reader) findHeader(head []byte) (best header) {
 	return best
 }
 
-// rarestFirst has the separators, by how seldom they are in ordinary text. If each line has one tab and
+// rarestFirst has the separators of CSV, ordered by how seldom they are in ordinary text. If each line has one tab and
 // one comma, the tab is more likely the separator.
 var rarestFirst = []string{"\t", ";", "|", ","}
 
-// evenRows returns the first row and its line, if the first rows all have the same number of cells.
+// evenRows returns the first row of CSV and its line number, if the first rows all have the same number of cells with
+// this separator.
 func evenRows(head []byte, separator string) (first []string, at int) {
 	for _, plain := range []bool{false, true} {
 		in := cellsOf(wholeLines(head), separator)
@@ -73,7 +75,8 @@ func evenRows(head []byte, separator string) (first []string, at int) {
 	return nil, 0
 }
 
-// firstOfEvenRows is [evenRows] for one way to read quotes.
+// firstOfEvenRows returns the first row and its line number, if the first rows of a CSV reader all have the same number
+// of cells.
 func firstOfEvenRows(in *cellReader) (first []string, at int) {
 	for {
 		cells, line, err := in.next()
@@ -91,7 +94,8 @@ func firstOfEvenRows(in *cellReader) (first []string, at int) {
 	}
 }
 
-// givenHeader returns the header that the user names. It is in line 0.
+// givenHeader returns the header that the user gives in tasks.header, with the separator that fits the file. Its line
+// number is 0.
 func (r Reader) givenHeader(head []byte) header {
 	const noSeparator = "\x00" // for a file with one column; no line can have this byte
 	h := r.headerOf(r.Header, noSeparator, 0)
@@ -145,15 +149,15 @@ func (h header) betterThan(other header) bool {
 	case h.line < other.line:
 		return !other.betterThan(h)
 	}
-	// Both have a known name, and h is the later line. It wins only if it is better in both counts. So
-	// "question,answer" wins over a title "Question", but a row whose answer is "label" does not win.
+	// Both rows have a known column name, and h is the later line. It wins only if it has more known names and more
+	// cells. So "question,answer" wins over a title "Question", but a row whose answer is "label" does not win.
 	return h.expected > other.expected && h.filled > other.filled
 }
 
-// notAName matches a number, a question and a sentence.
+// notAName matches a cell that is unlikely to be a column's name: a number, a question or a sentence.
 var notAName = lazyregexp.New(`^[-+$]?[\d.,]+$|[?？。]|(\S+ ){5}`)
 
-// check refuses a header that has a name twice, or that is a row.
+// check refuses a header of CSV that has a name twice, or that looks like a row of data.
 func (h header) check() error {
 	// If "What is 2+2?,4" were taken for the header, the first task would be lost.
 	if h.line > 0 && h.expected == 0 && slices.ContainsFunc(h.names, notAName.MatchString) {

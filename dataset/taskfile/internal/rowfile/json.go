@@ -45,7 +45,7 @@ func (r Reader) jsonList(in *bufio.Reader) error {
 	return s.Err()
 }
 
-// jsonObjects reads objects of several lines that follow each other.
+// jsonObjects reads a file of JSON objects that follow each other, and that may each span several lines.
 func (r Reader) jsonObjects(in io.Reader) error {
 	s := values(in)
 	n, err := r.items(s)
@@ -55,7 +55,7 @@ func (r Reader) jsonObjects(in io.Reader) error {
 	return err
 }
 
-// items reads values up to the end of a list or of the file, and returns their number.
+// items passes on each JSON value as a row, up to the end of a list or of the file, and returns their number.
 func (r Reader) items(s *bufio.Scanner) (n int, err error) {
 	for s.Scan() && s.Bytes()[0] != ']' {
 		n++
@@ -101,7 +101,7 @@ func closingQuote(data []byte, i int) int {
 	return i
 }
 
-// valueLen returns the length of the first value, or 0 if it does not end.
+// valueLen returns the length of the first JSON value in data, or 0 if it does not end.
 func valueLen(data []byte) int {
 	depth := 0
 	for i := 0; i < len(data); i++ {

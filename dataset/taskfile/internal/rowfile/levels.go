@@ -8,15 +8,15 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 )
 
-// checkLevels reads the fields of objects once more, to find damage in the levels that say which
-// rows have a value. The library takes a level that is too high for a null, and then gives each
-// later row the value of the row before. Lists are left out: they hold the prompts, which take
-// too long to read twice.
+// checkLevels reads the fields of objects in a Parquet row group once more, to find damage in the definition levels,
+// which say which rows have a value. The Arrow library takes a level that is too high for a null, and then gives each
+// later row the value of the row before. Lists are left out: they hold the prompts, which take too long to read twice.
 func checkLevels(group *file.RowGroupReader) error {
 	for i := range group.NumColumns() {
 		descriptor := group.MetaData().Schema.Column(i)
 		highest := descriptor.MaxDefinitionLevel()
-		// A level has only as many bits as the highest one needs. If that is 1, 3 or 7, none can be too high.
+		// A definition level has only as many bits as the highest level needs. If the highest is 1, 3 or 7, no level
+		// can be too high.
 		fillsItsBits := highest&(highest+1) == 0
 		inList := descriptor.MaxRepetitionLevel() > 0
 		if fillsItsBits || inList {

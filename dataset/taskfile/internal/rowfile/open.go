@@ -12,7 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Accepted ends the errors about files of other kinds.
+// Accepted lists the supported file formats. It ends the errors about files of other formats.
 const Accepted = "tasks can come from JSONL, a JSON list, CSV, TSV (all also .gz and .zst), Parquet, Arrow, or a folder with such files"
 
 // Kind says what a row was made from.
@@ -29,7 +29,7 @@ const (
 	Cells
 	// BadCells is a line of CSV or TSV that does not fit the header. Its text is the reason.
 	BadCells
-	// Folder is a task folder, and BadFolder one that cannot be read. Its text is the reason.
+	// Folder is a task folder, and BadFolder one that cannot be read. The text of a BadFolder is the reason.
 	Folder
 	BadFolder
 )
@@ -37,7 +37,7 @@ const (
 // Row is one row of a file.
 type Row struct {
 	Kind Kind
-	// At is the line in a file with lines, and otherwise the number of the row, both from 1.
+	// At is the row's line number in a text file, and otherwise the number of the row, both from 1.
 	At int
 	// Text is the row as JSON. It is valid until the next row.
 	Text []byte
@@ -49,18 +49,18 @@ func (r Row) Origin(path string) string {
 	if isFolder && r.At == 0 {
 		return path
 	}
-	// A folder with a number was packed in that row.
+	// A task folder with a row number was packed in that row of a file.
 	if r.Kind == Item || r.Kind == Columnar || isFolder {
 		return fmt.Sprintf("%s: row %d", path, r.At)
 	}
 	return fmt.Sprintf("%s:%d", path, r.At)
 }
 
-// Reader reads files.
+// Reader reads the rows of a file of tasks, in any supported format.
 type Reader struct {
 	// Use gets each row. Its error ends the reading.
 	Use func(Row) error
-	// Note gets each guess about the file.
+	// Note is called with a warning for each guess about the file.
 	Note func(string)
 	// Expected reports whether a text is the name of a column that is looked for. It finds the
 	// header of a CSV file.
@@ -69,14 +69,14 @@ type Reader struct {
 	IsJSON func(string) bool
 	// IsPrompt and IsTruth report whether a column can have the prompt or the correct answer.
 	IsPrompt, IsTruth func(string) bool
-	// PromptOptional says that an object without such a column can be a row too.
+	// PromptOptional says that an object without a column for the prompt can be a row too.
 	PromptOptional bool
 	// Header names the columns of a CSV file that has no header.
 	Header []string
 	// Quotes says whether a quote at the beginning of a cell encloses it. Nil means that it does,
 	// unless the first lines of a TSV file show otherwise.
 	Quotes *bool
-	// Key is the key under which a file that is one JSON object has its rows. Empty means that it is found.
+	// Key is the key under which a file that is one JSON object has its rows. Empty means that the key is guessed.
 	Key string
 	// Base64 names a column of Parquet or Arrow whose bytes are written in base64, and not as a text or null.
 	Base64 string
@@ -106,8 +106,8 @@ const (
 	arrowStreamMagic = "\xFF\xFF\xFF\xFF"
 	gzipMagic        = "\x1F\x8B"
 	zstdMagic        = "\x28\xB5\x2F\xFD"
-	zipMagic         = "PK\x03\x04"       // also .xlsx
-	oldOfficeMagic   = "\xD0\xCF\x11\xE0" // .xls
+	zipMagic         = "PK\x03\x04" // .xlsx files begin like this too
+	oldOfficeMagic   = "\xD0\xCF\x11\xE0" // the beginning of .xls files
 )
 
 func (r Reader) read(f *os.File) error {

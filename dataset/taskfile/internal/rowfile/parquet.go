@@ -23,23 +23,25 @@ import (
 // parquetBatch is the number of rows that are decoded at once.
 const parquetBatch = 256
 
-// batchBytes is about the most that they may have together. Rows with pictures make smaller batches.
+// batchBytes is about the most bytes that the rows of one decoded batch may have together. Rows with images make
+// smaller batches.
 const batchBytes = 8 << 20
 
 // collectEvery is the number of batches between two garbage collections. DuckDB writes a column of a
 // row group as one page, and Go would let the heap grow to twice the size of such pages.
 const collectEvery = 32
 
-// parquet reads one row group at a time and counts the rows of each column. The library's own
-// loop takes a damaged page for the end of its column and goes on in the next row group, which
-// gives prompts the answers of other rows.
+// parquet reads one row group at a time and counts the rows of each column. The Arrow library's own loop takes a
+// damaged page for the end of its column and goes on in the next row group, which gives prompts the answers of other
+// rows.
 func (r Reader) parquet(f *os.File) error {
 	if err := registerCodecs(); err != nil {
 		return err
 	}
 	props := parquet.NewReaderProperties(memory.DefaultAllocator)
-	props.BufferedStreamEnabled = true // one row group can be the whole file
-	// The library's limits are below the pages that pyarrow writes for long values, such as test cases.
+	props.BufferedStreamEnabled = true // stream the pages, because one row group can be the whole file
+	// The Arrow library's default limits are below the size of the pages that pyarrow writes for long values, such as
+	// test cases.
 	props.MaxCompressedPageSize, props.MaxUncompressedPageSize = math.MaxInt32, math.MaxInt32
 	p, err := file.NewParquetReader(f, file.WithReadProps(props))
 	if err != nil {
@@ -56,18 +58,19 @@ func (r Reader) parquet(f *os.File) error {
 			return fmt.Errorf("row group %d of %d: %w", group+1, p.NumRowGroups(), err)
 		}
 	}
-	// Early writers in Rust left the total at 0.
+	// Early Parquet writers in Rust left the total number of rows at 0.
 	if total := p.NumRows(); total != 0 && total != int64(w.rows) {
 		return unreadable(fmt.Errorf("the row groups have %d rows, and the footer says %d", w.rows, total))
 	}
 	return nil
 }
 
-// storedSchema is the key under which writers that know Arrow store the types of the columns.
+// storedSchema is the key in a Parquet file's metadata under which writers that know Arrow store the types of the
+// columns.
 const storedSchema = "ARROW:schema"
 
-// openTable ignores the stored types if the library cannot apply them, as for durations. Parquet's
-// own types give the same values, with times in UTC.
+// openTable opens a Parquet file as an Arrow table. It ignores the stored Arrow types if the library cannot apply them,
+// as for durations. Parquet's own types give the same values, with times in UTC.
 func openTable(p *file.Reader) (*pqarrow.FileReader, error) {
 	props := pqarrow.ArrowReadProperties{BatchSize: parquetBatch, PreAllocBinaryData: true}
 	table, err := pqarrow.NewFileReader(p, props, memory.DefaultAllocator)
@@ -98,7 +101,7 @@ func jsonLeaves(p *file.Reader) []bool {
 	return out
 }
 
-// readGroup checks a row group and passes on its rows.
+// readGroup checks a row group of a Parquet file and passes on its rows.
 func readGroup(f *os.File, table *pqarrow.FileReader, group int, w *batchWriter) error {
 	meta := table.ParquetReader().MetaData()
 	if err := verifyGroup(f, meta.RowGroup(group)); err != nil {
@@ -123,8 +126,8 @@ func readGroup(f *os.File, table *pqarrow.FileReader, group int, w *batchWriter)
 		readers = append(readers, r)
 		fields = append(fields, *r.Field())
 	}
-	// The group is counted to its end even if the caller wants no more rows: a column that has
-	// lost a page shows this only there.
+	// The row group is read to its end even if the caller wants no more rows, because only there does a column show
+	// that it has lost a page.
 	var errWrite error
 	columns := make([]arrow.Array, len(readers))
 	largePages := strings.HasPrefix(meta.GetCreatedBy(), "DuckDB")
@@ -148,11 +151,12 @@ func readGroup(f *os.File, table *pqarrow.FileReader, group int, w *batchWriter)
 	return cmp.Or(checkLevels(table.ParquetReader().RowGroup(group)), errWrite)
 }
 
-// nextBatch returns the next rows of a column that should have this many left.
+// nextBatch returns the next batch of values of a Parquet column. It returns an error if the column turns out not to
+// have exactly left rows remaining.
 func nextBatch(r *pqarrow.ColumnReader, batch, left int) (arrow.Array, error) {
 	ask := batch
 	if left <= batch {
-		ask = left + 1 // finds a column with too many rows
+		ask = left + 1 // ask for one more, to find a column with too many rows
 	}
 	chunks, err := r.NextBatch(int64(ask))
 	switch {

@@ -16,7 +16,8 @@ type binaryArray interface {
 	Value(int) []byte
 }
 
-// hasPictures moves on by one column of bytes, and reports whether it has a picture in this batch or an earlier one.
+// hasPictures reports whether the next column of bytes has an image in this batch or an earlier one. Call it once for
+// each such column, in order.
 func (e *encoders) hasPictures(a binaryArray) bool {
 	if e.pictureLeaves == nil {
 		return false
@@ -28,8 +29,8 @@ func (e *encoders) hasPictures(a binaryArray) bool {
 	return e.pictureLeaves[e.binaries]
 }
 
-// pictures encodes a column with pictures. Other bytes in it do not become null, because a damaged picture
-// would then pass for a row without one.
+// pictures returns the encoder that writes a column of images as data URLs. Other bytes in the column do not become
+// null, because a damaged image would then pass for a row without one.
 func (e *encoders) pictures(a binaryArray) encoder {
 	text := e.bounded(jsontext.AppendText)
 	return func(dst []byte, i int) []byte {

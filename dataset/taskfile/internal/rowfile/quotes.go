@@ -14,7 +14,7 @@ func wholeLines(head []byte) []byte {
 	return head[:bytes.LastIndexAny(head, "\r\n")+1]
 }
 
-// plainQuotes reports whether the quotes of a file are plain characters, and do not enclose cells.
+// plainQuotes reports whether the quotes of a CSV or TSV file are plain characters, and do not enclose cells.
 func (r Reader) plainQuotes(head []byte, h header) bool {
 	if r.Quotes != nil {
 		return !*r.Quotes
@@ -45,11 +45,12 @@ func lineWithPlainQuote(text []byte, h header) int {
 			return found
 		}
 		if line < h.line {
-			_, _ = quoted.line() // a title need not be TSV
+			_, _ = quoted.line() // a title above the header need not be valid TSV
 			continue
 		}
 		if width(cells) > 0 && len(cells) != len(h.names) {
-			// The line is no row without quoting, so a cell may really have a tab or a line break.
+			// Without quoting, this line has the wrong number of cells. So a cell may really have a tab or a line
+			// break.
 			return 0
 		}
 		if found > 0 {
@@ -62,8 +63,8 @@ func lineWithPlainQuote(text []byte, h header) int {
 	}
 }
 
-// mayJoinRows reports whether each line of a row would be a whole row if its quotes were plain characters.
-// In files with commas that says nothing, because so many texts have one.
+// mayJoinRows reports whether a quote may have joined several rows by mistake: each line of the row would be a whole
+// row if its quotes were plain characters. In files with commas that says nothing, because so many texts have one.
 func (h header) mayJoinRows(cells []string, lines int) bool {
 	if lines < 2 || h.separator == "," || len(h.names) < 2 {
 		return false

@@ -16,7 +16,7 @@ import (
 const maxRow = 64 << 20
 
 var (
-	// jsonList does not match a title such as "[draft] Questions".
+	// jsonList matches the beginning of a JSON list, but not a title such as "[draft] Questions".
 	jsonList = lazyregexp.New(`^\s*\[\s*([\[\]{"]|$)`)
 	// listBegins matches a line that ends with a key and the bracket of its list.
 	listBegins = lazyregexp.New(`":\s*\[$`)
@@ -24,7 +24,7 @@ var (
 	indentedObject = lazyregexp.New(`^\s*\{[ \t]*[\r\n]`)
 )
 
-// text reads a text in any of the formats.
+// text reads the rows of a text file. It finds out whether the file is JSON, JSONL, CSV or TSV.
 func (r Reader) text(file io.Reader) error {
 	in, head, err := decoded(file)
 	if err != nil {
@@ -54,12 +54,13 @@ func continuedObject(text []byte) bool {
 	if !begins(line, "{") || valueLen(line) > 0 {
 		return false
 	}
-	// The first row of JSONL can be cut off after a comma, too. Then its object never ends.
+	// The first row of JSONL can also end in a comma if it is cut off, but then its object never ends.
 	last := line[len(line)-1]
 	return listBegins.Match(line) || (last == '{' || last == ',') && valueLen(text) > 0
 }
 
-// decoded is [peek] for a text. It removes the byte order mark and converts UTF-16.
+// decoded returns the first bytes of a text file, and a reader that still has them. It removes the byte order mark and
+// converts UTF-16 to UTF-8.
 func decoded(file io.Reader) (*bufio.Reader, []byte, error) {
 	in, head, err := peek(file)
 	order := unicode.LittleEndian
@@ -70,9 +71,9 @@ func decoded(file io.Reader) (*bufio.Reader, []byte, error) {
 		_, err = in.Discard(len(byteOrderMark))
 		return in, head[len(byteOrderMark):], err
 	case begins(head, "\xFF\xFE"), begins(head, "\xFE\xFF"):
-		// This is the mark of UTF-16, from which the decoder takes the order.
+		// This is the byte order mark of UTF-16, from which the decoder takes the byte order.
 	case len(head) > 3 && head[1] == 0 && head[3] == 0:
-		// Without a mark, UTF-16 shows by the zero in every second byte of ASCII text.
+		// Without a byte order mark, UTF-16 shows by the zero in every second byte of ASCII text.
 	case len(head) > 3 && head[0] == 0 && head[2] == 0:
 		order = unicode.BigEndian
 	default:
@@ -92,7 +93,7 @@ type lines struct {
 	buf []byte
 }
 
-// firstLineEndsWithCR matches the files that Excel for Mac saves.
+// firstLineEndsWithCR matches a text whose lines end with a carriage return alone, as Excel for Mac saves them.
 var firstLineEndsWithCR = lazyregexp.New(`^[^\r\n]*\r+[^\r\n]`)
 
 func newLines(in *bufio.Reader, head []byte) *lines {
@@ -113,7 +114,7 @@ func (l *lines) next() ([]byte, error) {
 		case len(l.buf) > maxRow:
 			return nil, fmt.Errorf("line %d is longer than %d MiB: write each task on a line of its own", l.n, maxRow>>20)
 		case err == nil, errors.Is(err, io.EOF) && len(l.buf) > 0:
-			// Files that were joined with cat have a mark at the beginning of each.
+			// Files that were joined with cat can have a byte order mark at the beginning of each.
 			return bytes.TrimPrefix(bytes.TrimRight(l.buf, "\r\n"), []byte(byteOrderMark)), nil
 		case !errors.Is(err, bufio.ErrBufferFull):
 			return nil, err

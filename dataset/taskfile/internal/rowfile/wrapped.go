@@ -15,7 +15,8 @@ import (
 
 var errNoParts = errors.New("tasks.split chooses from a folder, a dataset on the hub or a JSON object with lists of rows, and this file has no such parts: remove it")
 
-// unwrapping calls read. If the file turns out to be one object, it passes on the rows in it.
+// unwrapping calls read to read a JSON file. If the file turns out to be a single object, it passes on the rows inside
+// that object instead.
 func (r Reader) unwrapping(read func(Reader) error) error {
 	var first Row
 	rows := 0
@@ -100,7 +101,8 @@ func (r Reader) noteUnreadList(key string) {
 	r.Note(fmt.Sprintf("the whole file is read as one task; tasks.split: %s reads the rows in that list instead", key))
 }
 
-// listsOf returns the keys of the lists of objects in an object, and of those among them with prompts.
+// listsOf returns the keys under which a JSON object has a list of objects. withPrompts has the keys whose list begins
+// with an object that has a prompt.
 func (r Reader) listsOf(object gjson.Result) (lists, withPrompts []string) {
 	for key, v := range object.ForEach {
 		if first := v.Get("0"); v.IsArray() && first.IsObject() {
@@ -123,7 +125,7 @@ func (r Reader) isRow(v gjson.Result) bool {
 	return false
 }
 
-// isRowsByName reports whether an object has several values, and all are rows.
+// isRowsByName reports whether an object has several values, and each of them is an object with a prompt.
 func (r Reader) isRowsByName(object gjson.Result) bool {
 	n := 0
 	for _, v := range object.ForEach {

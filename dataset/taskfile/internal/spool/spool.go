@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// blockSize is about the number of bytes that are read to get one row.
+	// blockSize is about the number of bytes in a block of rows, all of which are read to get one row.
 	blockSize = 32 << 10
 	// memoryBytes is about the number of bytes that stay in memory.
 	memoryBytes = 16 << 20
 	// largeBytes is the size above which a block is not copied: all who read its rows share its memory.
 	largeBytes = 1 << 20
-	// headSize is the number of bytes for the length, the place and the kind of a row.
+	// headSize is the number of bytes before each row in a block, which hold its length, its line number and its kind.
 	headSize = 4 + 8 + 1
 )
 
-// Block has rows that follow each other.
+// Block holds consecutive rows in one buffer.
 type Block struct {
 	rows int
 	data []byte
@@ -79,16 +79,18 @@ func (b *Block) Rows() iter.Seq2[int, rowfile.Row] {
 	}
 }
 
-// Spool is a list of rows for one goroutine. The zero value is empty.
+// Spool is a list of rows that moves to a temporary file when it grows large. It is not safe for concurrent use. The
+// zero value is empty.
 type Spool struct {
 	// ends has the number of rows and bytes up to the end of each block.
 	ends []position
-	// memory has the small blocks at the start, by their numbers.
+	// memory has the first blocks, which stay in memory unless they are large, by their numbers.
 	memory map[int][]byte
 	file   *os.File
-	// large has the first byte of each large block that somebody still uses, by its number.
+	// large has a weak pointer to each large block, by its number, so that a block which somebody still uses is not
+	// read again.
 	large map[int]weak.Pointer[byte]
-	// last is the block that was read last from the file, and lastEnd its end.
+	// last caches the block that was last read from the file, and lastEnd is the position of its end.
 	last    []byte
 	lastEnd position
 }
@@ -121,7 +123,7 @@ func (s *Spool) Append(b *Block) error {
 	switch {
 	case len(data) > largeBytes:
 		s.large[n] = weak.Make(&data[0])
-		b.data = nil // it must not be used for other rows
+		b.data = nil // readers share this buffer now, so it must not be reused for other rows
 	case at.bytes < memoryBytes:
 		s.memory[n] = slices.Clone(data)
 		return nil
@@ -146,7 +148,7 @@ func (s *Spool) write(data []byte, at int64) (err error) {
 	return err
 }
 
-// Lasting reports whether the text of a row from [Spool.Row] stays valid. Nobody may change it.
+// Lasting reports whether the text of a row from [Spool.Row] stays valid. Nobody may change that text.
 func Lasting(r rowfile.Row) bool { return len(r.Text) > largeBytes }
 
 // Row returns a row, which is valid until the next call unless it is [Lasting].
@@ -175,7 +177,7 @@ func (s *Spool) block(n int) ([]byte, error) {
 	}
 	if s.lastEnd != s.ends[n] {
 		s.last = slices.Grow(s.last[:0], size)[:size]
-		s.lastEnd = position{} // if the read fails, last is no block
+		s.lastEnd = position{} // if the read fails, the cached block must not count as valid
 		if _, err := s.file.ReadAt(s.last, s.start(n).bytes); err != nil {
 			return nil, err
 		}
@@ -184,7 +186,7 @@ func (s *Spool) block(n int) ([]byte, error) {
 	return s.last, nil
 }
 
-// largeBlock reads a block only if it is not in memory any more.
+// largeBlock returns a large block. It reads the block from the file only if it is not in memory any more.
 func (s *Spool) largeBlock(n, size int) ([]byte, error) {
 	if first := s.large[n].Value(); first != nil {
 		return unsafe.Slice(first, size), nil
