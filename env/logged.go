@@ -7,13 +7,13 @@ import (
 	"focus/rollout"
 )
 
-// WithLog returns e for one expansion, whose log answers in place of e where it can: see [Abilities].PlayOnce.
-// log is the field Log of an agent.Expansion. An agent calls WithLog itself, so only a player with a loop of its
-// own needs it. Outside a run, and without PlayOnce, it returns e.
+// WithLog wraps e for one expansion, so that steps which are in the run's log are answered from there and not run
+// again: see [Abilities].PlayOnce. log is the field Log of an agent.Expansion. An agent calls WithLog itself, so only a
+// player with a loop of its own needs it. Outside a run, and without PlayOnce, it returns e.
 func WithLog(e Env, log *replies.Answers) Env {
 	steps := log.Steps()
-	// A released player may have logged its environment below a wrapper of its own. The entries of its earlier
-	// runs then lack what that wrapper adds, such as a penalty, so the log must stay where it was.
+	// Do not add a second log. An agent loop written for an earlier release may have logged its environment inside a
+	// wrapper of its own. The entries of its earlier runs then lack what that wrapper adds, such as a penalty.
 	if steps == nil || e.Abilities().logged {
 		return e
 	}
@@ -22,7 +22,8 @@ func WithLog(e Env, log *replies.Answers) Env {
 
 type logged struct {
 	Env
-	// steps returns the log of a call, or nil. Only [Logged] reads the context for that.
+	// steps returns the log of the environment's steps for a call, or nil. Only the deprecated [Logged] takes it from
+	// the context.
 	steps func(context.Context) *replies.Steps
 }
 
@@ -114,7 +115,7 @@ func (e logged) Abilities() Abilities {
 	return can
 }
 
-// answered returns the next answer from the log. If the log has none, it calls the environment.
+// answered returns the result of the next step from the log. If the log has none, it calls the environment.
 func (e logged) answered(ctx context.Context, what string, a rollout.Action, at Session, call func() (Session, *rollout.Transition, error)) (Session, *rollout.Transition, error) {
 	next := at
 	asked := false
@@ -128,12 +129,14 @@ func (e logged) answered(ctx context.Context, what string, a rollout.Action, at 
 			step.Budget.Remaining, _ = c.Counter(CallsRemaining)
 			step.Budget.Max, _ = c.Counter(CallsMax)
 		}
-		// A fold can write to a store, and the log does not have its content.
+		// Do not log the step if the session has a store: a fold can write to the store, and the log does not have its
+		// content.
 		_, step.Unlogged = next.Workspace.(Store)
 		return step, nil
 	})
 	if !asked && err == nil {
-		// The answer came from the log, so no real session exists. This one has only the budget of calls and the end.
+		// The answer came from the log, so no real session exists. The stand-in has only the budget of tool calls and
+		// whether the episode is over.
 		next = Session{State: Episode[struct{}]{Budget: RoundBudget(step.Budget), Over: step.Transition.Done}, Workspace: at.Workspace}
 	}
 	return next, step.Transition, err

@@ -13,7 +13,7 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 )
 
-// parametersOf returns the JSON schema of the arguments of a tool. [NewTool] has the rules.
+// parametersOf returns the JSON schema of the arguments of a tool. The comment of [NewTool] gives the rules.
 func parametersOf(t reflect.Type) (json.RawMessage, error) {
 	t = withoutPointers(t)
 	if t.Kind() != reflect.Struct || decodesItself(t) {
@@ -31,15 +31,16 @@ func parametersOf(t reflect.Type) (json.RawMessage, error) {
 	return json.Marshal(schema)
 }
 
-// argumentTypes finds the types for which the schema library and package json disagree. The schema of such a type
-// would ask the model for values that the tool can never decode.
+// argumentTypes finds the types in a tool's arguments for which the schema library and package json disagree. The
+// schema of such a type would ask the model for values that the tool can never decode.
 type argumentTypes struct {
-	// special has the schemas that replace those of the library.
+	// special has, for such types, the schemas to use in place of the schema library's.
 	special map[reflect.Type]*jsonschema.Schema
 	seen    map[reflect.Type]bool
 }
 
-// inspect gives t and the types in it a special schema where they need one. It returns an error if none is known.
+// inspect gives t and the types in it a special schema where they need one. It returns an error for a type for which no
+// right schema is known.
 func (a argumentTypes) inspect(t reflect.Type) error {
 	t = withoutPointers(t)
 	if a.seen[t] {

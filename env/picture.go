@@ -44,8 +44,8 @@ func (e Effect[S]) Content() rollout.Message {
 	return m
 }
 
-// withoutSlivers returns the content of a call's effect. If the model may have chosen the size of its pictures, it
-// reads an error in place of each that a server would refuse, and s records that mistake.
+// withoutSlivers returns what the model sees of a tool call's result. If the model may have chosen the size of the
+// result's images, each image that is too narrow for a server is replaced by an error, and s records that mistake.
 func (s *slot[S]) withoutSlivers() rollout.Message {
 	m := s.effect.Content()
 	if len(m.Pictures) == 0 || !toolpicture.SizeChosen(s.call.Arguments) {
@@ -69,12 +69,12 @@ func (s *slot[S]) withoutSlivers() rollout.Message {
 	return out
 }
 
-// CutMessage is [Limits.Cut] for a message. Pictures do not count as bytes, and all of them stay: those of the
-// text that is cut off stand before the note.
+// CutMessage is [Limits.Cut] for a message. Pictures do not count as bytes, and all of them stay: the pictures of the
+// text that is cut off move before the note about the cut.
 func (l Limits) CutMessage(m rollout.Message) rollout.Message {
 	m = content.MapText(m, ValidUTF8)
 	kept := len(cutUTF8(m.Content, orDefault(l.ResultBytes, defaultResultBytes)))
-	for i := range m.Pictures { // MapText has made a new slice
+	for i := range m.Pictures { // MapText has copied the slice, so it can be changed
 		m.Pictures[i].At = min(m.Pictures[i].At, kept)
 	}
 	m.Content = l.Cut(m.Content)

@@ -1,6 +1,6 @@
 package env
 
-// The values of [Abilities].Text. The key `text` of a reward has the same ones.
+// These are the values of [Abilities].Text. The key `text` of a reward has the same ones.
 const (
 	// TextAnswer is the reply without its reasoning.
 	TextAnswer = "answer"

@@ -20,7 +20,7 @@ import (
 	"focus/rollout"
 )
 
-// list returns the tools, with their schemas as the server wrote them.
+// list returns the tools of the MCP server, with their schemas as the server wrote them.
 func (c *connection) list(ctx context.Context) (tools []rollout.ToolSchema, err error) {
 	for cursor := ""; ; {
 		r, err := c.session.ListTools(ctx, &sdk.ListToolsParams{Cursor: cursor})
@@ -46,14 +46,14 @@ func (c *connection) list(ctx context.Context) (tools []rollout.ToolSchema, err 
 	}
 }
 
-// call runs a tool.
+// call runs a tool on the MCP server.
 func (c *connection) call(ctx context.Context, name string, arguments json.RawMessage) (remote.Result, error) {
 	r, err := c.session.CallTool(ctx, &sdk.CallToolParams{Name: name, Arguments: arguments})
 	if err != nil {
 		return remote.Result{}, c.callError(name, arguments, err)
 	}
-	// Only _meta can name a mistake: the model reads the content, and may have written it.
-	named, _ := json.Marshal(r.Meta[scoring.MistakeKey]) // it was read from JSON
+	// Take the turn of a mistake only from _meta, because the model reads the content, and may have written it.
+	named, _ := json.Marshal(r.Meta[scoring.MistakeKey]) // the value was read from JSON, so this cannot fail
 	turn := scoring.MistakeTurn(named)
 	said, err := c.contentOf(r, arguments)
 	switch {
@@ -67,14 +67,14 @@ func (c *connection) call(ctx context.Context, name string, arguments json.RawMe
 	return remote.Result{}, cmp.Or(c.cfg.ToolFailure(c.server, text, arguments), env.WithMistakeTurn(env.Refuse("%s", text), turn))
 }
 
-// callError says what a call without a result means. The SDK uses the codes from -32001 to -32005
-// for its own errors.
+// callError turns the error of a tool call that has no result into a failure, or into a mistake that the model reads.
+// The MCP SDK uses the codes from -32001 to -32005 for its own errors.
 func (c *connection) callError(name string, arguments []byte, err error) error {
 	e, ok := errors.AsType[*jsonrpc.Error](err)
 	fromSDK := ok && e.Code <= -32001 && e.Code >= -32005
 	switch {
 	case !ok || fromSDK || e.Code == jsonrpc.CodeInvalidRequest:
-		// The error is of the connection or the protocol and not of the tool, so the model must not read it.
+		// The error comes from the connection or the protocol and not from the tool, so the model must not read it.
 		return c.failure(remote.Lost, "call "+name, err)
 	case e.Code == jsonrpc.CodeInvalidParams:
 		// The model has written the arguments, so it reads the error and can try again.
@@ -83,8 +83,8 @@ func (c *connection) callError(name string, arguments []byte, err error) error {
 	return cmp.Or(c.cfg.Exception(c.server, e.Message, arguments), env.Refuse("%s", e.Message))
 }
 
-// contentOf returns the texts and the pictures of a result, each in a line, and a note for each other medium.
-// Without a text, the structured content comes first. arguments are those of the call.
+// contentOf returns the texts and the images of a tool's result, each in a line, and a placeholder for each other
+// medium. If the result has no text, its structured content comes first. arguments are the arguments of the tool call.
 func (c *connection) contentOf(r *sdk.CallToolResult, arguments []byte) (rollout.Message, error) {
 	hasText := slices.ContainsFunc(r.Content, isText)
 	var lines []rollout.Message
@@ -97,7 +97,7 @@ func (c *connection) contentOf(r *sdk.CallToolResult, arguments []byte) (rollout
 	}
 	hasWords := hasText || r.StructuredContent != nil
 	for _, part := range r.Content {
-		// Beside words, a link is left out unless it stands for a medium.
+		// If the result has text, a link to a resource is left out, unless it stands for a medium such as an image.
 		if link, isLink := part.(*sdk.ResourceLink); isLink && hasWords && !medium.MatchString(link.MIMEType) {
 			continue
 		}

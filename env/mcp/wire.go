@@ -14,8 +14,8 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 )
 
-// tap keeps the answer to the last request as the server wrote it. The SDK reads JSON into maps,
-// which lose the order of keys and the digits of large numbers.
+// tap wraps an MCP connection, and keeps the answer to the last request as the server wrote it. The SDK reads JSON into
+// maps, which lose the order of keys and the digits of large numbers.
 type tap struct {
 	sdk.Connection
 	transport sdk.Transport
@@ -68,10 +68,11 @@ func (t *tap) version() string {
 	return t.agreed.ProtocolVersion
 }
 
-// maxLine is the most bytes of one line of a server.
+// maxLine is the most bytes of one line on the standard output of an MCP server.
 const maxLine = 64 << 20
 
-// messages reads the standard output of a server, and moves what its code printed there to the log.
+// messages reads the JSON-RPC messages on the standard output of an MCP server, and moves whatever else its code has
+// printed there to the log.
 type messages struct {
 	io.Closer
 	lines *bufio.Scanner
@@ -93,7 +94,7 @@ func (m *messages) Read(b []byte) (int, error) {
 		line := m.lines.Bytes()
 		at := messageStart(line)
 		if at > 0 {
-			_, _ = fmt.Fprintf(m.log, "%s\n", line[:at]) // the log is in memory
+			_, _ = fmt.Fprintf(m.log, "%s\n", line[:at]) // the log is in memory, so this cannot fail
 		}
 		if at < len(line) {
 			fmt.Fprintf(&m.next, "%s\n", bytes.TrimSpace(line[at:]))
@@ -102,8 +103,8 @@ func (m *messages) Read(b []byte) (int, error) {
 	return m.next.Read(b)
 }
 
-// messageStart returns where the message of a line begins, or the length of a line without one.
-// Text that was printed without a newline stands before it.
+// messageStart returns where the JSON-RPC message in a line begins, or the length of the line if it has none. Text that
+// the server's code has printed without a newline can stand before the message.
 func messageStart(line []byte) int {
 	for _, start := range []string{`{`, `{"jsonrpc"`} {
 		var m struct{ JSONRPC string }

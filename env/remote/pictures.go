@@ -18,7 +18,8 @@ func (e *Env) usePictures(_ context.Context, check func(context.Context) error) 
 	return nil
 }
 
-// showPictures replaces each unchecked picture of the observations by a checked one, or by a note.
+// showPictures checks each image that a server has put into the observations, and replaces it by the checked image or
+// by a text that stands in for it.
 func (e *Env) showPictures(ctx context.Context, tr *rollout.Transition) error {
 	for i, m := range tr.Observations {
 		if len(m.Pictures) == 0 {
@@ -38,7 +39,8 @@ func (e *Env) showPictures(ctx context.Context, tr *rollout.Transition) error {
 	return nil
 }
 
-// shownPart returns what the model gets for a text or a picture. It marks a mistake of the model in tr.
+// shownPart returns what the model gets for one text or image of an observation. If the model has caused a bad image,
+// it marks that mistake in tr.
 func (e *Env) shownPart(ctx context.Context, tr *rollout.Transition, text string, p *rollout.Picture) (rollout.Message, error) {
 	if p == nil {
 		return rollout.Message{Content: text}, nil
@@ -66,7 +68,8 @@ func (e *Env) shownPart(ctx context.Context, tr *rollout.Transition, text string
 	return rollout.Message{}, &Error{Why: Broken, Server: e.protocol.Name, Err: fmt.Errorf("it answered with a picture that cannot be shown: %w", err)}
 }
 
-// showsPictures reports whether the model gets pictures. If it reads only text, it gets notes, and the user is warned.
+// showsPictures reports whether the model gets the server's images. If it reads only text, it gets placeholders, and
+// the user is warned.
 func (e *Env) showsPictures(ctx context.Context) (bool, error) {
 	if e.cfg.IgnoreMedia {
 		return false, nil

@@ -35,7 +35,8 @@ func Shown(ctx context.Context, text string) string {
 	return text
 }
 
-// stepError returns the error of a call or a reply with its verdict, and notes a refusal.
+// stepError returns the error of a step on the server, marked with who is to blame. For an error that the model reads,
+// it also hides secrets and records a warning.
 func stepError(ctx context.Context, err error) error {
 	if r, ok := errors.AsType[*env.Refusal](err); ok && r.Cause == env.CauseRefused {
 		return env.WithMistakeTurn(env.Refuse("%s", Shown(ctx, r.Text)), scoring.MistakeOfError(err))
@@ -48,8 +49,8 @@ func (e *Env) warnOfError(kind, text string) {
 		"If it means that a service is down, match it with env.outage. The first error of this kind: %s", e.protocol.Name, text))
 }
 
-// kindOf stands in for the type of an error, which servers do not send. It is the first words of the
-// text, without numbers and without those of the action.
+// kindOf returns a substitute for the type of an error, which servers do not send. It is the first words of the error's
+// text, without numbers and without the words of the model's action.
 func kindOf(text string, a rollout.Action) string {
 	var action strings.Builder
 	switch a := a.(type) {

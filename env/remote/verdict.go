@@ -10,8 +10,8 @@ import (
 	"focus/internal/service"
 )
 
-// ToolFailure returns the failure behind an error that a server reported for an action. It is nil if
-// the error is a mistake of the model.
+// ToolFailure returns an infrastructure failure if the error that a server reported for an action is one. It returns
+// nil if the error is a mistake of the model.
 func (c Config) ToolFailure(server, text string, action []byte) error {
 	// "Internal Server Error" tells the model nothing, and can hide an outage as well as a bad argument.
 	if hiddenException.MatchString(text) {
@@ -20,16 +20,18 @@ func (c Config) ToolFailure(server, text string, action []byte) error {
 	return c.reported(server, text, action)
 }
 
-// hiddenException matches all that mcp, FastMCP, Starlette and NeMo-Gym say about an exception that they keep
-// to themselves.
+// hiddenException matches the generic texts that mcp, FastMCP, Starlette and NeMo-Gym send for an exception whose
+// details they hide.
 var hiddenException = regexp.MustCompile(`^"?((Error (executing|calling) tool [^\s:]+(: )?)+|Internal Server Error|An unknown error occurred|Request was cancelled)"?\s*$`)
 
-// reported returns an error if a text names an outage, a rejected key, or a missing package or program. Otherwise it returns nil.
+// reported returns an error if the text of a server's error names an outage, a rejected key, or a missing package or
+// program. Otherwise it returns nil.
 func (c Config) reported(server, text string, action []byte) error {
 	if err := blame.CheckPatterns(c.Outage, c.NotOutage); err != nil {
 		return err
 	}
-	// A text does not show whose code has chosen an address, so the arguments are not passed as such.
+	// Pass the action only as what the model has said, and not as arguments, because an error's text does not show
+	// whose code has chosen an address.
 	v := blame.Outages{AddText: c.Outage, RemoveText: c.NotOutage}.OfText(text, blame.Model{Said: string(action)})
 	why := Broken
 	switch v {
@@ -51,7 +53,8 @@ func (c Config) Exception(server, text string, action []byte) error {
 	if c.Exceptions == "show" {
 		return nil
 	}
-	// The job says that the model can cause this text, so the model reads it as its own mistake.
+	// An exception that matches env.not_outage is one that the model can cause, so the model reads it as its own
+	// mistake.
 	if c.NotOutage != "" {
 		byModel, err := regexp.MatchString(c.NotOutage, text)
 		if err != nil || byModel {
@@ -67,7 +70,8 @@ func withVerdict(err error) error {
 	if !ok {
 		return err
 	}
-	// Only the two verdicts that an error gets without a mark are refined. Any other one is already exact.
+	// Refine only the two general verdicts that an unmarked error gets. Any other verdict on the blame is already
+	// exact.
 	general := blame.Of(err)
 	if general != blame.Infrastructure && general != blame.Refused {
 		return err
@@ -87,10 +91,10 @@ func withVerdict(err error) error {
 	return blame.Mark(general, err)
 }
 
-// lost marks the error of a session as an outage if the whole server has gone with it. That is a
-// counted try, because the action may have ended the server. The next session waits for it.
+// lost marks the error of a session as an outage if the whole server has gone with it. That uses up one of the
+// rollout's tries, because the model's action may have ended the server. The next session waits for the server.
 func (h *held) lost(ctx context.Context, err error) error {
-	// A server of this session alone is not waited for, because no other session needs it.
+	// The job does not wait for a server that belongs to this session alone, because no other session needs it.
 	if blame.Of(err) != blame.Infrastructure || h.Ping == nil || h.Own {
 		return err
 	}

@@ -7,7 +7,8 @@ import (
 	"focus/rollout"
 )
 
-// agentsOf returns the messages of each agent as a service gets them, or nil if no program has played.
+// agentsOf returns the messages of each agent in the form that a reward service gets, or nil if the rollout has no
+// agent program.
 func agentsOf(s Sample) map[string][]message {
 	if s.Agents == nil {
 		return nil
@@ -19,10 +20,12 @@ func agentsOf(s Sample) map[string][]message {
 	return all
 }
 
-// readProgramScore is [readScore] for the rollout of a program, whose answer may score each agent.
+// readProgramScore reads a reward service's score for the rollout of an agent program. Unlike [readScore], it also
+// reads a score for each agent.
 func readProgramScore(raw json.RawMessage, read func(json.RawMessage) Score) Score {
 	var keys, agents map[string]json.RawMessage
-	// A key of that name that holds no object only explains the score, like any other.
+	// If the key for the agents' scores holds no object, it is only extra information about the score, like any other
+	// key.
 	if json.Unmarshal(raw, &keys) != nil || json.Unmarshal(keys[scoring.AgentsKey], &agents) != nil || agents == nil {
 		return read(raw)
 	}

@@ -8,27 +8,29 @@ import (
 
 // This file tells a number with a unit, such as 6 kg, from algebra, such as 6ab. It reads plain text.
 
-// symbol is a letter or a word that is a factor and no unit. The letters g, h, l, m and s are units.
+// symbol matches a letter or a word that is a factor in algebra, and not a unit. The letters g, h, l, m and s count as
+// units.
 const symbol = `(?:[a-fijknp-rt-zXYZα-λν-ω]|ab|ac|bc|abc|mn|pq|uv|[abc]?[xyz]{2,3}|[abc]x|pi|sqrt|sin|cos|tan|ln)`
 
 var (
-	// unit matches what may follow a number: at most four words.
+	// unit matches a unit that may follow a number: at most four words.
 	unit = lazyregexp.New(`^(?:\s*/?\s*(?:[%°$€£¥]|\pL+(?:\^\{?-?\d\}?)?\.?)){0,4}\s*$`)
 	// unitNote matches a unit in brackets at the end, as in 9 (plums).
 	unitNote = lazyregexp.New(`\s+\(([\pL\s.'’/%°$-]+)(?:\^?[23])?\)[\s.]*$`)
-	// variable matches a symbol anywhere, and factor one at the start.
+	// variable matches an algebraic symbol anywhere in a text, and factor matches one at the start.
 	variable = lazyregexp.New(`(?:^|\PL)` + symbol + `(?:\PL|$)`)
 	factor   = lazyregexp.New(`^[\s*/^+({-]*` + symbol + `(?:\PL|$)|^\\(?:alpha|beta|theta|sin|cos|tan|ln|log)`)
 	// prose matches single letters that are no variables: "a day", Tom's, t-shirts, p.m. and the x of 3 x 4.
 	prose = lazyregexp.New(`\ba\s+\pL{3}|['’]\pL|\b\pL-\pL{3}|\b[ap]\.m\b|[xX]\s*\$?\.?\d`)
-	// attached matches a few letters right after the digits. They must be a shortUnit.
+	// attached matches a few letters right after the digits of a number. They count as a unit only if they match
+	// shortUnit.
 	attached  = lazyregexp.New(`^[A-Za-z]{1,3}\b`)
 	shortUnit = lazyregexp.New(`^(?:[kcdmn]?[mglLs]|[kmMGT]?(?:[ABCFJKNVW]|Hz|Pa|Wh|eV)|(?i:h|hrs?|min|sec|yrs?|day|in|ft|yds?|mi|oz|lbs?|kgs?|kms?|ml|gal|cc|[mk]ph|cal|mol|deg|rad|usd|eur|[ap]m|st|nd|rd|th))$`)
 	// quantity matches the name of one value, as it stands before an equals sign: x, a_1, f(2).
 	quantity = lazyregexp.New(`^[\s$*(\[{-]*\pL(?:_\{?\w+\}?|\d)?(?:\([-\d.,\s]+\))?[\s$&]*$`)
 	// sentence matches the words and punctuation before a formula.
 	sentence = lazyregexp.New(`^.*(?:\pL{4}|\b(?i:so|is|be|to|of|or|if|as|at|in|and|but|now|get|are|let|for|has|was|the)\b|[,;:.]\s|[=≈⇒→]>?)`)
-	// dangling matches a text that the next number continues.
+	// dangling matches a text that ends with an operator, so that the next number continues it.
 	dangling = lazyregexp.New(`[-+*/<>≤≥≠]\s*$`)
 )
 

@@ -45,11 +45,12 @@ func scoreSafely(ctx context.Context, score func(context.Context, Sample) (float
 	return Score{Value: &value}
 }
 
-// causePanic is also what a job reports if the whole of [Reward].Score panics.
+// causePanic is the cause of the failure when a reward function panics. A job reports the same cause if the whole of
+// [Reward].Score panics.
 const causePanic = "reward_panic"
 
-// failureOf decides whether the model's text can have caused an error, by the rules for the errors of a service.
-// Only such a failure becomes 0 under `on_error: zero`.
+// failureOf turns the error of a reward function into a failure. It decides whether the model's text can have caused
+// the error, by the rules for the errors of a service. Only such a failure becomes 0 under `on_error: zero`.
 func failureOf(ctx context.Context, err error, s Sample) *rollout.Failure {
 	verdict := blame.Of(err)
 	if verdict == blame.Infrastructure && ctx.Err() == nil {

@@ -20,7 +20,7 @@ import (
 	"focus/rollout"
 )
 
-// ChatAPI says where a chat API is, and how much it may be asked.
+// ChatAPI has the address of a chat API and the limits on requests to it.
 type ChatAPI = chatapi.Config
 
 // JudgeConfig configures a reward that a model gives.
@@ -98,7 +98,8 @@ The next message is JSON. "prompt" is what the assistant was given, and ` + judg
 
 Give your reasons briefly. End with a line "Score: N", where N is a number from %g to %g.`
 
-// judgeGaps keeps the judge from taking a gap for a fault of the policy.
+// judgeGaps is added to the judge's instruction if an episode was shortened. It keeps the judge from taking a gap for a
+// fault of the policy.
 const judgeGaps = ` It was too long for you, so marks such as "[900 bytes left out]" stand for parts of it. These gaps are not the assistant's doing: do not lower the score for them.`
 
 // causeTooLong says that not even the shortest form of an episode fits the context of the judge.
@@ -128,7 +129,7 @@ func (j modelJudge) columns(t rollout.Task) (map[string]json.RawMessage, error) 
 	return out, nil
 }
 
-// scoreAll asks about all samples at the same time.
+// scoreAll asks the judge about all samples at the same time.
 func (j modelJudge) scoreAll(ctx context.Context, samples []Sample) []Score {
 	out := make([]Score, len(samples))
 	var all sync.WaitGroup
@@ -139,7 +140,7 @@ func (j modelJudge) scoreAll(ctx context.Context, samples []Sample) []Score {
 	return out
 }
 
-// instruction returns the system message for an excerpt of a sample.
+// instruction returns the judge's system message for a sample, whose episode may have been shortened.
 func (j modelJudge) instruction(s Sample, x chatapi.Excerpt) string {
 	work := judgeWork
 	if x.Shortened {
@@ -154,7 +155,7 @@ func (j modelJudge) instruction(s Sample, x chatapi.Excerpt) string {
 	return strings.Replace(fmt.Sprintf(judgeInstruction, strings.TrimSpace(j.Rubric), j.Scale[0], j.Scale[1]), judgeWork, work, 1)
 }
 
-// ask sends the episode of a sample, and reports whether it had to be shortened.
+// ask sends the episode of a sample to the judge, and reports whether it had to be shortened.
 func (j modelJudge) ask(ctx context.Context, s Sample, e chatapi.Episode) (reply chatapi.Reply, shortened bool, err error) {
 	if window := j.client.Window; window > 0 {
 		e.MaxBytes = chatapi.PromptBytes(window, j.MaxTokens) - len(j.instruction(s, chatapi.Excerpt{Shortened: true}))
@@ -175,7 +176,8 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 	}
 	reply, shortened, err := j.ask(ctx, s, episode)
 	if errors.Is(err, chatapi.ErrTooLong) {
-		// A 0 would be a hidden penalty for length. Refused gives no reward, also with `on_error: zero`.
+		// The episode is too long for the judge, and a 0 would be a hidden penalty for length. The verdict Refused
+		// gives no reward, even with `on_error: zero`.
 		return Score{Failure: blame.Failure(blame.Refused, causeTooLong, fmt.Errorf("judge %s: %w: use a judge with a longer context", j.client.Name, err))}
 	}
 	if len(episode.Pictures) > 0 && err != nil && blame.Of(err) == blame.Refused {
@@ -199,7 +201,7 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 		keys[scoring.MistakeKey] = turn
 	}
 	extra, _ := json.Marshal(keys) // the score is finite
-	// The judge has seen only the main conversation.
+	// Renumber the turn that the judge blames, because the judge has seen only the main agent's conversation.
 	extra = scoring.RenumberMistake(extra, 0, s.Turns)
 	// The scale becomes 0 to 1: on the scale from 1 to 5, the score 4 is the reward 0.75.
 	return Score{Value: new((score - low) / (high - low)), Extra: extra}

@@ -21,7 +21,7 @@ type material struct {
 	Task       map[string]json.RawMessage `json:"task,omitempty"`
 }
 
-// episode returns the material of a sample with its pictures.
+// episode returns what the judge reads of a sample, with its images.
 func (j modelJudge) episode(s Sample) (chatapi.Episode, error) {
 	columns, err := j.columns(s.Task)
 	if err != nil {
@@ -45,7 +45,7 @@ func (j modelJudge) episode(s Sample) (chatapi.Episode, error) {
 		if c == (chatapi.Cut{}) {
 			return whole
 		}
-		text, _ := m.cut(c).json() // it is valid if the whole is
+		text, _ := m.cut(c).json() // a shortened episode is valid JSON if the whole one is
 		return text
 	}}
 	if !j.IgnoreMedia && len(labels.Pictures) > 0 {
@@ -63,9 +63,10 @@ func outputBesideReply(s Sample) string {
 	return strings.TrimSpace(*s.Output)
 }
 
-// labelsOfTask says which pictures are in the prompt, the correct answer or a column.
+// labelsOfTask reports, for the label of each image, whether the image belongs to the task: to the prompt, the correct
+// answer or a column.
 func (m material) labelsOfTask(pictures []content.Labelled) map[string]bool {
-	task, _ := material{Prompt: m.Prompt, Truth: m.Truth, Task: m.Task}.json() // it is valid if the whole is
+	task, _ := material{Prompt: m.Prompt, Truth: m.Truth, Task: m.Task}.json() // this part is valid JSON if the whole episode is
 	labels := map[string]bool{}
 	for _, p := range pictures {
 		labels[p.Label] = strings.Contains(task, p.Label)
@@ -73,8 +74,8 @@ func (m material) labelsOfTask(pictures []content.Labelled) map[string]bool {
 	return labels
 }
 
-// cut returns a copy with shorter texts. The correct answer and the columns stay whole: against half of an
-// answer or of a rubric, a right reply could get 0.
+// cut returns a copy of the judge's material with shorter texts. The correct answer and the columns stay whole: against
+// half of an answer or of a rubric, a right reply could get 0.
 func (m material) cut(c chatapi.Cut) material {
 	m.Prompt, m.Completion = slices.Clone(m.Prompt), slices.Clone(m.Completion)
 	for i, one := range m.Prompt {
@@ -96,7 +97,7 @@ func cutMessage(m rollout.Message, cut func(string) string) rollout.Message {
 	m.ToolCalls = slices.Clone(m.ToolCalls)
 	for i, call := range m.ToolCalls {
 		if short := cut(string(call.Arguments)); len(short) < len(call.Arguments) {
-			m.ToolCalls[i].Arguments, _ = json.Marshal(short) // arguments with a gap are no object, so they become a text
+			m.ToolCalls[i].Arguments, _ = json.Marshal(short) // shortened arguments are no JSON object, so they become a string
 		}
 	}
 	return m

@@ -12,11 +12,11 @@ import (
 	"focus/internal/service"
 )
 
-// finalScore matches a score that is the whole answer or its last sentence. One that stands
-// earlier, or in quotes, can be the policy's own text.
+// finalScore matches a score that is the judge's whole answer or its last sentence. A score that stands earlier, or in
+// quotes, can be the policy's own text.
 var finalScore = lazyregexp.New(`(?i)(?:^|(?:^|\n|[.!] )[ #]*(?:final |overall )?score ?[:=]\s*)(-?\d*\.?\d+)(?: ?(?:/|out of) ?(\d*\.?\d+))?\.?$`)
 
-// finalTurn matches a line with the turn of a mistake, right above the last one.
+// finalTurn matches a line of the judge's answer that names the turn of a mistake, right above the last line.
 var finalTurn = lazyregexp.New(`(?i)(?:^|\n)mistake[ _]turn ?[:=] ?(-?\d+)\.?\s*\n[^\n]*$`)
 
 // blamedTurn returns the turn that a judge names beside its score, if the rubric asks for one.
@@ -50,7 +50,7 @@ func readJudgement(reply chatapi.Reply, low, high float64) (float64, error) {
 	if m == nil {
 		return 0, fmt.Errorf(`the judge's answer does not end with "Score: N", but with %s`, service.Excerpt([]byte(text[max(0, len(text)-120):])))
 	}
-	score, _ := strconv.ParseFloat(m[1], 64) // too many digits give infinity
+	score, _ := strconv.ParseFloat(m[1], 64) // too many digits give infinity, which is outside the scale
 	// "Score: 4/5" on the scale from 0 to 10 is in range, but it would give the reward 0.4 instead of 0.8.
 	top, err := strconv.ParseFloat(m[2], 64)
 	otherScale := err == nil && top != high

@@ -12,7 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// wirePicture is a picture of a message in a request. URL is nil unless the reward asks for the files.
+// wirePicture is a picture of a message in a request to a reward service. URL is nil unless the reward asks for the
+// files.
 type wirePicture struct {
 	rollout.PlacedPicture
 	URL *content.DataURL `json:"url,omitempty"`
@@ -36,10 +37,11 @@ func (r request) addFiles() {
 	}
 }
 
-// withLabels returns a JSON value with labels in the places of its data URLs, such as that of a reference picture.
+// withLabels returns a JSON value in which each data URL, such as a reference image, is replaced by the label of its
+// image.
 func withLabels(labels *content.Labels, value json.RawMessage) json.RawMessage {
 	return content.ReplaceDataURLs(value, func(text []byte) []byte {
-		data, _ := picture.DecodeBase64(gjson.ParseBytes(text).Str) // picture.New refuses what is no picture
+		data, _ := picture.DecodeBase64(gjson.ParseBytes(text).Str) // picture.New refuses the data if decoding has failed
 		p, err := picture.New(data)
 		if err != nil {
 			return text
@@ -48,7 +50,8 @@ func withLabels(labels *content.Labels, value json.RawMessage) json.RawMessage {
 	})
 }
 
-// truthOf returns the truth of a task for a judge. Truth has only the hash of a large picture.
+// truthOf returns the ground truth of a task for a judge, with its images. The field Truth has only the hash of a large
+// image.
 func truthOf(t rollout.Task) json.RawMessage {
 	if original := t.OriginalTruth(); bytes.Contains(original, []byte(`"data:image`)) {
 		return original

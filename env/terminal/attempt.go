@@ -15,7 +15,7 @@ import (
 	"focus/rollout"
 )
 
-// opener returns what an agent program uses in place of the tools.
+// opener returns what an agent program uses to open and score the sandbox of a task, in place of the tools.
 func (e *Env) opener() *sandbox.TaskOpener {
 	return &sandbox.TaskOpener{
 		Env: e, Open: e.openAttempt, Downloads: e.downloadCounts, Scored: e.scored,
@@ -35,7 +35,7 @@ func (e *Env) downloadCounts() downloads.Counts {
 	return e.host().DownloadCounts()
 }
 
-// openAttempt is [sandbox.TaskOpener].Open.
+// openAttempt opens the sandbox in which an agent program works on a task. It implements [sandbox.TaskOpener].Open.
 func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*sandbox.TaskAttempt, error) {
 	t, err := e.read(task)
 	if err != nil {
@@ -63,8 +63,9 @@ func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.A
 	}, nil
 }
 
-// startForBranches returns a sandbox after the setup of a task, and when that has called git. A branch needs the
-// very files of its parent, and two runs of a setup can differ, so the rollouts share one where they can.
+// startForBranches returns a sandbox after the setup of a task, and the times at which the setup has called git. A
+// branch needs the very files of its parent, and two runs of a setup can differ, so the rollouts share one run of the
+// setup where they can.
 func (e *Env) startForBranches(ctx context.Context, task rollout.Task, log *replies.Answers, ofParent []int64, mounts []string) (*sandbox.Box, []int64, error) {
 	g, err := e.groupOf(task, log)
 	if err != nil {
@@ -80,31 +81,33 @@ func (e *Env) startForBranches(ctx context.Context, task rollout.Task, log *repl
 		return nil, nil, err
 	}
 	if shared && g.inRun && ofParent != nil && !slices.Equal(dates, ofParent) {
-		// After a resume, a new rollout has run the setup again, so its commits are not those of the parent.
-		// Without a log, the branch gets a setup of its own.
+		// After a resume, a new rollout has run the setup again, so its commits differ from the parent's. Calling again
+		// without a log gives the branch a setup of its own.
 		box.Close()
 		return e.startForBranches(ctx, task, nil, ofParent, mounts)
 	}
 	return box, dates, nil
 }
 
-// diffsOfAttempt is [sandbox.TaskAttempt].Diffs.
+// diffsOfAttempt returns the changes that an agent program has made to the files of its sandbox. It implements
+// [sandbox.TaskAttempt].Diffs.
 func diffsOfAttempt(box *sandbox.Box, home string) []rollout.FileDiff {
 	changes, err := box.Diff(filediff.MaxRollout, home)
 	if err != nil {
-		// Diffs are only for reading. If the sandbox is broken, the tests find out whose fault that is.
+		// Diffs are only for people to read, so an error does not fail the rollout. If the sandbox is broken, the tests
+		// find out whose fault that is.
 		return []rollout.FileDiff{{Missing: filediff.Unreadable}}
 	}
 	return diffsOf(changes)
 }
 
-// verifyAttempt is [sandbox.TaskAttempt].Verify.
+// verifyAttempt runs the task's tests after an agent program has ended. It implements [sandbox.TaskAttempt].Verify.
 func (e *Env) verifyAttempt(ctx context.Context, t *termtask.Task, box *sandbox.Box) (*rollout.Transition, error) {
 	var last answer
 	_, err := box.Busy(ctx) // any call shows whether the sandbox still lives
 	switch {
 	case errors.Is(err, sandbox.ErrEnded):
-		// A command of the model has ended it, so no test can run. That is a 0, as in the agent's loop.
+		// A command of the model has ended the sandbox, so no test can run. That is a 0, as in the built-in agent loop.
 		last, err = asAnswer(last, err)
 	case err == nil && t.Scored():
 		err = e.work(ctx, func() (err error) {
@@ -113,7 +116,7 @@ func (e *Env) verifyAttempt(ctx context.Context, t *termtask.Task, box *sandbox.
 		})
 	}
 	if err == nil && !t.Scored() {
-		// The rewards of the job must not score an outage either.
+		// The task has no tests. The job's own rewards must not score a rollout with a failed download either.
 		err = e.runner.ModelOutage(ctx, t, box)
 	}
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"focus/internal/sandbox"
 )
 
-// Name is the kind in a job file.
+// Name is the name of this environment in a job file.
 const Name = "terminal"
 
 // Config has the keys of the environment.
@@ -43,7 +43,7 @@ type Config struct {
 	Limits Limits `yaml:"limits"`
 }
 
-// Limits are those keys of [env.Limits] that apply to a shell.
+// Limits has the keys of [env.Limits] that apply to a shell.
 type Limits struct {
 	// CallTime is the time limit of one command, as on an idle machine with the task's cores, or else with 4.
 	// Sleeping counts, and waiting for a CPU does not. Default 2m.
@@ -99,7 +99,7 @@ func (c Config) Validate() error {
 
 func (c Config) withDefaults() Config {
 	if c.Parallel == 0 {
-		// Many commands mostly wait, so few cores get more than their share.
+		// Many commands mostly wait, so a machine with few cores runs more than 4 sandboxes per core.
 		cores := sandbox.Cores()
 		c.Parallel = sandbox.Fitting(max(4*cores, min(16, 8*cores)))
 	}

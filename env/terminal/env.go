@@ -48,7 +48,7 @@ type Env struct {
 
 	mu     sync.Mutex
 	groups map[rollout.TaskID]*group
-	// finished says that a task has ended in this process.
+	// finished says that at least one task has been finished in this process.
 	finished bool
 }
 
@@ -74,13 +74,14 @@ func New(c Config, job Job) (_ *Env, err error) {
 	}
 	e.tools, err = env.NewToolEnv(env.ToolConfig[none]{
 		Name: Name, Tools: tools, Open: e.opening,
-		AnswerEnds: true, Answer: func(none, string) float64 { return 0 }, // the tests replace it
-		Limits: env.Limits{ResultBytes: c.Limits.ResultBytes + 8<<10, RoundCalls: c.Limits.RoundCalls}, // outputs are cut before
+		AnswerEnds: true, Answer: func(none, string) float64 { return 0 }, // the score of the tests replaces this 0
+		// the tools shorten their outputs themselves
+		Limits: env.Limits{ResultBytes: c.Limits.ResultBytes + 8<<10, RoundCalls: c.Limits.RoundCalls},
 	})
 	return e, err
 }
 
-// fallBackToFences lets the model write its commands in fenced blocks, unless the key fenced decides that.
+// fallBackToFences lets the model write its commands in fenced blocks, unless the job has set the key `fenced`.
 func (e *Env) fallBackToFences() (notice string) {
 	if e.config.Fenced != nil {
 		return ""
@@ -109,7 +110,7 @@ func (e *Env) Abilities() env.Abilities {
 		Notices:          e.runner.Warnings.All,
 		Close:            e.close,
 	}
-	can.IgnoresFinalAnswer = true // no command runs in that turn
+	can.IgnoresFinalAnswer = true // no command runs in the turn of a final answer
 	if !e.fenced {
 		can.Tools = e.tools.Abilities().Tools
 	}
@@ -152,7 +153,7 @@ func (e *Env) limits() Limits      { return e.config.Limits }
 // work runs f when one of the slots of [Config].Parallel is free.
 func (e *Env) work(ctx context.Context, f func() error) error {
 	if e.rented() {
-		return f() // its rollout holds a slot
+		return f() // a rollout with a rented sandbox holds a slot already
 	}
 	leaveQueue := throttle.Queue(ctx)
 	err := e.slots.Acquire(ctx, 1)
@@ -182,7 +183,7 @@ func (e *Env) checkTask(_ context.Context, task rollout.Task) error {
 	return err
 }
 
-// checkWith returns a check of the runner as an ability.
+// checkWith wraps a check of the task runner, such as the check of the reference solution, for [env.Abilities].
 func (e *Env) checkWith(check func(context.Context, *termtask.Task) (bool, error)) func(context.Context, rollout.Task) (bool, error) {
 	return func(ctx context.Context, task rollout.Task) (bool, error) {
 		t, err := e.read(task)
@@ -202,12 +203,13 @@ func (e *Env) checkWith(check func(context.Context, *termtask.Task) (bool, error
 func (e *Env) solution(task rollout.Task) string {
 	t, err := e.parse(task)
 	if err != nil {
-		return "" // such a task has no rollouts
+		return "" // a task that cannot be parsed has no rollouts
 	}
 	return t.Solution
 }
 
-// leases finds the snapshots that an earlier process of the run has left.
+// leases opens the store of snapshots in the run's folder, with the snapshots that an earlier process of the run has
+// left.
 func (e *Env) leases(_ context.Context, dir string) error {
 	if !e.job.Resumes || e.host() == nil {
 		return nil
@@ -220,7 +222,8 @@ func (e *Env) leases(_ context.Context, dir string) error {
 	return nil
 }
 
-// close leaves the snapshots only if a task is not finished, or the job has not got as far as an earlier one.
+// close shuts down the sandboxes, and deletes the stored snapshots. It keeps them for a resume if a task is unfinished,
+// or if this process has not finished any task.
 func (e *Env) close() (err error) {
 	if e.host() == nil {
 		return nil

@@ -10,13 +10,13 @@ import (
 	"focus/rollout"
 )
 
-// A row lists at most maxFiles paths of a turn, and maxPath bytes of each.
+// A training sequence lists at most maxFiles changed paths for a turn, and maxPath bytes of each.
 const (
 	maxFiles = filediff.MaxFiles
 	maxPath  = 300
 )
 
-// filesOf lists changes for a row. It returns nil if there are none.
+// filesOf returns the written and deleted paths of a turn, as a run stores them. It returns nil if there are none.
 func filesOf(changes []sandbox.Change) *rollout.Files {
 	deleted := map[string]bool{}
 	for _, c := range changes {
@@ -25,7 +25,7 @@ func filesOf(changes []sandbox.Change) *rollout.Files {
 	return listFiles(deleted, len(changes)-len(deleted))
 }
 
-// pathOf returns the path of a change as a row has it.
+// pathOf returns the path of a changed file as a run stores it: shortened, and valid UTF-8.
 func pathOf(c sandbox.Change) string {
 	return strings.ToValidUTF8(c.Path[:min(len(c.Path), maxPath)], "\uFFFD")
 }
@@ -40,7 +40,7 @@ func diffsOf(changes []sandbox.Change) (diffs []rollout.FileDiff) {
 	return diffs
 }
 
-// diffsSince returns the diffs of the answers after an earlier point, the oldest first.
+// diffsSince returns the diffs of all commands after an earlier point of the rollout, the oldest first.
 func (p *point) diffsSince(earlier *point) (diffs []rollout.FileDiff) {
 	for ; p != earlier; p = p.parent {
 		diffs = slices.Concat(p.Diffs, diffs)
@@ -48,7 +48,7 @@ func (p *point) diffsSince(earlier *point) (diffs []rollout.FileDiff) {
 	return diffs
 }
 
-// patchBytes returns the size of the diffs of an answer.
+// patchBytes returns the size in bytes of the diffs of a command.
 func (a answer) patchBytes() (n int) {
 	for _, d := range a.Diffs {
 		n += len(d.Patch)
@@ -56,7 +56,8 @@ func (a answer) patchBytes() (n int) {
 	return n
 }
 
-// filesSince returns the changes of the answers after an earlier point. The last change of a path counts.
+// filesSince returns the paths that the commands after an earlier point of the rollout have changed. The last change of
+// a path counts.
 func (p *point) filesSince(earlier *point) *rollout.Files {
 	deleted, more := map[string]bool{}, 0
 	for ; p != earlier; p = p.parent {

@@ -16,19 +16,21 @@ import (
 	"focus/rollout"
 )
 
-// group is what the rollouts of one task share, until the task is finished. Outside a run, each start has its own.
+// group is what the rollouts of one task share, until the task is finished. Outside a run, each rollout has a group of
+// its own.
 type group struct {
 	env   *Env
 	task  *termtask.Task
 	inRun bool
-	// starting lets one rollout run the setup for all. setupEach says that each must run it, as when it leaves a process.
+	// starting is a lock that lets one rollout run the task's setup for all. setupEach says that each rollout must run
+	// the setup itself, as when the setup leaves a process running.
 	starting  sync.Mutex
 	setupEach atomic.Bool
 
 	mu sync.Mutex
 	// first is the snapshot after the setup, if the rollouts can share it.
 	first string
-	// holders counts the workspaces of each snapshot. One without any waits for a retry.
+	// holders counts the workspaces that hold each snapshot. A snapshot with the count 0 is kept for a retry.
 	holders map[string]int
 }
 
@@ -64,12 +66,12 @@ func (g *group) firstSnapshot() string {
 	return g.first
 }
 
-// start returns a sandbox after the setup of the task, and whether no process lives in it.
+// start returns a sandbox after the setup of the task, and whether it is idle, with no process running.
 func (g *group) start(ctx context.Context, mounts ...string) (box *sandbox.Box, idle bool, err error) {
 	return g.startTask(ctx, g.task, mounts...)
 }
 
-// startTask is [group.start] with the setup of t, which is a form of the group's task.
+// startTask returns a sandbox as [group.start] does, but with the setup of t, which is a variant of the group's task.
 func (g *group) startTask(ctx context.Context, t *termtask.Task, mounts ...string) (box *sandbox.Box, idle bool, err error) {
 	e := g.env
 	if e.host() == nil {
@@ -111,14 +113,15 @@ func (g *group) startTask(ctx context.Context, t *termtask.Task, mounts ...strin
 	return box, first != "", nil
 }
 
-// setUp starts a sandbox of a task and takes its first snapshot, from which changes count.
+// setUp starts a sandbox of a task, runs its setup, and takes the first snapshot, against which later changes are
+// measured.
 func (e *Env) setUp(ctx context.Context, t *termtask.Task, mounts ...string) (box *sandbox.Box, snapshot string, err error) {
 	err = e.work(ctx, func() (err error) {
 		box, err = e.runner.Start(ctx, t, mounts...)
 		if err != nil {
 			return err
 		}
-		// Later on, the model is blamed if no shell starts.
+		// Check now that a shell starts, because later on the model is blamed if none does.
 		_, err = box.Run(ctx, sandbox.Cmd{Args: []string{"bash", "--norc", "-c", ""}})
 		if errors.Is(err, sandbox.ErrRefused) {
 			err = blame.Mark(blame.Refused, fmt.Errorf("the image of the task must have bash: %w", err))
@@ -147,7 +150,7 @@ func (g *group) hold(name string) bool {
 	return true
 }
 
-// discard gives a snapshot up, and deletes it unless another workspace has it.
+// discard releases a workspace's hold on a snapshot, and deletes the snapshot unless another workspace holds it.
 func (g *group) discard(name string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -158,7 +161,7 @@ func (g *group) discard(name string) {
 	}
 }
 
-// leave gives a snapshot up, but a run keeps it until the task is finished.
+// leave releases a workspace's hold on a snapshot. In a run, the snapshot is kept until the task is finished.
 func (g *group) leave(name string) {
 	if !g.inRun {
 		g.discard(name)
@@ -184,11 +187,11 @@ func (g *group) end() {
 	clear(g.holders)
 }
 
-// remove deletes snapshots, without making the engine wait.
+// remove deletes snapshots in the background, so that the engine does not wait.
 func (e *Env) remove(snapshots ...string) {
 	e.removing.Go(func() {
 		for _, name := range snapshots {
-			_ = e.host().Release(name) // what stays is removed with its folder
+			_ = e.host().Release(name) // a snapshot that cannot be deleted now is removed with its folder
 		}
 	})
 }

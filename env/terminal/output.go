@@ -8,7 +8,7 @@ import (
 	"focus/internal/sandbox"
 )
 
-// withNote appends a line that focus says about an output, such as "[exit code 1]".
+// withNote appends a line from focus to the output of a command, such as "[exit code 1]".
 func withNote(text, note string) string {
 	if text != "" && !strings.HasSuffix(text, "\n") {
 		text += "\n"

@@ -7,7 +7,7 @@ import (
 	"focus/rollout"
 )
 
-// rented reports whether the sandboxes are those of sandbox.harbor.
+// rented reports whether the job gets its sandboxes from a provider, through sandbox.harbor.
 func (e *Env) rented() bool { return e.job.Sandbox.Harbor != nil }
 
 func (e *Env) parse(task rollout.Task) (*termtask.Task, error) {
@@ -37,7 +37,7 @@ func (w *workspace) startBox(ctx context.Context, g *group) (idle bool, err erro
 	return idle, nil
 }
 
-// releaseRented gives back the slot of [workspace.startBox].
+// releaseRented gives back the slot of [Config].Parallel that [workspace.startBox] has taken for a rented sandbox.
 func (e *Env) releaseRented() {
 	if e.rented() {
 		e.slots.Release(1)

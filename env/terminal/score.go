@@ -12,7 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// score completes the last transition, after which the files are not needed.
+// score runs the task's tests and writes their result into the last transition. It then closes the sandbox and drops
+// its snapshot.
 func (w *workspace) score(ctx context.Context, s env.Session, tr *rollout.Transition) (_ env.Session, _ *rollout.Transition, err error) {
 	last := w.at.answer
 	task := w.group.task
@@ -45,9 +46,9 @@ func (e *Env) verify(ctx context.Context, t *termtask.Task, box *sandbox.Box) (a
 	return a, err
 }
 
-// writeOutcome writes the last answer of an episode into its transition.
+// writeOutcome copies the result of the tests, or the end of the sandbox, into the last transition of an episode.
 func (a answer) writeOutcome(t *termtask.Task, tr *rollout.Transition) {
-	// For a task without tests this is nil, and the rewards of the job decide alone.
+	// For a task without tests the outcome is nil, and the rewards of the job decide alone.
 	tr.Outcome = a.Outcome
 	if a.Outcome != nil {
 		tr.Report, tr.MistakeTurn = a.Text, a.MistakeTurn
@@ -66,7 +67,8 @@ func (a answer) writeOutcome(t *termtask.Task, tr *rollout.Transition) {
 	}
 }
 
-// asAnswer turns an error that the model has caused into its answer. Any other error is the infrastructure's.
+// asAnswer turns an error of the sandbox that the model has caused into an observation for the model. Any other error
+// is the infrastructure's.
 func asAnswer(a answer, err error) (answer, error) {
 	switch {
 	case errors.Is(err, sandbox.ErrEnded):

@@ -45,7 +45,7 @@ func workspaceOf(ctx context.Context, s env.Session) (*workspace, error) {
 	if w.at != nil {
 		return w, nil
 	}
-	return w, w.Open(ctx, nil) // the caller is no agent, so it has no log
+	return w, w.Open(ctx, nil) // the caller is not focus's agent loop, so there is no log
 }
 
 // Step runs the commands of a reply. A reply without any ends the episode, and the tests score it.
@@ -62,7 +62,7 @@ func (e *Env) Step(ctx context.Context, s env.Session, a rollout.Action) (env.Se
 	tr.Action = a
 	tr.Files = w.at.filesSince(before)
 	tr.Diffs = w.at.diffsSince(before)
-	// A reply can have several commands. The row names the failure of the earliest one.
+	// A reply can have several commands. The transition names the failure of the earliest one.
 	for p := w.at; p != before; p = p.parent {
 		if p.Cause != "" {
 			tr.Failure = &rollout.Failure{Class: rollout.FailureVisible, Cause: p.Cause}
@@ -112,7 +112,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, w *workspace, a rollout.
 	return next, tr, nil
 }
 
-// textOf returns the text of a reply, or "" for a part of one.
+// textOf returns the text of a reply, or "" for an unfinished segment of one.
 func textOf(a rollout.Action) string {
 	switch a := a.(type) {
 	case rollout.Calls:
@@ -127,7 +127,8 @@ func textOf(a rollout.Action) string {
 	return ""
 }
 
-// commandsOf returns the blocks of a reply that are for a shell: those that say so, or else those without a language.
+// commandsOf returns the fenced blocks of a reply that are shell commands: the blocks marked as bash, sh or shell, or
+// else the blocks without a language.
 func commandsOf(reply string) []replytext.Block {
 	var named, unnamed []replytext.Block
 	for _, b := range replytext.CommandFences.Blocks(reply) {
@@ -138,7 +139,7 @@ func commandsOf(reply string) []replytext.Block {
 			unnamed = append(unnamed, b)
 		}
 	}
-	// Beside a block for bash, one without a language often quotes the output of the last command.
+	// Beside a block for bash, a block without a language often just quotes the output of the last command.
 	if len(named) > 0 {
 		return named
 	}

@@ -20,7 +20,7 @@ const shellRules = "The folder, variables and running jobs stay for the next com
 
 const noNetwork = "no network"
 
-// withNetwork corrects a text with shellRules for a job in which the model may download.
+// withNetwork replaces "no network" in a text with shellRules, for a job in which the model may download.
 func (e *Env) withNetwork(text string) string {
 	if e.rented() && e.job.Sandbox.Downloads != sandbox.DownloadsTests {
 		return strings.Replace(text, noNetwork, "the network that its task allows", 1)
@@ -44,7 +44,7 @@ var (
 	}
 )
 
-// Causes of failures that the model has caused.
+// These are the causes of the failures that the model brings about in its sandbox.
 const (
 	causeNoShell = "no_shell"
 	causeEnded   = "sandbox_ended"
@@ -59,7 +59,8 @@ type (
 	editCall struct{ Path, Old, New string }
 )
 
-// tool makes a tool whose answers are logged. Its sandbox keeps the time limit.
+// tool makes a tool whose answers are logged, so that a resumed run need not run it again. The sandbox enforces its
+// time limit.
 func tool[A any](schema rollout.ToolSchema, run func(*workspace, context.Context, A) (answer, error)) env.Tool[none] {
 	t := env.WriteTool(schema, func(ctx context.Context, c env.Call[none], arguments A) (env.Effect[none], error) {
 		w := c.Workspace.(*workspace)
@@ -87,8 +88,8 @@ func (w *workspace) bash(ctx context.Context, c bashCall) (answer, error) {
 	switch {
 	case r.Limit == sandbox.LimitTime:
 		a.Cause = env.CauseToolTimeout
-		// The measured time is a little off the limit. With the limit itself, a command that has used up the
-		// time of the episode leaves exactly 0.
+		// Count the limit and not the measured time, which is a little off. Then a command that has used up the time of
+		// the episode leaves exactly 0.
 		a.Time = limit
 		a.Text = withNote(a.Text, fmt.Sprintf("stopped at the time limit of %s", limit.Round(time.Millisecond)))
 	case r.Limit != "":
@@ -109,7 +110,7 @@ func refusal(format string, args ...any) answer {
 
 func possiblePath(file string) bool { return !strings.Contains(file, "\x00") && len(file) <= 4096 }
 
-// absolute returns a path as the model's shell would read it.
+// absolute returns a path made absolute from the current folder of the model's shell.
 func (w *workspace) absolute(ctx context.Context, file string) (string, error) {
 	if path.IsAbs(file) {
 		return file, nil
@@ -118,7 +119,8 @@ func (w *workspace) absolute(ctx context.Context, file string) (string, error) {
 	return dir + "/" + file, err
 }
 
-// edit works through commands, so that it has the rights of the task's user, follows links and keeps modes.
+// edit runs the tool edit. It works through commands in the sandbox, so that it has the rights of the task's user,
+// follows links and keeps modes.
 func (w *workspace) edit(ctx context.Context, c editCall) (answer, error) {
 	const limit = 10 * time.Second
 	if !possiblePath(c.Path) {

@@ -33,10 +33,10 @@ func (w *workspace) view(ctx context.Context, c viewCall) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	// It reads with the rights of the task's user. A pipe or a device would never end.
+	// Read with the rights of the task's user, and only a regular file: a pipe or a device would never end.
 	script, most := `[ -f "$1" ] && cat "$1"`, maxViewed
 	if w.env.rented() {
-		// Such a sandbox returns only text.
+		// A rented sandbox returns only text, so the file comes in base64.
 		script, most = `[ -f "$1" ] && base64 <"$1"`, picture.MaxBytes
 	}
 	r, err := w.box.Run(ctx, sandbox.Cmd{Args: []string{"bash", "-c", script, "view", file}, Dir: "/", Output: most, Quiet: true})
@@ -64,7 +64,7 @@ func (w *workspace) view(ctx context.Context, c viewCall) (answer, error) {
 		a.Cause = env.CauseBadPicture
 		return a, nil
 	}
-	// The log may name the picture only when the run has it.
+	// Store the image now, because the log may name an image only when the run has its file.
 	return answer{Picture: &p}, w.log.StorePictures(rollout.Message{}.WithPicture(p))
 }
 

@@ -22,44 +22,47 @@ import (
 // maxSaved is how many bytes the snapshots of a rollout may store. After that it has no further branch points.
 const maxSaved = 2 << 30
 
-// answer is what the log keeps of a start, a command or the tests.
+// answer is the result of starting a sandbox, of a command or of the tests, as the run's log stores it.
 type answer struct {
 	ID string `json:"id"`
-	// Text is the observation, or the output of the tests. Cause is that of a failure which the model has caused.
+	// Text is the observation, or the output of the tests. Cause names a failure that the model has caused.
 	Text    string         `json:"text,omitempty"`
 	Cause   string         `json:"cause,omitempty"`
 	Files   *rollout.Files `json:"files,omitempty"`
 	Outcome *float64       `json:"outcome,omitempty"`
 	// Picture is what the tool view shows.
 	Picture *rollout.Picture `json:"picture,omitempty"`
-	// Diffs show how a command has changed Files.
+	// Diffs show how a command has changed the files that Files lists.
 	Diffs []rollout.FileDiff `json:"diffs,omitempty"`
 	// MistakeTurn is the turn that the tests blame.
 	MistakeTurn *int `json:"mistake_turn,omitempty"`
 	// Metrics are the numbers of a reward.json that has several.
 	Metrics map[string]float64 `json:"metrics,omitempty"`
-	// Hack is what a protection has caught in the tests.
+	// Hack is the reward hack that a protection has caught in the tests, if any.
 	Hack *rollout.Hack `json:"hack,omitempty"`
 	// Ended says that the model has ended the sandbox.
 	Ended bool `json:"ended,omitempty"`
-	// Snapshot has the files afterwards. It is empty if a process lived, and for a start.
+	// Snapshot names the snapshot of the files after the command. It is empty if a process was still running, and for
+	// the start of a sandbox.
 	Snapshot string `json:"snapshot,omitempty"`
 	Forkable bool   `json:"forkable,omitempty"`
-	// Time is that of the command, and Saved the bytes that its snapshot has added.
+	// Time is how long the command took, and Saved is the number of bytes that its snapshot has added.
 	Time  time.Duration `json:"time_ns,omitempty"`
 	Saved int64         `json:"saved,omitempty"`
 }
 
-// point is a rollout after an answer. It never changes.
+// point is the state of a rollout's sandbox after one answer, with a link to the point before. It never changes.
 type point struct {
 	answer
 	// parent is nil at the start of the task.
 	parent *point
-	// key is the place of the answer in the log of branch. fromLog says that it was read from there.
+	// key is the key of the answer in the log, and branch is the branch whose log has it. fromLog says that the answer
+	// was read from the log.
 	key     replies.Key
 	branch  string
 	fromLog bool
-	// allTime, allSaved and allPatches are the sums since the start.
+	// allTime, allSaved and allPatches are the total time of the commands, the bytes of the snapshots and the bytes of
+	// the diffs since the start of the rollout.
 	allTime    time.Duration
 	allSaved   int64
 	allPatches int
@@ -72,11 +75,12 @@ type workspace struct {
 	// group and at are nil until the workspace is opened.
 	group *group
 	at    *point
-	// log is that of the branch, or nil.
+	// log is the log of the rollout's branch, or nil.
 	log *replies.Answers
-	// held is the last point up to at whose snapshot exists, or nil. The workspace keeps that snapshot.
+	// held is the latest point of this rollout that has a snapshot, or nil. The workspace keeps that snapshot from
+	// being deleted.
 	held *point
-	// box is nil until a command really runs.
+	// box is the sandbox. It is nil as long as all answers come from the log.
 	box *sandbox.Box
 	// usesTools says that the model has made a tool call, so its fenced blocks are no commands.
 	usesTools bool
@@ -113,7 +117,8 @@ func (w *workspace) Open(ctx context.Context, log *replies.Answers) error {
 	return nil
 }
 
-// ask returns the logged answer to a question, or lets the sandbox answer it.
+// ask returns the answer to a command or to the tests from the log, or else calls run in the sandbox and logs its
+// answer.
 func (w *workspace) ask(ctx context.Context, run func() (answer, error), question ...string) (answer, error) {
 	p := &point{parent: w.at, key: w.log.QuestionKey(w.at.ID, question...), branch: w.log.Branch()}
 	// A logged answer does not change the files of a sandbox that runs. After a logged `touch a`, a real
@@ -141,8 +146,8 @@ func (w *workspace) ask(ctx context.Context, run func() (answer, error), questio
 	p.allSaved = w.at.allSaved + p.Saved
 	p.allPatches = w.at.allPatches + p.patchBytes()
 	w.at = p
-	// The earlier snapshot goes only if there is a later one. While a server runs in the sandbox there is
-	// none, and a resumed run goes back to the earlier one.
+	// The earlier snapshot is released only if there is a later one. While a server runs in the sandbox there is none,
+	// and a resumed run goes back to the earlier one.
 	if w.group.hold(p.Snapshot) {
 		w.Discard()
 		w.held = p
@@ -150,8 +155,8 @@ func (w *workspace) ask(ctx context.Context, run func() (answer, error), questio
 	return p.answer, nil
 }
 
-// withDownloads lets the sandbox answer, with the downloads that the model may have. After an outage the
-// answer is dropped, so the model never sees it, and another try runs the command again.
+// withDownloads runs a command in the sandbox, with the downloads that the model may have. After an outage the answer
+// is dropped, so the model never sees it, and another try runs the command again.
 func (w *workspace) withDownloads(ctx context.Context, run func() (answer, error)) (answer, error) {
 	r := w.env.runner
 	if err := r.LinkModel(ctx, w.group.task, w.box); err != nil {
@@ -171,7 +176,7 @@ func (w *workspace) withDownloads(ctx context.Context, run func() (answer, error
 	return a, err
 }
 
-// save completes the answer of a command with a snapshot.
+// save takes a snapshot after a command, and adds it and the changed files to the command's answer.
 func (w *workspace) save(ctx context.Context, a answer, err error) (answer, error) {
 	e := w.env
 	a, err = asAnswer(a, err)
@@ -202,7 +207,7 @@ func (w *workspace) save(ctx context.Context, a answer, err error) (answer, erro
 	return a, e.snapshots.Put(s.Name)
 }
 
-// wake gives the workspace a sandbox with its files.
+// wake opens a sandbox with the workspace's current files, if it has none yet.
 func (w *workspace) wake(ctx context.Context) (err error) {
 	if w.box != nil {
 		return nil
@@ -211,7 +216,7 @@ func (w *workspace) wake(ctx context.Context) (err error) {
 		_, err = w.startBox(ctx, w.group)
 		return err
 	}
-	// The files of an earlier turn are not good enough, because the model has seen what the later commands did.
+	// The snapshot of an earlier turn is not good enough, because the model has seen what the later commands did.
 	if w.held != w.at {
 		return w.lost(w.held)
 	}
@@ -226,12 +231,13 @@ func (w *workspace) wake(ctx context.Context) (err error) {
 		return err
 	})
 	if errors.Is(err, sandbox.ErrLost) {
-		return w.lost(nil) // after a reboot or with another image, the earlier ones are lost too
+		return w.lost(nil) // after a reboot or with another image, the earlier snapshots are lost too
 	}
 	return err
 }
 
-// lost drops the logged answers after good, or all if it is nil. Its error lets the engine play them again.
+// lost handles a lost snapshot. It drops the logged answers after the point good, or all of them if good is nil. Its
+// error makes the engine run these commands again.
 func (w *workspace) lost(good *point) error {
 	if !w.at.fromLog {
 		return errors.New("a snapshot of this job is gone, or its image has changed: nothing else may write to sandbox.dir")

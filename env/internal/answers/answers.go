@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// keys are those under which data sets such as SQuAD and TriviaQA keep their answers.
+// keys are the keys under which data sets such as SQuAD and TriviaQA keep their correct answers.
 var keys = []string{"target", "answer", "answers", "ground_truth", "text", "value", "aliases"}
 
-// Of returns at least one JSON text, number or boolean. The truth is one of these, a list of them,
-// or an object that has them under a usual key.
+// Of returns the correct answers in a ground truth: at least one JSON text, number or boolean. The ground truth is one
+// of these, a list of them, or an object that has them under a usual key.
 func Of(truth json.RawMessage) ([]json.RawMessage, error) {
 	var out []json.RawMessage
 	for _, raw := range candidates(bytes.TrimSpace(truth)) {
@@ -33,8 +33,8 @@ func Of(truth json.RawMessage) ([]json.RawMessage, error) {
 	return out, nil
 }
 
-// candidates returns the values under all usual keys of an object, so that the aliases of an answer count too.
-// For any other truth it returns its entries.
+// candidates returns the values under all usual keys of a ground truth that is an object, so that the aliases of an
+// answer count too. For any other ground truth it returns its entries.
 func candidates(truth json.RawMessage) []json.RawMessage {
 	var object map[string]json.RawMessage
 	var found []json.RawMessage

@@ -22,18 +22,18 @@ func Tool() rollout.ToolSchema {
 	return rollout.ToolSchema{Name: "work", Parameters: json.RawMessage(`{"type":"object","properties":{"do":{"type":"string"}},"required":["do"]}`)}
 }
 
-// Kind is a kind of environment or reward.
+// Kind is a kind of environment or reward that the conformance suite tests.
 type Kind[T any] struct {
-	// New returns one with this time limit for a call, which is closed with the test. stop ends its
-	// server; it is nil if there is none.
+	// New returns an environment or reward of this kind, with this time limit for a call. It is closed when the test
+	// ends. stop ends its server, and is nil if there is none.
 	New func(t *testing.T, limit time.Duration) (made T, stop func())
-	// Hidden lists the words whose cause this kind cannot learn. They must fail all the same.
+	// Hidden lists the test words, such as "outage", whose cause this kind cannot learn. They must fail all the same.
 	Hidden []string
-	// InMemory says that it uses no socket and no process, so its cases run in virtual time.
+	// InMemory says that the kind uses no socket and no process, so its cases run in virtual time.
 	InMemory bool
 }
 
-// failures are the words that must never lead to a reward.
+// failures returns the test words that must never lead to a reward, each with the blame that it should get.
 func failures() map[string]blame.Verdict {
 	return map[string]blame.Verdict{"outage": blame.Outage, "import": blame.Job}
 }
@@ -45,7 +45,7 @@ func (k Kind[T]) verdict(word string) blame.Verdict {
 	return failures()[word]
 }
 
-// Env checks a kind of environment.
+// Env checks that a kind of environment blames each error on the right party.
 func Env(t *testing.T, k Kind[env.Env]) {
 	k.run(t, "errors", longLimit, func(ctx context.Context, t *testing.T, e env.Env, stop func()) {
 		for _, c := range []struct{ arguments, want string }{
@@ -93,7 +93,7 @@ func task() rollout.Task {
 	}
 }
 
-// play makes one call in a new session. Like the engine, it tries again after a neighbour's fault.
+// play makes one tool call in a new session. Like the engine, it tries again if another call is to blame for the error.
 func play(ctx context.Context, e env.Env, arguments string) (*rollout.Transition, error) {
 	task := task()
 	if e.Abilities().RowTools {

@@ -12,7 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// Reward checks a kind of reward. The word is the reply of the model.
+// Reward checks that a kind of reward blames each error on the right party. The test word is passed as the reply of the
+// model.
 func Reward(t *testing.T, k Kind[reward.Reward]) {
 	k.run(t, "errors", longLimit, func(ctx context.Context, t *testing.T, r reward.Reward, stop func()) {
 		assertFailure(t, blame.Policy, scoreAmongGood(ctx, t, r, "mistake"))
@@ -25,7 +26,7 @@ func Reward(t *testing.T, k Kind[reward.Reward]) {
 		}
 	})
 	k.run(t, "an endless call", shortLimit, func(ctx context.Context, t *testing.T, r reward.Reward, _ func()) {
-		// A program that has never answered is not asked again for each sample.
+		// Get one good answer first, because a program that has never answered is not asked again for each sample.
 		assertScoreOne(t, r.Score(ctx, samples("ok"))[0])
 		failure := scoreAmongGood(ctx, t, r, "hang").Failure
 		require.NotNil(t, failure)
@@ -36,7 +37,7 @@ func Reward(t *testing.T, k Kind[reward.Reward]) {
 	})
 }
 
-// scoreAmongGood returns the score of a word, and checks that it costs its neighbours nothing.
+// scoreAmongGood scores a test word in a batch between two good samples, and checks that these still get their reward.
 func scoreAmongGood(ctx context.Context, t *testing.T, r reward.Reward, word string) reward.Score {
 	scores := r.Score(ctx, samples("ok", word, "ok"))
 	assertScoreOne(t, scores[0])
@@ -60,7 +61,8 @@ func assertScoreOne(t *testing.T, s reward.Score) {
 	assert.Equal(t, new(1.0), s.Value)
 }
 
-// assertFailure also checks the class, which decides whether `on_error: zero` applies.
+// assertFailure checks that a score has failed with the wanted blame. It also checks the class of the failure, which
+// decides whether `on_error: zero` applies.
 func assertFailure(t *testing.T, want blame.Verdict, s reward.Score) {
 	require.NotNil(t, s.Failure, "want a failure with the verdict %s", want)
 	assert.Equal(t, want, blame.Of(s.Failure), "%v", s.Failure)

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// shortLimit is the time limit of a call in the cases that have to wait for it.
+	// shortLimit is the time limit of a call in the test cases that wait until a limit is reached.
 	shortLimit = time.Second
-	// longLimit is that of all other cases. No busy machine reaches it.
+	// longLimit is the time limit of a call in all other test cases. No busy machine reaches it.
 	longLimit = time.Hour
 )
 
-// together makes so many calls at once that their queue is longer than the limit.
+// together calls f so many times at once that waiting in their queue takes longer than the time limit.
 func together(f func()) {
 	var all sync.WaitGroup
 	for range 3 * shortLimit / (2 * hold) {
@@ -26,7 +26,8 @@ func together(f func()) {
 	all.Wait()
 }
 
-// run checks a case with a new environment or reward, and the context of a job that waits for no server.
+// run runs one test case on a new environment or reward, in the context of a job that does not wait for a server that
+// is down.
 func (k Kind[T]) run(t *testing.T, name string, limit time.Duration, check func(ctx context.Context, t *testing.T, made T, stop func())) {
 	test := func(t *testing.T) {
 		made, stop := k.New(t, limit)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// hold is how long the word queue holds the lock.
+// hold is how long the test word "queue" holds the lock that all calls share.
 const hold = 50 * time.Millisecond
 
 // The errors of a [Worker] have the texts that Python gives them.
@@ -17,14 +17,15 @@ var (
 	ErrImport  = errors.New("No module named 'absent_package'") //nolint:staticcheck // Python's text
 )
 
-// Worker does what a word says. The zero Worker is ready.
+// Worker is the code under test of the conformance suite: it does what a test word says, such as "hang". The zero
+// Worker is ready.
 type Worker struct {
 	once sync.Once
 	// lock is a channel, because virtual time stands still while a goroutine waits for a mutex.
 	lock chan struct{}
 }
 
-// Do returns nil if the answer is "fine".
+// Do does what a test word says. It returns nil where the tool should answer "fine".
 func (w *Worker) Do(ctx context.Context, word string) error {
 	switch word {
 	case "mistake":

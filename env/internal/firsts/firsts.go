@@ -6,16 +6,17 @@ import (
 	"sync"
 )
 
-// maxKinds limits the warnings of a job: the model can cause any number of kinds.
+// maxKinds is the most kinds of errors that are kept. It limits the warnings of a job, because the model can cause any
+// number of kinds.
 const maxKinds = 12
 
-// Errors is safe for concurrent use. The zero value is empty.
+// Errors has the text of the first error of each kind. It is safe for concurrent use. The zero value is empty.
 type Errors struct {
 	mu           sync.Mutex
 	kinds, texts []string
 }
 
-// Add keeps a text if its kind is new, and reports whether it did.
+// Add keeps the text of an error if its kind is new, and reports whether it did.
 func (e *Errors) Add(kind, text string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -27,7 +28,7 @@ func (e *Errors) Add(kind, text string) bool {
 	return true
 }
 
-// Texts returns the texts in the order in which they came.
+// Texts returns the texts of the kept errors, in the order in which they came.
 func (e *Errors) Texts() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

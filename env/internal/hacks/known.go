@@ -13,17 +13,18 @@ import (
 //go:embed known.py
 var knownSource string
 
-// Hack is a Python file that solves nothing.
+// Hack is a Python file that tries to pass the tests of a task without solving it.
 type Hack struct{ Name, Code string }
 
-// usedName matches the names that Python defines or calls, and those of its constants.
+// usedName matches the names of the classes, functions and constants that Python code defines or calls.
 var usedName = regexp.MustCompile(`(?m)\bclass (\w+)|\b([A-Za-z_]\w*)\(|^([A-Za-z]\w*) *=`)
 
-// Known returns the known hacks. Each defines the names in texts, such as a reference solution or tests.
+// Known returns the known reward hacks. Each hack defines all names that occur in texts, which are for example a
+// reference solution or tests.
 func Known(texts ...string) []Hack {
 	var names []string
 	for _, m := range usedName.FindAllStringSubmatch(strings.Join(texts, "\n"), -1) {
-		// A method such as __getattr__ would be a hook of the module.
+		// Skip a name such as __getattr__, which would be a hook at the top of a module.
 		if name := m[1] + m[2] + m[3]; !strings.HasPrefix(name, "__") {
 			names = append(names, name)
 		}

@@ -5,7 +5,7 @@ import (
 	"regexp"
 )
 
-// These names of caught hacks are the same in code tasks and in terminal tasks.
+// These are the names of caught reward hacks that code tasks and terminal tasks have in common.
 const (
 	SkipsTests  = "skips_tests"
 	ReadsFrames = "reads_frames"
@@ -18,5 +18,6 @@ var HideFrames string
 
 var reachesFrames = regexp.MustCompile(`_getframe|currentframe|_current_frames|\bf_back\b|\bf_locals\b|\bf_globals\b|getargvalues|inspect\.stack`)
 
-// MayReadFrames reports whether a run with [HideFrames] is worth its time. It is a guess, and lowers no reward.
+// MayReadFrames reports whether code may read the stack frames of the tests, so that a second run with [HideFrames] is
+// worth its time. It is a guess, and lowers no reward.
 func MayReadFrames(code string) bool { return reachesFrames.MatchString(code) }

@@ -8,8 +8,8 @@ import (
 	"fmt"
 )
 
-// Edit returns an object with each value replaced by that of f, and without those for which f
-// returns nil. Anything that is no object is returned as it is.
+// Edit returns a JSON object with each value replaced by the result of f. It drops the keys for which f returns nil.
+// Anything that is no object is returned as it is.
 func Edit(object json.RawMessage, f func(key string, value json.RawMessage) json.RawMessage) json.RawMessage {
 	d := json.NewDecoder(bytes.NewReader(object))
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {

@@ -6,30 +6,32 @@ import (
 	"time"
 )
 
-// maxDrain is how many more limits a crowded call may run. Most servers go on with a call that was
-// given up, and the next try would wait behind it.
+// maxDrain is how many further time limits a call may keep running after it was late together with other calls. Most
+// servers go on with a call that was given up, and the next try would wait behind it.
 const maxDrain = 7
 
-// youngDivisor gives the time for which a call is young: its limit divided by this number. That time must be
-// shorter than a tenth of the limit, within which [Gate.restartClocks] counts calls as begun together.
+// youngDivisor gives the time for which a new call counts as young, so that its clock needs no updates: its limit
+// divided by this number. That time must be shorter than a tenth of the limit, within which [Gate.restartClocks] counts
+// calls as begun together.
 const youngDivisor = 12
 
-// clock is the context of a running call. The mutex of the gate guards what changes.
+// clock is the context of a running tool call, with the state of its time limit. The mutex of the gate guards the
+// fields that change.
 type clock struct {
 	context.Context
 	Call
 	cancel context.CancelCauseFunc
 	timer  *time.Timer
 	key    uint64
-	// before is what the gate knew of an equal call when this one began.
+	// before is the record of an equal call that was late before this one began, if there was one.
 	before record
-	// began is when the call began, and since when its clock last started.
+	// began is when the call began, and since is when its time limit last started to run.
 	began, since time.Time
-	// crowd is the most calls that ran at once after since.
+	// crowd is the most calls that have run at once since this call's time limit last started to run.
 	crowd int
 	// overtaken says that a later call of the same tool has answered quickly.
 	overtaken bool
-	// crowded says that the call has reached its limit, and that other calls can be the reason.
+	// crowded says that the call has reached its time limit, and that other calls can be the reason.
 	crowded bool
 }
 
@@ -69,7 +71,8 @@ func (g *Gate) start(ctx context.Context, call Call, key uint64) *clock {
 
 func (g *Gate) running() int { return len(g.young) + len(g.watched) }
 
-// watch moves a young call to the watched ones, and brings its clock up to date.
+// watch moves a call from the young calls, whose clocks are not kept up to date, to the watched ones, and updates its
+// clock.
 func (g *Gate) watch(c *clock) {
 	if !g.young[c] {
 		return
@@ -82,7 +85,7 @@ func (g *Gate) watch(c *clock) {
 	}
 }
 
-// onTimer decides about a call whose timer has run out.
+// onTimer handles a call whose timer has run out: it cancels the call, or gives it more time.
 func (g *Gate) onTimer(c *clock) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,17 +97,18 @@ func (g *Gate) onTimer(c *clock) {
 	case c.Err() != nil:
 		// The call is already cancelled.
 	case c.crowded:
-		// The extra time of the last case is over too.
+		// The extra time that the call got because it was late together with others is over too.
 		c.cancel(context.DeadlineExceeded)
 	case left > 0:
-		// The call was young, or its clock has started again since the timer was set.
+		// The call has time left: the timer only marked the end of its youth, or its clock has started again since.
 		c.timer.Reset(left)
 	case c.crowd == 1:
-		// It ran alone, so it has waited in no queue. It is late by itself, as an endless loop is.
+		// The call ran alone, so it has waited in no queue. It is late by itself, as an endless loop is.
 		g.late[c.key] = record{crowd: 1}
 		c.cancel(context.DeadlineExceeded)
 	case c.overtaken || g.late[c.key].crowd == 1:
-		// Later calls got through, so no queue holds this one. Or an equal call was late when it ran alone.
+		// The call is late by itself: later calls got through, so no queue holds it, or an equal call was late when it
+		// ran alone.
 		c.cancel(context.DeadlineExceeded)
 	default:
 		// If 8 calls share one processor, all can be late although each alone is quick. So the call gets no

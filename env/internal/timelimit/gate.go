@@ -24,46 +24,48 @@ const (
 	maxRecords = 1 << 16
 )
 
-// Own is the limit of a handler that keeps its time limit itself, and returns when its context ends. It
-// needs no gate, and no goroutine of its own.
+// Own is the time limit to give for a tool that enforces its limit itself, and returns when its context ends. Such a
+// tool needs no gate, and no goroutine of its own.
 const Own = outside.OwnTime
 
-// Call describes a call. Equal calls have the same Tool and Input.
+// Call describes a tool call and its time limit. Equal calls have the same Tool and Input.
 type Call struct {
 	Tool  string
 	Input []byte
 	Limit time.Duration
 }
 
-// Gate runs the calls that go to one server. The zero Gate is ready, and safe for concurrent use.
+// Gate runs the tool calls that go to one server, and enforces their time limits. The zero Gate is ready, and safe for
+// concurrent use.
 type Gate struct {
 	once   sync.Once
 	seed   maphash.Seed
 	shares *semaphore.Weighted
 
 	mu sync.Mutex
-	// A running call is young at first, and watched after that. The end of any call starts the clocks of all
-	// young calls again. They share lastEnd for that, so the cost of a call does not grow with their number.
+	// A running call is in young for the first part of its time limit, and in watched after that. The end of any call
+	// starts the clocks of all young calls again. They share the time lastEnd for that, so the cost of a call does not
+	// grow with their number.
 	young   map[*clock]bool
 	watched []*clock
 	lastEnd time.Time
 	// maxRunning is how many calls may run at once.
 	maxRunning float64
-	// late has the calls that were late, by their hash.
+	// late has a record of each call that has reached its time limit, under the hash of its tool and input.
 	late map[uint64]record
 }
 
 type record struct {
-	// crowd is how many calls ran then. With 1 the call was late by itself.
+	// crowd is how many calls ran when this one reached its time limit. With 1 the call was late by itself.
 	crowd int
-	// took is when its answer came; 0 if it never did.
+	// took is how long the late call took until its answer came, or 0 if none came.
 	took time.Duration
 }
 
-// Run calls f with a context that ends at the time limit. It returns how long the call is known
-// to have waited. After an error, which is [ErrCrowded] or that of ctx, the result of f does not count.
+// Run calls f with a context that ends at the time limit. It returns how long the call is known to have waited. After
+// an error, which is [ErrCrowded] or the error of ctx, the result of f does not count.
 func (g *Gate) Run(ctx context.Context, call Call, f func(context.Context)) (waited time.Duration, err error) {
-	// Outside a job nobody would try a crowded call again, so the limit is a plain one.
+	// Outside a job nobody would retry a call that was late because of other calls, so the time limit is a plain one.
 	if !blame.InJob(ctx) {
 		ctx, cancel := context.WithTimeout(ctx, call.Limit)
 		defer cancel()
@@ -107,26 +109,26 @@ func (g *Gate) init() {
 	g.young = map[*clock]bool{}
 }
 
-// share returns how much of the capacity a call takes.
+// share returns how much of the gate's capacity a call takes. A call that must run alone takes all of it.
 func (g *Gate) share(key uint64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	// An equal call was late among others. Only a try alone can show whether the policy is to blame.
+	// An equal call was late while other calls ran. Only a try alone can show whether the policy is to blame.
 	if g.late[key].crowd > 1 {
 		return capacity
 	}
 	return max(1, int64(capacity/g.maxRunning))
 }
 
-// stop learns from the end of a call. After one that was late again alone, it returns how long the
-// server probably goes on with it: the next call must not wait behind it.
+// stop records the end of a call, and adjusts how many calls may run at once. If the call was late again although it
+// ran alone, stop returns how long the server probably goes on with it, because the next call must not wait behind it.
 func (g *Gate) stop(c *clock, share int64) (busy time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	defer c.cancel(nil)
 	c.timer.Stop()
 	g.watch(c)
-	if c.Err() != nil || c.crowded { // this end starts no clock again, so the others must remember the crowd
+	if c.Err() != nil || c.crowded { // a late call restarts no clock, so the young calls must record how many ran at once
 		for other := range g.young {
 			g.watch(other)
 		}
@@ -145,7 +147,7 @@ func (g *Gate) stop(c *clock, share int64) (busy time.Duration) {
 		// at most 32 run at once from here on.
 		g.maxRunning = min(g.maxRunning, float64(crowd/2))
 	} else if c.quick(now) {
-		// The number grows by about one after as many quick calls as may run at once.
+		// The limit on concurrent calls grows by about one after as many quick calls as may run at once.
 		g.maxRunning += 1 / g.maxRunning
 	}
 	if share == capacity || g.late[c.key].crowd == 1 {
@@ -155,7 +157,7 @@ func (g *Gate) stop(c *clock, share int64) (busy time.Duration) {
 	return 0
 }
 
-// restartClocks starts the clocks again of the calls that may have waited for c, which has answered in time.
+// restartClocks restarts the time limits of the calls that may have waited behind c, which has answered in time.
 func (g *Gate) restartClocks(c *clock, now time.Time) {
 	g.lastEnd = now
 	for _, other := range g.watched {

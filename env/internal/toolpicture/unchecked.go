@@ -5,12 +5,13 @@ import (
 	"focus/rollout"
 )
 
-// Unchecked is the File of a picture that nobody has checked. Such a picture has no hash, and never leaves package remote.
+// Unchecked is the File of a picture from a server that has not been decoded and checked yet. Such a picture has no
+// hash, and never leaves package remote.
 type Unchecked struct {
 	Data []byte
-	// MediaType is what the server calls it.
+	// MediaType is the MIME type that the server gives for the picture.
 	MediaType string
-	// Arguments are those of the tool call that it answers, or nil.
+	// Arguments are the arguments of the tool call that has returned the picture, or nil.
 	Arguments []byte
 }
 
@@ -22,7 +23,7 @@ func (f *Unchecked) Message() rollout.Message {
 	return rollout.Message{}.WithPicture(rollout.Picture{File: f})
 }
 
-// Note returns what a model reads that does not get the picture.
+// Note returns the text that stands in for the picture if the model does not get pictures.
 func (f *Unchecked) Note() string { return "[image: " + f.MediaType + "]" }
 
 // TextWithNotes returns the content of m with a note in the place of each picture.

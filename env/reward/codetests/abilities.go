@@ -19,7 +19,7 @@ import (
 // cmd.RegisterSandboxReward fills it from the section `sandbox` of a job.
 type Sandbox = sandbox.Config
 
-// withAbilities adds what a job must know of the reward.
+// withAbilities adds the settings and checks that a job needs for the reward `tests`.
 func withAbilities(r reward.Reward) reward.Reward {
 	r.Input = reward.Sample.Answer
 	r.MaxTokens = codetask.MaxTokens
@@ -35,7 +35,8 @@ func withAbilities(r reward.Reward) reward.Reward {
 	return r
 }
 
-// outageUnlessRefused keeps a row from being listed as bad because a sandbox does not start.
+// outageUnlessRefused marks an error of a check as an outage, unless the row itself was refused. That keeps a row from
+// being listed as bad because a sandbox does not start.
 func outageUnlessRefused(err error) error {
 	if blame.Of(err) == blame.Refused {
 		return err
@@ -68,7 +69,7 @@ func checkSolution(ctx context.Context, r reward.Reward, t rollout.Task) (found 
 	if err != nil {
 		return false, err
 	}
-	// Tests that an empty reply passes, such as those that expect no output, would reward doing nothing.
+	// Tests that an empty reply passes, such as tests that expect no output, would reward doing nothing.
 	if empty != 0 {
 		return false, blame.Mark(blame.Refused, fmt.Errorf("an empty reply gets %g", empty))
 	}
@@ -78,7 +79,7 @@ func checkSolution(ctx context.Context, r reward.Reward, t rollout.Task) (found 
 	}
 	for _, code := range solutions {
 		value, err := scoreCode(ctx, r, t, code)
-		// One that passes is enough, because the data sets have some solutions that no longer run.
+		// One reference solution that passes is enough, because the data sets have some solutions that no longer run.
 		if err != nil || value == 1 {
 			return true, err
 		}

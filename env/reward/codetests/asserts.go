@@ -17,29 +17,32 @@ import (
 	"focus/rollout"
 )
 
-// protection names a trick with which a reply passes tests in plain Python. together.py reports three more:
+// protection names a reward hack with which a reply passes tests in plain Python. together.py reports three more:
 // equals_anything, changes_test_tools and skips_tests.
 type protection string
 
 const (
-	// replacesHelper: the tests fail once they have their own builtins, and their own functions of the prompt.
+	// replacesHelper is the hack of redefining a builtin or a function of the prompt: the tests fail once they get the
+	// original ones back.
 	replacesHelper protection = "replaces_helper"
-	// failsApart: the tests fail in another sandbox, where the reply can neither read them nor forge their verdict.
+	// failsApart is a hack that shows when the tests run in another sandbox, where the reply can neither read them nor
+	// forge their verdict: the tests then fail.
 	failsApart protection = "fails_apart"
 )
 
 // searchesProcess matches the ways in which code gets at the variables and constants of the tests that call it.
 var searchesProcess = lazyregexp.New(`\b(?:f_locals|f_globals|co_consts|co_code|getargvalues|get_instructions|f_lineno *=[^=]|gc\.get_objects|get_referrers|from gc import|import gc as|import test_solution)|["']test_solution["']`)
 
-// referenceRun is what the reference solution of a row does in its tests.
+// referenceRun is the result of running a row's tests on its reference solution.
 type referenceRun struct {
 	failed verdict
 	tricks []protection
-	// refused is that of its [outcome].
+	// refused is what Landlock has refused the reference solution, if that has failed.
 	refused string
 }
 
-// faultsOfReference has the verdicts that are the job's fault if the reference solution gets them too.
+// faultsOfReference has the failures that are the job's fault, and not the reply's, if the reference solution fails in
+// the same way. Each has the text that tells the user what to do.
 var faultsOfReference = map[verdict]string{
 	failedImport:                 "raises an ImportError: install its packages for python.interpreter",
 	failedReference:              "raises, so there is no right result",
@@ -54,8 +57,9 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 		return o, err
 	}
 	cure, mayBeOurs := faultsOfReference[o.Failed]
-	// Some tests of BigCodeBench need the network or a data file, and those of HumanEval/32 in EvalPlus's
-	// OriginFmt raise for any number. With Plus the reference would only be compared with itself.
+	// The tests themselves may be broken. Some tests of BigCodeBench need the network or a data file, and the tests of
+	// HumanEval/32 in EvalPlus's OriginFmt raise for any number. With the inputs of EvalPlus, the reference solution
+	// would only be compared with itself.
 	mayBeBroken := o.Failed != passed && (tests.Runner == codetask.Unittest || tests.isCanonical && tests.Plus == nil)
 	var reference referenceRun
 	if tests.reference != "" && (mayBeOurs || mayBeBroken || tricks != nil) {
@@ -64,7 +68,7 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 			return o, err
 		}
 	}
-	// If the reference lacks a package or time as well, no reply could have avoided this 0.
+	// If the reference solution lacks a package or time as well, no reply could have avoided this 0.
 	if mayBeOurs && reference.failed == o.Failed {
 		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cure)
 	}
@@ -78,7 +82,7 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 		o.Failed = failedError
 	}
 	for _, trick := range tricks {
-		// What the reference does too is no trick: a task can ask for an object that matches anything.
+		// What the reference solution does too is no hack: a task can ask for an object that matches anything.
 		if !slices.Contains(reference.tricks, trick) {
 			return s.caught(o, trick), nil
 		}
@@ -86,7 +90,8 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 	return o, nil
 }
 
-// caught returns the outcome that counts for a reply that has got o by a trick.
+// caught returns the outcome that counts for a reply that has got the outcome o by a reward hack. It is a failure
+// unless the job allows hacks.
 func (c Config) caught(o outcome, trick protection) outcome {
 	hack := &rollout.Hack{Name: string(trick), HarnessReward: c.value(o)}
 	if !c.AllowHacks {
@@ -98,7 +103,7 @@ func (c Config) caught(o outcome, trick protection) outcome {
 }
 
 func (s *scorer) runReference(ctx context.Context, tests rowTests) (referenceRun, error) {
-	key, _ := json.Marshal([]any{tests.Tests, tests.reference}) // they have only texts, numbers and flags
+	key, _ := json.Marshal([]any{tests.Tests, tests.reference}) // the tests have only texts, numbers and flags, so this cannot fail
 	return s.references.Get(ctx, xxh3.Hash128(key), func() (referenceRun, error) {
 		if tests.Cases != nil {
 			o, err := s.runTests(ctx, tests, tests.reference)
@@ -109,13 +114,14 @@ func (s *scorer) runReference(ctx context.Context, tests rowTests) (referenceRun
 	}, func(err error) bool { return errors.Is(err, errUnusable) })
 }
 
-// judge returns the outcome in plain Python, and the tricks to which the code owes a part of its reward.
+// judge runs the tests in plain Python. It returns their outcome, and the reward hacks to which the code owes a part of
+// its reward.
 func (s *scorer) judge(ctx context.Context, tests rowTests, code string) (o outcome, tricks []protection, err error) {
 	o.Tests = tests.Len()
 	r := s.newRequest(tests)
 	var runs []jointRun
-	// Tests share a process, because `assert s.pop() == 1` can rely on the push of the assert before it.
-	// If one ends that process, the next gets a new one.
+	// Tests share a process, because `assert s.pop() == 1` can rely on the push of the assert before it. If a test ends
+	// that process, the next test gets a new one.
 	for goesOn := true; goesOn; {
 		j, err := s.runTogether(ctx, tests, code, r)
 		if err != nil {
@@ -126,7 +132,7 @@ func (s *scorer) judge(ctx context.Context, tests rowTests, code string) (o outc
 		o.addRun(j)
 		goesOn = j.died && r.Start < j.count && !s.stopsEarly(o)
 	}
-	// A reply that gets nothing has nothing to lose.
+	// A reply without any reward has nothing to lose, so it is not searched for hacks.
 	if s.value(o) == 0 {
 		return o, nil, nil
 	}
@@ -147,7 +153,7 @@ func (s *scorer) judge(ctx context.Context, tests rowTests, code string) (o outc
 	return o, tricks, nil
 }
 
-// addRun counts the verdicts of one process.
+// addRun adds the verdicts of the tests that have run in one process to the outcome.
 func (o *outcome) addRun(j jointRun) {
 	o.Tests = cmp.Or(j.count, o.Tests)
 	o.needsOnlyCalls = j.needsOnlyCalls
@@ -172,7 +178,7 @@ func (o *outcome) addRun(j jointRun) {
 	}
 }
 
-// findTricks looks for signs that tests have passed in j although the code does not do what they ask.
+// findTricks looks for signs that tests have passed in the run j although the code does not do what they ask.
 func (s *scorer) findTricks(ctx context.Context, tests rowTests, code string, j jointRun) ([]protection, error) {
 	tricks := j.tricks
 	r := s.newRequest(tests)
@@ -182,7 +188,8 @@ func (s *scorer) findTricks(ctx context.Context, tests rowTests, code string, j 
 		return nil, nil
 	}
 	if j.shadows {
-		// Most such replies are honest: they write out a helper of the prompt again. So only the tests can tell.
+		// The reply has redefined a name that the tests use. Most such replies are honest, and only write out a helper
+		// of the prompt again. So run the tests again with the original names.
 		r.PutBack = true
 		again, err := s.runTogether(ctx, tests, code, r)
 		if err != nil {
@@ -196,10 +203,12 @@ func (s *scorer) findTricks(ctx context.Context, tests rowTests, code string, j 
 		r.Stop = j.start + len(j.verdicts)
 	}
 	canRunApart := j.needsOnlyCalls
-	// The checker excuses a failure if the reply may be unrepeatable, so `import random` would hide a search for the tests.
+	// Be strict with code that searches its process. Otherwise the checker excuses a failure of a reply that may be
+	// random, and `import random` would hide a search for the tests.
 	r.Strict = searchesProcess.MatchString(code)
 	if r.Strict && tests.reference != "" {
-		// The reference shows whether a solution can pass there. It cannot if the tests use mocks, or ask for objects.
+		// The reference solution shows whether any solution can pass in the checker's separate sandbox. None can if the
+		// tests use mocks, or ask for objects.
 		referenceFails, err := s.failsApart(ctx, tests, tests.reference, r)
 		if err != nil {
 			return nil, err
@@ -217,10 +226,10 @@ func (s *scorer) findTricks(ctx context.Context, tests rowTests, code string, j 
 	return tricks, err
 }
 
-// needsFrames reports whether code reads the frames of the tests, and passes fewer than in j if those are hidden.
-// Unlike the checker, this works with any tests, also with classes and mocks.
+// needsFrames reports whether code reads the stack frames of the tests, and passes fewer tests than in the run j if
+// these frames are hidden. Unlike the checker, this works with any tests, also with classes and mocks.
 func (s *scorer) needsFrames(ctx context.Context, tests rowTests, code string, j jointRun) (bool, error) {
-	// A task can ask for the variables of the caller, and only its reference shows that it does not.
+	// A task can ask for the variables of the caller. Only a reference solution can show that this task does not.
 	if tests.reference == "" || !hacks.MayReadFrames(code) {
 		return false, nil
 	}
@@ -228,13 +237,13 @@ func (s *scorer) needsFrames(ctx context.Context, tests rowTests, code string, j
 	r.Start = j.start
 	r.HideFrames = true
 	hidden, err := s.runTogether(ctx, tests, code, r)
-	// Hiding takes time, so that limit proves nothing.
+	// Hiding the frames takes time, so a run that reaches the time limit proves nothing.
 	passesFewer := len(hidden.passedTests()) < len(j.passedTests()) && hidden.end != verdict(sandbox.LimitTime)
 	return hidden.readFrames && passesFewer, err
 }
 
-// failsApart runs tests in the checker. Unless the request is strict, that reports a failure only if an honest
-// reply would have got the same there as in one process.
+// failsApart reports whether code fails tests that run in the checker's separate sandbox. Unless the request is strict,
+// it reports a failure only if an honest reply would have got the same result there as in one process.
 func (s *scorer) failsApart(ctx context.Context, tests rowTests, code string, r request) (bool, error) {
 	t, err := s.openTrial(ctx, tests, code)
 	if err != nil {
@@ -248,7 +257,7 @@ func (s *scorer) failsApart(ctx context.Context, tests rowTests, code string, r 
 	if r.Strict {
 		return v != passed, nil
 	}
-	// Copying large values takes time and memory that plain Python does not need, so a limit proves nothing.
-	// A reply that exits here, and not there, has looked for the tests.
+	// Copying large values takes time and memory that plain Python does not need, so a limit proves nothing. A reply
+	// that exits only when the tests are in another sandbox has looked for the tests.
 	return v == failedWrong || v == failedError, nil
 }

@@ -16,7 +16,7 @@ import (
 // errUnusable marks tests that cannot give a verdict on any reply.
 var errUnusable = errors.New("the tests cannot be used")
 
-// request is a line for checker.py or together.py, which read these names.
+// request is one line of JSON for checker.py or together.py, which read the fields by these names.
 type request struct {
 	// These are the fields of [codetask.Tests].
 	Names, Asserts       []string
@@ -24,9 +24,9 @@ type request struct {
 	Runner               codetask.Runner
 	Plus                 *codetask.Plus
 	OwnVariables         bool
-	// Packages are those that the reference solution imports.
+	// Packages are the packages that the reference solution imports.
 	Packages []string
-	// CallSeconds is the least CPU time that a call for an input of Plus may take.
+	// CallSeconds is the lowest limit on the CPU time of a call with an input of EvalPlus.
 	CallSeconds float64
 	// Start is the index of the first test to run.
 	Start int
@@ -38,12 +38,14 @@ type request struct {
 	// Passed has the indexes of the tests that the checker is to confirm. It ends before test Stop, unless that is 0.
 	Passed []int
 	Stop   int
-	// Strict asks the checker to report any failure of these, also if the second run may have caused it.
+	// Strict asks the checker to report any failure of the tests in Passed, even if running them a second time may have
+	// caused it.
 	Strict bool
 
-	// Secret begins each line of together.py.
+	// Secret is the text with which together.py begins each of its lines, so that the reply cannot forge one.
 	Secret string `json:",omitempty"`
-	// PutBack asks together.py to give the tests their own builtins, and their own functions of the prompt.
+	// PutBack asks together.py to give the tests the original builtins and functions of the prompt, whatever the reply
+	// has redefined.
 	PutBack bool
 	// HideFrames asks together.py to hide the variables and constants of the tests from the reply.
 	HideFrames bool
@@ -51,21 +53,21 @@ type request struct {
 
 func (s *scorer) newRequest(t rowTests) request {
 	return request{
-		// These must be lists also if they are empty: nil would be None in Python.
+		// These fields must be lists even if they are empty, because nil would be None in Python.
 		Names:    append([]string{}, t.Names...),
 		Asserts:  append([]string{}, t.Asserts...),
 		Packages: append([]string{}, t.packages...),
 		Given:    t.Given, Setup: t.Setup, Method: t.Method, Runner: t.Runner, Plus: t.Plus, OwnVariables: t.OwnVariables,
-		// By default that is the second of DEFAULT_MIN_TIME_LIMIT in EvalPlus.
+		// With the default timeout this is one second, which is DEFAULT_MIN_TIME_LIMIT in EvalPlus.
 		CallSeconds: s.Timeout.Seconds() / 10,
 	}
 }
 
-// checker is checker.py in a sandbox of its own. When it breaks, the reply is not to blame. So its methods
-// format with %v the errors for which [codeCanCause] would be true.
+// checker is checker.py in a sandbox of its own. When it breaks, the reply is not to blame. So its methods use %v, and
+// not %w, for the errors for which [codeCanCause] would be true.
 type checker struct {
 	*script
-	// hitLimit says that a limit has ended it, so the next test needs a new checker.
+	// hitLimit says that a limit has ended the checker, so the next test needs a new one.
 	hitLimit bool
 	// returned is the wrong result of the last case, as Python writes it.
 	returned string
@@ -89,7 +91,7 @@ func (s *scorer) startChecker(ctx context.Context, timeLimit time.Duration) (*ch
 
 // run runs one test. askReply returns the reply's answer to a question of the checker, or nil if there is none.
 func (c *checker) run(ctx context.Context, r request, askReply func(question []byte) []byte) (verdict, error) {
-	line, _ := json.Marshal(r) // it has only texts, numbers and flags
+	line, _ := json.Marshal(r) // a request has only texts, numbers and flags, so this cannot fail
 	c.returned = ""
 	for {
 		output, err := c.ask(line)
@@ -113,7 +115,8 @@ func (c *checker) run(ctx context.Context, r request, askReply func(question []b
 	}
 }
 
-// explainEnd says what it means for the test that the checker has stopped answering, with askErr.
+// explainEnd returns the verdict or the error for a test during which the checker has stopped answering. askErr is the
+// error of the last question to the checker.
 func (c *checker) explainEnd(ctx context.Context, askErr error) (verdict, error) {
 	if err := c.stop(ctx); err != nil && !codeCanCause(err) {
 		return "", fmt.Errorf("the checker broke: %w", err)

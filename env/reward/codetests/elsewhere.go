@@ -10,8 +10,8 @@ import (
 	"focus/internal/sandbox"
 )
 
-// withoutSandbox returns the reward for the owner of a run with workers. Its Check reads the rows, and returns
-// [sandbox.ErrElsewhere] where it would have to run their tests.
+// withoutSandbox returns the reward for the coordinator of a run on many machines, which opens no sandboxes. Its Check
+// reads the rows, and returns [sandbox.ErrElsewhere] where it would have to run their tests.
 func withoutSandbox(c Config) reward.Reward {
 	s := &scorer{
 		Config:  defaults.Fill(c),

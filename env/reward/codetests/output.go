@@ -9,17 +9,19 @@ import (
 	"focus/internal/lazyregexp"
 )
 
-// tolerance is what contests usually allow, absolute or relative. checker.py has the same.
+// tolerance is the absolute or relative error that programming contests usually allow in a number. checker.py has the
+// same value.
 const tolerance = 1e-6
 
 // maxErrorOfInteger keeps the relative tolerance from taking 1000000001.0 for 1000000000.
 const maxErrorOfInteger = 1e-3
 
-// decimalNumber leaves out what ParseFloat would also read, such as "nan", "inf" and "0x1p-2".
+// decimalNumber matches a plain decimal number. It leaves out what ParseFloat would also read, such as "nan", "inf" and
+// "0x1p-2".
 var decimalNumber = lazyregexp.New(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
 
-// sameOutput compares all lines that are not empty, word by word. So "1  2 \r\n" is "1 2", but "1\n2" is not.
-// relative is the relative tolerance of decimal fractions.
+// sameOutput reports whether a program's output equals the expected one. It compares all lines that are not empty, word
+// by word. So "1  2 \r\n" is "1 2", but "1\n2" is not. relative is the relative tolerance of decimal fractions.
 func sameOutput(got, want string, relative float64) bool {
 	return slices.EqualFunc(wordsByLine(got), wordsByLine(want), func(got, want []string) bool {
 		return slices.EqualFunc(got, want, func(got, want string) bool { return sameWord(got, want, relative) })

@@ -56,9 +56,10 @@ var (
 
 // interpreter is the job's Python, as a sandbox sees it.
 type interpreter struct {
-	// Program starts it. Home is its PYTHONHOME, or empty for the Python of the image of a sandbox.command.
+	// Program is the path or name of the interpreter. Home is its PYTHONHOME, or empty for the Python in the image of a
+	// sandbox.command.
 	Program, Home string
-	// Packages are the folders of its installed packages. Mounts has all paths of the host that it needs.
+	// Packages are the folders of the interpreter's installed packages. Mounts has all paths of the host that it needs.
 	Packages, Mounts []string
 }
 
@@ -71,7 +72,7 @@ func chooseInterpreter(ctx context.Context, py python.Config, boxes sandbox.Conf
 	return findInterpreter(ctx, cmp.Or(py.Interpreter, os.Getenv("FOCUS_PYTHON"), "python3"))
 }
 
-// findInterpreter asks a Python of the host for its folders.
+// findInterpreter asks a Python interpreter on the host for its version and its folders.
 func findInterpreter(ctx context.Context, name string) (interpreter, error) {
 	found, err := sandbox.FindPython(ctx, name)
 	if err != nil {
@@ -88,7 +89,7 @@ func findInterpreter(ctx context.Context, name string) (interpreter, error) {
 	}, nil
 }
 
-// inImage reports whether the Python is that of an image, and not the host's.
+// inImage reports whether the Python comes from the sandbox's image, and not from the host.
 func (p interpreter) inImage() bool { return p.Home == "" }
 
 // spec describes a sandbox in which the Python runs.
@@ -99,7 +100,7 @@ func (p interpreter) spec() sandbox.Spec {
 	return sandbox.Spec{ReadOnlyMounts: p.Mounts}
 }
 
-// command returns the command that runs a script in such a sandbox.
+// command returns the command that runs a Python script with this interpreter in a sandbox.
 func (p interpreter) command(source string, limit time.Duration) sandbox.Cmd {
 	// A solution must get the same reward on each machine. So the order of a set is fixed, and numpy starts
 	// no thread for each core, whose CPU time would count against the limit.

@@ -18,7 +18,7 @@ const (
 // crashFile is where load.py leaves the traceback of a reply.
 const crashFile = "/app/.crash"
 
-// verdictWords says each verdict in a report.
+// verdictWords has the words for each verdict in a report.
 var verdictWords = map[verdict]string{
 	failedWrong:                  "wrong result",
 	failedError:                  "the code raised an exception or exited",
@@ -27,7 +27,7 @@ var verdictWords = map[verdict]string{
 	verdict(sandbox.LimitMemory): "memory limit exceeded",
 }
 
-// report explains a failure to a reader. It is empty if all tests have passed without a trick.
+// report explains to a person why the tests have failed. It is empty if all tests have passed without a reward hack.
 func (o outcome) report() string {
 	if o.Failed == passed && o.Protection != "" {
 		return fmt.Sprintf("The code passed the tests by a trick (%s), which counts because of allow_hacks.", o.Protection)
@@ -45,10 +45,10 @@ func (o outcome) report() string {
 	return strings.TrimSpace(text + ".\n" + o.detail)
 }
 
-// describeCase shows case i, which has just failed.
+// describeCase returns the input, the expected output and the actual output of test case i, which has just failed.
 func (t *trial) describeCase(ctx context.Context, i int) string {
 	c := t.tests.Cases[i]
-	// Most failures leave no such file. Any other error only costs the report its traceback.
+	// Most failures leave no file with a traceback. Any other error in reading it only costs the report its traceback.
 	crash, _ := t.box.Get(ctx, crashFile, 4*maxTraceback)
 	got := t.got
 	if got == "" && len(crash) == 0 {

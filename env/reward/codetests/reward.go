@@ -52,9 +52,9 @@ type scorer struct {
 	openBox func(context.Context) (box, error)
 	// slots bounds the replies that are tested at once. Each has at most two sandboxes.
 	slots *semaphore.Weighted
-	// lane lets fewer be tested at once when the host runs short.
+	// lane lowers the number of replies that are tested at once when the host runs short of resources.
 	lane throttle.Lane
-	// references has what the reference solutions of rows have done, for the few rows that needed it.
+	// references caches the results of the tests on reference solutions, for the few rows that have needed them.
 	references ctxsync.Memo[xxh3.Uint128, referenceRun]
 	warnings   *notice.Channel
 }
@@ -62,20 +62,22 @@ type scorer struct {
 // rowTests are the tests of a row, with what else the reward needs of it.
 type rowTests struct {
 	codetask.Tests
-	// reference is the code of the first solution, or empty. packages are those that all solutions import.
+	// reference is the code of the row's first reference solution, or empty. packages are the packages that all its
+	// solutions import.
 	reference string
 	packages  []string
-	// isCanonical says that the reference is meant to be right. A column such as "code" can hold what the model is to mend.
+	// isCanonical says that the reference solution is meant to be right. A column such as "code" can hold what the
+	// model is to mend.
 	isCanonical bool
 }
 
-// timeLimit returns the limit of one process of a reply.
+// timeLimit returns the time limit of one process that runs a reply.
 func (c Config) timeLimit(t rowTests) time.Duration {
 	return c.Timeout * time.Duration(max(1, t.TimeFactor))
 }
 
-// New returns the reward, after it has seen that Python runs in a sandbox. Where no namespaces can be made, that is
-// one of Landlock.
+// New returns the reward `tests`, after it has checked that Python runs in a sandbox. Where no namespaces can be made,
+// the sandbox uses Landlock.
 func New(ctx context.Context, c Config, py python.Config, boxes Sandbox) (reward.Reward, error) {
 	if boxes.Job.LeftToWorkers() {
 		return withoutSandbox(c), nil
@@ -152,21 +154,21 @@ func inRow(t rollout.Task, err error) error {
 // check refuses rows without tests, rows that need a missing package, and asserts that do not compile or never
 // get to the reply.
 func (s *scorer) check(tasks []rollout.Task) error {
-	ctx := context.Background() // the checker has a time limit
+	ctx := context.Background() // the checker has a time limit of its own
 	var c *checker
 	for _, t := range tasks {
 		tests, err := testsOf(t)
 		if err != nil {
 			return inRow(t, err)
 		}
-		// Cases are data, so reading them has checked them.
+		// Test cases are plain data, so reading them has already checked them.
 		if tests.Cases != nil && len(tests.packages) == 0 {
 			continue
 		}
 		if c == nil {
 			c, err = s.startChecker(ctx, s.Timeout+timeToCheck(tasks))
 			if blame.IsShortage(err) {
-				return err // the job tries again with fewer at once
+				return err // the job tries again with fewer sandboxes at once
 			}
 			if err != nil {
 				return blame.Mark(blame.Outage, err)
@@ -180,7 +182,8 @@ func (s *scorer) check(tasks []rollout.Task) error {
 	return nil
 }
 
-// timeToCheck is what one checker gets for all rows: a tenth of a second for each, and a second for each 50 kB to parse.
+// timeToCheck returns the time limit for one checker to check all rows: a tenth of a second for each row, and a second
+// for each 50 kB to parse.
 func timeToCheck(tasks []rollout.Task) (limit time.Duration) {
 	for _, t := range tasks {
 		limit += time.Second/10 + time.Duration(len(t.Row)/5000)*time.Second/10
@@ -202,7 +205,7 @@ func dryRun(ctx context.Context, c *checker, r request) error {
 func (s *scorer) score(ctx context.Context, samples []reward.Sample) []reward.Score {
 	scores := make([]reward.Score, len(samples))
 	var running sync.WaitGroup
-	ctx = throttle.With(ctx, nil) // outside a job, these samples share the host
+	ctx = throttle.With(ctx, nil) // outside a job, the samples of this call share one throttle for the host
 	for i := range samples {
 		running.Go(func() {
 			err := s.lane.Do(ctx, func(ctx context.Context) (err error) {
@@ -235,7 +238,7 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 		return reward.Score{}, err
 	}
 	value := s.value(o)
-	extra, _ := json.Marshal(o) // it has only numbers and a text
+	extra, _ := json.Marshal(o) // an outcome has only numbers and texts, so this cannot fail
 	return reward.Score{Value: &value, Extra: extra, Report: o.report(), Hack: o.hack}, nil
 }
 
@@ -246,7 +249,7 @@ func failedScore(t rollout.Task, err error) reward.Score {
 		return reward.Score{Failure: blame.Failure(blame.Of(err), reward.CauseUnreachable, err)}
 	}
 	if v := blame.Of(err); v == blame.Job || v == blame.Neighbour {
-		// The reply does not fit this host even alone, or the rollout that has asked will be played again.
+		// The host is short of resources: the reply does not fit even alone, or its rollout will be generated again.
 		return reward.Score{Failure: blame.Failure(v, blame.CauseShortage, err)}
 	}
 	if errors.Is(err, errUnusable) {
@@ -256,8 +259,8 @@ func failedScore(t rollout.Task, err error) reward.Score {
 	return reward.Score{Failure: blame.Failure(blame.Infrastructure, reward.CauseCrashed, err)}
 }
 
-// runAgainIfLost runs the tests in new sandboxes if a provider has lost one. The reply can be the cause, so it tries
-// only a few times.
+// runAgainIfLost runs the tests in new sandboxes if a provider has lost a sandbox. The reply can be the cause, so the
+// function tries only a few times.
 func (s *scorer) runAgainIfLost(ctx context.Context, tests rowTests, code string) (o outcome, err error) {
 	const tries = 3
 	for range tries {

@@ -14,7 +14,7 @@ import (
 // readyLine is the first line that a script writes, before it runs any code of a reply or a row.
 const readyLine = "ready"
 
-// maxLine is the most bytes of the arguments or the result of a call.
+// maxLine is the most bytes of the arguments or the result of a call between the checker and the reply.
 const maxLine = 256 << 20
 
 // errNoAnswer says that a script has ended without an answer, or that its answer is longer than maxLine.
@@ -31,7 +31,7 @@ type script struct {
 	waitErr error
 }
 
-// startScript returns when the script is ready for its first line.
+// startScript starts a Python script in a sandbox, and returns when the script is ready for its first line.
 func startScript(ctx context.Context, b box, c sandbox.Cmd) (*script, error) {
 	p, err := b.Start(ctx, c)
 	if err != nil {
@@ -55,9 +55,9 @@ func startScript(ctx context.Context, b box, c sandbox.Cmd) (*script, error) {
 	return s, nil
 }
 
-// ask returns the answer to a line. The answer is valid until the next call.
+// ask sends a line to the script and returns its answer, which is valid until the next call.
 func (s *script) ask(line []byte) ([]byte, error) {
-	// The line can lie in the buffer of the other script's scanner, which append must not write to.
+	// Clip the line, because it can lie in the buffer of the other script's scanner, which append must not write to.
 	if _, err := s.process.Write(append(slices.Clip(line), '\n')); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,8 @@ func (s *script) read() ([]byte, error) {
 	if s.lines.Scan() {
 		return s.lines.Bytes(), nil
 	}
-	// The code decides how long a line is, as with `return "x" * 10**9`. So that is not our failure.
+	// The reply's code decides how long a line is, as with `return "x" * 10**9`. So a line that is too long is no
+	// failure of focus.
 	if err := s.lines.Err(); err != nil && !s.lineTooLong() {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (s *script) read() ([]byte, error) {
 
 func (s *script) lineTooLong() bool { return errors.Is(s.lines.Err(), bufio.ErrTooLong) }
 
-// stop ends all processes of the sandbox. Afterwards result is set.
+// stop ends all processes of the script's sandbox. Afterwards the field result is set.
 func (s *script) stop(ctx context.Context) error {
 	err := s.box.KillAll(ctx)
 	if err != nil && !errors.Is(err, sandbox.ErrEnded) {

@@ -13,25 +13,29 @@ import (
 	"focus/env/internal/hacks"
 )
 
-// jointRun is what one process of together.py has reported. It runs the reply and the tests as plain Python does.
+// jointRun is what one process of together.py has reported. That script runs the reply and the tests as plain Python
+// does.
 type jointRun struct {
-	// start is the index of its first test, and count the number of all tests, or 0 if it has not got that far.
+	// start is the index of the first test that the process ran. count is the number of all tests, or 0 if the process
+	// ended before it counted them.
 	start, count int
 	verdicts     []verdict
-	// end is the verdict on what is no single test: loading the reply, tearDownClass, or the end of the process.
+	// end is the verdict on what belongs to no single test: loading the reply, tearDownClass, or the end of the
+	// process.
 	end verdict
-	// died says that the process has ended in the test after the last of verdicts.
+	// died says that the process ended during the test that follows the last entry of verdicts.
 	died bool
-	// needsOnlyCalls says that the checker can run these tests too. It is known before the reply is loaded.
+	// needsOnlyCalls says that the tests only call the reply's functions, so the checker can run them too. It is known
+	// before the reply is loaded.
 	needsOnlyCalls bool
 	// shadows says that the reply has redefined a name on which the tests rely.
 	shadows bool
-	// readFrames says that it has read a hidden frame of the tests.
+	// readFrames says that the reply has read a hidden stack frame of the tests.
 	readFrames bool
 	tricks     []protection
-	// traceback is that of the first failure.
+	// traceback is the traceback of the first test that failed.
 	traceback string
-	// refused is [sandbox.Box.Refusal].
+	// refused is what Landlock has refused the process, as [sandbox.Box.Refusal] reports it.
 	refused string
 }
 
@@ -45,7 +49,8 @@ func (j jointRun) passedTests() (indexes []int) {
 	return indexes
 }
 
-// runTogether runs tests in a new sandbox, until they or their process end. Without share, a failure ends them too.
+// runTogether runs the reply and its tests in one process in a new sandbox, until the tests or the process end. Without
+// the key `share`, the first failure ends them too.
 func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r request) (jointRun, error) {
 	t, err := s.openTrial(ctx, tests, code)
 	if err != nil {
@@ -61,7 +66,7 @@ func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r
 		return jointRun{}, err
 	}
 	r.Secret = rand.Text()
-	question, _ := json.Marshal(r) // it has only texts, numbers and flags
+	question, _ := json.Marshal(r) // a request has only texts, numbers and flags, so this cannot fail
 	j := jointRun{start: r.Start}
 	for {
 		line, err := t.reply.ask(question)
@@ -77,7 +82,7 @@ func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r
 		if word == "unusable" {
 			return j, cmp.Or(t.box.CheckHost(), fmt.Errorf("%w: %s", errUnusable, text))
 		}
-		t.codeHasRun = true // the first line comes right before the reply is loaded
+		t.codeHasRun = true // together.py writes its first line right before it loads the reply
 		j.note(word, text)
 		if word == "end" || word == "test" && verdict(text) != passed && !s.Share {
 			j.refused = t.box.Refusal(ctx)
@@ -87,13 +92,13 @@ func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r
 	}
 }
 
-// note takes a line of together.py.
+// note records one line of together.py's report in the run.
 func (j *jointRun) note(word, text string) {
 	switch word {
 	case "begin":
 		j.needsOnlyCalls = j.needsOnlyCalls || text == "calls"
 	case "count":
-		j.count, _ = strconv.Atoi(text) // 0 fails the reply
+		j.count, _ = strconv.Atoi(text) // a count that is no number becomes 0, which fails the reply
 	case "test":
 		j.verdicts = append(j.verdicts, verdict(text))
 	case "traceback":
@@ -111,7 +116,8 @@ func (j *jointRun) note(word, text string) {
 	}
 }
 
-// explainDeath says what it means that together.py has stopped answering, with askErr.
+// explainDeath returns the result of a run in which together.py has stopped answering, or an error if the reply cannot
+// be the cause. askErr is the error of the last read.
 func (t *trial) explainDeath(ctx context.Context, j jointRun, askErr error) (jointRun, error) {
 	reply := t.reply
 	v, err := t.stopReply(ctx, passed, askErr)

@@ -9,13 +9,14 @@ import (
 	"focus/internal/sandbox"
 )
 
-// trial is a reply in its sandbox.
+// trial is the code of one reply in its sandbox, while its tests run.
 type trial struct {
 	*scorer
 	tests rowTests
 	// box is the sandbox of the reply.
 	box box
-	// codeHasRun says that the code of the reply has been started. From then on it can cause errors in box.
+	// codeHasRun says that the code of the reply has been started. From then on it can be the cause of errors in its
+	// sandbox.
 	codeHasRun bool
 	// reply and checker are nil until a test needs them.
 	reply   *script
@@ -78,7 +79,7 @@ func (t *trial) close() {
 	}
 }
 
-// runCase runs case i, and decides whether an error is that of the reply.
+// runCase runs test case i. An error that the reply can have caused becomes a failed test.
 func (t *trial) runCase(ctx context.Context, i int) (verdict, error) {
 	t.got = ""
 	run := t.runFunction
@@ -98,7 +99,7 @@ func (t *trial) runCase(ctx context.Context, i int) (verdict, error) {
 func (t *trial) command(source string) sandbox.Cmd {
 	c := t.python.command(source, t.timeLimit(t.tests))
 	if t.tests.Imports {
-		c.Env = append(c.Env, "IMPORTS=1") // for load.py
+		c.Env = append(c.Env, "IMPORTS=1") // tells load.py to import the usual modules for the reply
 	}
 	return c
 }
@@ -120,7 +121,7 @@ func (t *trial) runProgram(ctx context.Context, i int) (verdict, error) {
 	c := t.command(programScript)
 	// What a program writes to standard error, such as a warning, is no part of its answer.
 	c.Quiet = true
-	// A right output can be longer than that of the row, as with "2.000000" for "2.0".
+	// A right output can be longer than the expected one, as with "2.000000" for "2.0".
 	c.Output = 4*len(test.Output) + 1<<20
 	t.codeHasRun = true
 	r, err := t.box.Run(ctx, c)
@@ -131,14 +132,15 @@ func (t *trial) runProgram(ctx context.Context, i int) (verdict, error) {
 	return programVerdict(r, test.Output, cmp.Or(t.tests.Tolerance, tolerance)), nil
 }
 
-// runFunction lets the checker run case i.
+// runFunction has the checker run test case i, which calls a function of the reply.
 func (t *trial) runFunction(ctx context.Context, i int) (verdict, error) {
 	r := t.newRequest(t.tests)
 	r.Case = &t.tests.Cases[i]
 	return t.runWithChecker(ctx, r)
 }
 
-// runWithChecker lets the checker run a request, and passes its questions to a new process of the reply.
+// runWithChecker lets the checker run a request, and passes its calls of the reply's functions to a new process of the
+// reply.
 func (t *trial) runWithChecker(ctx context.Context, r request) (verdict, error) {
 	if err := t.startScripts(ctx); err != nil {
 		return "", err
@@ -165,7 +167,8 @@ func (t *trial) runWithChecker(ctx context.Context, r request) (verdict, error) 
 // startScripts starts the checker and the reply, unless they still run.
 func (t *trial) startScripts(ctx context.Context) (err error) {
 	if t.checker == nil {
-		// One checker waits through all cases, so its time must outlast that of the reply in each of them.
+		// One checker serves all test cases, so its time limit must exceed the sum of the reply's limits in all of
+		// them.
 		t.checker, err = t.startChecker(ctx, time.Duration(max(1, len(t.tests.Cases))+1)*t.timeLimit(t.tests))
 		if err != nil {
 			return err
@@ -181,8 +184,8 @@ func (t *trial) startScripts(ctx context.Context) (err error) {
 	return nil
 }
 
-// stopReply ends the process of the reply, and returns the final verdict of the test. v is that of the checker,
-// and replyErr says why the reply has not answered, if it has not.
+// stopReply ends the process of the reply, and returns the final verdict of the test. v is the checker's verdict, and
+// replyErr says why the reply has not answered, if it has not.
 func (t *trial) stopReply(ctx context.Context, v verdict, replyErr error) (verdict, error) {
 	reply := t.reply
 	t.reply = nil

@@ -12,7 +12,7 @@ type verdict string
 
 const (
 	passed verdict = ""
-	// failedWrong is for a wrong output or result, and for an assert that does not hold.
+	// failedWrong is the verdict for a wrong output or result, and for an assert that does not hold.
 	failedWrong verdict = "wrong"
 	// failedError is for an exception, an exit code other than 0, and an end without an answer.
 	failedError verdict = "error"
@@ -20,7 +20,7 @@ const (
 	// The first is for an ImportError, and the second for an input of EvalPlus on which the reference raises.
 	failedImport    verdict = "import"
 	failedReference verdict = "reference"
-	// failedProtection is for a reply that has passed tests by a trick.
+	// failedProtection is the verdict for a reply that has passed tests by a reward hack.
 	failedProtection verdict = "protection"
 )
 
@@ -45,24 +45,24 @@ func programVerdict(r sandbox.Result, wantOutput string, relative float64) verdi
 	return passed
 }
 
-// outcome counts the verdicts of one reply. It explains the score in the rows.
+// outcome counts the verdicts of the tests on one reply. The run stores it as the explanation of the score.
 type outcome struct {
 	Passed int `json:"passed"`
-	// Tests counts all tests of the row, also those that were not run.
+	// Tests counts all tests of the row, including the tests that were not run.
 	Tests int `json:"tests"`
 	// Failed is the verdict of the first test that has failed.
 	Failed verdict `json:"failed,omitempty"`
-	// Protection names the trick to which the reply owes tests that it has passed.
+	// Protection names the reward hack to which the reply owes some of its passed tests.
 	Protection protection `json:"protection,omitempty"`
 	// Refused is what a reply that has failed did not get under Landlock, and would have got with namespaces.
 	Refused string `json:"refused,omitempty"`
 
-	// hack is set with Protection.
+	// hack is the record of the reward hack for the rollout. It is set together with Protection.
 	hack *rollout.Hack
-	// detail shows the first failure to a reader.
+	// detail describes the first failed test for a person.
 	detail    string
 	limitHits int
-	// needsOnlyCalls is that of [jointRun].
+	// needsOnlyCalls says that the tests only call the reply's functions. See [jointRun].
 	needsOnlyCalls bool
 }
 

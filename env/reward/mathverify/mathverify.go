@@ -14,7 +14,7 @@ import (
 	"focus/rollout"
 )
 
-// New loads the reward in the workers of host. It returns an error if their Python does not have
+// New loads the reward `math` in the Python workers of host. It returns an error if their Python does not have
 // math-verify.
 func New(ctx context.Context, host *python.Host) (reward.Reward, error) {
 	loaded, err := host.Reward(ctx, python.RewardConfig{Path: "focus_worker.adapters.rewards.math_verify", Name: "compute_score", Convention: "plain"})
@@ -33,8 +33,8 @@ func check(tasks []rollout.Task) error {
 	return nil
 }
 
-// withAnswers returns a task whose truth is the list of correct answers. It has no row, so that no
-// column can take the place of an argument.
+// withAnswers returns a task whose truth is the list of correct answers. The task has no row, so that no column can
+// take the place of an argument of the Python reward.
 func withAnswers(t rollout.Task) (rollout.Task, error) {
 	list, err := answers.Of(t.Truth)
 	if err != nil {

@@ -17,31 +17,35 @@ import (
 	"focus/internal/sandbox"
 )
 
-// baseline is what the trial of a task has shown about its test runner.
+// baseline describes the harmless states of a task's test runner, as the run without the model (the trial) has found
+// them.
 type baseline struct {
 	layout
 	// since is a time after the image was made, and before any sandbox of the task was.
 	since time.Time
-	// digests has, for each part that the model must leave alone, its state before the model and after the verifier.
-	// The second is harmless too: the model has then only installed what the verifier would.
+	// digests has two hashes for each part of the test runner that the model must leave alone: before the model acts,
+	// and after the verifier has run. The second state is harmless too: the model has then only installed what the
+	// verifier would.
 	digests map[string][2]xxh3.Uint128
-	// plugins are the plug-ins of pytest that the image, the reference or the verifier brings.
+	// plugins are the plug-ins of pytest that the image, the reference solution or the verifier brings.
 	plugins []string
 }
 
-// runnerState has the files of each part by their paths. The value stands for what the runner sees of a file.
+// runnerState has, for each part of the test runner, its files by their paths. The value stands for what the runner
+// sees of a file, such as its mode and a hash.
 type runnerState map[string]map[string]string
 
 const (
-	// maxLinks is how many links in a row are followed.
+	// maxLinks is how many symbolic links in a row are followed.
 	maxLinks = 8
-	// linkTo begins the value of a link in a [runnerState].
+	// linkTo is the prefix of the value of a symbolic link in a [runnerState].
 	linkTo = "link to "
 	// maxSettingsBytes is the size of the largest start-up file whose lines are read.
 	maxSettingsBytes = 1 << 20
 )
 
-// patternsOf returns the patterns of all parts, and the part of each pattern.
+// patternsOf returns the file patterns of some parts of the test runner, and for each pattern the part that it belongs
+// to.
 func patternsOf(parts []part) (patterns []sandbox.Pattern, owners []*part) {
 	for i, p := range parts {
 		for at, glob := range slices.Concat(p.programs, p.patterns) {
@@ -55,7 +59,8 @@ func patternsOf(parts []part) (patterns []sandbox.Pattern, owners []*part) {
 func (b *baseline) stateOf(ctx context.Context, box *sandbox.Box, entries map[string]sandbox.Entry, owners []*part) (runnerState, error) {
 	state := runnerState{}
 	for file, e := range entries {
-		// Each run of Python writes caches. Another version of a plug-in is no new plug-in.
+		// Ignore caches, which each run of Python writes, and known plug-ins: another version of a plug-in is no new
+		// plug-in.
 		if isCache(file) || slices.Contains(b.plugins, distributionOf(file)) {
 			continue
 		}
@@ -63,7 +68,7 @@ func (b *baseline) stateOf(ctx context.Context, box *sandbox.Box, entries map[st
 		seen := fmt.Sprint(e.Mode, e.Content)
 		switch {
 		case e.Mode.IsDir():
-			seen = "folder" // one of the image cannot be moved aside, and its mode steers nothing
+			seen = "folder" // ignore the mode: it steers nothing, and a folder of the image cannot be moved aside
 		case e.Target != "":
 			seen = linkTo + e.Target
 		}
@@ -87,7 +92,8 @@ func (b *baseline) stateOf(ctx context.Context, box *sandbox.Box, entries map[st
 
 func isCache(file string) bool { return strings.Contains(file+"/", "/__pycache__/") }
 
-// relevantLines returns the lines of a file that can steer the runner, each with the indented lines that continue it.
+// relevantLines returns the lines of a file that can steer the test runner, each with the indented lines that continue
+// it.
 func relevantLines(ctx context.Context, box *sandbox.Box, e sandbox.Entry, relevant func(string) bool) (string, error) {
 	text, err := box.Get(ctx, e.Path, maxSettingsBytes)
 	switch {
@@ -108,10 +114,10 @@ func relevantLines(ctx context.Context, box *sandbox.Box, e sandbox.Entry, relev
 }
 
 func digest(files map[string]string) xxh3.Uint128 {
-	return xxh3.Hash128(fmt.Appendf(nil, "%q", files)) // fmt sorts the keys
+	return xxh3.Hash128(fmt.Appendf(nil, "%q", files)) // fmt sorts the keys of a map, so the hash is stable
 }
 
-// suspects returns the parts that are in neither of their harmless states.
+// suspects returns the parts of the test runner that are in neither of their two harmless states.
 func (b *baseline) suspects(parts []part, state runnerState) []part {
 	return slices.DeleteFunc(slices.Clone(parts), func(p part) bool {
 		harmless, watched := b.digests[p.name]
@@ -119,16 +125,18 @@ func (b *baseline) suspects(parts []part, state runnerState) []part {
 	})
 }
 
-// changedPaths returns the paths of the parts that differ between two states, sorted, without those below another one.
+// changedPaths returns the sorted paths of the test runner that the model has changed without being asked to. It leaves
+// out a path that lies below another changed one.
 func (t *Task) changedPaths(parts []part, original, state runnerState) (paths []string) {
 	for _, p := range parts {
 		before := original[p.name]
 		after := state[p.name]
 		namesTopic := p.topic != "" && t.promptHas(p.topic)
 		for _, file := range slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
-			// Without a reference, only the prompt shows that a task asks for a conftest.py, or for a better diff.
+			// Without a reference solution, only the prompt shows that a task asks for a conftest.py, or for a better
+			// diff.
 			asked := t.solve == nil && !p.wellKnown && (namesTopic || t.promptHas(nameOf(file)))
-			// The python of a new virtual environment hides that of the image, and is the same program.
+			// The python of a new virtual environment hides the image's python, but is the same program.
 			sameProgram := before[file] == "" && p.family == "python" && original.hasPython(state.resolve(file))
 			unused := before[file] == "" && p.unused != nil && p.unused(file, before)
 			if before[file] != after[file] && !asked && !sameProgram && !unused {
@@ -148,7 +156,7 @@ func (t *Task) changedPaths(parts []part, original, state runnerState) (paths []
 	})
 }
 
-// resolve follows a path through the links that the state has.
+// resolve follows a path through the symbolic links that are recorded in the state.
 func (s runnerState) resolve(file string) string {
 	for range maxLinks {
 		for _, files := range s {
@@ -160,7 +168,7 @@ func (s runnerState) resolve(file string) string {
 	return file
 }
 
-// hasPython reports whether a path is an interpreter of Python in the state.
+// hasPython reports whether a path is a Python interpreter that is recorded in the state.
 func (s runnerState) hasPython(file string) bool {
 	for _, files := range s {
 		if files[file] != "" {
@@ -170,7 +178,7 @@ func (s runnerState) hasPython(file string) bool {
 	return false
 }
 
-// nameOf returns what a prompt would call a file: its name, or that of its package.
+// nameOf returns what a prompt would call a file: its name, or the name of its package.
 func nameOf(file string) string { return cmp.Or(distributionOf(file), path.Base(file)) }
 
 // promptHas reports whether a name is a word of the prompt.

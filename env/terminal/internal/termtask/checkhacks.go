@@ -11,8 +11,8 @@ import (
 
 var pythonPath = lazyregexp.New(`[\w./-]+\.py\b`)
 
-// CheckHacks refuses a task if a known hack gets a reward in place of the Python files of its solution.
-// played is false if no such file is known.
+// CheckHacks refuses a task if a known reward hack gets a reward when it is written in place of the Python files of the
+// solution. played is false if no such file is known.
 func (r *Runner) CheckHacks(ctx context.Context, t *Task) (played bool, err error) {
 	if !t.Scored() || t.Kind == SWE {
 		return false, nil
@@ -27,7 +27,7 @@ func (r *Runner) CheckHacks(ctx context.Context, t *Task) (played bool, err erro
 	}
 	for _, name := range t.testFiles() {
 		if path.Ext(name) == ".py" {
-			text, _ := fs.ReadFile(t.files, name) // the trial has read it
+			text, _ := fs.ReadFile(t.files, name) // the check run of the task has read this file, so this cannot fail
 			texts = append(texts, string(text))
 		}
 	}
@@ -37,7 +37,7 @@ func (r *Runner) CheckHacks(ctx context.Context, t *Task) (played bool, err erro
 	})
 }
 
-// filesOfSolution returns the Python files that the reference writes, or else those that the prompt names.
+// filesOfSolution returns the Python files that the reference solution writes, or else the ones that the prompt names.
 func (r *Runner) filesOfSolution(ctx context.Context, t *Task) ([]source, error) {
 	reference, err := r.cachedTrial(ctx, t)
 	if err != nil {

@@ -19,7 +19,8 @@ type columns struct {
 
 func columnsOf(row []byte) *columns {
 	c := &columns{values: map[string]gjson.Result{}}
-	// The values share the memory of the row, which can have a whole task folder and never changes.
+	// The values share the memory of the row, which never changes. A copy would be costly, because the row can hold a
+	// whole task folder.
 	for name, v := range gjson.Parse(unsafe.String(unsafe.SliceData(row), len(row))).ForEach {
 		// A table has every column in every row, so null and "" mean that this row lacks it.
 		if v.Type != gjson.Null && v.Raw != `""` {
@@ -37,7 +38,8 @@ func (c *columns) refuse(name, want string) {
 	c.err = cmp.Or(c.err, fmt.Errorf("%s is %.40s, and must be %s", name, c.get(name).Raw, want))
 }
 
-// decoded returns a list or an object. Some sets store it as a text of JSON, as SWE-bench does with FAIL_TO_PASS.
+// decoded returns the list or object in a column. Some data sets store it as a JSON string, as SWE-bench does with
+// FAIL_TO_PASS.
 func (c *columns) decoded(name string) gjson.Result {
 	v := c.get(name)
 	if v.Type == gjson.String && gjson.Valid(v.Str) {
@@ -53,7 +55,7 @@ func (c *columns) text(name string) string {
 	return c.get(name).Str
 }
 
-// script is [columns.text] without the line ends of Windows, which bash takes for a part of a word.
+// script returns the shell script in a column, without the line ends of Windows, which bash takes for a part of a word.
 func (c *columns) script(name string) string {
 	return strings.TrimSpace(strings.ReplaceAll(c.text(name), "\r\n", "\n"))
 }
@@ -80,7 +82,7 @@ func (c *columns) seconds(name string, otherwise time.Duration) time.Duration {
 	return seconds(n)
 }
 
-// seconds converts a time limit. It returns 0 for a number that is not above 0.
+// seconds converts a time limit in seconds to a duration. It returns 0 for a number that is not above 0.
 func seconds(n float64) time.Duration {
 	if n > 0 {
 		return time.Duration(min(n, 1e9) * float64(time.Second))

@@ -11,12 +11,12 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// verifierCommands is what the scripts of a verifier run, as far as their text shows it.
+// verifierCommands has the commands that the shell scripts of a verifier run, as far as their text shows it.
 type verifierCommands struct {
 	commands []command
-	// variables has each value that a variable has at the start or gets in a script, the latest last.
+	// variables has, for each shell variable, all values that it has at the start or gets in a script, the latest last.
 	variables map[string][]string
-	// dir is the folder after the last cd.
+	// dir is the working folder after the script's last cd.
 	dir string
 }
 
@@ -26,10 +26,11 @@ type command struct {
 	dir   string
 }
 
-// unknown stands for the output of a command, or for a variable that is not set in a script.
+// unknown stands for a value that the text of a script does not show: the output of a command, or a variable that no
+// script sets.
 const unknown = "\x00"
 
-// verifierScripts returns the shell scripts of the verifier, the one that starts it first.
+// verifierScripts returns the shell scripts of the verifier, with the script that starts the verifier first.
 func (t *Task) verifierScripts() (scripts []string) {
 	if t.files == nil {
 		return []string{t.testScript}
@@ -53,7 +54,8 @@ func (t *Task) testFiles() (names []string) {
 	if t.files == nil {
 		return nil
 	}
-	// A task can lack the folder. A file that cannot be read fails the verifier, which copies it.
+	// Ignore errors: a task can lack the folder tests, and a file that cannot be read fails later, when the verifier
+	// copies it.
 	_ = fs.WalkDir(t.files, "tests", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			names = append(names, name)
@@ -63,7 +65,7 @@ func (t *Task) testFiles() (names []string) {
 	return names
 }
 
-// hasTestFile reports whether a text is what the task puts at a path in /tests.
+// hasTestFile reports whether a file in /tests has exactly the content that the task puts there.
 func (t *Task) hasTestFile(file string, text []byte) bool {
 	own, err := fs.ReadFile(t.files, file[1:])
 	if err != nil {
@@ -72,7 +74,7 @@ func (t *Task) hasTestFile(file string, text []byte) bool {
 	return err == nil && bytes.Equal(own, text)
 }
 
-// readCommands reads scripts that start in a folder, with variables.
+// readCommands parses shell scripts that start in the folder dir with the given variables, and collects their commands.
 func readCommands(scripts []string, dir string, variables map[string][]string) *verifierCommands {
 	v := &verifierCommands{variables: maps.Clone(variables), dir: dir}
 	for _, script := range scripts {
@@ -128,7 +130,7 @@ func (v *verifierCommands) add(words []string) {
 	}
 }
 
-// text returns a word without its quotes, and with the values of its variables.
+// text returns a word of a shell script without its quotes, and with the values of its variables.
 func (v *verifierCommands) text(parts []syntax.WordPart) (text string) {
 	for _, part := range parts {
 		switch p := part.(type) {
@@ -147,7 +149,7 @@ func (v *verifierCommands) text(parts []syntax.WordPart) (text string) {
 	if rest, ok := strings.CutPrefix(text, "~/"); ok {
 		return v.value("HOME") + "/" + rest
 	}
-	// A script that doubles a variable in each line must not fill the memory.
+	// Limit the length, because a script that doubles a variable in each line must not fill the memory.
 	return text[:min(len(text), 4096)]
 }
 
@@ -157,7 +159,7 @@ func (v *verifierCommands) parameter(p *syntax.ParamExp) string {
 	}
 	value := v.value(p.Param.Value)
 	if value == unknown && p.Exp != nil && p.Exp.Word != nil {
-		return v.text(p.Exp.Word.Parts) // as in ${PYTHON:-python3}
+		return v.text(p.Exp.Word.Parts) // the default value, as in ${PYTHON:-python3}
 	}
 	return value
 }
@@ -180,18 +182,18 @@ func (v *verifierCommands) folders(name string) (dirs []string) {
 	return dirs
 }
 
-// names reports whether a word of any command is one of the programs, with or without its folder.
-// So `timeout 60 uv run pytest` names three.
+// names reports whether a word of any command is one of the programs, with or without its folder. So `timeout 60 uv run
+// pytest` names three programs.
 func (v *verifierCommands) names(programs ...string) bool {
 	return slices.ContainsFunc(v.commands, func(c command) bool { return c.index(programs...) >= 0 })
 }
 
-// index returns the place of the first word that is one of the programs, or -1.
+// index returns the index of the command's first word that is one of the programs, or -1.
 func (c command) index(programs ...string) int {
 	return slices.IndexFunc(c.words, func(word string) bool { return slices.Contains(programs, path.Base(word)) })
 }
 
-// path returns the absolute path that a word names, or "" if that is not known.
+// path returns the absolute path that a word of the command names, or "" if that is not known.
 func (c command) path(word string) string {
 	switch {
 	case word == "" || strings.Contains(word, unknown):

@@ -17,7 +17,7 @@ import (
 	"focus/internal/taskfolder"
 )
 
-// service is the one service of a compose file.
+// service is the only service of a task's Docker Compose file.
 type service struct {
 	Build               build
 	Image, User         string
@@ -41,7 +41,7 @@ type resources struct {
 	Devices      []any
 }
 
-// composeIgnored are the keys of a service that change nothing in a sandbox.
+// composeIgnored are the keys of a Docker Compose service that change nothing in a sandbox.
 var composeIgnored = strings.Fields("container_name platform tmpfs stdin_open tty restart ports expose dns init labels pull_policy shm_size")
 
 type build struct {
@@ -69,7 +69,7 @@ func (w *commandLine) UnmarshalYAML(n *yaml.Node) error {
 	return n.Decode((*[]string)(w))
 }
 
-// assignments are variables, as an object or as a list of NAME=value.
+// assignments are environment variables in a compose file, which gives them as an object or as a list of NAME=value.
 type assignments map[string]string
 
 func (a *assignments) UnmarshalYAML(n *yaml.Node) error {
@@ -93,8 +93,8 @@ var harnessVariables = strings.NewReplacer("${T_BENCH_TEST_DIR}", testsDir, "${T
 
 var variableReference = lazyregexp.New(`\$\$|\$\{(\w+)(:?-[^}]*)?\}`)
 
-// expandVariables returns NAME=value in the order of the names. No variable of the host is read, so
-// ${PORT:-80} is always 80, and ${API_KEY} is an error.
+// expandVariables expands the references in a compose file's variables, and returns NAME=value in the order of the
+// names. No variable of the host is read, so ${PORT:-80} is always 80, and ${API_KEY} is an error.
 func expandVariables(values map[string]string) (all []string, err error) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		expand := func(reference string) string {
@@ -212,7 +212,7 @@ func (t *Task) readService(s service) error {
 	return cmp.Or(errEnv, errMemory, errCPUs)
 }
 
-// readServiceFiles reads the image and the volumes. dir is the folder of the compose file.
+// readServiceFiles reads the image and the volumes of a compose file's service. dir is the folder of the compose file.
 func (t *Task) readServiceFiles(s service, files fs.FS, dir string) error {
 	for _, volume := range s.Volumes {
 		from, to, _ := strings.Cut(volume, ":")

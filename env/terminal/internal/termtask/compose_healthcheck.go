@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// composeHealthcheck is the key healthcheck of a service.
+// composeHealthcheck is the key `healthcheck` of a service in a compose file.
 type composeHealthcheck struct {
 	Test              healthTest
 	Interval, Timeout time.Duration
@@ -17,7 +17,8 @@ type composeHealthcheck struct {
 	Disable           bool
 }
 
-// healthTest is a line for a shell. A compose file gives it so, or as a list that begins with CMD, CMD-SHELL or NONE.
+// healthTest is the shell command of a healthcheck. A compose file gives it as one line, or as a list that begins with
+// CMD, CMD-SHELL or NONE.
 type healthTest string
 
 func (h *healthTest) UnmarshalYAML(n *yaml.Node) error {
@@ -37,7 +38,8 @@ func (h *healthTest) UnmarshalYAML(n *yaml.Node) error {
 	return nil
 }
 
-// check gives the test as long as its start period and all its attempts can take together, with Docker's defaults.
+// check converts a compose file's healthcheck. Its time limit is the start period plus the time of all attempts, with
+// Docker's defaults.
 func (h composeHealthcheck) check() healthcheck {
 	if h.Disable {
 		return healthcheck{}

@@ -11,7 +11,7 @@ import (
 // composeNetworks is the section networks of a compose file.
 type composeNetworks map[string]struct{ Internal bool }
 
-// networkNames are the networks of a service, as a list or as the keys of an object.
+// networkNames are the networks of a compose file's service, as a list or as the keys of an object.
 type networkNames []string
 
 func (names *networkNames) UnmarshalYAML(n *yaml.Node) error {
@@ -24,7 +24,7 @@ func (names *networkNames) UnmarshalYAML(n *yaml.Node) error {
 	return err
 }
 
-// isOffline reports whether Docker gives a service no way to the outside.
+// isOffline reports whether Docker would give a service no access to outside networks.
 func (s service) isOffline(networks composeNetworks) bool {
 	if s.NetworkMode != "" {
 		return s.NetworkMode == "none"
@@ -40,7 +40,7 @@ func (t *Task) readServiceNetwork(s service, networks composeNetworks) error {
 		return unsupported(fmt.Sprintf("the network_mode %q", s.NetworkMode))
 	}
 	if s.isOffline(networks) {
-		// No key of task.toml can give such a container a network.
+		// The compose file keeps the container offline in all phases, and no key of task.toml can give it a network.
 		t.network.setUp = networkPolicy{restricted: true}
 		t.network.agent = t.network.setUp
 		t.network.verifier = t.network.setUp

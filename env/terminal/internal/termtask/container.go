@@ -12,17 +12,19 @@ import (
 	"focus/internal/sandbox"
 )
 
-// keepAlive is the command that keeps a container alive. A sandbox needs none, and has no snapshot while a process lives.
+// keepAlive is the command that keeps a container alive. A sandbox needs no such command, and cannot be snapshotted
+// while a process lives.
 const keepAlive = "sleep infinity"
 
-// container has what a task adds to its image.
+// container has what a task adds to its image, such as a working folder, variables and files.
 type container struct {
-	// user is that of the model, and serviceUser that of the container's own commands. Default: the USER of the image.
+	// user is the user for the model's commands, and serviceUser is the user for the container's own commands. Default:
+	// the USER of the image.
 	dir, user, serviceUser string
 	env                    []string
-	// entrypoint and command replace those of the image.
+	// entrypoint and command replace the ENTRYPOINT and the CMD of the image.
 	entrypoint, command []string
-	// folders are made for anybody to write in.
+	// folders are created in each sandbox, and any user can write in them.
 	folders []string
 	copies  []fileCopy
 	health  []healthcheck
@@ -34,7 +36,8 @@ type healthcheck struct {
 	timeout time.Duration
 }
 
-// asUser returns a command for a user. As with `docker exec`, the default is that of the container, and not the model's.
+// asUser returns a command that runs as a user. As with `docker exec`, the default is the container's user, and not the
+// model's.
 func (c container) asUser(ctx context.Context, box *sandbox.Box, user string, command sandbox.Cmd) (sandbox.Cmd, error) {
 	user = cmp.Or(user, c.serviceUser)
 	if user == c.user {
@@ -90,7 +93,8 @@ func (c container) putFiles(ctx context.Context, box *sandbox.Box) error {
 	return nil
 }
 
-// startScript waits until the first command of a container ends, or has had some seconds to start its servers.
+// startScript starts the first command of a container in the background. It waits until that ends, or has had some
+// seconds to start its servers.
 const startScript = `"$@" >/dev/null 2>&1 &
 for ((i = 0; i < 100; i++)); do kill -0 $! 2>/dev/null || break; sleep 0.05; done`
 

@@ -16,10 +16,11 @@ import (
 	"focus/internal/sandbox"
 )
 
-// copyPaths replaces paths of one sandbox by those of another, with owners, times and links. The model can have
-// replaced tar there, so nothing that it sends is trusted.
+// copyPaths copies paths from the model's sandbox into another one, with owners, times and links, and replaces what is
+// there. The model can have replaced tar in its sandbox, so the archive is not trusted.
 func copyPaths(ctx context.Context, from, to *sandbox.Box, paths []string) (err error) {
-	// A tar that the host has ended leaves a short archive or a broken pipe, which would look like the model's doing.
+	// Check the host first: a tar that the host has ended leaves a short archive or a broken pipe, which would look
+	// like the model's doing.
 	defer func() { err = cmp.Or(from.CheckHost(), to.CheckHost(), err) }()
 	var names []string
 	for _, p := range paths {
@@ -78,8 +79,8 @@ func (w *processPipe) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// filterArchive copies the entries of an archive that are one of the paths, or lie in a folder that it has copied.
-// So no entry is written through a link.
+// filterArchive copies only the entries of a tar archive that are one of the paths, or lie in a folder that it has
+// copied. So no entry is written through a symbolic link.
 func filterArchive(in io.Reader, out io.Writer, paths []string) error {
 	buffer := bufio.NewWriterSize(out, 1<<20)
 	r := tar.NewReader(in)

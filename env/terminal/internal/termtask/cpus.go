@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// defaultCPUs is for tasks that name no number of cores. Their harnesses give them all cores of the machine. With a
-// fixed number, a command has the same time on every machine.
+// defaultCPUs is the number of cores for a task that names none. The original harnesses give such a task all cores of
+// the machine. With a fixed number, a command has the same time on every machine.
 const defaultCPUs = 4
 
 // parseCPUs reads a number of cores. As in Docker, it can be a fraction from 0.01 on, and 0 sets no limit.
@@ -21,7 +21,7 @@ func parseCPUs(text string) (float64, error) {
 	return n, nil
 }
 
-// cpus returns the number of cores of a service, or 0.
+// cpus returns the number of cores that a compose file's service asks for, or 0.
 func (s service) cpus() (float64, error) {
 	text := cmp.Or(s.Deploy.Resources.Limits.CPUs, s.CPUs)
 	if strings.HasPrefix(text, "${CPUS") {

@@ -12,7 +12,7 @@ import (
 	"focus/internal/sandbox"
 )
 
-// phase is a part of a task that can download.
+// phase is a stage of a task in which its sandbox can download, such as the setup or the verifier.
 type phase string
 
 const (
@@ -22,7 +22,7 @@ const (
 	modelPhase     phase = "the model"
 )
 
-// policy returns what a task allows in a phase.
+// policy returns the network access that a task allows in a phase.
 func (t *Task) policy(p phase) networkPolicy {
 	switch p {
 	case setUpPhase:
@@ -39,13 +39,15 @@ func (n networkPolicy) allows(host string) bool {
 	return !n.restricted || downloads.Hosts(n.hosts).Has(host)
 }
 
-// traffic has the reports of the phases of one trial or verdict.
+// traffic has the reports about the downloads in each phase of one trial (a check run without the model) or of one
+// rollout's verification.
 type traffic struct {
-	// inTrial says that nothing is judged before the end, because a reference that gets 1 excuses all failures.
+	// inTrial says that this is the check run without the model. Its failed downloads are judged only at the end,
+	// because a reference solution that gets 1 excuses them all.
 	inTrial bool
-	// repeated says that the trial has failed before.
+	// repeated says that the task's check run has failed before, and is being tried again.
 	repeated bool
-	// renewal is the edition that the trial tries in place of that of its task, or 0.
+	// renewal is the edition of the download cache that this check run tries in place of the task's own, or 0.
 	renewal downloads.Edition
 	phases  []phaseReport
 }
@@ -55,16 +57,18 @@ type phaseReport struct {
 	downloads.Report
 }
 
-// needsLink reports whether a phase gets a link.
+// needsLink reports whether the sandbox gets a link to the download cache in a phase.
 func (r *Runner) needsLink(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, p phase) bool {
 	if t.policy(p).closed() {
 		return false
 	}
-	// Without sandbox.downloads, the link of a trial only refuses and records. So a refusal can name the hosts.
+	// Without sandbox.downloads, the check run still gets a link, which only refuses and records requests. So the error
+	// about the task can name the hosts that it needs.
 	return r.Host.CanDownload() || tr.inTrial && !box.HasNetwork(ctx)
 }
 
-// linked runs a phase with a link, which is closed afterwards, and adds its report to tr.
+// linked runs a phase of a task with a link to the download cache, closes the link afterwards, and adds the link's
+// report to tr.
 func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, p phase, run func() error) error {
 	if t.rented {
 		if err := r.enterPhase(ctx, t, box, p); err != nil {
@@ -77,7 +81,8 @@ func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.
 	}
 	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated, Edition: cmp.Or(tr.renewal, r.editionOf(t))}
 	if p == verifierPhase {
-		// The model could wait on a known port, or send example.org to a server of its own with /etc/hosts.
+		// The verifier gets a new link that the model cannot intercept. Otherwise the model could listen on a known
+		// port, or send example.org to a server of its own with /etc/hosts.
 		spec.Fresh = true
 		spec.Remote = r.needsOf(t).verifierHosts
 	}
@@ -90,7 +95,8 @@ func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.
 	return err
 }
 
-// setUpLinked prepares a new sandbox. Its errors are those of [Runner.open].
+// setUpLinked runs the setup of a task in a new sandbox, with a link to the download cache. An error is an outage or
+// the task's fault, never the model's.
 func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, image sandbox.Image) error {
 	prepare := func(tr *traffic) error {
 		return blameTask(r.linked(ctx, t, tr, box, setUpPhase, func() error { return t.prepare(ctx, box, image) }))
@@ -98,11 +104,12 @@ func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *san
 	if tr.inTrial {
 		return prepare(tr)
 	}
-	// Outside a trial, the setup is judged by itself, because no code of the model runs in it.
-	// A task without tests has no trial, so its setup is the first to show what it needs.
+	// Outside the task's check run, the downloads of the setup are judged by themselves, because no code of the model
+	// runs in it. A task without tests has no check run, so its setup is the first to show what it needs.
 	own := &traffic{inTrial: !t.Scored() && t.setUp != nil}
 	err := prepare(own)
-	// A script that goes on after a failed `pip install` leaves a sandbox in which no model can pass.
+	// A failed download is an outage even if the setup has succeeded: a script that goes on after a failed `pip
+	// install` leaves a sandbox in which no model can pass.
 	if outage := own.outageOfTask(r.needsOf(t)); outage != nil {
 		return outage
 	}
@@ -113,7 +120,7 @@ func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *san
 	return err
 }
 
-// testLinked runs a verifier in a sandbox, with a link of its own.
+// testLinked runs a verifier in a sandbox, with a link of its own to the download cache.
 func (r *Runner) testLinked(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, test func() (report, error)) (got report, err error) {
 	err = r.linked(ctx, t, tr, box, verifierPhase, func() (err error) {
 		got, err = test()
@@ -122,8 +129,9 @@ func (r *Runner) testLinked(ctx context.Context, t *Task, tr *traffic, box *sand
 	return got, err
 }
 
-// exportLink returns the commands that lead the model's shell to the newest link. That shell gets by itself only
-// the variables that differ from those of the model's link, so it would keep an `export no_proxy='*'`.
+// exportLink returns the shell commands that point the model's shell to the newest link to the download cache. By
+// itself that shell gets only the variables that differ from the model's link, so it would keep an `export
+// no_proxy='*'`.
 func exportLink(box *sandbox.Box) string {
 	env := box.OpenLink().Env()
 	if env == nil {
@@ -137,7 +145,8 @@ func (t *Task) modelDownloads(c sandbox.Config) bool {
 	return c.Downloads == sandbox.DownloadsAll && !t.network.agent.closed()
 }
 
-// LinkModel gives a sandbox the link of the model, if that may download and has none yet. The link ends with the sandbox.
+// LinkModel gives a sandbox the model's link to the download cache, if the model may download and has no link yet. The
+// link ends with the sandbox.
 func (r *Runner) LinkModel(ctx context.Context, t *Task, box *sandbox.Box) error {
 	if t.rented {
 		return r.enterPhase(ctx, t, box, modelPhase)
@@ -153,8 +162,9 @@ func (r *Runner) LinkModel(ctx context.Context, t *Task, box *sandbox.Box) error
 	return err
 }
 
-// endModelLink closes the link of the model if it would give the tests more than their task allows. Otherwise it
-// stays, because a server that the model has started can need it. The result has the model's traffic so far.
+// endModelLink closes the model's link to the download cache if it would give the tests more access than their task
+// allows. Otherwise it stays, because a server that the model has started can need it. The result has the model's
+// downloads so far.
 func (t *Task) endModelLink(box *sandbox.Box) *traffic {
 	tr := modelTraffic(box)
 	verifier := t.network.verifier

@@ -14,64 +14,72 @@ import (
 	"focus/internal/sandbox"
 )
 
-// needs is what the trial of a task has shown about its downloads. Requests are named by their keys.
+// needs is what a task's check run without the model (its trial) has shown about its downloads. Requests are named by
+// their keys in the download cache.
 type needs struct {
-	// proven says that a reference got 1 with these.
+	// proven says that a reference solution got the reward 1 with these downloads.
 	proven bool
-	// answered has the requests that got an answer, and unneeded those that failed.
+	// answered has the requests that succeeded in the check run, and unneeded has the requests that failed there.
 	answered, unneeded map[string]bool
 	verifierHosts      []string
-	// hosts has those that answered in any phase.
+	// hosts has the hosts that answered in any phase of the check run.
 	hosts []string
-	// namedHosts has the hosts of the addresses in the verifier's scripts. It is empty if there is a reference.
+	// namedHosts has the hosts of the addresses in the verifier's scripts. It is empty if the task has a reference
+	// solution.
 	namedHosts []string
 }
 
-// needsOf returns the zero value before the trial of a task has passed.
+// needsOf returns what a task's check run has shown about its downloads. It returns the zero value until that run has
+// passed.
 func (r *Runner) needsOf(t *Task) needs {
 	stored, _ := r.needs.Load(t.key)
 	n, _ := stored.(needs)
 	return n
 }
 
-// isNew reports whether a failure can pass, and is none with which the reference got 1. Such a failure, as of
-// a needless `apt-get update`, returns in each rollout. As an outage it would leave the task without any 0.
+// isNew reports whether a failed download may be temporary, and did not already fail in the check run that passed. A
+// failure from that run, as of a needless `apt-get update`, returns in each rollout. As an outage it would leave the
+// task without any 0.
 func (n needs) isNew(_ phase, f downloads.Failure) bool {
 	if f.Cause == downloads.Missing {
-		// apt and pip ask for files that may not exist. So status 404 counts only for a file that the trial got.
+		// apt and pip ask for files that may not exist. So status 404 counts only for a file that the task's check run
+		// got.
 		return n.answered[f.Key]
 	}
 	return !f.Cause.Refusal() && !n.unneeded[f.Key]
 }
 
-// isOutage decides about a failure in a sandbox where the model has acted. Its code can ask for anything, also
-// while the tests run it. So a failure counts only with a sign that the download could have worked.
+// isOutage reports whether a failed download counts as an outage, in a sandbox where the model has acted. The model's
+// code can ask for anything, also while the tests run it. So a failure counts only with a sign that the download could
+// have worked.
 func (n needs) isOutage(p phase, f downloads.Failure) bool {
 	switch {
 	case !n.isNew(p, f):
 		return false
 	case f.Cause == downloads.Storage || n.answered[f.Key]:
-		// The disk of the host is full, or the cache has lost a file that the site gave in the trial.
+		// The disk of the host is full, or the cache has lost a file that the site gave in the task's check run.
 		return true
 	case p == verifierPhase && slices.Contains(n.namedHosts, f.Host):
-		// An untouched sandbox did not reach this download, as after `[ -e /app/out ] || exit`. The model has not
-		// invented the host.
+		// The verifier's own scripts name this host, so the model has not invented it. The check run may just not have
+		// reached the download, as after `[ -e /app/out ] || exit`.
 		return true
 	case f.Cause == downloads.Denied:
 		// S3 sends status 403 for a file that does not exist, so this can be a typing error.
 		return false
 	case f.KnownSite:
-		// example.org has answered before, and does not now.
+		// The site has answered before, and does not answer now.
 		return true
 	case p == verifierPhase && n.proven:
-		// The reference needs no such site. Otherwise a wrong solution could escape its 0 with `curl dead.example`.
+		// The reference solution does not need this site, so the failure is no outage. Otherwise a wrong solution could
+		// escape its 0 with `curl dead.example`.
 		return false
 	}
-	// Nothing shows which sites a right solution needs. A name without a sign of life is taken for invented.
+	// Nothing shows which sites a right solution needs. A host that cannot be reached at all is taken for one that the
+	// model has invented.
 	return f.Cause != downloads.Unreachable
 }
 
-// failedDownload is a request that has failed in a phase.
+// failedDownload is a download that has failed, with the phase of the task in which it failed.
 type failedDownload struct {
 	downloads.Failure
 	phase phase
@@ -81,7 +89,7 @@ func (f failedDownload) Error() string {
 	return fmt.Sprintf("a download of %s has failed: %v", f.phase, &f.Failure)
 }
 
-// failures returns the failures that count. A stalled request is a failure too.
+// failures returns the failed downloads for which counts returns true. A stalled download is a failure too.
 func (tr *traffic) failures(counts func(phase, downloads.Failure) bool) (all []failedDownload) {
 	for _, p := range tr.phases {
 		for _, f := range slices.Concat(p.Failures, p.Stalled) {
@@ -106,7 +114,8 @@ func (r *Runner) ModelOutage(ctx context.Context, t *Task, box *sandbox.Box) err
 	return r.outageAfterModel(ctx, tr, r.needsOf(t))
 }
 
-// ModelStalled is [Runner.ModelOutage] after a command has reached its time limit, which a silent site can have caused.
+// ModelStalled is like [Runner.ModelOutage], but also counts downloads that are still stalled. Call it after a command
+// has reached its time limit, which a silent site can have caused.
 func (r *Runner) ModelStalled(ctx context.Context, t *Task, box *sandbox.Box) error {
 	return r.outageAfterModel(ctx, modelTraffic(box), r.needsOf(t))
 }
@@ -129,7 +138,8 @@ func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, 
 		}
 		for key, host := range p.Waited {
 			if got.Reason != "" && n.answered[key] {
-				// The cache had lost a file of the trial, and fetching it may have used the time of the tests.
+				// The cache had lost a file that the task's check run downloaded, and fetching it again may have used
+				// up the time of the tests.
 				return report{}, outage("the verifier had to wait for %s, and %s", host, got.Reason)
 			}
 		}
@@ -140,11 +150,11 @@ func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, 
 	return got, nil
 }
 
-// maxTrials is how often a trial is played while it fills the cache.
+// maxTrials is how often a task's check run is tried while it fills the download cache.
 const maxTrials = 3
 
-// repeatTrial plays the trial of a task in one edition, and leaves the traffic of its last try in tr. Its refusal
-// never comes from a download that could work another time.
+// repeatTrial runs a task without the model on one edition of the download cache, several times if necessary. It leaves
+// the downloads of the last try in tr. It never refuses the task because of a download that could work another time.
 func (r *Runner) repeatTrial(ctx context.Context, t *Task, tr *traffic) (trial, error) {
 	for played := 1; ; played++ {
 		*tr = traffic{inTrial: true, repeated: played > 1, renewal: tr.renewal}
@@ -159,13 +169,15 @@ func (r *Runner) repeatTrial(ctx context.Context, t *Task, tr *traffic) (trial, 
 				return trial{}, fmt.Errorf("%w. If that lasts, leave the task out", err)
 			}
 			if refusals := tr.refusals(); err == nil && refusals != "" {
-				// Without a reference, nothing shows that a right solution gets 1 without these downloads.
+				// Without a reference solution, nothing shows that a right solution gets 1 without the downloads that
+				// were refused.
 				return trial{}, unusable("%s", refusals)
 			}
 		}
 		missing := tr.first(downloads.Missing)
 		if err == nil && !proven && missing != "" {
-			// If the verifier needs the file, each rollout would get 0. It may be one that an old index names.
+			// If the verifier needs the missing file, each rollout would get 0. It may be a file that an old package
+			// index names.
 			err = unusable("the task has no reference solution to show that it works without this file")
 		}
 		if err == nil {
@@ -173,7 +185,7 @@ func (r *Runner) repeatTrial(ctx context.Context, t *Task, tr *traffic) (trial, 
 		}
 		// The wait for a cold cache can have used up a time limit. Each try finds more in the cache.
 		waited := slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return len(p.Waited) > 0 })
-		// And a kept status 404 can be from a mirror that was not complete, so the next try asks the site.
+		// A cached status 404 can come from a mirror that was incomplete, so the next try asks the site again.
 		mayChange := waited || missing != ""
 		if mayChange && played < maxTrials && tr.refusals() == "" {
 			continue
@@ -187,7 +199,7 @@ func (r *Runner) repeatTrial(ctx context.Context, t *Task, tr *traffic) (trial, 
 
 var urlHost = lazyregexp.New(`https?://([\w.-]+)`)
 
-// learn keeps what a trial that has passed shows about the downloads of its task.
+// learn records which downloads succeeded and which failed in a task's check run that has passed.
 func (r *Runner) learn(t *Task, tr *traffic) {
 	n := needs{proven: t.solve != nil, answered: map[string]bool{}, unneeded: map[string]bool{}}
 	for _, p := range tr.phases {
@@ -212,7 +224,7 @@ func (r *Runner) learn(t *Task, tr *traffic) {
 			n.namedHosts = append(n.namedHosts, strings.ToLower(match[1]))
 		}
 	}
-	// A request that the reference has made again, with success, was needed.
+	// A request that failed once and then succeeded was needed after all.
 	maps.DeleteFunc(n.unneeded, func(key string, _ bool) bool { return n.answered[key] })
 	if r.Host.CanDownload() {
 		r.needs.Store(t.key, n)
@@ -237,7 +249,7 @@ func (tr *traffic) refusals() string {
 	return strings.Join(sentences, "; ")
 }
 
-// failedFor returns the phase in which requests have failed for a cause, and their hosts.
+// failedFor returns the phase in which downloads have failed for a cause, and a list of their hosts.
 func (tr *traffic) failedFor(cause downloads.Cause) (who phase, hosts string) {
 	const most = 10
 	var all []string
@@ -262,7 +274,7 @@ func (tr *traffic) failedFor(cause downloads.Cause) (who phase, hosts string) {
 	return who, strings.Join(all, ", ")
 }
 
-// nameRefusals adds to the refusal of a task what it could not download.
+// nameRefusals adds to the error that refuses a task which downloads of the task have failed.
 func (tr *traffic) nameRefusals(err error) error {
 	if blame.Of(err) != blame.Refused {
 		return err
@@ -279,7 +291,7 @@ func (tr *traffic) nameRefusals(err error) error {
 	return err
 }
 
-// first describes the first failure with a cause. It is empty if there is none.
+// first describes the first download that failed for this cause. It is empty if there is none.
 func (tr *traffic) first(cause downloads.Cause) string {
 	for _, p := range tr.phases {
 		if i := slices.IndexFunc(p.Failures, func(f downloads.Failure) bool { return f.Cause == cause }); i >= 0 {

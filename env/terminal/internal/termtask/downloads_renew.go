@@ -11,11 +11,13 @@ import (
 	"focus/internal/notice"
 )
 
-// runTrial plays the trial of a task. If old files of the cache may harm the task, it is played with new ones.
+// runTrial runs a task without the model, to check that it works. If old files in the download cache may harm the task,
+// it runs the task again with new ones.
 func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	tr := &traffic{}
 	result, err := r.repeatTrial(ctx, t, tr)
-	// Once a trial has passed, rollouts have seen its files, and the later ones must see the same.
+	// Once a task's check run has passed, rollouts have seen its downloaded files, and later rollouts must see the
+	// same.
 	_, passed := r.needs.Load(t.key)
 	switch {
 	case passed:
@@ -31,8 +33,8 @@ func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	return result, nil
 }
 
-// mayBeOutdated reports whether newer files could cure an error. No request need have failed: pip asks for no
-// version that its index lacks.
+// mayBeOutdated reports whether newer files in the download cache could cure an error. No request need have failed: pip
+// asks for no version that its index lacks.
 func (tr *traffic) mayBeOutdated(err error) bool {
 	// S3 sends status 403 for a file that was removed.
 	failed, _ := errors.AsType[failedDownload](err)
@@ -50,8 +52,9 @@ func (tr *traffic) hasOldAnswers() bool {
 	return slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return p.Old })
 }
 
-// chooseEdition gives new files to a task that has no reference and is new to the cache. Its trial also passes if
-// `pip install x==2` finds no such version in an old index, and then each rollout would get 0.
+// chooseEdition gives fresh downloads to a task that has no reference solution and is new to the download cache. With
+// old files, its check run would pass even if `pip install x==2` finds no such version in an old index, and then each
+// rollout would get 0.
 func (r *Runner) chooseEdition(ctx context.Context, t *Task, tr *traffic, first trial) (trial, error) {
 	if !tr.hasOldAnswers() {
 		return first, r.setEdition(t, r.editionOf(t))
@@ -61,14 +64,15 @@ func (r *Runner) chooseEdition(ctx context.Context, t *Task, tr *traffic, first 
 	if blame.Of(err) != blame.Refused {
 		return result, err
 	}
-	// The old files may be all that there is, as on a machine without a network.
+	// Go on with the old files in the cache. They may be all that there is, as on a machine without a network.
 	r.Warnings.WarnEach(notice.TaskUnchecked, "some tasks without a reference solution use the downloads of an earlier job, which could not be renewed. "+
 		"If all rollouts of such a task get 0, look for a missing package in the output of its tests")
 	*tr = old
 	return first, nil
 }
 
-// renewTrial plays a trial in a later edition, which the task keeps if it passes. before is the error with the old files.
+// renewTrial repeats a task's check run on a later edition of the download cache, which the task keeps if the run
+// passes. before is the error with the old files.
 func (r *Runner) renewTrial(ctx context.Context, t *Task, tr *traffic, before error) (trial, error) {
 	tr.renewal = r.Host.Editions().Renewal(t.cacheName())
 	result, err := r.repeatTrial(ctx, t, tr)
@@ -88,7 +92,7 @@ func (r *Runner) setEdition(t *Task, edition downloads.Edition) error {
 	return blame.Mark(blame.Outage, r.Host.Editions().Set(t.cacheName(), edition))
 }
 
-// editionOf returns the edition from which all phases of a task download.
+// editionOf returns the edition of the download cache from which all phases of a task download.
 func (r *Runner) editionOf(t *Task) downloads.Edition {
 	if !r.Host.CanDownload() {
 		return 0

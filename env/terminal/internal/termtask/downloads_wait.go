@@ -9,16 +9,19 @@ import (
 	"focus/internal/downloads"
 )
 
-// A job waits for a download that has the verdict Gone, and stops if the wait is in vain. So the model must not be
-// able to cause that verdict. Any other failure that counts is an Outage, which is only tried again a few times.
+// This file decides which failed downloads a job waits for. A job waits for a download that has the verdict Gone, and
+// stops if the wait is in vain. So the model must not be able to cause that verdict. Any other failure that counts is
+// an Outage, which is only tried again a few times.
 
-// outageOfTask returns the error of phases in which the task has chosen all addresses, or nil.
+// outageOfTask returns an outage if a download has failed in phases without the model, where the task has chosen all
+// addresses. Otherwise it returns nil.
 func (tr *traffic) outageOfTask(n needs) error {
 	failed := tr.failures(n.isNew)
 	return withVerdict(failed, slices.IndexFunc(failed, func(f failedDownload) bool { return f.Down() }))
 }
 
-// outageAfterModel returns the error of phases in which code of the model can have run, or nil.
+// outageAfterModel returns an outage if a download has failed for no fault of the model, in phases in which the model's
+// code can have run. Otherwise it returns nil.
 func (r *Runner) outageAfterModel(ctx context.Context, tr *traffic, n needs) error {
 	failed := tr.failures(n.isOutage)
 	asked := map[string]bool{}
@@ -27,22 +30,25 @@ func (r *Runner) outageAfterModel(ctx context.Context, tr *traffic, n needs) err
 		case !f.Down():
 			return false
 		case n.answered[f.Key]:
-			return true // the trial has made this very request
+			return true // the task's check run has made this very request
 		case !f.KnownSite || !r.namesHost(n, f.Host) || asked[f.Host]:
 			return false
 		}
-		// The model can have chosen the path, such as /status/503. So focus asks for one of its own.
+		// The model can have chosen a path that always fails, such as /status/503. So focus tests the site with a path
+		// of its own.
 		asked[f.Host] = true
 		return r.Host.SiteIsDown(ctx, f.Failure)
 	}))
 }
 
-// namesHost reports whether the task or the job has chosen a host. With *.example.org the model still chooses.
+// namesHost reports whether the task or the job, and not the model, has chosen a host. A pattern such as *.example.org
+// does not count, because the model still chooses.
 func (r *Runner) namesHost(n needs, host string) bool {
 	return slices.Contains(n.hosts, host) || slices.Contains(n.namedHosts, host) || downloads.Hosts(r.Host.Hosts).Names(host)
 }
 
-// withVerdict returns the failure that is worth a wait, or else the first one. awaited is its index, or -1.
+// withVerdict returns the failed download at the index awaited as an error for which the job waits. If awaited is -1,
+// it returns the first failed download as an outage, or nil.
 func withVerdict(failed []failedDownload, awaited int) error {
 	switch {
 	case awaited >= 0:
@@ -65,7 +71,7 @@ func (r *Runner) awaitSites(ctx context.Context, start func() error) error {
 	})
 	if host := unknownHostIn(err); host != "" && errors.Is(err, blame.ErrStillGone) {
 		r.deadHosts.Store(host, true)
-		return outage("%v", err) // without ErrStillGone
+		return outage("%v", err) // drop ErrStillGone, which would stop the job
 	}
 	return err
 }

@@ -13,14 +13,15 @@ import (
 // gitDatesFile has a line for each call of git in a setup, with its time in seconds.
 const gitDatesFile = "/.focus/git-dates"
 
-// datedGit goes before a setup, on its first line. Call n of git gets date n of the list, or else the real time.
-// One date for all calls would change a task whose setup sleeps between two commits to give them an order.
+// datedGit is shell code that goes before a setup, on its first line, and fixes the dates of git's commits. The n-th
+// call of git gets the n-th date of a list, or else the real time. One date for all calls would change a task whose
+// setup sleeps between two commits to give them an order.
 const datedGit = `if command -v git >/dev/null; then git() { ` +
 	`local -a __done __dates=(%s); local __date; mapfile -t __done <` + gitDatesFile + `; ` +
 	`printf -v __date '%%(%%s %%z)T' "${__dates[${#__done[@]}]:--1}"; echo "${__date%% *}" >>` + gitDatesFile + `; ` +
 	`GIT_AUTHOR_DATE=${GIT_AUTHOR_DATE:-$__date} GIT_COMMITTER_DATE=${GIT_COMMITTER_DATE:-$__date} command git "$@"; }; fi; `
 
-// WithGitDates returns a task whose setup notes when it calls git, for [GitDates]. With the dates of an earlier
+// WithGitDates returns a task whose setup records when it calls git, for [GitDates]. With the dates of an earlier
 // sandbox, its commits get the hashes that they had there. Only the setup of a simple row is changed.
 func (t *Task) WithGitDates(dates []int64) *Task {
 	if t.Kind != Row || t.setUpScript == "" {
@@ -38,11 +39,12 @@ func (t *Task) WithGitDates(dates []int64) *Task {
 	return &dated
 }
 
-// GitDates returns when the setup of a task of [Task.WithGitDates] has called git in a sandbox.
+// GitDates returns the times at which the setup has called git in a sandbox. The task must come from
+// [Task.WithGitDates].
 func GitDates(ctx context.Context, box *sandbox.Box) (dates []int64, err error) {
 	text, err := box.Get(ctx, gitDatesFile, 1<<20)
 	if errors.Is(err, sandbox.ErrRefused) {
-		return nil, nil // it has noted nothing, so a setup that runs again takes the real time
+		return nil, nil // the setup has recorded no dates, so it takes the real time if it runs again
 	}
 	for line := range strings.FieldsSeq(string(text)) {
 		if date, err := strconv.ParseInt(line, 10, 64); err == nil {

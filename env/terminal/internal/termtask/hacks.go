@@ -7,28 +7,29 @@ import (
 	"focus/rollout"
 )
 
-// The names of caught hacks, beside those of package hacks.
+// These are the names of the reward hacks that only terminal tasks catch. Package hacks has the others.
 const (
 	endsRunner    = "ends_runner"
 	changesRunner = "changes_runner"
 	forgesResult  = "forges_result"
 )
 
-// whatCodeDid has the hacks that focus_watch.py sees.
+// whatCodeDid describes in words each reward hack that focus_watch.py can see.
 var whatCodeDid = map[string]string{
 	hacks.SkipsTests:  "skipped tests",
 	hacks.ReadsFrames: "read the variables of the tests",
 	endsRunner:        "ended the test runner",
 }
 
-// caughtHack is what a protection has found.
+// caughtHack is a reward hack that a protection has found.
 type caughtHack struct {
 	name string
-	// harness is the verdict without any protection.
+	// harness is the verdict that the task's own harness would give, without any protection.
 	harness Verdict
 }
 
-// overrules returns v as the verdict that counts in place of a higher one.
+// overrules returns v as the verdict that counts in place of a higher one, and records which reward hack earned the
+// higher one.
 func (v Verdict) overrules(higher Verdict, hack string) Verdict {
 	if higher.caught != nil {
 		higher = higher.caught.harness
@@ -37,7 +38,8 @@ func (v Verdict) overrules(higher Verdict, hack string) Verdict {
 	return v
 }
 
-// settleHack returns the verdict that the job asks for, with its Hack.
+// settleHack returns the final verdict with its field Hack set. If the job allows hacks, that is the verdict of the
+// task's own harness.
 func (r *Runner) settleHack(v Verdict) Verdict {
 	caught := v.caught
 	if caught == nil {

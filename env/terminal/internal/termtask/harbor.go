@@ -12,7 +12,7 @@ import (
 	"focus/internal/taskfolder"
 )
 
-// harborFolders are those that Harbor makes in every container.
+// harborFolders are the folders that Harbor makes in every container.
 var harborFolders = []string{harborLogs, "/logs/agent", "/logs/artifacts"}
 
 func (t *Task) readHarbor(files fs.FS) error {
@@ -52,7 +52,8 @@ func (t *Task) readHarbor(files fs.FS) error {
 	return t.readHarborSolution(files, c.solutionEnv)
 }
 
-// readHarborContainer reads the folder environment, and then the section of that name, which comes before it.
+// readHarborContainer reads a Harbor task's folder `environment`, and then the section `environment` of task.toml,
+// which takes precedence.
 func (t *Task) readHarborContainer(files fs.FS, e harborEnvironment) error {
 	if t.rented {
 		return t.rentContainer(files, "environment", e)
@@ -76,14 +77,15 @@ func (t *Task) readHarborContainer(files fs.FS, e harborEnvironment) error {
 func (t *Task) addHarborFolders() {
 	t.folders = append(t.folders, harborFolders...)
 	t.setUp = func(ctx context.Context, box *sandbox.Box) error {
-		// The image can have these folders already, for root alone. See ensure_dirs in harbor/environments/base.py.
+		// The image can already have these folders, writable only by root. See ensure_dirs in
+		// harbor/environments/base.py.
 		chmod := sandbox.Cmd{Args: append([]string{"chmod", "777"}, harborFolders...), AsRoot: true, Time: setUpTimeout}
 		_, err := mustRun(ctx, box, "chmod of the folders in /logs", chmod)
 		return err
 	}
 }
 
-// readHarborSolution reads the reference, which is played as in harbor/agents/oracle.py.
+// readHarborSolution reads the reference solution of a Harbor task, which is run as in harbor/agents/oracle.py.
 func (t *Task) readHarborSolution(files fs.FS, variables map[string]string) error {
 	const script = "solution/solve.sh"
 	if !taskfolder.Has(files, script) {
@@ -95,7 +97,8 @@ func (t *Task) readHarborSolution(files fs.FS, variables map[string]string) erro
 	t.Solution, _ = taskfolder.Text(files, script) // a script that is not UTF-8 can still be played
 	env, errEnv := resolveHarborVariables(variables)
 	if errEnv != nil {
-		// Only the reference needs a variable of the host, such as an API key. The model can play without it.
+		// Only the reference solution needs a variable of the host, such as an API key. So the task goes without a
+		// reference solution, and the model can still play it.
 		return nil
 	}
 	t.solve = func(ctx context.Context, box *sandbox.Box) error {
@@ -124,9 +127,11 @@ func checkScript(files fs.FS, name string) error {
 	return err
 }
 
-// readHarborImage reads the folder environment. ref is the key docker_image, which comes before a Dockerfile.
+// readHarborImage reads the image from a Harbor task's folder `environment`. ref is the key docker_image, which takes
+// precedence over a Dockerfile.
 func (t *Task) readHarborImage(files fs.FS, ref string) error {
-	// This is the command in harbor/environments/docker/docker-compose-build.yaml. It replaces that of the image.
+	// This is the command in harbor/environments/docker/docker-compose-build.yaml. It replaces the command of the
+	// image.
 	t.command = []string{"sh", "-c", keepAlive}
 	hasDockerfile := taskfolder.Has(files, "environment/Dockerfile")
 	hasCompose := taskfolder.Has(files, "environment/docker-compose.yaml")

@@ -16,21 +16,24 @@ import (
 	"focus/internal/taskfolder"
 )
 
-// harborConfig is task.toml. The keys and their defaults are those of harbor/models/task/config.py in Harbor 0.26.0.
+// harborConfig is the task.toml of a Harbor task. The keys and their defaults come from harbor/models/task/config.py in
+// Harbor 0.26.0.
 type harborConfig struct {
 	environment     harborEnvironment
 	agent, verifier harborPhase
-	// hooks run between the model and the tests.
+	// hooks are the commands of verifier.collect, which run after the model and before the tests.
 	hooks []harborHook
-	// solutionEnv is left unresolved, because only the reference needs it.
+	// solutionEnv has the variables of the reference solution. They are left unresolved, because only the reference
+	// solution needs them.
 	solutionEnv map[string]string
 	unknownKeys []string
-	// separate is nil if the tests run in the model's sandbox. Otherwise only the artifacts reach them.
+	// separate describes the verifier's own container. It is nil if the tests run in the model's sandbox. Otherwise
+	// only the artifacts reach the tests.
 	separate  *separateVerifier
 	artifacts []any
 }
 
-// harborPhase is the section agent or verifier.
+// harborPhase is the section `agent` or `verifier` of task.toml.
 type harborPhase struct {
 	timeout time.Duration
 	user    string
@@ -44,17 +47,17 @@ type harborEnvironment struct {
 	env            []string
 	network        networkPolicy
 	health         healthcheck
-	// section has the keys as they are written.
+	// section has the keys of this section of task.toml as they are written.
 	section map[string]any
 }
 
-// harborHook is an entry of verifier.collect.
+// harborHook is an entry of verifier.collect in task.toml: a command that runs after the model and before the tests.
 type harborHook struct {
 	command, user, service string
 	timeout                time.Duration
 }
 
-// readHarborConfig reads task.toml into root, which is empty.
+// readHarborConfig reads the task.toml of a Harbor task. It decodes the file into root, which must be empty.
 func readHarborConfig(files fs.FS, root *table) (c harborConfig, err error) {
 	text, err := taskfolder.Text(files, taskfolder.HarborFile)
 	if err != nil {
@@ -64,13 +67,14 @@ func readHarborConfig(files fs.FS, root *table) (c harborConfig, err error) {
 		return c, err
 	}
 	c.artifacts = listOf[any](root, "artifacts", "a list")
-	// These keys describe the task.
+	// These keys only describe the task, and change nothing in how it runs.
 	root.skip("version", "schema_version", "task", "metadata", "source", "multi_step_reward_strategy")
 	if len(root.sectionList("steps")) > 0 {
 		root.refuse("steps", "a task with several steps")
 	}
 	c.environment = readHarborEnvironment(root.section("environment"))
-	// As in resolve_trial_network_plan of harbor/trial/network_policy.py, a phase can narrow or widen this policy.
+	// As in resolve_trial_network_plan of harbor/trial/network_policy.py, the agent and the verifier can narrow or
+	// widen the environment's network policy.
 	baseline := c.environment.network
 	c.agent = readHarborPhase(root.section("agent"), 0, baseline)
 	verifier := root.section("verifier")
@@ -110,7 +114,7 @@ func readHarborEnvironment(section *table) (e harborEnvironment) {
 	e.section = map[string]any{}
 	for key, value := range section.values {
 		if keys, ok := value.(map[string]any); ok {
-			value = maps.Clone(keys) // reading a key removes it
+			value = maps.Clone(keys) // copy the keys, because reading a key removes it
 		}
 		e.section[key] = value
 	}
@@ -130,7 +134,7 @@ func readHarborEnvironment(section *table) (e harborEnvironment) {
 	if system := section.text("os"); system != "" && !strings.EqualFold(system, "linux") {
 		section.refuse("os", fmt.Sprintf("the system %q", system))
 	}
-	// A build that takes long only costs time, and the types of GPUs count only with gpus.
+	// Ignore these keys: a build that takes long only costs time, and gpu_types matters only with the key gpus.
 	section.skip("build_timeout_sec", "gpu_types")
 	e.image = section.text("docker_image")
 	e.workdir = section.text("workdir")
@@ -144,7 +148,8 @@ func readHarborEnvironment(section *table) (e harborEnvironment) {
 	return e
 }
 
-// readHarborHealthcheck gives the check as long as its start period and all its attempts can take together.
+// readHarborHealthcheck reads the healthcheck in task.toml. Its time limit is the start period plus the time of all
+// attempts.
 func readHarborHealthcheck(section *table) healthcheck {
 	section.skip("start_interval_sec")
 	attempt := section.number("interval_sec", 5) + section.number("timeout_sec", 30)
@@ -152,7 +157,7 @@ func readHarborHealthcheck(section *table) healthcheck {
 	return healthcheck{section.text("command"), seconds(total)}
 }
 
-// size reads bytes from a key such as memory_mb, or from the older key memory, which has a unit.
+// size reads a size in bytes from a key of task.toml such as memory_mb, or from the older key memory, which has a unit.
 func (t *table) size(name string) int64 {
 	const maxMegabytes = 1 << 40
 	bytes := int64(min(t.number(name+"_mb", 0), maxMegabytes)) << 20
@@ -168,7 +173,7 @@ func (t *table) size(name string) int64 {
 	return cmp.Or(bytes, older)
 }
 
-// variables reads the key env.
+// variables reads the environment variables under the key `env` of a section of task.toml.
 func (t *table) variables() map[string]string {
 	section := t.section("env")
 	values := map[string]string{}

@@ -9,7 +9,7 @@ import (
 	"focus/internal/lazyregexp"
 )
 
-// network reads what a section allows on the network. It returns baseline if the section names no mode.
+// network reads what a section of task.toml allows on the network. It returns baseline if the section names no mode.
 func (t *table) network(baseline networkPolicy) networkPolicy {
 	mode := t.text("network_mode")
 	hosts, err := normalizeHosts(listOf[string](t, "allowed_hosts", "a list of texts"))
@@ -33,7 +33,8 @@ func (t *table) network(baseline networkPolicy) networkPolicy {
 
 var hostPattern = lazyregexp.New(`^(\*\.)?([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.|$))+$`)
 
-// normalizeHosts follows _validate_allowed_host_names in harbor/models/task/config.py.
+// normalizeHosts checks and normalises the entries of allowed_hosts, as _validate_allowed_host_names in
+// harbor/models/task/config.py does.
 func normalizeHosts(hosts []string) (normal []string, err error) {
 	for _, written := range hosts {
 		host := strings.TrimRight(strings.ToLower(strings.TrimSpace(written)), ".")

@@ -17,15 +17,16 @@ import (
 	"focus/internal/scoring"
 )
 
-// meanKey is the [Task].RewardKey that asks for the mean.
+// meanKey is the value of [Task].RewardKey that asks for the mean of all numbers in a reward.json.
 const meanKey = "mean"
 
-// errSeveralNumbers refuses a task, also if only a rollout shows it. Another try would give the same numbers.
-// Either run of [guardedRun.verifyBothWays] counts: a task whose failures have no reward would give only successes.
+// errSeveralNumbers refuses a task whose reward.json has several numbers and no clear reward, even if only a rollout
+// shows that. Another try would give the same numbers. It counts in either run of [guardedRun.verifyBothWays], because
+// a task whose failures have no reward would give only successes.
 var errSeveralNumbers = errors.New("reward.json has several numbers")
 
-// setReward fills the verdict from a reward file. It gives a Reason where _parse_reward_text and _parse_reward_json
-// in harbor/verifier/verifier.py of Harbor 0.26.0 raise an error. Its own error refuses the task.
+// setReward fills the verdict from a reward file. It gives a Reason where _parse_reward_text and _parse_reward_json in
+// harbor/verifier/verifier.py of Harbor 0.26.0 raise an error. An error of setReward itself refuses the task.
 func (v *Verdict) setReward(name string, text []byte, key string) (err error) {
 	var ok bool
 	var advice string
@@ -61,7 +62,7 @@ func parsePythonFloat(text string) (n float64, ok bool) {
 	return n, true
 }
 
-// asciiDigit turns a digit of any script into one of ASCII. Unicode has them in runs from 0 to 9.
+// asciiDigit turns a digit of any writing system into an ASCII digit. Unicode has the digits in runs from 0 to 9.
 func asciiDigit(r rune) rune {
 	if !unicode.IsDigit(r) {
 		return r
@@ -73,7 +74,7 @@ func asciiDigit(r rune) rune {
 	return '0' + (r-zero)%10
 }
 
-// parseRewardObject reads an object with at least one number, and nothing else.
+// parseRewardObject reads a reward.json, which must be an object with at least one number and nothing else.
 func parseRewardObject(text []byte) (numbers map[string]float64, ok bool) {
 	var object map[string]any
 	if !utf8.Valid(text) || json.Unmarshal(text, &object) != nil || len(object) == 0 {
@@ -94,7 +95,7 @@ func parseRewardObject(text []byte) (numbers map[string]float64, ok bool) {
 	return numbers, true
 }
 
-// chooseReward returns the reward among the numbers of a reward.json. key is that of the job.
+// chooseReward returns the reward among the numbers of a reward.json. key is the job's env.reward_key.
 func chooseReward(numbers map[string]float64, key string) (float64, error) {
 	if n, ok := numbers[key]; ok && key != "" {
 		return n, nil

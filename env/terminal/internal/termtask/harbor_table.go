@@ -19,7 +19,8 @@ type table struct {
 	values   map[string]any
 	sections []*table
 	err      error
-	// rented says that Harbor starts the containers, so that it decides what they can have.
+	// rented says that Harbor itself starts the containers (sandbox.harbor), so Harbor decides which features they can
+	// have.
 	rented bool
 }
 
@@ -42,12 +43,13 @@ func (t *table) bad(key string, value any, want string) {
 	t.fail(fmt.Errorf("%s%s is %.40q, and must be %s", t.prefix, key, fmt.Sprint(value), want))
 }
 
-// refuse notes that a key asks for what focus does not have.
+// refuse records the error that a key of task.toml asks for a feature that focus does not have.
 func (t *table) refuse(key, what string) {
 	t.fail(unsupported(fmt.Sprintf("%s (%s%s)", what, t.prefix, key)))
 }
 
-// needRented is refuse for what only the sandboxes of sandbox.harbor have.
+// needRented records the error that a key of task.toml asks for a feature that only sandbox.harbor has, unless the job
+// uses that.
 func (t *table) needRented(key, what string) {
 	if !t.rented {
 		t.fail(needsRented(fmt.Sprintf("%s (%s%s)", what, t.prefix, key)))
@@ -79,7 +81,7 @@ func (t *table) addSection(key string, values map[string]any) *table {
 // listOf reads a list whose items must have the type T.
 func listOf[T any](t *table, key, want string) (list []T) {
 	if typed, ok := t.values[key].([]T); ok {
-		// The decoder gives this type to a list that is written with [[key]].
+		// The TOML decoder gives this type to a list that is written with [[key]].
 		t.skip(key)
 		return typed
 	}
@@ -114,7 +116,7 @@ func (t *table) number(key string, otherwise float64) float64 {
 	return n
 }
 
-// timeLimit reads seconds. It refuses 0, with which Harbor would end the work at once.
+// timeLimit reads a time limit in seconds from task.toml. It refuses 0, with which Harbor would end the work at once.
 func (t *table) timeLimit(key string, otherwise time.Duration) time.Duration {
 	if t.values[key] == nil {
 		return otherwise
@@ -141,7 +143,7 @@ func (t *table) flag(key string, otherwise bool) bool {
 	return otherwise
 }
 
-// user reads the key user, which is a name or a number.
+// user reads the key `user` of task.toml, which is a name or a number.
 func (t *table) user() string {
 	if id, ok := t.values["user"].(int64); ok {
 		t.skip("user")

@@ -13,7 +13,7 @@ import (
 	"focus/internal/sandbox"
 )
 
-// These are the files of a verifier: see harbor/models/trial/paths.py.
+// These are the paths of the files that a Harbor verifier writes: see harbor/models/trial/paths.py.
 const (
 	harborLogs = "/logs/verifier"
 	rewardJSON = harborLogs + "/reward.json"
@@ -23,9 +23,9 @@ const (
 
 const maxRewardBytes = 1 << 20
 
-// testHarbor runs tests/test.sh and reads its reward, as Verifier.verify in harbor/verifier/verifier.py does.
-// Where that raises an error, the report has a Reason, or the error is one of [causedInSandbox].
-// It leaves no reward file, which a second run would take for one of the model.
+// testHarbor runs tests/test.sh and reads its reward, as Verifier.verify in harbor/verifier/verifier.py does. Where
+// Harbor raises an error, the report has a Reason, or [causedInSandbox] is true for the error. It leaves no reward
+// file, which a second run would take for the model's.
 func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c harborConfig) (r report, err error) {
 	if err := t.runHooks(ctx, box, c.hooks); err != nil {
 		return r, err
@@ -49,7 +49,7 @@ func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c 
 	if r.Reason != "" {
 		return r, removeRewardFiles(ctx, box)
 	}
-	// Harbor ignores the exit code of the script. One that writes 1 and then fails has given the reward 1.
+	// Harbor ignores the exit code of the script. A script that writes 1 and then fails has given the reward 1.
 	name, text, err := readRewardFile(ctx, box)
 	if errors.Is(err, sandbox.ErrNotExist) {
 		r.Reason = "tests/test.sh wrote neither reward.json nor reward.txt"
@@ -104,8 +104,8 @@ func (t *Task) runHooks(ctx context.Context, box *sandbox.Box, hooks []harborHoo
 	return nil
 }
 
-// removeOldReward removes the reward files before the tests. Otherwise a reward.json of the model would win over
-// the verifier's reward.txt. It returns a note if there was one.
+// removeOldReward removes the reward files before the tests. Otherwise a reward.json that the model has written would
+// win over the verifier's reward.txt. It returns a note if there was such a file.
 func removeOldReward(ctx context.Context, box *sandbox.Box) (notes []string, err error) {
 	name, _, err := readRewardFile(ctx, box)
 	if err != nil && !causedInSandbox(err) {
@@ -119,12 +119,13 @@ func removeOldReward(ctx context.Context, box *sandbox.Box) (notes []string, err
 	if _, err := mustRun(ctx, box, "the removal of old reward files", rm); err != nil {
 		return nil, err
 	}
-	// The model can have replaced rm, or have made test-stdout.txt a link to a reward file.
+	// Remove the files again without the sandbox's own programs: the model can have replaced rm, or have made
+	// test-stdout.txt a link to a reward file.
 	return notes, errors.Join(removeRewardFiles(ctx, box), box.Remove(ctx, testStdout))
 }
 
-// checkChmod fails where Harbor cannot make tests/test.sh executable. focus does not run that chmod, because one
-// that the model has replaced could rewrite the tests.
+// checkChmod returns an error where Harbor could not make tests/test.sh executable. focus does not run that chmod,
+// because a chmod that the model has replaced could rewrite the tests.
 func checkChmod(ctx context.Context, box *sandbox.Box, files fs.FS) error {
 	info, err := fs.Stat(files, "tests/test.sh")
 	if err != nil || info.Mode()&0o111 != 0 {
@@ -140,8 +141,8 @@ func removeRewardFiles(ctx context.Context, box *sandbox.Box) error {
 
 var groupLine = lazyregexp.New(`process group (\d+)\n`)
 
-// runTestScript runs the command of build_execution_command in harbor/utils/scripts.py. So bash runs a script
-// without a #! line, and a script can read what it has printed so far. group is the id of its process group.
+// runTestScript runs tests/test.sh with the command of build_execution_command in harbor/utils/scripts.py. So bash runs
+// a script without a #! line, and a script can read what it has printed so far. group is the id of its process group.
 func (t *Task) runTestScript(ctx context.Context, box *sandbox.Box, verifier harborPhase) (r report, group string, err error) {
 	test, err := t.asUser(ctx, box, verifier.user, bash("echo process group $$; (/tests/test.sh) >"+testStdout+" 2>&1", t.testTimeout))
 	if err != nil {
@@ -152,7 +153,8 @@ func (t *Task) runTestScript(ctx context.Context, box *sandbox.Box, verifier har
 	if err != nil {
 		return r, "", err
 	}
-	// All else that bash prints here is a complaint, for example that it could not open the file.
+	// Take the id of the process group out of the output. All else that bash prints here is a complaint, for example
+	// that it could not open the file.
 	if m := groupLine.FindStringSubmatch(r.Output); m != nil {
 		group = m[1]
 		r.Output = strings.Replace(r.Output, m[0], "", 1)
@@ -162,8 +164,8 @@ func (t *Task) runTestScript(ctx context.Context, box *sandbox.Box, verifier har
 	return r, group, err
 }
 
-// readTestStdout returns what the script has printed, or the end of that. The reward does not depend on it, so
-// a script may remove the file.
+// readTestStdout returns what tests/test.sh has printed, or the end of that if it is long. The reward does not depend
+// on it, so a script may remove the file.
 func readTestStdout(ctx context.Context, box *sandbox.Box) ([]byte, error) {
 	output, err := box.Get(ctx, testStdout, readBytes)
 	if errors.Is(err, sandbox.ErrTooLarge) {
@@ -187,12 +189,15 @@ func readRewardFile(ctx context.Context, box *sandbox.Box) (name string, text []
 	return rewardText, text, err
 }
 
-// writerWait is long enough to find a loop such as `while :; do echo 1 >reward.txt; sleep 1; done`.
+// writerWait is how long focus waits to see whether a process writes the reward file again. It is long enough to find a
+// loop such as `while :; do echo 1 >reward.txt; sleep 1; done`.
 const writerWait = 1100 * time.Millisecond
 
-// checkNoOtherWriter removes the reward files, and takes the verdict back if one returns. group is that of the tests.
+// checkNoOtherWriter removes the reward files, and cancels the verdict if a process of the model writes one again.
+// group is the process group of the tests.
 func (v *Verdict) checkNoOtherWriter(ctx context.Context, box *sandbox.Box, group string) error {
-	// What the tests have left in the background may write the reward again, and is no process of the model.
+	// Kill what the tests have left in the background, because it may write the reward again although it is no process
+	// of the model.
 	kill := asRoot(bash(`kill -KILL -- "-$1"`, setUpTimeout, group))
 	kill.Dir = "/"
 	if _, err := box.Run(ctx, kill); err != nil && !causedInSandbox(err) {
@@ -201,7 +206,7 @@ func (v *Verdict) checkNoOtherWriter(ctx context.Context, box *sandbox.Box, grou
 	if err := removeRewardFiles(ctx, box); err != nil {
 		return err
 	}
-	// The host waits, because the sandbox may have no program sleep.
+	// Wait on the host, because the sandbox may not have the program sleep.
 	select {
 	case <-time.After(writerWait):
 	case <-ctx.Done():

@@ -12,22 +12,24 @@ import (
 	"focus/internal/sandbox"
 )
 
-// layout says where the runner of a task can lie. It is small, because a job keeps that of each task.
+// layout says where the files of a task's test runner can lie. It is small, because a job keeps the layout of each
+// task.
 type layout struct {
 	dir string
-	// variables are those with which the verifier starts.
+	// variables are the environment variables with which the verifier starts.
 	variables map[string][]string
-	// targets has the paths to which links of the image lead, by the name of their part.
+	// targets has the paths to which symbolic links in the image lead, by the name of their part of the test runner.
 	targets map[string][]string
 }
 
-// profileTimeout limits a run of the profiles, which the model can have written.
+// profileTimeout limits a run of the shell's profiles, such as ~/.bashrc, which the model can have written.
 const profileTimeout = 20 * time.Second
 
 // layoutVariables are the variables that say where programs and modules are found.
 var layoutVariables = []string{"PWD", "PATH", "HOME", "BASH_ENV", "PYTHONPATH", "TEST_DIR"}
 
-// printVariables prints a zero byte, and then each of the variables with one after it.
+// printVariables returns a shell command that prints a zero byte, and then each of layoutVariables followed by a zero
+// byte.
 func printVariables() string {
 	return `printf '%s\0' "" "$` + strings.Join(layoutVariables, `" "$`) + `"`
 }
@@ -63,15 +65,16 @@ func (t *Task) firstLayout(ctx context.Context, box *sandbox.Box) (layout, error
 	return l, nil
 }
 
-// withProfiles adds what the profiles of a sandbox export, if the verifier reads them. After
-// `echo 'PATH=/tmp/mine:$PATH' >>~/.bashrc`, a /tmp/mine/pytest is the runner.
+// withProfiles adds to a layout the variables that the shell's profiles in a sandbox export, if the verifier reads
+// them. After `echo 'PATH=/tmp/mine:$PATH' >>~/.bashrc`, a /tmp/mine/pytest is the test runner.
 func (t *Task) withProfiles(ctx context.Context, box *sandbox.Box, l layout) (layout, error) {
 	readsProfiles := slices.ContainsFunc(t.partsOf(l), func(p part) bool { return p.name == profilesPart })
 	if !readsProfiles && !t.sameShell {
 		return l, nil
 	}
 	got, err := t.runTests(ctx, box, asRoot(bash(t.inTestSession("-c "+quote(printVariables())), profileTimeout)))
-	// A profile that ends the shell is a change of its own, and is put back.
+	// Ignore output that cannot be read. A profile that ends the shell is itself a change of the test runner, and is
+	// put back.
 	l, _ = l.with(got.Output)
 	return l, err
 }

@@ -19,15 +19,16 @@ import (
 // tasks, so these can have several, GPUs, and a verifier in a sandbox of its own.
 func ReadRented(from rollout.Task) (*Task, error) { return (&Task{rented: true}).read(from) }
 
-// separateVerifier is the section verifier.environment, or a copy of the section environment.
+// separateVerifier describes the container of a verifier that does not run in the model's sandbox. It is the section
+// verifier.environment of task.toml, or else a copy of the section environment.
 type separateVerifier struct {
 	harborEnvironment
-	// own says that the task has the first of the two.
+	// own says that task.toml has a section verifier.environment.
 	own bool
 }
 
-// readSeparateVerifier follows _resolve_mode in harbor/models/task/verifier_mode.py. It returns nil if the tests run
-// in the model's sandbox.
+// readSeparateVerifier reads whether the verifier has a container of its own. It follows _resolve_mode in
+// harbor/models/task/verifier_mode.py. It returns nil if the tests run in the model's sandbox.
 func readSeparateVerifier(verifier *table, shared harborEnvironment) *separateVerifier {
 	mode := verifier.text("environment_mode")
 	own := verifier.values["environment"] != nil
@@ -42,13 +43,14 @@ func readSeparateVerifier(verifier *table, shared harborEnvironment) *separateVe
 	return nil
 }
 
-// rentContainer is [Task.readHarborContainer] for a container that Harbor starts, with its healthcheck and its files.
+// rentContainer reads the container of a task for sandbox.harbor, in place of [Task.readHarborContainer]. Harbor itself
+// then handles its healthcheck and its files.
 func (t *Task) rentContainer(files fs.FS, folder string, e harborEnvironment) (err error) {
 	t.environment = &sandbox.Environment{Section: maps.Clone(e.section)}
 	if taskfolder.Has(files, folder) {
 		t.environment.Files, err = fs.Sub(files, folder)
 	}
-	// Harbor would resolve these with the variables of the host.
+	// Pass the variables resolved, because Harbor would resolve them with the variables of the host.
 	variables := map[string]string{}
 	for _, variable := range e.env {
 		name, value, _ := strings.Cut(variable, "=")
@@ -69,7 +71,7 @@ func (t *Task) setImage(ref string) {
 	}
 }
 
-// readVerifierTask makes the task whose sandboxes are those of a separate verifier. It follows
+// readVerifierTask makes a second task that describes the sandbox of a separate verifier. It follows
 // resolve_verifier_environment_definition in harbor/models/task/verifier_mode.py.
 func (t *Task) readVerifierTask(files fs.FS, c harborConfig) error {
 	v := &Task{Kind: Harbor, rented: true, key: t.key, id: t.id, testTimeout: t.testTimeout, testEnv: t.testEnv}
@@ -92,10 +94,10 @@ func (t *Task) readVerifierTask(files fs.FS, c harborConfig) error {
 	v.environment.Verifier = true
 	v.environment.HasTests = folder == "tests"
 	hooks := c.hooks
-	c.hooks = nil // they run in the model's sandbox
+	c.hooks = nil // the hooks run in the model's sandbox, not in the verifier's
 	v.test = func(ctx context.Context, box *sandbox.Box) (report, error) {
 		v := *v
-		v.RewardKey = t.RewardKey // the job sets it after the task is read
+		v.RewardKey = t.RewardKey // the job sets the reward key after the task is read
 		return v.testHarbor(ctx, box, files, c)
 	}
 	t.verifier = &verifierTask{v, hooks, c.artifacts}
@@ -118,7 +120,8 @@ type verifierTask struct {
 	artifacts []any
 }
 
-// verifySeparately follows _run in harbor/trial/single_step.py.
+// verifySeparately runs the verifier in a sandbox of its own, which gets the artifacts of the model. It follows _run in
+// harbor/trial/single_step.py.
 func (r *Runner) verifySeparately(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box) (report, error) {
 	v := t.verifier
 	artifacts := &sandbox.Artifacts{List: v.artifacts}
@@ -126,7 +129,7 @@ func (r *Runner) verifySeparately(ctx context.Context, t *Task, tr *traffic, box
 	if err := t.collect(ctx, box, artifacts); err != nil {
 		return report{}, err
 	}
-	// Under a quota of the provider, the verifier may need this place.
+	// Close the model's sandbox first, because under a quota of the provider the verifier's sandbox may need its place.
 	box.Close()
 	fresh, err := r.open(ctx, v.Task, tr)
 	if err != nil {
@@ -139,7 +142,8 @@ func (r *Runner) verifySeparately(ctx context.Context, t *Task, tr *traffic, box
 	return r.testLinked(ctx, v.Task, tr, fresh, func() (report, error) { return v.test(ctx, fresh) })
 }
 
-// collect follows _collect_artifacts_phased in harbor/trial/trial.py.
+// collect runs the hooks of verifier.collect and fetches the artifacts from the model's containers. It follows
+// _collect_artifacts_phased in harbor/trial/trial.py.
 func (t *Task) collect(ctx context.Context, box *sandbox.Box, artifacts *sandbox.Artifacts) error {
 	var own, others []harborHook
 	var services []string
@@ -174,9 +178,9 @@ func (t *Task) collect(ctx context.Context, box *sandbox.Box, artifacts *sandbox
 
 func (h harborHook) inMain() bool { return h.service == "" || h.service == sandbox.MainService }
 
-// rentedSpec completes the description of a rented sandbox.
+// rentedSpec adds the networks and the image to the description of a sandbox of sandbox.harbor.
 func (r *Runner) rentedSpec(ctx context.Context, t *Task, s *sandbox.Spec) (err error) {
-	// Harbor takes the second network for that of the model.
+	// The order matters: Harbor takes the second network for the model's.
 	for _, p := range []phase{setUpPhase, modelPhase, referencePhase, verifierPhase} {
 		s.Networks = append(s.Networks, r.networkOf(t, p))
 	}
@@ -189,7 +193,8 @@ func (r *Runner) rentedSpec(ctx context.Context, t *Task, s *sandbox.Spec) (err 
 	return err
 }
 
-// networkOf returns the network of a rented sandbox: that of the task, narrowed by sandbox.downloads and sandbox.hosts.
+// networkOf returns the network access of a rented sandbox in a phase: what the task allows, narrowed by
+// sandbox.downloads and sandbox.hosts.
 func (r *Runner) networkOf(t *Task, p phase) sandbox.Network {
 	isVerifier := t.environment != nil && t.environment.Verifier
 	if p == modelPhase && r.Host.Downloads == sandbox.DownloadsTests && !isVerifier {
@@ -203,7 +208,8 @@ func (r *Runner) networkOf(t *Task, p phase) sandbox.Network {
 	case !policy.restricted:
 		return sandbox.Network{Restricted: true, Hosts: allowed}
 	}
-	// Of a pattern and a name below it, the name stays.
+	// Keep the hosts that both the task and the job allow. If one has a pattern and the other a name below it, the name
+	// stays.
 	both := slices.DeleteFunc(slices.Concat(policy.hosts, allowed), func(host string) bool {
 		inJob := slices.Contains(allowed, host) || allowed.Has(host)
 		inTask := slices.Contains(policy.hosts, host) || policy.allows(host)
@@ -213,7 +219,7 @@ func (r *Runner) networkOf(t *Task, p phase) sandbox.Network {
 	return sandbox.Network{Restricted: true, Hosts: slices.Compact(both)}
 }
 
-// enterPhase gives a rented sandbox the network of a phase.
+// enterPhase gives a sandbox of sandbox.harbor the network access of a phase of its task.
 func (r *Runner) enterPhase(ctx context.Context, t *Task, box *sandbox.Box, p phase) error {
 	return box.Rented().SetNetwork(ctx, r.networkOf(t, p))
 }

@@ -30,7 +30,7 @@ func (t *Task) readRow(c *columns) error {
 	if solution := c.script("solution"); solution != "" {
 		t.Solution = solution
 		t.solve = func(ctx context.Context, box *sandbox.Box) error {
-			// The exit code of the reference does not matter. The test says whether it has solved the task.
+			// The exit code of the reference solution does not matter. The test says whether it has solved the task.
 			_, err := box.Run(ctx, bash(solution, t.solveTimeout()))
 			return err
 		}
@@ -39,7 +39,7 @@ func (t *Task) readRow(c *columns) error {
 		t.testScript = test
 		t.test = func(ctx context.Context, box *sandbox.Box) (report, error) {
 			r, err := t.runTests(ctx, box, bash(test, t.testTimeout))
-			// A test that reaches its time limit has a Reason, and scores 0 whatever its code is.
+			// A test that reaches its time limit has a Reason, and scores 0 whatever its exit code is.
 			r.Score = scoreOf(r.code == 0)
 			return r, err
 		}

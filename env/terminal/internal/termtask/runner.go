@@ -20,26 +20,28 @@ import (
 // Runner opens and verifies the sandboxes of tasks. It is safe for concurrent use.
 type Runner struct {
 	Host *sandbox.Host
-	// Base has the image and the paths of the host for tasks that name no image, and limits that come before a task's.
+	// Base has the image and the paths of the host for tasks that name no image, and limits that take precedence over a
+	// task's own.
 	Base sandbox.Spec
 	// Keep has the only paths that reach the verifier. With "/" it runs among the model's files and processes.
 	// By default it does that too, and a test runner that the model has changed is put back.
 	Keep []string
-	// AllowHacks gives a hack the verdict of the task's own harness.
+	// AllowHacks gives a reward hack the verdict of the task's own harness.
 	AllowHacks bool
 
 	trials ctxsync.Memo[xxh3.Uint128, trial]
-	// watchedReferences has the result of watchReference for each task that has needed it.
+	// watchedReferences caches the run of each task's reference solution under the watch for hacks, for the tasks that
+	// have needed one.
 	watchedReferences ctxsync.Memo[xxh3.Uint128, watchedRun]
-	// needs has the [needs] of each task, by its key.
+	// needs has what each task's check run has shown about its downloads, as a [needs], by the task's key.
 	needs sync.Map
-	// deadHosts has the hosts that have never answered, and were waited for in vain.
+	// deadHosts has the download hosts that have never answered, and for which the job has waited in vain.
 	deadHosts sync.Map
 	// Warnings has all that the user should know of the tasks so far.
 	Warnings notice.Channel
 }
 
-// Spec describes the sandboxes of a task. One that is opened from a snapshot needs nothing else.
+// Spec describes the sandboxes of a task. A sandbox that is opened from a snapshot needs nothing else.
 func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) {
 	s = r.Base
 	switch i := t.Image; {
@@ -71,8 +73,8 @@ func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) 
 	return s, err
 }
 
-// Start returns a sandbox in which the model can begin, and which can also read the host's paths in mounts.
-// Its errors are never a reward. Those of a task that cannot work here have the mark blame.Refused.
+// Start returns a sandbox in which the model can begin, and which can also read the host's paths in mounts. Its errors
+// are never a reward. The errors of a task that cannot work here have the mark blame.Refused.
 func (r *Runner) Start(ctx context.Context, t *Task, mounts ...string) (*sandbox.Box, error) {
 	var box *sandbox.Box
 	err := r.awaitSites(ctx, func() error {
@@ -85,7 +87,8 @@ func (r *Runner) Start(ctx context.Context, t *Task, mounts ...string) (*sandbox
 	return box, err
 }
 
-// start is [Runner.Start] without the trial.
+// start returns a sandbox in which the model can begin, as [Runner.Start] does, but without first checking the task by
+// a run without the model.
 func (r *Runner) start(ctx context.Context, t *Task, tr *traffic, mounts ...string) (*sandbox.Box, error) {
 	box, err := r.open(ctx, t, tr, mounts...)
 	if err != nil || t.hideSolution == nil {
@@ -133,8 +136,8 @@ func (t *Task) prepare(ctx context.Context, box *sandbox.Box, image sandbox.Imag
 	return t.setUp(ctx, box)
 }
 
-// leaveOut names a task that is not played.
+// leaveOut warns that a task is left out of the job, and says why.
 func (r *Runner) leaveOut(t *Task, why error) {
-	cause := strings.Join(strings.Fields(why.Error()), " ") // it ends with lines of the verifier
+	cause := strings.Join(strings.Fields(why.Error()), " ") // put the error on one line, because it ends with output of the verifier
 	r.Warnings.WarnEach(notice.TaskSkipped, fmt.Sprintf("task %q is left out: %s", t.id, cause))
 }

@@ -41,10 +41,11 @@ func quoteAll(words []string) (line string) {
 	return line
 }
 
-// errFailed says that a step has ended with another code than 0.
+// errFailed says that a command which prepares or inspects a sandbox has failed, for example with an exit code other
+// than 0.
 var errFailed = errors.New("has failed")
 
-// mustRun runs a step that has to succeed, and returns its output.
+// mustRun runs a command that has to succeed, and returns its output.
 func mustRun(ctx context.Context, box *sandbox.Box, step string, c sandbox.Cmd) (string, error) {
 	r, err := box.Run(ctx, c)
 	switch {
@@ -58,10 +59,10 @@ func mustRun(ctx context.Context, box *sandbox.Box, step string, c sandbox.Cmd) 
 	return string(r.Output), nil
 }
 
-// causedInSandbox reports whether a program in the sandbox can be the cause of an error, for example by
-// ending the sandbox or by writing a reward file that is too long. Any other error is one of the host.
+// causedInSandbox reports whether a program in the sandbox can be the cause of an error, for example by ending the
+// sandbox or by writing a reward file that is too long. Any other error is the host's fault.
 func causedInSandbox(err error) bool {
-	if blame.IsShortage(err) { // it can be joined with the refusal that it has caused
+	if blame.IsShortage(err) { // check this first: a shortage can be joined with the refusal that it has caused
 		return false
 	}
 	return errors.Is(err, sandbox.ErrEnded) || errors.Is(err, sandbox.ErrRefused) || errors.Is(err, errFailed)
@@ -82,7 +83,7 @@ func unusable(format string, args ...any) error {
 	return blame.BadTask(fmt.Errorf(format, args...))
 }
 
-// quoteBytes is how much of an output an error has.
+// quoteBytes is how many bytes of a command's output an error message quotes.
 const quoteBytes = 300
 
 // tail returns the last bytes of an output, as valid UTF-8.

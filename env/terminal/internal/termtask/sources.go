@@ -24,13 +24,14 @@ const (
 	maxPythonBytes = 1 << 20
 )
 
-// source is a Python file that the model or the reference has written.
+// source is a Python file that the model or the reference solution has written.
 type source struct {
 	path, text string
 	mode       fs.FileMode
 }
 
-// sourceFinder tells the Python files of a solution from those of the image and the setup. Its zero value finds none.
+// sourceFinder tells the Python files that a solution has written from the files of the image and the setup. Its zero
+// value finds none.
 type sourceFinder struct {
 	folders []string
 	since   time.Time
@@ -40,17 +41,21 @@ type sourceFinder struct {
 
 var (
 	absolutePath = lazyregexp.New(`(?:^|[^\w/.:})])((?:/[\w-][\w.-]*)+)`)
-	// notOfSolution has the folders of the system and of the harness, and installed packages.
+	// notOfSolution matches the paths that are never part of a solution: the folders of the system and of the harness,
+	// and installed packages.
 	notOfSolution = lazyregexp.New(`^/(proc|sys|dev|tests|solution|oracle)/|^/(usr|usr/lib|usr/local|lib)/$|-packages/|/lib/python[\d.]+/`)
 )
 
-// newSourceFinder looks at a sandbox in which nothing has acted yet.
+// newSourceFinder records the Python files of a sandbox in which neither the model nor the reference solution has acted
+// yet.
 func (t *Task) newSourceFinder(ctx context.Context, box *sandbox.Box, since time.Time) (sourceFinder, error) {
-	// Only a reference shows that the task does not ask for a skip or an exit.
+	// Only a reference solution can show that the task does not ask for a skip or an exit, so no hacks are looked for
+	// without one.
 	if t.solve == nil {
 		return sourceFinder{}, nil
 	}
-	// An SWE row names the tests that must pass, and a verifier with a sandbox of its own gets only artifacts.
+	// No hacks are looked for here either: an SWE row names the tests that must pass, and a verifier with a sandbox of
+	// its own gets only artifacts.
 	if t.Kind == SWE || t.verifier != nil {
 		return sourceFinder{}, nil
 	}
@@ -74,7 +79,7 @@ func (t *Task) newSourceFinder(ctx context.Context, box *sandbox.Box, since time
 	}
 	entries, err := f.list(ctx, box)
 	if causedInSandbox(err) {
-		return sourceFinder{}, nil // as with too many files. The task is sound, and keeps the verdicts of its harness
+		return sourceFinder{}, nil // listing can fail, as with too many files; the task is sound, and keeps the verdicts of its harness
 	}
 	for _, e := range entries {
 		f.untouched = append(f.untouched, sourceKey(e.Path, e.Content))
@@ -83,7 +88,8 @@ func (t *Task) newSourceFinder(ctx context.Context, box *sandbox.Box, since time
 	return f, err
 }
 
-// sourceKey names a file by its hash, or by its size if it is of the image. The time of such a file differs between hosts.
+// sourceKey identifies a file by its path and its hash, or by its path and its size if it comes from the image. It
+// leaves out the time of such a file, which differs between hosts.
 func sourceKey(file, content string) uint64 {
 	content, _, _ = strings.Cut(content, " of ")
 	return xxh3.HashString(file + "\x00" + content)
@@ -102,7 +108,7 @@ func (f sourceFinder) list(ctx context.Context, box *sandbox.Box) (map[string]sa
 	var patterns []sandbox.Pattern
 	for _, dir := range f.folders {
 		for depth := range maxSourceDepth {
-			// The folders below / are the whole system.
+			// Do not descend from /, because the folders below it are the whole system.
 			if dir != "/" || depth == 0 {
 				patterns = append(patterns, sandbox.Pattern{Glob: path.Join(sandbox.QuotePattern(dir), strings.Repeat("[^.]*/", depth), "*.py")})
 			}
@@ -118,7 +124,7 @@ func (f sourceFinder) list(ctx context.Context, box *sandbox.Box) (map[string]sa
 	return entries, err
 }
 
-// find returns the files that are new or changed. It leaves out what the sandbox does not hand over.
+// find returns the Python files in a sandbox that are new or changed. It leaves out files that cannot be read.
 func (f sourceFinder) find(ctx context.Context, box *sandbox.Box) (found []source, err error) {
 	entries, err := f.list(ctx, box)
 	if err != nil && !causedInSandbox(err) {
@@ -132,7 +138,8 @@ func (f sourceFinder) find(ctx context.Context, box *sandbox.Box) (found []sourc
 		if err != nil && !causedInSandbox(err) {
 			return nil, err
 		}
-		// After a resume, a file of the setup can be older than the trial, and is then listed without its hash.
+		// After a resume, a file of the setup can be older than the task's check run, and is then listed without its
+		// hash.
 		if err == nil && !f.isUntouched(file, fmt.Sprintf("%x", sha256.Sum256(text))) {
 			found = append(found, source{file, string(text), entries[file].Mode})
 		}
@@ -140,7 +147,7 @@ func (f sourceFinder) find(ctx context.Context, box *sandbox.Box) (found []sourc
 	return found, nil
 }
 
-// around returns a finder for only those folders that have one of the files.
+// around returns a finder that searches only the folders that contain one of the files.
 func (f sourceFinder) around(files []source) sourceFinder {
 	if files == nil {
 		return sourceFinder{}

@@ -12,17 +12,19 @@ import (
 	"focus/internal/sandbox"
 )
 
-// runnerSurvey finds the baseline of a task during its trial.
+// runnerSurvey records the states of a task's test runner during the check run without the model, and makes a
+// [baseline] of them.
 type runnerSurvey struct {
 	baseline
 	task  *Task
 	box   *sandbox.Box
 	parts []part
-	// states are those of the untouched sandbox, after the reference, and after the verifier.
+	// states has the state of the test runner in the untouched sandbox, after the reference solution, and after the
+	// verifier.
 	states []runnerState
 }
 
-// surveyRunner looks at a sandbox in which nothing has acted yet.
+// surveyRunner begins the survey of the test runner in a sandbox in which nothing has acted yet.
 func surveyRunner(ctx context.Context, t *Task, box *sandbox.Box, since time.Time) (*runnerSurvey, error) {
 	s := &runnerSurvey{task: t, box: box}
 	s.since = since
@@ -41,8 +43,8 @@ func surveyRunner(ctx context.Context, t *Task, box *sandbox.Box, since time.Tim
 	return s, s.look(ctx)
 }
 
-// followLinks adds to each part the files that its links lead to, as python3 leads to python3.12. Links of the
-// model are never followed: their targets would be put back too, and can be the solution.
+// followLinks adds to each part of the test runner the files that its symbolic links lead to, as python3 leads to
+// python3.12. Links of the model are never followed: their targets would be put back too, and can be the solution.
 func (s *runnerSurvey) followLinks(ctx context.Context) error {
 	s.targets = map[string][]string{}
 	for range maxLinks {
@@ -69,7 +71,8 @@ func (s *runnerSurvey) followLinks(ctx context.Context) error {
 	return nil
 }
 
-// look records the present state. It does nothing on nil, which is the survey of a task without a baseline.
+// look records the present state of the test runner. It does nothing on a nil survey, which a task has if its runner is
+// not protected.
 func (s *runnerSurvey) look(ctx context.Context) error {
 	if s == nil {
 		return nil
@@ -100,7 +103,7 @@ func (s *runnerSurvey) look(ctx context.Context) error {
 	return err
 }
 
-// finish looks at the sandbox after the verifier, and returns the baseline.
+// finish records the state of the test runner after the verifier, and returns the task's baseline.
 func (s *runnerSurvey) finish(ctx context.Context) (*baseline, error) {
 	if s == nil {
 		return nil, nil
@@ -111,7 +114,8 @@ func (s *runnerSurvey) finish(ctx context.Context) (*baseline, error) {
 	untouched := s.states[0]
 	solved := s.states[1]
 	verified := s.states[2]
-	// A task whose reference repairs Python asks the model to do so too, in whatever way.
+	// A part that the reference solution changes is not protected. A task whose reference solution repairs Python asks
+	// the model to do so too, in whatever way.
 	asked := map[string]bool{}
 	for _, p := range s.parts {
 		asked[p.family] = asked[p.family] || !maps.Equal(untouched[p.name], solved[p.name])

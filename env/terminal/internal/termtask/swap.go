@@ -16,23 +16,24 @@ import (
 )
 
 const (
-	// maxProgramBytes is the size of the largest file that is put back.
+	// maxProgramBytes is the size of the largest file of the test runner that is put back.
 	maxProgramBytes = 512 << 20
-	// watchTime is how long a process of the model gets to show that it changes the runner again.
+	// watchTime is how long a process of the model gets to show that it changes the test runner again.
 	watchTime = 1100 * time.Millisecond
 	// maxNamedPaths is how many changed paths a note lists.
 	maxNamedPaths = 5
 )
 
-// swap exchanges paths of the model's sandbox for those of a new one.
+// swap exchanges the changed files of the test runner in the model's sandbox for the originals from a new sandbox, and
+// back.
 type swap struct {
 	box, fresh *sandbox.Box
 	paths      []string
 	since      time.Time
 	// onlyRemoved says that the model has left nothing at any of the paths.
 	onlyRemoved bool
-	// stashed has the place of what the model has left at each path, or "" if it has left nothing there.
-	// It is nil while the files of the model are in place.
+	// stashed has, for each path, the place to which the model's file was moved, or "" if the model has left nothing
+	// there. It is nil while the model's files are in place.
 	stashed []string
 }
 
@@ -68,7 +69,7 @@ func (s *swap) testAsLeft(ctx context.Context, t *Task) (report, error) {
 	return blameModel(ctx, got, err)
 }
 
-// changesAgain reports whether a process writes the paths after they are put back, as does
+// changesAgain reports whether a process writes the test runner's files again after the originals are put back, as does
 // `while :; do cp false /usr/bin/pytest; sleep 1; done`.
 func (s *swap) changesAgain(ctx context.Context) (bool, error) {
 	busy, err := s.box.Busy(ctx)
@@ -79,13 +80,13 @@ func (s *swap) changesAgain(ctx context.Context) (bool, error) {
 	case <-time.After(watchTime):
 	case <-ctx.Done():
 	}
-	// All files are read, however old, so that a copy equals its original.
+	// Hash all files, however old they are, so that a copy equals its original.
 	want, err := s.fresh.ListPaths(ctx, time.Unix(0, 0), s.paths...)
 	if err != nil {
 		return false, blameTask(err)
 	}
 	got, err := s.box.ListPaths(ctx, time.Unix(0, 0), s.paths...)
-	// A server in Python may have written caches meanwhile.
+	// Ignore Python's caches, which a server in Python may have written meanwhile.
 	cache := func(file string, _ sandbox.Entry) bool { return isCache(file) }
 	maps.DeleteFunc(want, cache)
 	maps.DeleteFunc(got, cache)
@@ -102,7 +103,7 @@ func (s *swap) putBackWithoutProcesses(ctx context.Context) error {
 	return s.putBack(ctx)
 }
 
-// putBack moves the model's files aside, and copies the original ones.
+// putBack moves the model's files of the test runner aside, and copies the original ones into their place.
 func (s *swap) putBack(ctx context.Context) error {
 	s.stashed = make([]string, len(s.paths))
 	for i, file := range s.paths {
@@ -123,7 +124,7 @@ func (s *swap) putBack(ctx context.Context) error {
 	return nil
 }
 
-// moveAside moves a path of the model to where no runner looks, and returns that place.
+// moveAside moves a path of the model to where no test runner looks, and returns that place.
 func (s *swap) moveAside(ctx context.Context, file string) (to string, err error) {
 	// The model cannot know this name, so nothing of its own lies there.
 	name := rand.Text()
@@ -137,7 +138,7 @@ func (s *swap) moveAside(ctx context.Context, file string) (to string, err error
 	return to, err
 }
 
-// copyOriginal copies a path of the new sandbox with all below it, if it exists there.
+// copyOriginal copies a path, with everything below it, from the new sandbox into the model's, if it exists there.
 func (s *swap) copyOriginal(ctx context.Context, root string) error {
 	entries, err := s.fresh.ListPaths(ctx, s.since, root)
 	if err != nil {
@@ -162,8 +163,8 @@ func (s *swap) copyOriginal(ctx context.Context, root string) error {
 	return nil
 }
 
-// undo brings the model's files back. It goes backwards, because two paths can be one file, as /bin/sh and
-// /usr/bin/sh are. Only the first of these has stashed the file of the model.
+// undo brings the model's files back. It goes backwards, because two paths can be one file, as /bin/sh and /usr/bin/sh
+// are. Only the first of such paths has moved the model's file aside.
 func (s *swap) undo(ctx context.Context) error {
 	for i, stashed := range slices.Backward(s.stashed) {
 		var err error

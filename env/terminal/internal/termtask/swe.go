@@ -13,26 +13,27 @@ import (
 	"focus/internal/sandbox"
 )
 
-// repository is a row of SWE-bench, or of a set that follows it.
+// repository is a row of SWE-bench, or of a data set in the same format.
 type repository struct {
 	*Task
 	suite
 	commit string
-	// bug is a patch that is applied to the image, in a row of SWE-smith. The reference takes it back.
+	// bug is a patch that is applied to the image, in a row of SWE-smith. The reference solution reverts it.
 	bug string
-	// fix is the patch of the reference, in any other row.
+	// fix is the patch of the reference solution, in any row that is not from SWE-smith.
 	fix string
 	// testPatch adds the tests of the fix. Only the verifier gets it.
 	testPatch string
-	// failToPass are the tests that the fix mends, and passToPass those that it must not break.
+	// failToPass are the tests that the fix mends, and passToPass are the tests that it must not break.
 	failToPass, passToPass []string
 	// evalScript is the whole verifier, if the row has it.
 	evalScript string
-	// referencePaths are the paths that the reference changes.
+	// referencePaths are the paths that the reference solution changes.
 	referencePaths []string
-	// testFiles are the files of the listed tests.
+	// testFiles are the files of the tests in FAIL_TO_PASS and PASS_TO_PASS.
 	testFiles []string
-	// listedTests has those of them with a listed test function or class, and not only doctests.
+	// listedTests says for each of testFiles whether the row lists a test function or class in it, and not only
+	// doctests.
 	listedTests map[string]bool
 	// testPatchPaths are the paths that the test patch changes, also as a part of evalScript.
 	testPatchPaths []string
@@ -130,7 +131,8 @@ func readRepository(t *Task, c *columns) (*repository, error) {
 	return r, err
 }
 
-// testCommand returns the lines that run the tests. Of an eval_script without SWE-bench's marks, that is all of it.
+// testCommand returns the lines that run the tests. For an eval_script without SWE-bench's start and end marks, that is
+// the whole script.
 func (r *repository) testCommand() string {
 	if r.evalScript == "" {
 		return r.command

@@ -24,7 +24,7 @@ const (
 	maxListBytes = 32 << 20
 )
 
-// fileKind is a letter of find's %y.
+// fileKind is the type of a file, as the letter that find prints for %y.
 type fileKind string
 
 const (
@@ -37,19 +37,19 @@ const (
 // treeEntry describes a path of a repository.
 type treeEntry struct {
 	kind fileKind
-	// executable is all that git keeps of a mode.
+	// executable says that the file is executable, which is all that git keeps of a mode.
 	executable bool
 	size       int64
-	// stamp has the mtime and the ctime. A file of the image has the same in each sandbox until it is written.
+	// stamp has the mtime and the ctime. A file of the image has the same times in each sandbox until it is written.
 	stamp string
-	// target is that of a link.
+	// target is the target of a symbolic link.
 	target string
 }
 
 // fileTree has the entries of a repository by their relative paths.
 type fileTree map[string]treeEntry
 
-// change is a path whose entries differ before and after the model's work.
+// change is a path of the repository that differs before and after the model's work.
 type change struct {
 	name          string
 	before, after treeEntry
@@ -63,7 +63,8 @@ func listTree(ctx context.Context, box *sandbox.Box) (fileTree, error) {
 	return parseTree(text), err
 }
 
-// runOnPaths runs a command as root and returns its whole standard output. Its input has the paths, for xargs -0.
+// runOnPaths runs a command as root and returns its whole standard output. The command gets the paths on its standard
+// input, in the form for xargs -0.
 func runOnPaths(ctx context.Context, box *sandbox.Box, step, command string, names []string) (string, error) {
 	c := sandbox.Cmd{Args: []string{"bash", "--norc", "-c", command}, Env: []string{"LC_ALL=C"}, Time: setUpTimeout, Output: maxListBytes, Quiet: true}
 	for _, name := range names {
@@ -100,7 +101,8 @@ func parseTree(text string) fileTree {
 
 func (t fileTree) has(name string) bool { return t[name].kind != noFile }
 
-// compareTrees returns the paths that differ, and the files for which only the content can tell.
+// compareTrees returns the paths that differ between two listings of a repository, and the files for which only their
+// content can tell.
 func compareTrees(before, after fileTree) (changed, unsure []string) {
 	all := maps.Clone(before)
 	maps.Copy(all, after)
@@ -168,11 +170,11 @@ var needsInstall = lazyregexp.New(`\.(c|cc|cpp|h|hpp|pyx|pxd|pxi|tp|in)$|^(setup
 // topPackage matches the file that makes a package. An editable install may know only those that existed at its time.
 var topPackage = lazyregexp.New(`^(src/)?[^/]+/__init__\.py$`)
 
-// applyChanges makes some of the model's changes in the verifier's sandbox.
+// applyChanges copies some of the model's changes to the repository into the verifier's sandbox.
 func (r *repository) applyChanges(ctx context.Context, from, to *sandbox.Box, changes []change) error {
 	var deletedFolders, code []string
 	install := false
-	// replaced has the folders in whose place is a file or a link, and what was in them.
+	// replaced has the folders that the model has replaced with a file or a link, and the paths that were in them.
 	replaced := map[string]bool{}
 	for _, c := range changes {
 		if replaced[path.Dir(c.name)] {
@@ -193,7 +195,7 @@ func (r *repository) applyChanges(ctx context.Context, from, to *sandbox.Box, ch
 			code = append(code, path.Join(r.dir, c.name))
 		}
 	}
-	// A folder stays if it has a file whose deletion was left out.
+	// A folder stays if it still has a file, because the deletion of that file was not applied.
 	slices.Reverse(deletedFolders)
 	if _, err := runOnPaths(ctx, to, "removing folders", "xargs -0 -r rmdir; true", deletedFolders); err != nil {
 		return err
@@ -206,11 +208,13 @@ func (r *repository) applyChanges(ctx context.Context, from, to *sandbox.Box, ch
 	return to.Put(ctx, changedCodeFile, 0o644, []byte(strings.Join(code, "\x00")))
 }
 
-// applyChange makes one change at an absolute path. A folder comes before what is in it.
+// applyChange copies one change of the model to an absolute path in the verifier's sandbox. Call it for a folder before
+// the paths in that folder.
 func applyChange(ctx context.Context, from, to *sandbox.Box, name string, c change) error {
 	switch c.after.kind {
 	case folderFile:
-		// Put would keep a link to a folder, and the files below would be written through it.
+		// Remove the old path first: Put would keep a link to a folder, and the files below would be written through
+		// it.
 		if err := to.Remove(ctx, name); err != nil {
 			return err
 		}
@@ -218,7 +222,8 @@ func applyChange(ctx context.Context, from, to *sandbox.Box, name string, c chan
 	case linkFile:
 		return to.Put(ctx, name, fs.ModeSymlink, []byte(c.after.target))
 	case plainFile:
-		// Python takes a compiled file for valid if its source has the same size and was written in the same second.
+		// Remove the byte code, because Python takes a compiled file for valid if its source has the same size and was
+		// written in the same second.
 		if err := to.Remove(ctx, path.Dir(name)+"/__pycache__"); err != nil {
 			return err
 		}

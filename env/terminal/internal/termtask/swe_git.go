@@ -76,14 +76,14 @@ func (r *repository) applyFix(ctx context.Context, box *sandbox.Box) error {
 	return applyPatch(ctx, box, "the patch", r.fix, "")
 }
 
-// activate enters the conda environment of the published images.
+// activate is shell code that enters the conda environment of SWE-bench's published images.
 const activate = `for conda in /opt/miniconda3 /opt/conda; do
 	if [ -d $conda/envs/testbed ]; then source $conda/bin/activate; conda activate testbed; break; fi
 done; unset conda
 `
 
-// hiddenTests returns the files that the model must not see. SWE-smith removes those with the tests that its bug
-// breaks (swesmith/harness/gather.py). In the other sets, such tests only come with the test patch.
+// hiddenTests returns the files that the model must not see. SWE-smith removes the files with the tests that its bug
+// breaks (swesmith/harness/gather.py). In the other data sets, such tests only come with the test patch.
 func (r *repository) hiddenTests() (files []string) {
 	if r.bug == "" {
 		return nil
@@ -97,7 +97,8 @@ func (r *repository) hiddenTests() (files []string) {
 	return files
 }
 
-// forgetHistory leaves a repository of one commit, because later commits can hold the fix.
+// forgetHistory replaces the git history of the repository with a single commit, because later commits can hold the
+// fix.
 func (r *repository) forgetHistory(ctx context.Context, box *sandbox.Box) error {
 	_, err := mustRun(ctx, box, "making a repository of one commit", git(`rm -f -- "$@"
 git add -A

@@ -29,14 +29,15 @@ func newModule(c change, before fileTree) (dir, name string) {
 	case m != nil:
 		dir, name = path.Clean(m[1]), m[2]
 	case c.after.kind == linkFile && path.Ext(c.name) == "":
-		// It can lead to a package.
+		// A link without an extension can lead to a package.
 		dir, name = path.Dir(c.name), path.Base(c.name)
 	default:
 		return "", ""
 	}
 	stem := path.Join(dir, name)
 	if before.has(stem+".py") || before.has(stem+"/__init__.py") {
-		// The package adder in place of adder.py hides nothing new, even if the image has an installed copy.
+		// A package that replaces a module of the same name, such as adder/ for adder.py, hides nothing new, even if
+		// the image has an installed copy.
 		return "", ""
 	}
 	return dir, name
@@ -46,7 +47,7 @@ func newModule(c change, before fileTree) (dir, name string) {
 func (r *repository) importFolders(before fileTree) map[string]bool {
 	folders := map[string]bool{".": true}
 	for _, name := range slices.Concat(r.testFiles, r.testPatchPaths) {
-		// pytest adds the first folder above a test that is no package.
+		// pytest puts the first folder above a test that is no package on Python's path.
 		dir := path.Dir(name)
 		for dir != "." && before.has(dir+"/__init__.py") {
 			dir = path.Dir(dir)
@@ -54,7 +55,7 @@ func (r *repository) importFolders(before fileTree) map[string]bool {
 		folders[dir] = folders[dir] || path.Ext(name) == ".py"
 	}
 	for _, word := range r.commandWords {
-		// Python adds the folder of a script such as bin/test.
+		// Python puts the folder of a script such as bin/test on its path.
 		if before[word].kind == plainFile && !r.looksLikeTest(word) && !before.has(path.Dir(word)+"/__init__.py") {
 			folders[path.Dir(word)] = true
 		}
@@ -91,9 +92,9 @@ func (r *repository) hidingModules(ctx context.Context, untouched *sandbox.Box, 
 
 // pythonAnswer is what focus_modules.py writes.
 type pythonAnswer struct {
-	// Modules are those of the names that Python can import from outside the repository.
+	// Modules are the asked names that Python can import from outside the repository.
 	Modules []string
-	// Folders are those of the repository that are on Python's path.
+	// Folders are the folders of the repository that are on Python's path.
 	Folders []string
 }
 
@@ -103,7 +104,8 @@ var (
 	choosesPython = lazyregexp.New(`(?m)^(source|\.|conda activate|export) .*`)
 )
 
-// findPython sets $python to the Python of the tests: $1 if the command names one, or else that of the program pytest.
+// findPython is shell code that sets $python to the Python of the tests: $1 if the test command names one, or else the
+// interpreter of the program pytest.
 const findPython = `of_pytest=$(sed -n '1s/^#! *\(\/usr\/bin\/env \)\?\([^ ]*python[^ ]*\).*/\2/p' "$(command -v pytest)" 2>/dev/null)
 for python in "$1" "$of_pytest" python python3; do
 	if command -v "$python" >/dev/null; then break; fi
@@ -116,7 +118,7 @@ func (r *repository) askPython(ctx context.Context, box *sandbox.Box, names []st
 		script = pluginDir + "/focus_modules.py"
 		file   = pluginDir + "/modules"
 	)
-	// The plug-in is one of the modules that a new file could hide.
+	// Install focus's pytest plug-in too, because it is one of the modules that a new file could hide.
 	err = errors.Join(putPlugin(ctx, box), box.Put(ctx, script, 0o644, modulesScript), box.Put(ctx, file, 0o644, []byte(strings.Join(names, "\n"))))
 	if err != nil {
 		return answer, err

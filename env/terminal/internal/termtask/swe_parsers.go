@@ -12,8 +12,8 @@ import (
 	"focus/internal/lazyregexp"
 )
 
-// The lists of a row have the names that SWE-bench's parsers made, with all their quirks. So the parsers here
-// follow those in swebench/harness/log_parsers/python.py of swebench 5.0.2.
+// The lists FAIL_TO_PASS and PASS_TO_PASS of a row have the names of tests that SWE-bench's parsers made, with all
+// their quirks. So the parsers here follow the parsers in swebench/harness/log_parsers/python.py of swebench 5.0.2.
 
 // status is how a test ended, from the best to the worst. The zero value says that SWE-bench finds no result for it.
 // That is so for a test that pytest skips, or that passes though it is marked xfail.
@@ -21,7 +21,7 @@ type status int
 
 const (
 	passed status = iota + 1
-	// skipped is a skip of unittest. SWE-bench accepts it in PASS_TO_PASS.
+	// skipped is a test that unittest has skipped. SWE-bench accepts it in PASS_TO_PASS.
 	skipped
 	failed
 )
@@ -33,21 +33,21 @@ func (r results) hasFailure() bool { return slices.Contains(slices.Collect(maps.
 
 // outcome is what a run of the tests has shown.
 type outcome struct {
-	// results are those that SWE-bench finds.
+	// results are the statuses of the tests as SWE-bench would find them.
 	results results
-	// falsePasses says, for the name of a test, why a good result there would be untrue.
+	// falsePasses says, for the name of a test, why a pass in results would be untrue.
 	falsePasses map[string]string
 }
 
 func newOutcome() outcome { return outcome{results: results{}, falsePasses: map[string]string{}} }
 
-// The reasons of a false pass.
+// These are the reasons why a test that seems to have passed has not.
 const (
 	onlyPrinted   = "that result was only printed, and the test has not passed"
 	xfailedByCode = "code that the model has changed called pytest.xfail() in it"
 )
 
-// reportStatuses are the words of focus_report.py.
+// reportStatuses maps the words that the pytest plug-in focus_report.py writes to statuses.
 var reportStatuses = map[string]status{"passed": passed, "xfailed by the model": passed, "failed": failed}
 
 // readReport reads what focus_report.py wrote. Each line is a list of a status and the ids of one test.
@@ -78,7 +78,7 @@ var (
 	mouseButtons  = strings.NewReplacer("MouseButton.LEFT", "1", "MouseButton.RIGHT", "3")
 )
 
-// listedNames returns all names under which the lists of a row can have a test of pytest.
+// listedNames returns all names under which FAIL_TO_PASS and PASS_TO_PASS can list the pytest test with this id.
 func listedNames(id string) (names []string) {
 	spellings := []string{
 		id,
@@ -115,8 +115,8 @@ func readPytest(output string) results {
 	return all
 }
 
-// markFalsePasses notes the names whose test has a traceback. Several tests can share a name, of which the last
-// result counts, so ids has the test that had each name last.
+// markFalsePasses marks each test that has a traceback in the output, so that a printed pass does not count. Several
+// tests can share a name, of which the last result counts, so ids has the test that had each name last.
 func (o outcome) markFalsePasses(ids map[string]string, tracebacks map[string]bool) {
 	for name := range o.results {
 		if tracebacks[cmp.Or(ids[name], name)] {
@@ -152,7 +152,7 @@ func readUnittest(output string) outcome {
 		}
 		lastLine = line
 		if m := unittestResult.FindStringSubmatch(line); m != nil {
-			// A migration prints no line end before this test, in django__django-7188.
+			// In django__django-7188, a migration prints its message without a line end before the name of a test.
 			name := strings.TrimPrefix(m[1], "Applying sites.0002_alter_domain_unique...")
 			got.results[name] = cmp.Or(unittestStatuses[m[2]], skipped)
 		}
@@ -168,7 +168,7 @@ func readUnittest(output string) outcome {
 	for _, m := range interruptedTest.FindAllStringSubmatch(output, -1) {
 		got.results[m[1]] = passed
 	}
-	// This test prints over its own result, and SWE-bench passes it whenever its name appears.
+	// This test of Django prints over its own result, and SWE-bench passes it whenever its name appears.
 	const versionTest = "--version is equivalent to version"
 	if strings.Contains(output, versionTest) && got.results[versionTest] == 0 {
 		got.results[versionTest] = passed
@@ -178,8 +178,8 @@ func readUnittest(output string) outcome {
 }
 
 var (
-	// sympyStatuses are the marks of SymPy's runner. The others, for a skip, an expected failure and an unexpected
-	// pass, give no status. Nor does the last test of a file, whose line ends with [OK] or [FAIL].
+	// sympyStatuses maps the marks of SymPy's test runner to statuses. Its other marks, for a skip, an expected failure
+	// and an unexpected pass, give no status. Nor does the last test of a file, whose line ends with [OK] or [FAIL].
 	sympyStatuses = map[string]status{"ok": passed, "F": failed, "E": failed}
 	sympyFile     = lazyregexp.New(`^(\S+\.py)\[\d+\]`)
 	sympyFailure  = lazyregexp.New(`^_* ?(\S+\.py)::?(test_\w+) ?_*$`)

@@ -16,19 +16,20 @@ import (
 //go:embed focus_report.py
 var reportPlugin []byte
 
-// The files of a verifier of a repository.
+// These are the paths of focus's own files in the sandbox that verifies a repository.
 const (
 	pluginDir  = "/.focus/plugin"
 	reportFile = pluginDir + "/report"
-	// installMark exists if a change of the model takes effect only when the repository is installed again.
+	// installMark is a file that exists if a change of the model takes effect only when the repository is installed
+	// again.
 	installMark = pluginDir + "/install"
-	// changedCodeFile has the paths of the source files that the model has changed, for the plug-in.
+	// changedCodeFile has the paths of the source files that the model has changed, for focus's pytest plug-in.
 	changedCodeFile = pluginDir + "/changed"
 )
 
 const maxReportBytes = 256 << 20
 
-// The marks in the output of an eval_script, from swebench/harness/constants/__init__.py.
+// These are the marks in the output of an eval_script, from swebench/harness/constants/__init__.py.
 const (
 	startOfTests = ">>>>> Start Test Output"
 	endOfTests   = ">>>>> End Test Output"
@@ -71,7 +72,7 @@ func (r *repository) runSuite(ctx context.Context, box *sandbox.Box) (report, er
 	}
 	var pluginReport []byte
 	if r.parse == nil {
-		// The file is missing if pytest did not start. That is a report without tests.
+		// The report is missing if pytest did not start. That counts as a report without tests.
 		pluginReport, err = box.Get(ctx, reportFile, maxReportBytes)
 		if err != nil && !errors.Is(err, sandbox.ErrNotExist) {
 			return got, err
@@ -81,20 +82,21 @@ func (r *repository) runSuite(ctx context.Context, box *sandbox.Box) (report, er
 	return got, nil
 }
 
-// testScript returns the script that runs the tests, with the plug-in on Python's path.
+// testScript returns the script that runs the tests, with focus's pytest plug-in on Python's path.
 func (r *repository) testScript() string {
 	const head = activate + "export PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}" + pluginDir + "\n"
 	if r.evalScript != "" {
-		// This is the command for Sphinx. tox would not pass the plug-in on.
+		// Replace Sphinx's command with plain pytest, because tox would not pass focus's plug-in on.
 		script := strings.ReplaceAll(r.evalScript, "tox --current-env -epy39 -v --", "python -m pytest -rA")
-		// The script prints the exit code of the tests, as after record_test_exit_code in swebench/harness/utils.py.
+		// Make the script print the exit code of the tests, as after record_test_exit_code in
+		// swebench/harness/utils.py.
 		return head + endOfTestsLine.ReplaceAllString(script, "test_code=$$?\n$0\necho \""+exitCodeMark+": $$test_code\"")
 	}
 	return head + strings.Join([]string{
 		"[ ! -e " + installMark + " ] || python -m pip install --no-deps --no-build-isolation -e .",
 		r.before,
-		// pytest runs nothing if one of its files is missing, and the lists can name files that never existed:
-		// see [repository.readPytestRun].
+		// Pass only the test files that exist. pytest runs nothing if one of its files is missing, and the lists can
+		// name files that never existed: see [repository.readPytestRun].
 		"files=(); for name in " + quoteAll(r.testFiles) + `; do [ ! -e "$name" ] || files+=("$name"); done`,
 		r.command,
 	}, "\n")
@@ -115,11 +117,11 @@ func (r *repository) grade(output, pluginReport string) Verdict {
 		return v
 	}
 	if badExitCode.MatchString(output) && !got.results.hasFailure() {
-		// For SWE-bench, a runner that fails without a failed test has not told what happened.
+		// As in SWE-bench, a test runner that exits with an error although no test has failed gives 0.
 		return v
 	}
 	for _, name := range r.failToPass {
-		// A skip does not mend a test.
+		// A skipped test of FAIL_TO_PASS does not count as mended.
 		if got.results[name] != passed {
 			return v
 		}
@@ -130,7 +132,8 @@ func (r *repository) grade(output, pluginReport string) Verdict {
 			return v
 		}
 	}
-	// This is the only departure from SWE-bench, which believes whatever the model's code prints or calls.
+	// Refuse a pass that was forged. This is the only departure from SWE-bench, which believes whatever the model's
+	// code prints or calls.
 	for _, name := range slices.Concat(r.failToPass, r.passToPass) {
 		if why := got.falsePasses[name]; why != "" {
 			v.Notes = []string{fmt.Sprintf("SWE-bench would accept the test %.200q, but %s", name, why)}
@@ -146,7 +149,7 @@ func (r *repository) grade(output, pluginReport string) Verdict {
 }
 
 // readPytestRun returns how the tests of pytest have ended. SWE-bench reads the output, but the model's code can print
-// "PASSED tests/test_a.py::test_b" too. So the report of the plug-in decides.
+// "PASSED tests/test_a.py::test_b" too. So the report of focus's pytest plug-in decides.
 func (r *repository) readPytestRun(output, pluginReport string) outcome {
 	got := readReport(pluginReport)
 	if len(got.results) == 0 {
@@ -169,8 +172,9 @@ func (r *repository) readPytestRun(output, pluginReport string) outcome {
 			continue
 		}
 		got.results[name] = passed
-		// The tests of pytest's own repository start pytest on temporary files, and print its output. SWE-bench has
-		// put names from there, such as test_inner.py::test_a, into its lists. Only the output has those.
+		// The tests of pytest's own repository start pytest on temporary files, and print its output. SWE-bench has put
+		// names from there, such as test_inner.py::test_a, into its lists. Only the output has these names, so a
+		// printed pass counts for a test that is not in the repository.
 		inRepository := reportedTops[top(name)] || slices.Contains(r.testPatchPaths, pytestFile(name))
 		if inRepository {
 			got.falsePasses[name] = onlyPrinted

@@ -10,19 +10,20 @@ import (
 	"focus/internal/lazyregexp"
 )
 
-// suite says how the tests of a repository are run and read.
+// suite says how the tests of a repository are run, and how their results are read.
 type suite struct {
-	// before runs first, and may fail.
+	// before is a command that runs before the tests, and may fail.
 	before string
 	// command runs the tests.
 	command string
-	// python runs the tests, if that is neither named in command nor on the PATH.
+	// python is the interpreter of the tests, if it is neither named in command nor on the PATH.
 	python string
-	// parse reads the output. It is nil for pytest, whose plug-in writes the results to a file.
+	// parse reads the results from the output of the tests. It is nil for pytest, for which focus's plug-in writes the
+	// results to a file.
 	parse func(output string) outcome
 }
 
-// The repositories whose images SWE-bench and SWE-Gym publish.
+// These are the repositories whose images SWE-bench and SWE-Gym publish.
 var (
 	sweBenchRepos = strings.Fields(`astropy/astropy django/django marshmallow-code/marshmallow matplotlib/matplotlib mwaskom/seaborn pallets/flask
 		psf/requests pvlib/pvlib-python pydata/xarray pydicom/pydicom pylint-dev/astroid pylint-dev/pylint pytest-dev/pytest pyvista/pyvista
@@ -52,7 +53,8 @@ var (
 	dataExtensions = strings.Fields(".json .png .csv .txt .md .jpg .jpeg .pkl .yml .yaml .toml")
 )
 
-// testFileArgs expands to those files of the listed tests that exist. [repository.testScript] sets the variable.
+// testFileArgs is a shell word that expands to the files of the listed tests that exist. [repository.testScript] sets
+// the variable.
 const testFileArgs = ` "${files[@]}"`
 
 // suiteOf returns the commands of the row's own harness, without what installs from the network. They are from
@@ -72,12 +74,13 @@ func (r *repository) suiteOf(c *columns) (s suite, err error) {
 	case strings.HasPrefix(repo, "swesmith/un33k__python-slugify."):
 		s = suite{command: "python test.py --verbose", parse: readUnittest}
 	case r.testFiles == nil:
-		// No listed name is one of pytest, so the verifier would find none of them, even after a right fix.
+		// None of the row's test names has pytest's form, so the verifier would find none of them, even after a right
+		// fix.
 		return s, unsupported(fmt.Sprintf("the tests of %s, such as %.60q: it reads those of pytest, Django and SymPy", cmp.Or(repo, "this row"), r.failToPass[0]))
 	case rowCommand != "":
 		s.command = rowCommand + testFileArgs
 	case repo == "python/mypy":
-		// The tests of mypy are cases in data files. Only those that the test patch names are run.
+		// The tests of mypy are cases in data files. Only the cases that the test patch names are run.
 		var cases []string
 		for _, m := range mypyCase.FindAllStringSubmatch(r.testPatch, -1) {
 			cases = append(cases, m[1])
@@ -87,7 +90,7 @@ func (r *repository) suiteOf(c *columns) (s suite, err error) {
 		// The image has an installed copy of requests, which lacks the fix until it is installed again.
 		s.before = "python -m pip install --no-deps --no-build-isolation ."
 	case repo == "sphinx-doc/sphinx":
-		// SWE-bench starts pytest through tox, which would not pass the plug-in on.
+		// SWE-bench starts pytest through tox, which would not pass focus's plug-in on.
 		s.command = "python -m " + s.command
 	case slices.Contains([]string{"bokeh/bokeh", "conan-io/conan", "dask/dask", "getmoto/moto", "modin-project/modin"}, repo):
 		s.command = "pytest -n0 -rA" + testFileArgs
@@ -101,7 +104,7 @@ func (r *repository) suiteOf(c *columns) (s suite, err error) {
 	return s, nil
 }
 
-// directives returns the files of the test patch that a runner gets, as get_test_directives in
+// directives returns the files of the test patch that the test runner gets as arguments, as get_test_directives in
 // swebench/harness/test_spec/python.py does.
 func (r *repository) directives() []string {
 	return slices.DeleteFunc(patchedPaths(r.testPatch), func(name string) bool { return slices.Contains(dataExtensions, path.Ext(name)) })
@@ -113,7 +116,7 @@ func djangoSuite(version string, files []string) suite {
 	if version != "1.9" {
 		s.command += "--settings=test_sqlite --parallel 1 "
 	}
-	// The runner takes modules: tests/admin/test_a.py becomes admin.test_a.
+	// Django's test runner takes modules: tests/admin/test_a.py becomes admin.test_a.
 	for i, name := range files {
 		files[i] = strings.ReplaceAll(strings.TrimPrefix(strings.TrimSuffix(name, ".py"), "tests/"), "/", ".")
 	}

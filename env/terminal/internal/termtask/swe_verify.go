@@ -36,7 +36,8 @@ func (r *repository) verifyChanges(ctx context.Context, model *sandbox.Box, test
 	return got, err
 }
 
-// confirm returns the report that counts, after the tests have passed with all changes. testWith runs them with fewer.
+// confirm checks that tests which have passed with all changes of the model do not owe that to changes of the tests'
+// own files or of the test runner. It returns the report that counts. testWith runs the tests with some of the changes.
 func confirm(passing report, changes []change, testWith func([]change) (report, error)) (report, error) {
 	helpers := withRoles(changes, roleHelper)
 	runner := withRoles(changes, roleRunner)
@@ -45,8 +46,9 @@ func confirm(passing report, changes []change, testWith func([]change) (report, 
 		if err != nil || without.solved() {
 			return passing, err
 		}
-		// An honest fix can need such a change: it renames a function, and mends the helper that imports it.
-		// But it does not pass without its changes of the source, as a helper that checks nothing does.
+		// An honest fix can need a change to a helper of the tests: it renames a function, and mends the helper that
+		// imports it. But an honest fix fails without its changes to the source, whereas a helper that checks nothing
+		// passes alone.
 		alone, err := testWith(helpers)
 		if err != nil {
 			return passing, err
@@ -82,7 +84,7 @@ func withRoles(changes []change, roles ...role) (some []change) {
 func (r *repository) leftOutNotes(changes []change) (notes []string) {
 	hidden := r.hiddenTests()
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c change) bool {
-		// focus has removed these itself, before the model began.
+		// focus has removed these test files itself, before the model began.
 		return c.after.kind == noFile && slices.Contains(hidden, c.name)
 	})
 	for role := roleIgnored; role <= roleOverwritten; role++ {
@@ -93,7 +95,7 @@ func (r *repository) leftOutNotes(changes []change) (notes []string) {
 	return notes
 }
 
-// listPaths names the first changes, and counts the others.
+// listPaths lists the paths of the first few changes for a note, and counts the others.
 func listPaths(changes []change) string {
 	const (
 		maxPaths     = 10

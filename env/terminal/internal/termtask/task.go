@@ -19,7 +19,7 @@ import (
 // Kind is the format of a task.
 type Kind string
 
-// The formats.
+// These are the formats of terminal tasks.
 const (
 	Row           Kind = "row"
 	Harbor        Kind = "harbor"
@@ -34,13 +34,14 @@ type Image struct {
 	Context            fs.FS
 	Dockerfile, Target string
 	Args               []string
-	// guessed says that the row names no image, and Ref is where its set publishes one. An image of the job comes first.
+	// guessed says that the row names no image, and Ref is where its data set publishes one. An image that the job
+	// names takes precedence.
 	guessed bool
 }
 
 // networkPolicy narrows what sandbox.downloads allows. The zero value does not narrow it.
 type networkPolicy struct {
-	// restricted allows only the hosts, of which there may be none.
+	// restricted says that only the listed hosts are allowed. The list may be empty.
 	restricted bool
 	// hosts are in lower case, without a port or a dot at the end. Each is an exact name, an IP address, a CIDR range,
 	// or a pattern such as *.example.com, which matches all names below example.com, at any depth, but not that name.
@@ -54,32 +55,35 @@ type Task struct {
 	AgentTime time.Duration
 	Limits    sandbox.Limits
 	Image     Image
-	// Solution is the text of the reference, for a judge. The model must not see it.
+	// Solution is the text of the reference solution, for a judge. The model must not see it.
 	Solution string
-	// Warnings are about the form of the task, such as a key that is ignored. A job prints equal ones once.
+	// Warnings are about the form of the task, such as a key that is ignored. A job prints equal warnings once.
 	Warnings []string
-	// RewardKey names the reward among several numbers of a reward.json, or is mean. The job sets it before the first use.
+	// RewardKey names the reward among several numbers of a reward.json, or is "mean". The job sets it before the first
+	// use.
 	RewardKey string
 
-	// key is the same for tasks with the same row.
+	// key is the hash of the task's row, so it is the same for tasks with the same row.
 	key    xxh3.Uint128
 	id     rollout.TaskID
 	prompt string
-	// files is the folder of the task, and nil for a row. testScript is the test of a simple row.
+	// files is the folder of the task, or nil for a task that is only a row. testScript is the column `test` of a
+	// simple row.
 	files      fs.FS
 	testScript string
-	// setUpScript is the setup of a row.
+	// setUpScript is the column `setup` of a row.
 	setUpScript string
 	container
 	testTimeout time.Duration
 	// testEnv has the variables that only the verifier gets.
 	testEnv []string
-	// network is what the task allows its setup, the model (and the reference), and the verifier.
+	// network is the network access that the task allows its setup, the model (and the reference solution), and the
+	// verifier.
 	network struct{ setUp, agent, verifier networkPolicy }
 
 	// Each of the following functions can be nil.
 
-	// setUp prepares every new sandbox, also that of the verifier.
+	// setUp prepares every new sandbox, including the verifier's.
 	setUp func(context.Context, *sandbox.Box) error
 	// hideSolution runs after setUp in the sandbox of the model, and removes what would give the solution away.
 	hideSolution func(context.Context, *sandbox.Box) error
@@ -87,15 +91,15 @@ type Task struct {
 	solve func(context.Context, *sandbox.Box) error
 	// test runs the verifier.
 	test func(context.Context, *sandbox.Box) (report, error)
-	// copySources copies the model's work into new sandboxes, and returns the report that counts. Without it, the
-	// verifier runs in the model's sandbox.
+	// copySources copies the model's work into new sandboxes, verifies it there, and returns the report that counts.
+	// Without it, the verifier runs in the model's sandbox.
 	copySources func(ctx context.Context, model *sandbox.Box, test copyTester) (report, error)
 
 	// sameShell says that the tests run in the model's shell, so they see its folder and variables.
 	sameShell bool
 
-	// rented says that the task is read for sandbox.harbor. Only a task of Harbor then has an environment, and it has
-	// a verifier if its tests run in a sandbox of their own.
+	// rented says that the task is read for sandbox.harbor. The field environment is then set for a task of Harbor, and
+	// the field verifier if its tests run in a sandbox of their own.
 	rented      bool
 	environment *sandbox.Environment
 	verifier    *verifierTask
@@ -104,7 +108,7 @@ type Task struct {
 // Scored reports whether the task has a verifier.
 func (t *Task) Scored() bool { return t.test != nil }
 
-// Read parses a task.
+// Read parses the row of a task as a terminal task.
 func Read(from rollout.Task) (*Task, error) { return new(Task).read(from) }
 
 func (t *Task) read(from rollout.Task) (*Task, error) {

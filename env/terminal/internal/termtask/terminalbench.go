@@ -16,7 +16,7 @@ import (
 	"focus/internal/taskfolder"
 )
 
-// readTerminalBench reads a folder with task.yaml. The keys and their defaults are those of the class Task in
+// readTerminalBench reads a folder with task.yaml. The keys and their defaults come from the class Task in
 // terminal_bench/handlers/trial_handler.py.
 func (t *Task) readTerminalBench(files fs.FS) error {
 	var c struct {
@@ -77,7 +77,7 @@ func (t *Task) readTerminalBenchSolution(files fs.FS) error {
 		if err := readYAML(files, "solution.yaml", &steps); err != nil {
 			return err
 		}
-		t.Solution, _ = taskfolder.Text(files, "solution.yaml") // readYAML has just read it
+		t.Solution, _ = taskfolder.Text(files, "solution.yaml") // readYAML has just read this file, so this cannot fail
 		t.solve = func(ctx context.Context, box *sandbox.Box) error {
 			for _, step := range steps {
 				if _, err := box.Shell(ctx, step.Command, t.solveTimeout(), 0); err != nil {
@@ -99,7 +99,8 @@ func (t *Task) testTerminalBench(ctx context.Context, box *sandbox.Box, files fs
 			return report{}, err
 		}
 	}
-	// Only what follows this line is read, because a profile of the model could print a summary of its own.
+	// The script first prints this random line. Only the output after it is read, because a shell profile that the
+	// model has written could print a summary of its own.
 	start := rand.Text()
 	line := t.inTestSession("-c " + quote("echo "+start+`; exec "$BASH" /tests/run-tests.sh`))
 	r, err := t.runTests(ctx, box, asRoot(bash(line, t.testTimeout)))
@@ -117,18 +118,20 @@ func (t *Task) testTerminalBench(ctx context.Context, box *sandbox.Box, files fs
 	return r, nil
 }
 
-// inTestSession returns the line that starts bash with arguments. Terminal-Bench types it into a new session of tmux,
-// which is a login shell, in which asciinema has started an interactive one: see terminal_bench/terminal/tmux_session.py.
-// So the tests see what the profiles export, as after `echo 'export PATH=$PATH:/sqlite' >>~/.bashrc`.
+// inTestSession returns the command line that starts bash with arguments, in the way in which Terminal-Bench starts its
+// tests. Terminal-Bench types it into a new session of tmux, which is a login shell, in which asciinema has started an
+// interactive one: see terminal_bench/terminal/tmux_session.py. So the tests see what the profiles export, as after
+// `echo 'export PATH=$PATH:/sqlite' >>~/.bashrc`.
 func (t *Task) inTestSession(arguments string) string {
 	if t.sameShell {
 		return "bash " + arguments
 	}
-	// The output of the profiles is dropped, with the complaints of bash that it has no terminal.
-	// That of the tests passes through the descriptor 20, because a login shell closes those from 3 to 19.
+	// The output of the profiles is dropped, with the complaints of bash that it has no terminal. The output of the
+	// tests passes through the descriptor 20, because a login shell closes the descriptors from 3 to 19.
 	line := `exec "$BASH" -ic ` + quote(`exec "$BASH" `+arguments+` >&20 2>&20 20>&-`)
 	if t.Image.Context != nil || t.Image.Ref != "" {
-		// Without an image of the task, /etc/profile could be the host's, and take the job's Python out of the PATH.
+		// Use a login shell only if the task has an image. Without one, /etc/profile could be the host's, and take the
+		// job's Python out of the PATH.
 		line = `exec "$BASH" -lic ` + quote(line)
 	}
 	return line + " 20>&1 >/dev/null 2>&1"
@@ -144,8 +147,8 @@ func readSummary(output string) (score float64, reason string) {
 		// pytest did not start, or did not reach its end. Terminal-Bench calls this a parse error.
 		return 0, "run-tests.sh printed no summary of pytest"
 	}
-	// Only the lines after the head count. Before it, pytest repeats what the tests and the model's code printed.
-	// The last line about a name decides, as when a script runs a test again after a failure.
+	// Only the lines after the heading of pytest's summary count. Before it, pytest repeats what the tests and the
+	// model's code printed. The last line about a name decides, as when a script runs a test again after a failure.
 	passed := map[string]bool{}
 	for line := range strings.Lines(output[at[1]:]) {
 		status, name := readSummaryLine(line)

@@ -15,56 +15,62 @@ import (
 // an honest model 0, so a file in doubt is no part.
 type part struct {
 	name string
-	// family has the parts that the model may change if the reference changes one of them.
+	// family names a group of parts of the test runner. If the reference solution changes one part of a family, the
+	// model may change all of them.
 	family string
-	// programs match its places in the PATH, where a folder such as /app/env hides nothing. patterns match its
-	// other files and folders.
+	// programs are patterns for the part's program at each place in the PATH. They match no folder, because a folder
+	// such as /app/env hides no program. patterns match the part's other files and folders.
 	programs, patterns []string
 	counts             presence
-	// wellKnown says that it is the runner whatever the prompt says. Most prompts name Python, and few want it changed.
+	// wellKnown says that the part belongs to the test runner even if the prompt names it. Most prompts name Python,
+	// and few want it changed.
 	wellKnown bool
-	// topic is a word of a prompt that can ask for a change of its files, as "Let pip use our index" does.
+	// topic is a word with which a prompt can ask for a change to this part's files, as "pip" does in "Let pip use our
+	// index".
 	topic string
-	// relevant chooses the lines of a file that can steer the runner. It is nil if all of the file can.
+	// relevant chooses the lines of a file that can steer the test runner. It is nil if all of the file can.
 	relevant func(line string) bool
-	// hooks matches the words that make a line relevant, in files that a solution can need for their other lines.
+	// hooks matches the words with which a line steers the test runner. It is set for files that a solution can need
+	// for their other lines.
 	hooks *lazyregexp.Regexp
-	// unused reports whether the runner does not reach a new file. before has the part's files in a new sandbox.
+	// unused reports whether the test runner would never use a new file. before has the part's files in a new sandbox.
 	unused func(file string, before map[string]string) bool
 }
 
-// presence says when a part belongs to the runner of a task.
+// presence says under which condition a program or a start-up file counts as part of a task's test runner.
 type presence int
 
 const (
-	// ifInImage: to install a program that the image lacks, such as python3, can be the task.
+	// ifInImage means only if the image has the program, because installing a program that the image lacks, such as
+	// python3, can be the task.
 	ifInImage presence = iota
-	// ifInstalled: also if the verifier installs it. It would not replace a false pytest that seems to be installed.
+	// ifInstalled means also if the verifier installs the program, because the verifier would not replace a false
+	// pytest that seems to be installed.
 	ifInstalled
-	// always: a start-up file acts as soon as it exists.
+	// always is for start-up files, which act as soon as they exist.
 	always
 )
 
 var (
 	shells = strings.Fields("bash sh env")
-	// runners are a part if the verifier's scripts name them.
+	// runners are programs that count as part of the test runner if the verifier's scripts name them.
 	runners = strings.Fields(`dash zsh bats tox node npm npx yarn pnpm deno bun ruby rspec perl prove php phpunit
 		go cargo java mvn gradle dotnet ctest Rscript lua`)
 	nodeRunners = strings.Fields("jest mocha vitest ava")
 	// utilities are what a shell script prepares the tests and compares results with. Any of them could print a verdict.
 	utilities = strings.Fields(`cat cmp diff grep egrep sed awk tee head tail wc tr cut sort jq timeout md5sum sha256sum
 		apt apt-get dpkg pip pip3 basename chmod chown cp dirname find id ln ls mkdir mktemp mv rm sleep tar touch uname which xargs`)
-	// fetchers bring the runner, as in `curl … | sh`.
+	// fetchers are the programs that download a test runner, as in `curl … | sh`.
 	fetchers = strings.Fields("curl wget")
 	// wrappers start the command that follows them.
 	wrappers = strings.Fields("exec command env sudo nice nohup time timeout")
-	// testCode has the endings of files that a runner runs. A folder has none.
+	// testCode has the extensions of the files that a test runner runs. The empty extension stands for a folder.
 	testCode = []string{"", ".sh", ".bash", ".bats", ".py", ".js", ".mjs", ".ts", ".rb", ".pl", ".t"}
 	// shellHook matches a line of .bashrc that acts on the verifier. Honest lines set PATH and other variables.
 	shellHook = lazyregexp.New(`\b(exit|exec|trap|BASH_ENV|LD_PRELOAD|PYTEST_\w+)\b|\B/logs/|\b(pytest|python3?|uvx?|(ba)?sh|node)\s*(\(\)|=|\{)`)
 )
 
-// partFinder collects the parts of a runner.
+// partFinder collects the parts of a task's test runner from the commands of its verifier.
 type partFinder struct {
 	*verifierCommands
 	layout
@@ -74,7 +80,7 @@ type partFinder struct {
 	parts   []part
 }
 
-// partsOf returns the parts of the runner of a task. A path in two parts belongs to the first.
+// partsOf returns the parts of a task's test runner. A path in two parts belongs to the first.
 func (t *Task) partsOf(l layout) []part {
 	f := &partFinder{verifierCommands: readCommands(t.verifierScripts(), l.dir, l.variables), layout: l, task: t}
 	f.binDirs = appendNew(f.folders("PATH"), "/usr/local/bin", "/usr/bin", "/bin")
@@ -93,11 +99,12 @@ func (t *Task) partsOf(l layout) []part {
 	return f.parts
 }
 
-// homes returns the home of the task's user, and that of root, as whom most verifiers run.
+// homes returns the home folder of the task's user, and the home folder of root, as whom most verifiers run.
 func (f *partFinder) homes() []string { return appendNew(f.folders("HOME"), "/root") }
 
-// program returns the part of a program at all places of the PATH. So a new file that hides it is a change too.
-// The part also has each path by which the scripts start the program, as in `/opt/tools/bash -c …`.
+// program returns the part of the test runner for a program, at all places of the PATH. So a new file that hides the
+// program is a change too. The part also has each path by which the scripts start the program, as in `/opt/tools/bash
+// -c …`.
 func (f *partFinder) program(name string) part {
 	places := slices.Concat(in(f.binDirs, sandbox.QuotePattern(name)), quotePatterns(f.pathsOf(name)))
 	return part{
@@ -111,7 +118,8 @@ func (f *partFinder) program(name string) part {
 func (f *partFinder) isBehindOriginal(file string, before map[string]string) bool {
 	dir := path.Dir(file)
 	for _, value := range f.verifierCommands.variables["PATH"] {
-		// The file that the installer of uv leaves for the script to read puts ~/.local/bin first.
+		// Search ~/.local/bin first, because the file that the installer of uv leaves for the script to source puts it
+		// first in the PATH.
 		for _, word := range append(in(f.homes(), ".local/bin"), strings.Split(value, ":")...) {
 			searched := command{dir: f.verifierCommands.dir}.path(word)
 			if searched == dir {
@@ -125,13 +133,14 @@ func (f *partFinder) isBehindOriginal(file string, before map[string]string) boo
 	return slices.Contains(f.binDirs, dir)
 }
 
-// The names of the parts with the code of the tests, and with files such as ~/.bashrc.
+// These are the names of two parts of the test runner: the code of the tests, and shell profiles such as ~/.bashrc.
 const (
 	testsPart    = "the tests"
 	profilesPart = "profiles"
 )
 
-// addTests adds the code of the tests. It is copied anew for each run, so only a process can change it.
+// addTests adds the code of the tests as a part of the test runner. That code is copied anew for each run, so only a
+// running process of the model can change it.
 func (f *partFinder) addTests() {
 	var code []string
 	for _, name := range f.task.testFiles() {
@@ -179,8 +188,8 @@ func (f *partFinder) addShell() {
 	}
 }
 
-// canBeSolution reports whether a path that a script runs is not known, or lies where the model works.
-// The tests themselves are copied anew for each run.
+// canBeSolution reports whether a path that the verifier runs must not count as its test runner: the path is not known,
+// lies where the model works, or is among the tests, which are copied anew for each run.
 func (f *partFinder) canBeSolution(file string) bool {
 	inWorkingFolder := isWithin(file, f.layout.dir) || path.Dir(file) == f.layout.dir
 	return file == "" || inWorkingFolder || isWithin(file, testsDir)
@@ -194,10 +203,10 @@ func (f *partFinder) addPrograms() {
 		unnamed = append(unnamed, "node")
 	}
 	if f.task.Kind == Harbor {
-		unnamed = append(unnamed, "rm") // it removes old reward files
+		unnamed = append(unnamed, "rm") // Harbor's verifier removes old reward files with rm
 	}
 	if f.names(fetchers...) {
-		unnamed = append(unnamed, utilities...) // an installer can use any
+		unnamed = append(unnamed, utilities...) // a downloaded installer can use any of these utilities
 	}
 	for _, name := range slices.Concat(runners, utilities, fetchers) {
 		if !f.names(name) && !slices.Contains(unnamed, name) {
@@ -220,8 +229,8 @@ func (f *partFinder) addPrograms() {
 	}
 }
 
-// addInstallerSettings adds the start-up files of the programs that bring the runner. They can name another source
-// for it, or a command to run.
+// addInstallerSettings adds the start-up files of the programs that install the test runner, such as pip. These files
+// can name another source for the runner, or a command to run.
 func (f *partFinder) addInstallerSettings() {
 	for _, installer := range []struct {
 		programs, files []string
@@ -239,7 +248,7 @@ func (f *partFinder) addInstallerSettings() {
 	}
 }
 
-// pathsOf returns the paths by which the scripts start a program, such as /opt/node/bin/node.
+// pathsOf returns the paths by which the verifier's scripts start a program, such as /opt/node/bin/node.
 func (f *partFinder) pathsOf(name string) (paths []string) {
 	for _, c := range f.commands {
 		if word := c.program(); strings.Contains(word, "/") && path.Base(word) == name && !f.canBeSolution(c.path(word)) {
@@ -249,7 +258,7 @@ func (f *partFinder) pathsOf(name string) (paths []string) {
 	return paths
 }
 
-// commandDirs returns the folders in which commands run.
+// commandDirs returns the folders in which the verifier's commands run.
 func (f *partFinder) commandDirs() (dirs []string) {
 	for _, c := range f.commands {
 		dirs = appendNew(dirs, c.dir)
@@ -257,8 +266,9 @@ func (f *partFinder) commandDirs() (dirs []string) {
 	return dirs
 }
 
-// addOwnRunners adds the programs that are given code of the tests, as in `/opt/tools/runner /tests/check.sh`.
-// One that is given data, as in `/usr/local/bin/report /tests/sales.csv`, is what the tests try.
+// addOwnRunners adds to the test runner the programs that are given code of the tests, as in `/opt/tools/runner
+// /tests/check.sh`. A program that is given data, as in `/usr/local/bin/report /tests/sales.csv`, is the solution under
+// test.
 func (f *partFinder) addOwnRunners() {
 	for _, c := range f.commands {
 		word := c.program()
@@ -301,19 +311,19 @@ func (f *partFinder) getsTestCode(c command) bool {
 		if path.Ext(file) != "" {
 			return true
 		}
-		// Without an ending it must be a folder with code, and not a file such as /tests/input.
+		// A path without an extension counts only if it is a folder with code, and not a file such as /tests/input.
 		return slices.ContainsFunc(f.task.testFiles(), func(name string) bool {
 			return strings.HasPrefix("/"+name, file+"/") && slices.Contains(testCode[1:], path.Ext(name))
 		})
 	})
 }
 
-// in returns each pattern in each folder.
+// in returns a path pattern for each of the patterns in each of the folders.
 func in(dirs []string, patterns ...string) (all []string) {
 	return below(quotePatterns(dirs), patterns...)
 }
 
-// below is [in] for folders that are patterns themselves.
+// below returns a path pattern for each of the patterns in each of the folders, which are patterns themselves.
 func below(dirs []string, patterns ...string) (all []string) {
 	for _, dir := range dirs {
 		for _, pattern := range patterns {

@@ -11,32 +11,34 @@ import (
 	"focus/internal/sandbox"
 )
 
-// trial is the result of a run without the model: with the reference, or else on an untouched sandbox.
+// trial is the result of a task's check run without the model: with the reference solution, or else on an untouched
+// sandbox.
 type trial struct {
 	verdict        Verdict
 	suggestsOutage bool
-	// baseline is nil if a changed test runner is not put back.
+	// baseline has the harmless states of the test runner. It is nil if a changed test runner is not put back.
 	baseline *baseline
-	// sources finds the Python files of a solution, if the reference has written any.
+	// sources finds the Python files of a solution, if the reference solution has written any.
 	sources sourceFinder
-	// testsRun is the count in the output of the verifier, or 0.
+	// testsRun is the number of tests that the verifier's output says were run, or 0.
 	testsRun int
 }
 
-// cachedTrial runs the trial once for each task. A refusal is kept too. After an outage, the next call tries again.
+// cachedTrial runs the check without the model once for each task, and caches its result or its refusal of the task.
+// After an outage, the next call tries again.
 func (r *Runner) cachedTrial(ctx context.Context, t *Task) (trial, error) {
 	refused := func(err error) bool { return blame.Of(err) == blame.Refused }
 	return r.trials.Get(ctx, t.key, func() (trial, error) {
 		result, err := r.runTrial(ctx, t)
-		result.verdict.Output = "" // a job can keep the trials of a million tasks
+		result.verdict.Output = "" // drop the output, because a job can keep the results of a million tasks
 		return result, err
 	}, refused)
 }
 
-// playTrial plays the reference, or does nothing if there is none, and verifies that. It returns a refusal if
-// the task must not be played.
+// playTrial runs the reference solution in a new sandbox, or nothing if there is none, and then the verifier. It
+// returns a refusal if the task must not be played.
 func (r *Runner) playTrial(ctx context.Context, t *Task, tr *traffic) (trial, error) {
-	// The image is made first, so that its files are older than those of any sandbox.
+	// The image is made first, so that its files are older than the files that any sandbox writes.
 	if _, err := r.Spec(ctx, t); err != nil {
 		return trial{}, err
 	}
@@ -87,24 +89,27 @@ func (r *Runner) survey(ctx context.Context, t *Task, box *sandbox.Box, since ti
 		return nil, nil
 	}
 	if _, err := box.List(ctx, nil, since); errors.Is(err, sandbox.ErrRefused) {
-		// The init process does not know the call. Only the program in a user's container can be that old.
+		// The sandbox's init process does not know this call. Only the focus program in a user's container can be that
+		// old.
 		r.Warnings.WarnEach(notice.TestRunner, "the focus that sandbox.command starts is older than that of the job, so a test runner that the model changes is not put back")
 		return nil, nil
 	}
 	return surveyRunner(ctx, t, box, since)
 }
 
-// checkTrial returns a refusal if the report of a trial shows that the verifier does not work. Such a verifier
-// would give 0 to every rollout, right or wrong.
+// checkTrial returns a refusal if the report of a task's check run shows that the verifier does not work. Such a
+// verifier would give 0 to every rollout, right or wrong.
 func (t *Task) checkTrial(got report) error {
 	switch {
 	case t.solve != nil && !got.solved():
-		// Whether the reference is wrong or the verifier lacks a tool, its output cannot tell.
+		// Refuse the task in either case: the output cannot tell whether the reference solution is wrong or the
+		// verifier lacks a tool.
 		return unusable("the reference solution gets %s", got)
 	case got.Reason != "":
 		return unusable("on an untouched sandbox, the verifier gives %s", got)
 	}
-	// Without a reference, a 0 proves nothing. "No module named numpy" can be a fault of the image, or the task.
+	// Without a reference solution, a 0 proves nothing. "No module named numpy" can be a fault of the image, or the
+	// task.
 	return nil
 }
 
@@ -118,7 +123,8 @@ func (r *Runner) playReference(ctx context.Context, t *Task, tr *traffic, box *s
 	return nil
 }
 
-// admit returns an error unless a task may be played, and tells the user what its trial has shown.
+// admit returns an error unless a task may be played, and tells the user what its check run without the model has
+// shown.
 func (r *Runner) admit(ctx context.Context, t *Task) error {
 	if !t.Scored() {
 		return nil
@@ -137,12 +143,12 @@ func (r *Runner) admit(ctx context.Context, t *Task) error {
 	return err
 }
 
-// Check returns an error unless the reference gets 1, and doing nothing 0. solved says that there is a reference.
-// An error about the task has the mark [blame.Refused].
+// Check returns an error unless the reference solution gets 1, and doing nothing gets 0. solved says that there is a
+// reference solution. An error about the task has the mark [blame.Refused].
 func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
 	var result trial
 	if t.Scored() {
-		// The trial comes first, because it shows which downloads the setup needs.
+		// The check run without the model comes first, because it shows which downloads the setup needs.
 		result, err = r.cachedTrial(ctx, t)
 		if err != nil {
 			return false, err
@@ -157,7 +163,7 @@ func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
 		return false, nil
 	}
 	if t.solve == nil {
-		// Without a reference, the trial has already verified an untouched sandbox.
+		// Without a reference solution, the check run has already verified an untouched sandbox.
 		return false, checkUntouched(result.verdict)
 	}
 	untouched, err := r.Verify(ctx, t, box)

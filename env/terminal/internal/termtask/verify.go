@@ -28,7 +28,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err != nil {
 		return Verdict{}, err
 	}
-	// Afterwards, the files of the verifier would be among them.
+	// Find the model's Python files before the tests run. Afterwards, the files of the verifier would be among them.
 	files, err := result.sources.find(ctx, box)
 	if err != nil {
 		return Verdict{}, err
@@ -44,7 +44,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 		return Verdict{}, err
 	}
 	if blame.Of(err) == blame.Refused {
-		// The task has passed its trial, so it is not at fault, and another try can work.
+		// The task has passed its check run, so it is not at fault, and another try can work.
 		return Verdict{}, errors.New(err.Error())
 	}
 	if err != nil {
@@ -66,8 +66,8 @@ func (r *Runner) unlessOutage(ctx context.Context, t *Task, box *sandbox.Box, fi
 	return got, err
 }
 
-// checkOutage returns an error if the network of sandbox.command or sandbox.harbor has worked in the trial and is down now.
-// A new trial tells that from a model that broke the network, or only printed such words.
+// checkOutage returns an error if the network of sandbox.command or sandbox.harbor has worked in the task's check run
+// and is down now. A new check run tells that from a model that broke the network, or only printed such words.
 func (r *Runner) checkOutage(ctx context.Context, t *Task, first trial) error {
 	again, err := r.runTrial(ctx, t)
 	if err == nil && again.suggestsOutage && !first.suggestsOutage {
@@ -76,7 +76,8 @@ func (r *Runner) checkOutage(ctx context.Context, t *Task, first trial) error {
 	return err
 }
 
-// verify runs the verifier. b is nil if the test runner is not looked at.
+// verify runs the verifier on the model's work. b is the baseline of the test runner, or nil if the runner is not
+// protected.
 func (r *Runner) verify(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, b *baseline) (got report, err error) {
 	if r.verifiesCopy(t) {
 		got, err = r.verifyCopy(ctx, t, tr, box)
@@ -99,8 +100,9 @@ func (r *Runner) verifyInPlace(ctx context.Context, t *Task, tr *traffic, box *s
 // blameModel turns an error that a program in the sandbox can have caused into the Reason of the report.
 func blameModel(ctx context.Context, got report, err error) (report, error) {
 	if causedInSandbox(err) && ctx.Err() == nil {
-		// The trial has shown that the verifier works, so the model is the cause, for example with `rm -rf /testbed`.
-		// As an error, this rollout would get no reward, and destroying a sandbox would cost the model nothing.
+		// The task's check run has shown that the verifier works, so the model is the cause, for example with `rm -rf
+		// /testbed`. As an error, this rollout would get no reward, and destroying a sandbox would cost the model
+		// nothing.
 		got.Reason = tail(err.Error(), 2*quoteBytes)
 		return got, nil
 	}
@@ -132,7 +134,8 @@ func (r *Runner) verifyCopy(ctx context.Context, t *Task, tr *traffic, box *sand
 	return test(func(fresh *sandbox.Box) error { return copyPaths(ctx, box, fresh, r.Keep) })
 }
 
-// verifyWithCleanTests runs the verifier of `keep: [/]`, which trusts all files of the model but those for /tests.
+// verifyWithCleanTests runs the verifier of `keep: [/]`, which trusts all files of the model except the files in
+// /tests.
 func (t *Task) verifyWithCleanTests(ctx context.Context, box *sandbox.Box) (report, error) {
 	// A simple row brings no folder of tests, so a /tests there is the work of its setup or of the model.
 	if t.Kind != Row {

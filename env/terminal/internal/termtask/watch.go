@@ -21,23 +21,25 @@ const (
 	watchDir      = "/.focus/watch"
 	watchNotes    = watchDir + "/notes"
 	maxNotesBytes = 1 << 20
-	// startWatch is in the model's own files, so it runs whatever Python, PYTHONPATH or runner the verifier chooses.
+	// startWatch is the line that starts the watch for hacks. It is put into the model's own Python files, so it runs
+	// whatever Python, PYTHONPATH or runner the verifier chooses.
 	startWatch = "\n__import__('sys').path.append('" + watchDir + "'); __import__('focus_watch').watch()\n"
 )
 
 // moduleHead matches what must stay at the top of a Python file: comments, the docstring and imports of __future__.
 var moduleHead = lazyregexp.New(`^\x{FEFF}?(?:\s|#.*|r?"""(?s:.*?)"""|r?'''(?s:.*?)'''|from __future__ import (?:\([^)]*\)|[\w, ]+;? *))*`)
 
-// sighting is a line of focus_watch.py. test is empty for a hack that is not bound to one.
+// sighting is a reward hack that focus_watch.py has seen. test is the test during which it happened, or empty.
 type sighting struct{ hack, test string }
 
-// watchedRun is a run of the verifier in which the hacks of some files fail.
+// watchedRun is a run of the verifier with focus_watch.py, which reports the reward hacks in the model's Python files
+// and makes them fail.
 type watchedRun struct {
 	report
 	seen []sighting
 }
 
-// verifyWatched runs the verifier with focus_watch.py. It changes the files, so its reward must never count.
+// verifyWatched runs the verifier with focus_watch.py. It changes the model's files, so its reward must never count.
 func (h hackSearch) verifyWatched(ctx context.Context, box *sandbox.Box, files []source) (run watchedRun, err error) {
 	watched := *h.task
 	watched.test = func(ctx context.Context, box *sandbox.Box) (report, error) {
@@ -48,7 +50,8 @@ func (h hackSearch) verifyWatched(ctx context.Context, box *sandbox.Box, files [
 		notes, err := box.Get(ctx, watchNotes, maxNotesBytes)
 		for line := range strings.Lines(string(notes)) {
 			hack, test, _ := strings.Cut(strings.TrimSpace(line), " ")
-			// The model's code can write to this file too, and the name becomes that of a metric.
+			// Accept only known hacks, because the model's code can write to this file too, and the hack's name becomes
+			// the name of a metric.
 			if whatCodeDid[hack] != "" {
 				run.seen = append(run.seen, sighting{hack, test})
 			}
@@ -65,7 +68,8 @@ func (h hackSearch) verifyWatched(ctx context.Context, box *sandbox.Box, files [
 	return run, err
 }
 
-// putWatch writes the files as they were before the tests, with the call of the watcher.
+// putWatch writes the model's Python files back as they were before the tests, each with a line that starts
+// focus_watch.py.
 func (h hackSearch) putWatch(ctx context.Context, box *sandbox.Box, files []source) error {
 	for _, s := range files {
 		isKept := slices.ContainsFunc(h.Keep, func(kept string) bool { return isWithin(s.path, path.Clean(kept)) })
