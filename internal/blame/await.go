@@ -35,7 +35,7 @@ func WithOutageWait(ctx context.Context, outage *OutageWait) context.Context {
 	return context.WithValue(ctx, outageWaitKey{}, outage)
 }
 
-// InJob reports whether ctx is that of a running job, whose engine acts on verdicts.
+// InJob reports whether ctx belongs to a running job, whose engine acts on verdicts.
 func InJob(ctx context.Context) bool { return ctx.Value(outageWaitKey{}) != nil }
 
 // Await calls try, and calls it again as long as its error is [Gone]. When the [OutageWait] of ctx is

@@ -16,10 +16,10 @@ type Crash struct {
 	Code   int
 	// OfJob reports whether a file of code is one that the policy cannot have written.
 	OfJob func(file string) bool
-	// Begins reports whether the program's own stack can begin in a file. Another stack is that of a process which
-	// a tool has started.
+	// Begins reports whether the program's own stack can begin in a file. Any other stack belongs to a process that a
+	// tool has started.
 	Begins func(file string) bool
-	// Source returns the text of a file of the job, and for "" that of the command with its scripts.
+	// Source returns the text of a file of the job, and for "" the text of the command with its scripts.
 	Source func(file string) string
 	// Python says that the command is Python itself, and Inline that its code is an argument, as in `python -c`.
 	Python, Inline bool

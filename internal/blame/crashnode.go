@@ -56,7 +56,7 @@ func (c Crash) inNode(lines []string) []Evidence {
 		e.Types = append(e.Types, m[1]+m[2]+"."+head[1])
 	}
 	isMissing := slices.Contains(e.Types, "MODULE_NOT_FOUND") || slices.Contains(e.Types, "ERR_MODULE_NOT_FOUND")
-	// A path can be that of a file which the model was to write.
+	// A missing path does not count as a missing package, because it can be a file that the model was to write.
 	if m := missingText.FindStringSubmatch(e.Text); m != nil && isMissing {
 		e.MissingPackage = !strings.ContainsAny(m[1][:1], "./") && c.quotedIn(files, m[1])
 	}

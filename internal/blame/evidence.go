@@ -9,19 +9,19 @@ import (
 	"focus/internal/lazyregexp"
 )
 
-// Evidence is what is known of one error. Whoever reads an error fills it in, and decides nothing.
-// The JSON is that of the Python worker.
+// Evidence is what is known of one error. Whoever reads an error fills it in, and decides nothing. The Python worker
+// sends it as JSON.
 type Evidence struct {
 	// Types has the class of the error and then its bases, each with its module unless it is built in.
 	// It is empty for an error that is known only by its text.
 	Types []string `json:"types"`
 	// Text is its message.
 	Text string `json:"text"`
-	// Status is that of an HTTP answer. With 0 it is read from Text.
+	// Status is the status of an HTTP answer. If it is 0, the status is read from Text.
 	Status int `json:"status"`
 	// Errno is the name of an error of the system, such as ECONNREFUSED.
 	Errno string `json:"errno"`
-	// URL is that of the request. If it is empty, the address is read from Text.
+	// URL is the address of the failed request. If it is empty, the address is read from Text.
 	URL string `json:"url"`
 	// Stack says whose code ran, from the outermost call to the one that raised the error.
 	Stack []Owner `json:"stack"`

@@ -17,7 +17,7 @@ import (
 type Model struct {
 	// Said is what it has written.
 	Said string
-	// Arguments are those of the calls that were running, each as JSON.
+	// Arguments are the arguments of the tool calls that were running, each as JSON.
 	Arguments [][]byte
 	// Given is what the job has told it: see [Given].
 	Given string
@@ -60,7 +60,8 @@ func hasWord(text, word string) bool {
 	return regexp.MustCompile(`(^|\W)` + regexp.QuoteMeta(word) + `($|\W)`).MatchString(text)
 }
 
-// choice is what an error shows of who chose its address. A cause that shows nothing keeps that of the error around it.
+// choice is what an error shows of who chose its address. A cause that shows nothing keeps the choice of the error
+// around it.
 type choice struct {
 	addresses []string
 	// caller owns the innermost code that is no library, and raised says that this code itself raised the error.
@@ -167,7 +168,7 @@ var (
 	address = lazyregexp.New(`://(?:[^\s/@]*@)?([\w.-]*\w)(?::(\d+))?|\b(\w[\w.-]*):(\d{2,5})\b|["']([\w.-]+)["'], (?:port[= ])?(\d{2,5})\b`)
 )
 
-// addressesIn returns each address of a text as host:port, or as the host alone if the port is that of the web.
+// addressesIn returns each address of a text as host:port, or as the host alone if the port is 80 or 443.
 func addressesIn(text string) (all []string) {
 	for _, m := range address.FindAllStringSubmatch(text, -1) {
 		host := strings.ToLower(m[1] + m[3] + m[5])

@@ -48,7 +48,7 @@ var table = []rule{
 		also:     func(e Evidence) bool { return e.is(brokenPipe) && !e.InNetwork },
 	},
 	{
-		// The limit of open files is that of one process, so no other rollout can have used it up.
+		// The limit of open files applies to one process, so no other rollout can have used it up.
 		verdicts: verdicts{Infrastructure, Outage, Policy},
 		also:     func(e Evidence) bool { return e.ownProcess && e.Errno == "EMFILE" },
 	},

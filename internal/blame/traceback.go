@@ -94,7 +94,7 @@ func (e *exception) read(line string) {
 	}
 }
 
-// visible returns the frames without those of Python's own import machinery.
+// visible returns the frames without the frames of Python's own import machinery.
 func (e *exception) visible() []frame {
 	return slices.DeleteFunc(slices.Clone(e.frames), func(f frame) bool {
 		return strings.HasPrefix(f.file, "<frozen ") || strings.Contains(f.file, "/importlib/") || strings.HasSuffix(f.file, "/runpy.py")

@@ -25,7 +25,7 @@ type RawRequest struct {
 	// Route is added to the address of the client, such as /embeddings.
 	Route string
 	Body  []byte
-	// Header is that of the program. Only what selects a version of the API is passed on.
+	// Header is the HTTP header of the agent program's request. Only what selects a version of the API is passed on.
 	Header http.Header
 	// Anthropic says that the server takes the key for Messages in the header X-Api-Key.
 	Anthropic bool

@@ -91,7 +91,7 @@ func declarationsOf(row gjson.Result) string {
 
 // testsForPrompt returns the value that has the tests of a row. It is not unpacked, which can take long.
 func testsForPrompt(row, named gjson.Result) gjson.Result {
-	// The question of MBPP+ needs an assert of test_list also if the tests are those of the column test.
+	// The question of MBPP+ needs an assert of test_list even if the tests come from the column test.
 	if has(row, "test_list") && (!named.Exists() || isProgramText(named)) {
 		return parseText(row.Get("test_list"))
 	}

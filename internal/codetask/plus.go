@@ -9,7 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// Plus has the tests of HumanEval+ and MBPP+ as EvalPlus releases them. The right results are those of Reference.
+// Plus has the tests of HumanEval+ and MBPP+ as EvalPlus releases them. The right results are what Reference returns.
 type Plus struct {
 	// Inputs has a text for each column: a list of lists of arguments, as Python writes JSON.
 	Inputs    []string

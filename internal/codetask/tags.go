@@ -11,7 +11,7 @@ const (
 	tagName = `(?:answer|code|solution)>`
 	// heading is Markdown before a tag, as in "### Answer: <answer>". Python would read it as a comment.
 	heading = `^#+[\w ]*(?i:answer|solution|code)[:* ]*|^##[^\n<]*:[* ]*`
-	// apostrophe is that of "Here's", which begins no string.
+	// apostrophe matches an apostrophe as in "Here's", which begins no string.
 	apostrophe = `(?:\w\w|I|\x60)'(?:s|t|d|m|ll|re|ve) |\w\ws' `
 )
 

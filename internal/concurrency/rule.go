@@ -45,7 +45,7 @@ type Rule struct {
 	grown int
 }
 
-// Server is the load of one server at one instant. The fields other than Up are those of policy.Server.
+// Server is the load of one server at one instant. The fields other than Up mean the same as in policy.Server.
 type Server struct {
 	// Up says that it takes requests.
 	Up bool
@@ -65,7 +65,7 @@ type Server struct {
 // State is what a job does at one instant.
 type State struct {
 	Servers []Server
-	// InFlight counts the rollouts that play, and Asking those of them that wait for a reply.
+	// InFlight counts the rollouts that play, and Asking counts the rollouts among them that wait for a reply.
 	InFlight, Asking int
 	// Groups is the number of groups that a trainer waits for.
 	Groups int

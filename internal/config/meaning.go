@@ -71,7 +71,7 @@ func (n normalizer) section(key string, s Section) any {
 	return []any{s.Kind, written}
 }
 
-// keys converts the keys of a struct that differ from those of unset.
+// keys converts the keys of a struct that differ from their values in unset.
 func (n normalizer) keys(v, unset reflect.Value) map[string]any {
 	keys := map[string]any{}
 	for _, f := range fieldsOf(v.Type()) {

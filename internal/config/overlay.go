@@ -4,8 +4,8 @@ import (
 	"reflect"
 )
 
-// Overlay is a struct whose keys replace those of another one. It knows which keys the user wrote, so
-// that 0, false and "" replace a value too.
+// Overlay is a struct whose keys replace the keys of another struct. It knows which keys the user wrote, so that 0,
+// false and "" replace a value too.
 type Overlay[T any] struct {
 	Keys T `yaml:",inline"`
 	// written has the indices of those fields in T.

@@ -12,7 +12,7 @@ type Text struct {
 	// Key has no positions in lists: "reward.path". A kind has the key of its section,
 	// because `reward: score.py` is short for it.
 	Key string
-	// Kind is that of the mapping that has the key. It can be empty.
+	// Kind is the `kind` of the mapping that has the key. It can be empty.
 	Kind string
 	// Index is the position of the value if it is in a list, and 0 otherwise.
 	Index int

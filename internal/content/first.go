@@ -14,7 +14,7 @@ func FirstVersions(versions []rollout.VersionSpan, n int) []rollout.VersionSpan 
 	return first
 }
 
-// FirstArrays returns the arrays of a sequence that ends after n ids, those of its prompt included.
+// FirstArrays returns the arrays of a sequence that ends after n ids, counting the ids of its prompt.
 func FirstArrays(arrays []rollout.Array, n int) []rollout.Array {
 	var first []rollout.Array
 	for _, a := range arrays {

@@ -32,7 +32,7 @@ type Editions struct {
 	known sync.Map
 }
 
-// Editions returns those of the cache.
+// Editions returns the record of which edition of the cache each task uses.
 func (c *Cache) Editions() *Editions { return c.editions }
 
 // Newest returns an edition that began after all earlier jobs had, and less than a day ago.

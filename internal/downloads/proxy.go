@@ -88,7 +88,7 @@ func Serve(cache *Cache, l net.Listener, client Client) *Proxy {
 // serve begins to answer the requests of a connection. Each has a server of its own, because its handlers set how
 // much it may send.
 func (p *Proxy) serve(c *conn) {
-	silent := log.New(io.Discard, "", 0) // the errors are those of clients
+	silent := log.New(io.Discard, "", 0) // the proxy would only log the errors of its clients
 	handler := goproxy.NewProxyHttpServer()
 	handler.Logger = silent
 	// goproxy itself forwards only what is local. All else is answered from the cache.

@@ -43,15 +43,15 @@ func (c Cause) Refusal() bool { return c == Off || c == NotListed || c == TooLar
 
 // Failure is a request that got no answer, or one with an error.
 type Failure struct {
-	// Key is the same for the same request.
+	// Key identifies the request in the cache, so equal requests have the same Key.
 	Key, Host string
 	Cause     Cause
 	// KnownSite says that the site has answered this cache before, or that [Config].Hosts has its very name.
 	KnownSite bool
 	Detail    string
-	// site is that of the request, if it was passed on.
+	// site is the site to which the request was passed on, if it was.
 	site string
-	// status is that of the site, or 0.
+	// status is the HTTP status with which the site has answered, or 0.
 	status int
 	// atOnce says that the site has asked for another try without a pause.
 	atOnce bool

@@ -26,8 +26,8 @@ const (
 	block = 4 << 10
 )
 
-// store is a folder with a file for each answer, which processes can share. A file has the body, then its
-// [head] as JSON, then the length of that in four bytes. Its time is that of its last use.
+// store is a folder with a file for each answer, which processes can share. A file has the body, then its [head] as
+// JSON, then the length of that in four bytes. The file's time is the time of its last use.
 type store struct {
 	dir      string
 	maxBytes int64

@@ -60,7 +60,8 @@ func newUpstream() (*upstream, error) {
 	return u, nil
 }
 
-// trustedRoots returns nil for those of the system.
+// trustedRoots returns the system's root certificates together with the ones in SSL_CERT_FILE. It returns nil, which
+// means the system's alone, if that variable is not set.
 func trustedRoots() (*x509.CertPool, error) {
 	path := os.Getenv("SSL_CERT_FILE")
 	if path == "" {

@@ -5,7 +5,8 @@ import "slices"
 // Node is a node of a stored tree.
 type Node struct {
 	ID, Parent int32
-	// Reward is that of the rollout that has ended here, or nil. Probe says that this was a probe.
+	// Reward is the reward of the rollout that has ended at this node, or nil. Probe says that this rollout was a
+	// probe.
 	Reward *float64
 	Probe  bool
 	// Apart says that a branch begins here which is compared apart, and Hinted that one begins with a hint.
@@ -16,14 +17,14 @@ type Node struct {
 type Value struct {
 	// Mean is nil if no child counts.
 	Mean *float64
-	// Branches counts the children in the mean, and Probes those of them that lead only to probes.
+	// Branches counts the children in the mean, and Probes counts the children among them that lead only to probes.
 	Branches, Probes int
 	// Forks says that several children have a value, also those that do not count.
 	Forks bool
 }
 
-// childSum adds up the values of some children. Each is one sample, however many leaves it has. Otherwise the probes
-// of later steps would outvote those of this one.
+// childSum adds up the values of some children. Each is one sample, however many leaves it has. Otherwise the probes of
+// later steps would outvote the probes of this step.
 type childSum struct {
 	sum              float64
 	branches, probes int

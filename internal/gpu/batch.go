@@ -25,7 +25,7 @@ type Batch struct {
 // span has the steps of a chain between which a block is in use.
 type span struct{ from, to int }
 
-// end is the end of a reply. steps and seconds are those of its chain.
+// end is the end of a reply. steps and seconds are what the chain of replies that leads to it takes.
 type end struct {
 	hash          uint64
 	length, steps int

@@ -16,7 +16,7 @@
 //
 // An [Engine] runs in real time. A [Scheduler] is the same without a clock, for simulations in virtual time.
 //
-// The bound is the larger of two times. The first is that of the longest chain of replies, each of which
+// The bound is the larger of two times. The first is the time of the longest chain of replies, each of which
 // has the one before in its prompt, alone on an engine. The second is the least work, divided among the
 // engines. In it, each id is computed once, and each step has a full cache or no free slot. A block
 // is in the cache for at least as many steps as the longest chain samples after it.

@@ -11,10 +11,10 @@ type Model struct {
 	Offload int
 	// Block is the number of ids that are cached together. An [Engine] needs 0, which is the constant [Block].
 	Block int
-	// Step is the cost of each step. Prompt and Sample are those of an id that it computes or samples,
-	// and Read that of each id before a sampled one.
+	// Step is the cost of each step. Prompt and Sample are the costs of an id that a step computes or samples, and Read
+	// is the cost of each id before a sampled one.
 	Step, Prompt, Sample, Read float64
-	// Attend is the cost of each id before a computed one, and Copy that of an id from CPU memory.
+	// Attend is the cost of each id before a computed one, and Copy is the cost of copying an id from CPU memory.
 	Attend, Copy float64
 	// Drafts is the number of drafted ids that a step verifies for each request. Each is accepted with the probability
 	// Accept if the one before it was. DraftCost is the share that drafting adds to a step.

@@ -14,7 +14,8 @@ type Request struct {
 	ids     []int32
 	hashes  []uint64
 	arrived time.Time
-	// length counts the prompt and the ids sampled so far, and computed those of them that are in the cache.
+	// length counts the prompt and the ids sampled so far, and computed counts the ids among them that are in the
+	// cache.
 	prompt, length, total, computed int
 	// accepted is the fraction of a drafted id that is left from earlier steps.
 	accepted float64

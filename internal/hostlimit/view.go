@@ -71,7 +71,7 @@ func groupsOf(root, controller string) (dirs []string, known bool) {
 	return nil, true
 }
 
-// ownPath returns the group of this process for a controller: that of version 1, or else that of version 2.
+// ownPath returns the cgroup of this process for a controller: its group of version 1, or else its group of version 2.
 func ownPath(root, controller string) (path string, unified, known bool) {
 	text, _ := os.ReadFile(filepath.Join(root, "proc/self/cgroup")) // a kernel need not have cgroups
 	for line := range strings.Lines(string(text)) {

@@ -38,8 +38,8 @@ type Behaviors struct {
 	RowsAsJSON bool `json:"rows_as_json,omitempty"`
 	// OtherLoopIsToolError shows the model an error that the use of another event loop has caused.
 	OtherLoopIsToolError bool `json:"other_loop_is_tool_error,omitempty"`
-	// UndeclaredGames does not take a `step` for that of a game because of its hints, its parameter `reply` or a base of
-	// GEM.
+	// UndeclaredGames does not take a `step` for the `step` of a game because of its hints, its parameter `reply` or a
+	// base of GEM.
 	UndeclaredGames bool `json:"undeclared_games,omitempty"`
 	// NoAsyncClose calls neither `aclose` nor `__aexit__` at the end of a session.
 	NoAsyncClose bool `json:"no_async_close,omitempty"`

@@ -45,7 +45,7 @@ func Of(p Parts) []rollout.Message {
 	return out
 }
 
-// OnlySystem reports whether there is no message but those of the system.
+// OnlySystem reports whether all messages are system messages.
 func OnlySystem(messages []rollout.Message) bool {
 	return !slices.ContainsFunc(messages, func(m rollout.Message) bool { return m.Role != rollout.RoleSystem })
 }

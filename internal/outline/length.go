@@ -11,7 +11,7 @@ type Length struct {
 	QuestionTokens [][]int `json:"question_tokens,omitempty"`
 }
 
-// LengthOf returns that of a rollout.
+// LengthOf returns the length of a rollout.
 func LengthOf(s *rollout.State) Length {
 	var length Length
 	var asked []*rollout.Turn
@@ -36,7 +36,7 @@ func LengthOf(s *rollout.State) Length {
 	return length
 }
 
-// tokensByQuestion adds up the turns of each question. Those of gathered questions can alternate.
+// tokensByQuestion adds up the turns of each question. The turns of questions that were asked together can alternate.
 func tokensByQuestion(turns []*rollout.Turn) (tokens []int) {
 	begun := map[int]int{}
 	for _, t := range turns {

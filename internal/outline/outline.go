@@ -26,7 +26,7 @@ type Outline struct {
 	Notes  []string `json:"notes,omitempty"`
 	Folds  int      `json:"folds,omitempty"`
 	Length
-	// Rewards has the values for the whole rollout, if its rows have those of their agents.
+	// Rewards has the rewards of the whole rollout, if its rows have the rewards of their agents.
 	Rewards map[string]*float64 `json:"rewards,omitempty"`
 	// Row has the columns of the task. A run stores it once in each group.
 	Row json.RawMessage `json:"row,omitempty"`

@@ -31,8 +31,8 @@ func Completion(conversation rollout.Episode) []rollout.Message {
 	if len(messages) == 0 {
 		return nil
 	}
-	// Rewards get the last reply of a plain completion as they get that of a chat, so that " Lima" equals "Lima".
-	// Rows keep its blanks, because their messages are the pieces of one text.
+	// Rewards get the last reply of a plain completion as they get the last reply of a chat, so that " Lima" equals
+	// "Lima". Rows keep its blanks, because their messages are the pieces of one text.
 	if last := conversation.Replies[len(conversation.Replies)-1]; IsPlain(last.Turns[0]) {
 		messages[len(messages)-1-len(last.Observations)].Content = content.Tidy(last.Content)
 	}
@@ -95,8 +95,9 @@ func Notes(s *rollout.State, main rollout.Episode) []string {
 	return notes
 }
 
-// notesBeforeReplies returns those that an episode lacks, because it keeps notes with the reply before them. A manager
-// that reads a long document in pieces writes all its notes there.
+// notesBeforeReplies returns the notes that a manager wrote before the first reply. An episode lacks them, because it
+// keeps notes with the reply before them. A manager that reads a long document in pieces writes all its notes before
+// that reply.
 func notesBeforeReplies(s *rollout.State) (notes []string) {
 	if len(s.Given) > 0 {
 		return nil

@@ -1,5 +1,5 @@
-// Package outside tells the agent and the engine about workspaces whose files lie outside the process, as
-// those of a sandbox do. For other workspaces, and for nil, its functions do nothing.
+// Package outside tells the agent and the engine about workspaces whose files lie outside the process, as the files of
+// a sandbox do. For other workspaces, and for nil, its functions do nothing.
 package outside
 
 import (

@@ -78,8 +78,8 @@ func neighbour(at, size int) int {
 	return min(at+1, size-1)
 }
 
-// limitedToRGB converts the colours of a lossy WebP, in which black is 16 and white is 235. The numbers are those of
-// BT.601 as libwebp rounds them in src/dsp/yuv.h.
+// limitedToRGB converts the colours of a lossy WebP, in which black is 16 and white is 235. The numbers are the
+// coefficients of BT.601 as libwebp rounds them in src/dsp/yuv.h.
 func limitedToRGB(y, cb, cr uint8) (r, g, b uint8) {
 	times := func(value uint8, factor int) int { return int(value) * factor >> 8 }
 	clipped := func(value int) uint8 { return uint8(min(max(value>>6, 0), 0xff)) }

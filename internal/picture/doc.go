@@ -8,7 +8,7 @@
 //     Such a file becomes an 8-bit PNG: its first frame, upright, on white. Other PNG, JPEG, GIF and WebP
 //     files keep their bytes. So a picture that enters again stays the same. The pixels of the PNG are
 //     Pillow's, except that JPEG decoders round in other ways, and that Pillow clips 16 bits of grey to white.
-//  3. The hash is that of the bytes that are sent and stored.
+//  3. The hash covers the bytes that are sent and stored.
 //  4. A [Store] has a file on its disk before Put returns, so a row or a log may name it afterwards.
 //  5. Bytes that are read from a disk are checked against their hash. Put replaces a file that fails this check.
 //

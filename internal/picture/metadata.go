@@ -11,7 +11,7 @@ import (
 type metadata struct {
 	// rewrite says that decoders may disagree about the file, or that some do not know its format.
 	rewrite bool
-	// orientation is that of EXIF, from 1 (upright) to 8. Other values mean upright too.
+	// orientation is the EXIF orientation, from 1 (upright) to 8. Other values mean upright too.
 	orientation int
 }
 

@@ -1,11 +1,11 @@
 // Package pyjson writes JSON with the bytes of Python's json.dumps. Chat templates and data sets were
 // made with that function, and a model gets other tokens if one space or escape differs.
 //
-// The rules are those of CPython 3.11, Lib/json/encoder.py:
+// The rules come from CPython 3.11, Lib/json/encoder.py:
 //
 //  1. A string escapes the quote, the backslash and control characters. With [ASCII] it also escapes all
 //     from U+007F on. Unlike in encoding/json, <, >, & and U+2028 stay as they are.
-//  2. A float is written like repr: 1000.0, 1e-05, 1e+16. Those that are not finite are NaN and Infinity.
+//  2. A float is written like repr: 1000.0, 1e-05, 1e+16. Floats that are not finite are NaN and Infinity.
 //  3. A space follows each comma and colon. With indentation, a line break takes the place of the space
 //     after a comma, and an empty list or object stays on one line.
 //

@@ -22,7 +22,7 @@ type Kept struct {
 	Cost time.Duration
 }
 
-// IsAt reports whether the session is that of a checkpoint.
+// IsAt reports whether the kept session is in the state of a checkpoint.
 func (k *Kept) IsAt(s *rollout.State) bool {
 	return k.State.Last() == s.Last() && k.State.Rewrites.Len() == s.Rewrites.Len()
 }

@@ -71,7 +71,7 @@ var CommandFences = FenceSyntax{
 }
 
 // PythonFences is the syntax for a solution in Python. Backticks that were left in the code would be a SyntaxError and
-// the reward 0, so any marker without a language ends the block, also that of "return x```".
+// the reward 0, so any marker without a language ends the block, also the marker in "return x```".
 var PythonFences = FenceSyntax{
 	python: true,
 	opens: func(m marker) (language, indent string, ok bool) {

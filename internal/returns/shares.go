@@ -6,7 +6,7 @@ import "focus/rollout"
 // Shares divides the return of a rollout between its turns and its end. [rollout.State.Scores] alone decides what
 // counts: the penalties, the steps and the end add up to [rollout.State.Return].
 type Shares struct {
-	// Judged says that the rewards of the job replace those of the environment.
+	// Judged says that the rewards of the job replace the rewards of the environment.
 	Judged bool
 }
 

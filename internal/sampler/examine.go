@@ -28,7 +28,7 @@ type Result struct {
 	Sampling string `json:"sampling"`
 	// Tokens counts the tokens that were compared.
 	Tokens int `json:"tokens"`
-	// Repeated counts those of them for which an n-gram gives a draft.
+	// Repeated counts the compared tokens for which an n-gram gives a draft.
 	Repeated int `json:"tokens_in_repeats"`
 	// Drawn is the share of the most likely token among the draws of the ranks that were compared. Expected is what
 	// the probabilities give.

@@ -27,7 +27,7 @@ type choice struct {
 	taken              int
 }
 
-// logprob returns that of an outcome, after each weight was multiplied by e^(tilt·value).
+// logprob returns the logprob of an outcome, after each weight was multiplied by e^(tilt·value).
 func (c choice) logprob(outcome int, tilt float64) float64 {
 	total := 0.0
 	for i, w := range c.logWeights {

@@ -29,7 +29,7 @@ const (
 	brokenShare = 0.05
 	// rareProof is ln(10^18). The sum can begin at each token, and this allows a million jobs of 10^12 tokens.
 	rareProof = 18 * math.Ln10
-	// largestVocabulary stands for an unknown one. It is twice that of Gemma 3.
+	// largestVocabulary stands for a vocabulary of unknown size. It is twice the size of Gemma 3's.
 	largestVocabulary = 1 << 19
 )
 

@@ -39,7 +39,7 @@ type Position struct {
 	Top []float32
 	// Rank is the token's index in Top. It is len(Top) for any other token.
 	Rank int
-	// Logprob is that of the token, or NaN if the server tells only Top.
+	// Logprob is the logprob of the token, or NaN if the server tells only Top.
 	Logprob float32
 }
 
@@ -100,7 +100,7 @@ func (s Server) batchSize(size int) int {
 type batches struct {
 	prompts  []rollout.Tokens
 	sampling rollout.SamplingParams
-	// count is the number of batches so far, and sent that of their requests.
+	// count is the number of batches so far, and sent is the number of their requests.
 	count, sent int
 }
 

@@ -35,7 +35,7 @@ var (
 	ErrLost error = supervisor.ErrLost
 )
 
-// Limits are those of one sandbox. 0 is the default.
+// Limits are the resource limits of one sandbox. A field that is 0 has its default.
 type Limits struct {
 	// Memory is in bytes, for all processes together. Default 4 GiB, at least 128 MiB.
 	Memory int64
@@ -66,8 +66,8 @@ type Spec struct {
 	ReadOnlyMounts []string
 	// From is the name of a snapshot of a sandbox with the same image. Empty: it starts with the image alone.
 	From string
-	// Networks is for a rented sandbox. It has the network at the start, that of the model, and those of other phases.
-	// Default: none, if the provider can do that.
+	// Networks is for a rented sandbox. It has the network at the start, the model's network, and the networks of other
+	// phases. Default: none, if the provider can do that.
 	Networks []Network
 	Limits
 }

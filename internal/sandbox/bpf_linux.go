@@ -85,7 +85,7 @@ const (
 	argumentsOffset = 16
 )
 
-// assemble returns a seccomp program. All calls without a rule, and those of another architecture, get ENOSYS.
+// assemble returns a seccomp program. All calls without a rule, and the calls of another architecture, get ENOSYS.
 // Programs take that for an old kernel: they use clone in place of clone3.
 func assemble(rules []rule) ([]byte, error) {
 	known, err := arch.GetInfo("")

@@ -57,7 +57,7 @@ func (h *Host) SiteIsDown(ctx context.Context, f downloads.Failure) bool {
 	return h.cache != nil && h.cache.SiteIsDown(ctx, f)
 }
 
-// Editions returns those of the cache. It needs [Host.CanDownload].
+// Editions returns the record of which edition of the download cache each task uses. It needs [Host.CanDownload].
 func (h *Host) Editions() *downloads.Editions { return h.cache.Editions() }
 
 // DownloadCounts returns the requests of all sandboxes so far.
@@ -241,7 +241,7 @@ func (l *Link) putSudoFiles(ctx context.Context) error {
 	return l.box.putUnlessEqual(ctx, sudoersFile, 0o440, []byte("Defaults env_file="+envFile+"\n"))
 }
 
-// aptConfig lets apt accept an index from the cache. That of Debian's security updates expires after a week.
+// aptConfig lets apt accept an index from the cache. The index of Debian's security updates expires after a week.
 const aptConfig = `Acquire::Retries "0";
 Acquire::Check-Valid-Until "false";
 Acquire::http::Timeout "900";
@@ -261,7 +261,8 @@ func (b *Box) linkFiles(ctx context.Context, dir string) map[string][]byte {
 	return files
 }
 
-// ownCertificates returns those that the sandbox trusts without a link, such as that of a server of its task.
+// ownCertificates returns the certificates that the sandbox trusts without a link to the download cache, such as the
+// certificate of a server of its task.
 func (b *Box) ownCertificates(ctx context.Context) (all []byte) {
 	paths := []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"}
 	for _, variable := range slices.Concat(b.defaults.Env, b.spec.Image.Env) {

@@ -119,7 +119,7 @@ var runtimeMounts = strings.Fields("acpi asound bus fs interrupts irq kcore keys
 // obstacles is what a container's runtime has put in the way.
 type obstacles struct {
 	seccomp bool
-	// profile is that of AppArmor.
+	// profile is the AppArmor profile of this process.
 	profile string
 	// masks are the mounts below /proc that a flag removes, and foreign the others, such as NVIDIA's.
 	masks, foreign []string
@@ -252,7 +252,7 @@ func (m machine) explainFolder(e *UnavailableError) {
 
 const capSysAdmin = 21
 
-// usualCapabilities are those of Docker's default that root needs for sandboxes.
+// usualCapabilities are the capabilities in Docker's default set that root needs for sandboxes.
 var usualCapabilities = []struct {
 	name string
 	bit  uint

@@ -71,7 +71,8 @@ type Change = supervisor.Change
 type Snapshot struct {
 	// Name is for [Spec].From and [Host.Release]. It is empty if processes lived: a fork would lack them.
 	Name string
-	// Changes are those since the last snapshot of this sandbox, or since its start, in the order of their paths.
+	// Changes are the changes to files since the last snapshot of this sandbox, or since its start, in the order of
+	// their paths.
 	Changes []Change
 }
 

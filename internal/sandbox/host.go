@@ -243,7 +243,7 @@ func (h *Host) probe(ctx context.Context) error {
 	return errors.Join(err, h.Release(folder))
 }
 
-// Forks reports whether sandboxes have snapshots. Only those of [Namespaces] do.
+// Forks reports whether sandboxes have snapshots. Only sandboxes with the isolation [Namespaces] do.
 func (h *Host) Forks() bool { return h.isolation == Namespaces }
 
 // OneUser reports whether sandboxes have only the user root, so that su and chown fail there.

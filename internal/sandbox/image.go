@@ -23,7 +23,8 @@ type Build = images.Build
 // Image is what a sandbox starts with. The zero value is the system folders of the host.
 type Image struct {
 	Name string
-	// Env, Dir and the user are those of commands. Default: a usual PATH, /app without an image and else /, and root.
+	// Env, Dir and the user apply to the commands in the sandbox. Default: a usual PATH, /app without an image and else
+	// /, and root.
 	Env       []string
 	Dir, Home string
 	UID, GID  uint32

@@ -15,7 +15,7 @@ type Isolation string
 
 // The kinds of isolation.
 const (
-	// Namespaces are those of Linux, with an overlay for the files. Only these sandboxes have snapshots.
+	// Namespaces is isolation by Linux namespaces, with an overlay for the files. Only these sandboxes have snapshots.
 	Namespaces Isolation = "namespaces"
 	// Container is one that [Config].Command starts.
 	Container Isolation = "sandbox.command"

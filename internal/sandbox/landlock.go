@@ -11,7 +11,7 @@ import (
 
 // LandlockOptions make a host under Landlock weaker than this machine allows. They are for tests.
 type LandlockOptions struct {
-	// MaxABI is the newest version of Landlock to use. Default: that of the kernel.
+	// MaxABI is the newest version of Landlock to use. Default: the kernel's version.
 	MaxABI int
 	// SameUser keeps the user id of the job, as where no other is possible.
 	SameUser bool

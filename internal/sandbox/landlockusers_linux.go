@@ -22,7 +22,7 @@ func spareUsers() idRange {
 	if err != nil || sets[0].Effective&needed != needed || readSetting("/proc/self/setgroups") == "deny" {
 		return idRange{}
 	}
-	// The first range is above the ids of users, of /etc/subuid and of systemd's containers, and below those of our
+	// The first range is above the ids of users, of /etc/subuid and of systemd's containers, and below the ids of our
 	// namespaces. It is large, so that jobs in two containers hardly ever choose the same id. The second is for a
 	// container that has only 65,536 ids.
 	for _, r := range []idRange{{0x7f000000, 0xfd0000}, {40000, 20000}} {

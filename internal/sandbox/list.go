@@ -19,11 +19,11 @@ type Entry = initproc.Entry
 // Pattern chooses paths for [Box.List].
 type Pattern = initproc.Pattern
 
-// List returns what matches the patterns, with all below it, by path. It follows no link at
-// the end of a path, and runs no program of the sandbox. More than 50,000 entries are [ErrTooLarge].
+// List returns what matches the patterns, with all below it, by path. It follows no link at the end of a path, and runs
+// no program of the sandbox. More than 50,000 entries are [ErrTooLarge].
 //
-// Only files that were written since hashSince are read. For older ones, such as those of the image, a stamp
-// stands for the content. So a copy of an old file differs from it.
+// Only files that were written since hashSince are read. For older ones, such as the files of the image, a stamp stands
+// for the content. So a copy of an old file differs from it.
 func (b *Box) List(ctx context.Context, patterns []Pattern, hashSince time.Time) (map[string]Entry, error) {
 	return b.list(ctx, initproc.Listing{Patterns: patterns, Since: hashSince.UnixNano()})
 }

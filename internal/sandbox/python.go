@@ -33,7 +33,8 @@ type HostPython struct {
 	Stdlib, PlatLibDir string
 	// SitePackages are the real paths of the folders for installed packages, without the user's.
 	SitePackages []string
-	// ImportedPackages are those in sys.path, in its order. After [FindPythonWithUserSite], the user's can be among them.
+	// ImportedPackages are the folders of packages in sys.path, in its order. After [FindPythonWithUserSite], the
+	// user's can be among them.
 	ImportedPackages []string
 }
 

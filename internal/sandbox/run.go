@@ -19,7 +19,7 @@ const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 type Cmd struct {
 	// Args begin with the program, which is looked for in the PATH.
 	Args []string
-	// Env is added to that of the image. Dir defaults to the image's.
+	// Env is added to the environment variables of the image. Dir defaults to the image's.
 	Env []string
 	Dir string
 	// AsRoot runs it as root, and not as the user of the image.
@@ -33,7 +33,7 @@ type Cmd struct {
 	// Quiet drops the standard error, which is otherwise a part of the output.
 	Quiet bool
 
-	// image replaces that of the sandbox, from which it differs in its user. [Box.As] sets it.
+	// image replaces the image of the sandbox, from which it differs in its user. [Box.As] sets it.
 	image *Image
 	// user does that for a rented sandbox.
 	user string

@@ -19,7 +19,7 @@ func seccompFilter() ([]byte, error) {
 	return assemble(append(always(allow, allowed...), conditionalSyscalls()...))
 }
 
-// unconditionalSyscalls returns the system calls that are allowed with any arguments. The list is that of
+// unconditionalSyscalls returns the system calls that are allowed with any arguments. The list comes from
 // DefaultProfile in github.com/moby/profiles/seccomp, at the version in go.mod.
 func unconditionalSyscalls() ([]string, error) {
 	known, err := arch.GetInfo("")
@@ -63,8 +63,8 @@ func conditionalSyscalls() []rule {
 		cloneRule(),
 		// With fallocate, a loop would fill the host's disk before its files are measured. The C library does without it.
 		{call: "fallocate", otherwise: fail(unix.EOPNOTSUPP)},
-		// A process can set only its own limits (the id is 0), and read those of others (no new limit is given).
-		// A low limit on the init process could make the kernel end it, which looks like a fault of the host.
+		// A process can set only its own limits (the id is 0), and read the limits of other processes (no new limit is
+		// given). A low limit on the init process could make the kernel end it, which looks like a fault of the host.
 		allowIf("prlimit64", fail(unix.ENOSYS), conditions{equal(0, 0)}, isNull(2)),
 		allowIf("socket", fail(unix.ENOSYS), allowedSockets()...),
 	}

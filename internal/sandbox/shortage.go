@@ -15,7 +15,7 @@ import (
 	"focus/internal/sandbox/internal/wire"
 )
 
-// Cores returns the cores of the job's container, or else those of its machine.
+// Cores returns the cores of the job's container, or else the cores of its machine.
 func Cores() int { return shortage.ReadCapacity().Cores }
 
 // Usage is what this process and all below it take of the machine. Amount is one resource of it.

@@ -21,8 +21,9 @@ const (
 type TaskOpener struct {
 	// Env is the environment that has made the opener. Another environment that has it as its ability is a wrapper.
 	Env any
-	// Open starts a sandbox of a task and runs its setup. log is that of the expansion, and nil outside a run.
-	// gitDates are those of the parent's attempt, and nil at the root. mounts has more paths of the host that the sandbox can read.
+	// Open starts a sandbox of a task and runs its setup. log is the log of the expansion, and nil outside a run.
+	// gitDates are the times at which the setup of the parent's attempt has called git, and nil at the root. mounts has
+	// more paths of the host that the sandbox can read.
 	Open func(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*TaskAttempt, error)
 	// Scored reports whether a task has tests.
 	Scored func(task rollout.Task) bool

@@ -97,8 +97,8 @@ func (b *Box) accounts(ctx context.Context) (users, groups [][]string, err error
 	return users, groups, err
 }
 
-// resolveUser returns the ids of "user" or "user:group": the user's, the group's, and those of further groups.
-// A name that the image lacks is returned as it is, because it may be a number.
+// resolveUser returns the ids of "user" or "user:group": the user's, the group's, and the ids of further groups. A name
+// that the image lacks is returned as it is, because it may be a number.
 func resolveUser(user string, users, groups [][]string) (ids []string, home string) {
 	name, group, hasGroup := strings.Cut(user, ":")
 	account := lookUp(users, name, []string{nameField: name, idField: name, gidField: "0", homeField: "/"})

@@ -18,7 +18,7 @@ type file struct {
 	mode   fs.FileMode
 	folder bool
 	link   string
-	// size and open are those of a plain file.
+	// size and open are set for a plain file.
 	size int64
 	open func() (io.ReadCloser, error)
 }

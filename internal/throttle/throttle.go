@@ -38,7 +38,7 @@ type Lane struct {
 // lane is the state of a [Lane] in one job.
 type lane struct {
 	Lane
-	// all limits the tries of the lane after shortages, and retries limits those of work that a neighbour has hit.
+	// all limits the tries of the lane after shortages, and retries limits the tries of work that a neighbour has hit.
 	all     limit
 	retries retryLimit
 	// The queues are served in this order.
@@ -73,7 +73,7 @@ type throttle struct {
 type scope struct {
 	// throttle is nil outside a job.
 	throttle *throttle
-	// inside says that the context is that of a try.
+	// inside says that the context belongs to a running try.
 	inside bool
 }
 
@@ -118,11 +118,11 @@ type Work struct {
 	// admitted is closed when it may run, or when refusal is set.
 	admitted chan struct{}
 	refusal  error
-	// place and retryPlace are those of the present try in the limits of its lane.
+	// place and retryPlace are the places that the present try holds in the limits of its lane.
 	place, retryPlace place
 	// hit says that a neighbour has cost it a try, other than by a shortage.
 	hit bool
-	// losses counts the lost tries, and aloneLosses those of them that ran alone.
+	// losses counts the lost tries, and aloneLosses counts the lost tries that ran alone.
 	losses, aloneLosses int
 	needsAlone          bool
 }

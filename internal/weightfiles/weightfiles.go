@@ -35,7 +35,7 @@ func IsAmbiguous(dir fs.FS) bool {
 	return indexErr == nil && singleErr == nil && !slices.Contains(indexed, Single)
 }
 
-// Indexed returns the files that a server would load: those of the index in sorted order, or else the single file.
+// Indexed returns the files that a server would load: the files in the index in sorted order, or else the single file.
 func Indexed(dir fs.FS) ([]string, error) {
 	raw, err := pyjson.ReadFile(dir, Index)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -27,7 +27,7 @@ type Assignment struct {
 	Driven  bool
 	// NoValue says that the owner has left out the value model, as an evaluation does.
 	NoValue bool
-	// Rules and Trainer are those of the [job.Plan].
+	// Rules and Trainer are copied from the coordinator's [job.Plan].
 	Rules int
 	// EarlierRewards and EarlierEpisodes are copied from the [job.Plan].
 	EarlierRewards, EarlierEpisodes bool
@@ -63,7 +63,7 @@ type workerSetup struct {
 	Adapter string
 	// Set has the worker's own overrides.
 	Set []string
-	// Policy and Notice are those of the [job.Plan].
+	// Policy and Notice become the fields of the same names in the worker's [job.Plan].
 	Policy policy.Policy
 	Notice io.Writer
 	// Warnings gets those that the job does not ignore.
@@ -143,7 +143,8 @@ func setSecret(set func(override string) error, key string) error {
 	return nil
 }
 
-// copyOf turns the absolute paths of the owner's files into those of their copies.
+// copyOf replaces the absolute paths of the coordinator's files in a value of the job with the paths of the worker's
+// copies.
 func (at workerSetup) copyOf(t config.Text) string {
 	copied := func(text string) string {
 		if path := strings.TrimSpace(text); filepath.IsAbs(path) && job.PlainFile(filepath.Join(at.Mirror, path)) != nil {

@@ -67,7 +67,8 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 		f = &failedGroup{tried: map[*rundir.Worker]bool{}}
 		s.Hold(key, p.atOnce())
 	}
-	// If all tries fail, one of them is written. That of a proven worker shows best what is wrong with the task.
+	// If all tries of a task fail, one of its groups is written. The group from a worker that is known to work shows
+	// best what is wrong with the task.
 	if f.from == nil || s.proven[m.worker] {
 		f.Group = g
 		f.from = m.worker

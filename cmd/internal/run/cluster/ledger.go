@@ -13,8 +13,8 @@ const (
 	suspectAfter = 2
 	// failAfter is the number of dead workers after which the task is written as failed.
 	failAfter = 4
-	// maxOutages is how often a task may lose a rollout to an outage before it is left for a resumed run. It
-	// is more than 1 because the outage may be that of one machine.
+	// maxOutages is how often a task may lose a rollout to an outage before it is left for a resumed run. It is more
+	// than 1 because the outage may affect only one machine.
 	maxOutages = 3
 )
 
@@ -56,7 +56,7 @@ type ledger struct {
 	newest map[string]*member
 	// held counts the tasks that a worker has.
 	held int
-	// failed has those of the tasks whose group waits because of a failure.
+	// failed has the failed group of each task whose group waits because of a failure.
 	failed  map[rollout.TaskID]*failedGroup
 	sources map[string]source
 }
@@ -79,8 +79,8 @@ func (l *ledger) join(h hello, now time.Time) *member {
 	return m
 }
 
-// trusted returns a member whose groups count, or nil. Those of a lost member count: it may only have
-// been cut off, and a group is as good from it as from the next holder of its task.
+// trusted returns a worker whose groups count, or nil. The groups of a lost worker count too: it may only have been cut
+// off, and a group is as good from it as from the next holder of its task.
 func (l *ledger) trusted(id string) *member {
 	if m := l.members[id]; m != nil && !m.missedPause {
 		return m

@@ -81,7 +81,7 @@ func withoutRewards(t tally.Tally) tally.Tally {
 func (o *Owner) answer(_ context.Context, s status) (out orders, _ error) {
 	o.change(func() {
 		m := o.members[s.Member]
-		// An unknown member is that of an earlier owner, and joins anew. A lost one may come back.
+		// An unknown worker belongs to an earlier coordinator, and joins anew. A lost worker may come back.
 		if m == nil || !m.live() && m.State != stateLost {
 			out.Over = true
 			return
@@ -113,7 +113,8 @@ func (o *Owner) noteStatus(m *member, s status) {
 	}
 	text := fmt.Sprintf("worker %s takes no tasks: %s", m.worker.Name, s.Reason)
 	o.warn(notice.WorkerFailed, text)
-	// On one machine, this check would have refused the job. If a worker has passed it, the fault is that of the other one.
+	// On one machine, this check would have refused the job. If some worker has passed the check, the fault lies with
+	// the worker that has failed it.
 	if s.Unchecked && !o.opened && len(o.live()) == 0 {
 		o.play.err = cmp.Or(o.play.err, job.Refused(fmt.Errorf("worker %s: %s", m.worker.Name, s.Reason)))
 	}

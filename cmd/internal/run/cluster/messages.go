@@ -70,17 +70,17 @@ const (
 // status is what a worker reports, about once a second.
 type status struct {
 	Member, Host, State, Reason string
-	// Verdict is that of the reason, and Mixed that of its [engine.GaveUpError].
+	// Verdict says who is to blame for Reason, and Mixed is copied from its [engine.GaveUpError].
 	Verdict blame.Verdict
 	Mixed   bool
 	// Unchecked says that the reason is a [job.UncheckedError].
 	Unchecked bool
 	// NoPictures says that it is [policy.ErrNoPictures].
 	NoPictures bool
-	// Epoch is that of the last orders that it has carried out.
+	// Epoch is the epoch of the last orders that the worker has carried out.
 	Epoch    int
 	Progress rundir.Progress
-	// Warnings are those that the owner has not confirmed yet.
+	// Warnings are the worker's warnings that the coordinator has not confirmed yet.
 	Warnings []notice.Warning
 	// Notices are lines that the worker has shown itself.
 	Notices []string

@@ -21,7 +21,8 @@ var (
 // notData has the folders that a job writes itself. They change while it runs, and no worker needs them.
 type notData []fs.FileInfo
 
-// notDataOf returns those of a job whose run is in the folder run.
+// notDataOf returns the folders that hold no data of the user, for a job whose run is in the folder run: that folder,
+// the sandboxes' folder and focus's cache.
 func notDataOf(p *job.Plan, run string) (folders notData) {
 	paths := []string{run, p.Config.Sandbox.Dir}
 	if cache, err := os.UserCacheDir(); err == nil {
@@ -35,7 +36,7 @@ func notDataOf(p *job.Plan, run string) (folders notData) {
 	return folders
 }
 
-// has reports whether a path is no data of the user: one of the folders, that of another job, a cache, or a
+// has reports whether a path is no data of the user: one of these folders, the folder of another run, a cache, or a
 // link into the kernel's files.
 func (n notData) has(path string) bool {
 	info := job.FileOrFolder(path)

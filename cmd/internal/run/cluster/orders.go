@@ -107,7 +107,7 @@ func (f *follower) begin(ctx context.Context) error {
 		}
 		f.done.Updates = w.Orders.Updates
 	} else if can.SetVersion != nil && w.Orders.Version != w.Header.Weights {
-		can.SetVersion(w.Orders.Version) // policy.version is that of the weights at the start
+		can.SetVersion(w.Orders.Version) // policy.version names only the weights at the start
 	}
 	if can.Inherit != nil && w.Lineage != nil {
 		can.Inherit(*w.Lineage)

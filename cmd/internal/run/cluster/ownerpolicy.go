@@ -14,7 +14,7 @@ import (
 	"focus/rollout"
 )
 
-// ownerPolicy is the policy of the owner. Its pauses and its weights reach those of the workers.
+// ownerPolicy is the policy of the coordinator. Its pauses and its new weights reach the policies of the workers.
 type ownerPolicy struct {
 	policy.Policy
 	owner *Owner

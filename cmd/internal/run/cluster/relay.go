@@ -60,7 +60,7 @@ func (s *session) unconfirmedWarnings(ctx context.Context) []notice.Warning {
 	return news
 }
 
-// takeWarnings gives the warnings of a worker as those of the job.
+// takeWarnings adds the warnings of a worker to the warnings of the job.
 func (o *Owner) takeWarnings(all []notice.Warning) {
 	for _, w := range all {
 		if w.Code == notice.SandboxHost { // its text says "this machine"

@@ -184,7 +184,8 @@ func (p *ownerRun) takeBack(ctx context.Context, r returned) (none, error) {
 		missedPause = m != nil && m.missedPause
 	})
 	var entries replies.Entries
-	// After a missed pause the replies may have the wrong version. Those of a written task have no use.
+	// After a missed pause the replies may have the wrong version. The replies of a task that is already written have
+	// no use.
 	usable := !missedPause && !p.written[p.Seed.Tree(rollout.Task{ID: key})]
 	if usable && p.queue.Unpack(ctx, r.Replies, &entries) == nil {
 		p.Log.Import(key, replies.Entries{Own: entries.Own})

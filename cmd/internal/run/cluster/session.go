@@ -39,12 +39,12 @@ type session struct {
 	repliesUnreliable atomic.Bool
 	// workers is [share].Workers.
 	workers atomic.Int64
-	// warnings are those of its job. The owner has got the first confirmedWarnings of them.
+	// warnings are the warnings of the session's job. The coordinator has got the first confirmedWarnings of them.
 	warnings          notice.Channel
 	confirmedWarnings int
 
 	monitor
-	// job is nil until it is open. state, epoch, moments and notices are those of a [status].
+	// job is nil until it is open. state, epoch, moments and notices are what the next [status] reports.
 	job     *workerJob
 	state   string
 	epoch   int

@@ -62,7 +62,7 @@ func (s *session) demand() engine.Demand {
 	return engine.Demand{Workers: cmp.Or(int(s.workers.Load()), math.MaxInt32)}
 }
 
-// useShare tells the policy its share. A job beside the main one has that of the main one.
+// useShare tells the policy its share of the servers. A job that runs beside the main job uses the main job's share.
 func (s *session) useShare(got share) {
 	var j *workerJob
 	s.change(func() { j = s.job })

@@ -110,7 +110,7 @@ func userFiles(l *job.Live, run string) ([]string, error) {
 	return slices.Sorted(maps.Keys(code)), code.fits()
 }
 
-// usedSources returns those source files that the job runs, and that do not only lie beside them.
+// usedSources returns the source files that the job runs, without the files that only lie beside them.
 func usedSources(l *job.Live, code fileSet) []string {
 	used := slices.Collect(maps.Keys(l.Code()))
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(code)), func(path string) bool {

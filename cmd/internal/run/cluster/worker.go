@@ -43,7 +43,7 @@ type WorkerConfig struct {
 	Wait time.Duration
 	// Notice gets lines for the user, from several goroutines.
 	Notice io.Writer
-	// Warnings takes those of the worker and of its jobs. It can be nil.
+	// Warnings receives the warnings of the worker and of its jobs. It can be nil.
 	Warnings *notice.Channel
 }
 

@@ -38,7 +38,8 @@ func (j *Judge) askOrWait(ctx context.Context, r chatapi.Request) (reply chatapi
 	return reply, err
 }
 
-// control returns a request that has worked, with a short reply. Before the first, it is that of the probe.
+// control returns a request to the judge that has worked before, with a short reply. Until one has been answered, it
+// returns the request of the first probe.
 func (j *Judge) control(answered *chatapi.Request) chatapi.Request {
 	r := chatapi.Request{Messages: []rollout.Message{rollout.User("Say OK.")}, Sampling: j.sampling(0)}
 	if answered != nil {

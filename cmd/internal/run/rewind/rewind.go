@@ -91,8 +91,8 @@ func namedTurn(s rollout.State) (f Finding, named bool) {
 		}
 		return f
 	}
-	// The rewards of a job replace that of the environment, so their turn comes first too. They see the
-	// rollout at its end: after three replies, "this" is turn 2.
+	// The rewards of a job replace the environment's reward, so the turn that they name takes precedence too. They see
+	// the rollout at its end: after three replies, "this" is turn 2.
 	for _, p := range s.Parts {
 		if p.MistakeTurn != nil {
 			return resolve(*p.MistakeTurn, answer, "the reward "+p.Name), true
@@ -113,7 +113,8 @@ func namedTurn(s rollout.State) (f Finding, named bool) {
 	return Finding{}, false
 }
 
-// isParallel reports whether a reply of another conversation was under way together with that of a number.
+// isParallel reports whether a reply of another conversation was under way at the same time as the reply with this
+// number.
 func isParallel(replies []rollout.Reply, number int) bool {
 	own := replies[number].Turns[0].Conversation
 	return own != nil && slices.ContainsFunc(replies, func(r rollout.Reply) bool {

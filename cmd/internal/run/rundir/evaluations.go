@@ -24,7 +24,8 @@ type Evaluation struct {
 	// Set is the same for evaluations that have the same tasks and the same threshold. Tasks describes them.
 	Set   string `json:"set"`
 	Tasks string `json:"tasks"`
-	// Own says that the job can train on some of the tasks. Run is the folder with the rollouts, within that of the training.
+	// Own says that the job can train on some of the tasks. Run is the folder with the rollouts, within the folder of
+	// the training run.
 	Own bool   `json:"own_tasks,omitempty"`
 	Run string `json:"run,omitempty"`
 	// Success is the share of the rollouts with a reward above the threshold Above. It is null if none has a reward.

@@ -17,8 +17,8 @@ type Progress struct {
 	Rollouts int   `json:"rollouts_expected"`
 	InFlight int64 `json:"in_flight"`
 	tally.Tally
-	// Sampled counts the tokens that the policy has sampled in this process, also those of unfinished replies.
-	// It is 0 if the policy cannot tell, and is not stored.
+	// Sampled counts the tokens that the policy has sampled in this process, including the tokens of unfinished
+	// replies. It is 0 if the policy cannot tell, and is not stored.
 	Sampled int64 `json:"-"`
 	// Rewrites counts the prompts in which the chat template changed earlier messages, since the
 	// process started.
@@ -35,7 +35,7 @@ type Progress struct {
 	Waited  float64 `json:"waited_s,omitempty"`
 	// Bound says what kept the job from being faster since the process started.
 	Bound tally.Bound `json:"bound,omitzero"`
-	// Servers are those of the policy, with their counts since the process started.
+	// Servers are the policy's servers, with their counts since the process started.
 	Servers []policy.Server `json:"servers,omitempty"`
 	// Workers play the tasks of a run on many machines.
 	Workers []Worker `json:"workers,omitempty"`

@@ -74,7 +74,8 @@ type File struct {
 	Reused rollout.RunID `json:"reused_run_id,omitempty"`
 	// ReusedDir is the absolute path of its folder.
 	ReusedDir string `json:"reused_dir,omitempty"`
-	// ReusedOnlyReplies says that methods are called again. Rules cannot say that, because they are those of the reused run.
+	// ReusedOnlyReplies says that methods are called again. Rules cannot say that, because the run takes its Rules from
+	// the reused run.
 	ReusedOnlyReplies bool `json:"reused_only_replies,omitempty"`
 	// Predecessors names the unfinished runs after which this one has started over, the oldest first. Their folders
 	// are beside its own.
@@ -87,8 +88,8 @@ type File struct {
 	Version  string            `json:"focus_version"`
 	// Rules is the constant [Rules] of the program that began the run, or 0.
 	Rules int `json:"rules,omitempty"`
-	// RootWeights has an entry for each source that had tasks at the start. It is nil if the run counts
-	// the rollouts of each tree instead. Rules cannot say that, because a new run takes those of the run that it reuses.
+	// RootWeights has an entry for each source that had tasks at the start. It is nil if the run counts the rollouts of
+	// each tree instead. Rules cannot say that, because a new run takes the Rules of the run that it reuses.
 	RootWeights map[string]RootWeight `json:"root_weights,omitzero"`
 	// Teachers are by their keys in the job.
 	Teachers map[string]Teacher `json:"teachers,omitempty"`

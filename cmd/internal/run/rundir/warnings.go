@@ -15,8 +15,8 @@ import (
 // warningsName is the file with the warnings of a run. A run without warnings has none.
 const warningsName = "warnings.json"
 
-// ReadWarnings returns the warnings of all processes of the run that f describes. Those of a release
-// without that file are the texts in run.json, and have no codes.
+// ReadWarnings returns the warnings of all processes of the run that f describes. For a release that wrote no file of
+// warnings, it returns the texts in run.json, which have no codes.
 func ReadWarnings(dir string, f File) ([]notice.Warning, error) {
 	text, err := os.ReadFile(filepath.Join(dir, warningsName))
 	if errors.Is(err, fs.ErrNotExist) {

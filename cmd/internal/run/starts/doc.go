@@ -14,7 +14,7 @@
 //     for rows that a trainer brings, and a changed conversation begins anew.
 //
 // With [Config].Own, a task that brings no conversation keeps the best success of its first group that has one,
-// also that of a branch. It forgets that success when a group passes from the root, or when it is not reproduced.
+// even if a branch has found it. It forgets that success when a group passes from the root, or when it is not reproduced.
 //
 // This is a reverse curriculum. Methods that start near the end of a success and move back:
 // arXiv 2512.24873, and CRPS (ACL Findings 2026).

@@ -55,7 +55,7 @@ func (c candidate) betterThan(other candidate) bool {
 	) > 0
 }
 
-// finder collects the successes of one source, and apart from them those of all others.
+// finder collects the successful rollouts of one source, and separately the successes of all other sources.
 type finder struct {
 	above       float64
 	source      string

@@ -25,7 +25,7 @@ func (m Memory) Check() error {
 	return nil
 }
 
-// Visit is one play of a task. The zero Visit is that of a task without a conversation.
+// Visit is one play of a task. The zero Visit stands for a task without a solved conversation.
 type Visit struct {
 	memory Memory
 	key    string
@@ -58,7 +58,7 @@ func (m Memory) Begin(t *rollout.Task, c Config) Visit {
 		v.lastMove = v.step
 	}
 	if v.given == 0 {
-		t.Solved = nil // the group starts at the root, like that of any other task
+		t.Solved = nil // the group starts at the root, as for any other task
 		return v
 	}
 	// Other plays of the task share the conversation, so this one gets a copy.

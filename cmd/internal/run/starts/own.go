@@ -19,7 +19,7 @@ type Known struct {
 	Successes map[string]string `json:"successes,omitempty"`
 }
 
-// Clone returns a copy that can learn. That of the zero value knows nothing yet.
+// Clone returns a copy that can learn. A copy of the zero value knows nothing yet.
 func (k Known) Clone() Known {
 	out := Known{Starts: Memory{}, Successes: map[string]string{}}
 	maps.Copy(out.Starts, k.Starts)

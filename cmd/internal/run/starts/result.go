@@ -70,8 +70,8 @@ type rolloutReader struct {
 func (r *rolloutReader) read(s *dataset.Sample, above float64) (one candidate, ended bool) {
 	r.rows = append(r.rows, &dataset.Sample{Row: s.Row, Messages: s.Messages})
 	r.folded = r.folded || afterFold(s)
-	// The conversation is in the last row of the main agent. A later row can be that of a subagent, or
-	// a reply that an agent program did not use.
+	// The conversation is in the last row of the main agent. A later row can belong to a subagent, or hold a reply that
+	// an agent program did not use.
 	ofMainAgent := s.Kind == dataset.KindTask && s.Agent == "" && !s.Unused()
 	if ofMainAgent && s.Reward != nil {
 		r.current = candidate{messages: s.Messages, reward: *s.Reward}

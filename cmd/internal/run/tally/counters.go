@@ -16,7 +16,8 @@ type Counters struct {
 	source string
 	// folds counts the rollouts that have each fold.
 	folds map[foldPlace]int
-	// cutTurns does the same for each reply that was cut, and the others for the replies of folds.
+	// cutTurns counts the rollouts that have each truncated reply. notes and refusedCalls count the rollouts that have
+	// each such reply of a fold.
 	cutTurns, notes, refusedCalls map[*rollout.Turn]int
 }
 

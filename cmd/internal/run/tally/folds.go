@@ -10,8 +10,8 @@ import (
 // Folds counts the rewrites of the context in the rollouts that have ended. A fold that branches share counts once.
 type Folds struct {
 	Count int `json:"count"`
-	// Measured counts those whose tokens are known, which those of an agent program are not. Before and After add
-	// up their contexts.
+	// Measured counts the folds whose numbers of tokens are known, which is not so for the folds of an agent program.
+	// Before and After add up the lengths of their contexts.
 	Measured int   `json:"measured"`
 	Before   int64 `json:"tokens_before"`
 	After    int64 `json:"tokens_after"`

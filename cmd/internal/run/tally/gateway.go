@@ -10,7 +10,8 @@ import (
 // NotReproduced begins the cause of a branch that a program did not play as its parent. The reason follows.
 const NotReproduced = "not_reproduced_"
 
-// Dropped reports whether a failure is that of such a branch. It says nothing about the infrastructure.
+// Dropped reports whether a failure belongs to a branch that an agent program did not play as its parent. Such a
+// failure says nothing about the infrastructure.
 func Dropped(f *rollout.Failure) bool { return f != nil && strings.HasPrefix(f.Cause, NotReproduced) }
 
 // RefusedRequest is the cause of a rollout without a reward, in which the gateway has refused a request of the program.

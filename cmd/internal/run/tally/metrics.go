@@ -25,7 +25,8 @@ const (
 // IsMetric reports whether a key of a batch's metrics comes from a reward or the environment.
 func IsMetric(key string) bool { return rankOf(key) >= 0 }
 
-// CompareMetrics orders names for a list that may be cut: those of rewards first, and sums over steps last.
+// CompareMetrics orders the names of metrics for a list that may be cut: the metrics of rewards first, and sums over
+// steps last.
 func CompareMetrics(a, b string) int { return cmp.Or(rankOf(a)-rankOf(b), cmp.Compare(a, b)) }
 
 func rankOf(key string) int {

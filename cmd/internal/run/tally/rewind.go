@@ -21,7 +21,7 @@ type Rewind struct {
 	Branches int     `json:"branches"`
 	Solved   int     `json:"solved"`
 	Reward   float64 `json:"reward_sum"`
-	// Successes are those among the branches.
+	// Successes counts the successes among the rewound branches.
 	Successes Successes `json:"successes,omitzero"`
 }
 

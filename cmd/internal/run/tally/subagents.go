@@ -2,7 +2,7 @@ package tally
 
 import "focus/rollout"
 
-// SubAgents counts the sub-agents of a search. Those of a rollout come with its turns.
+// SubAgents counts the sub-agents of a search. The sub-agents of a rollout are counted with its turns.
 func (c *Counters) SubAgents(stops []rollout.StopReason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

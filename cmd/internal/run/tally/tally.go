@@ -12,8 +12,8 @@ import (
 
 // Tally counts what happened in some groups.
 type Tally struct {
-	// Finished counts the rollouts that ended. Failed counts those of them that ended with
-	// an infrastructure failure.
+	// Finished counts the rollouts that ended. Failed counts the rollouts among them that ended with an infrastructure
+	// failure.
 	Finished int `json:"rollouts"`
 	Failed   int `json:"rollouts_failed"`
 	// Cut counts the rollouts with a reply that reached a token limit or was ended in a loop.
@@ -33,7 +33,7 @@ type Tally struct {
 	// Unscored counts the rollouts without a reward by stop reason. Infrastructure failures
 	// are not counted.
 	Unscored map[rollout.StopReason]int `json:"unscored,omitempty"`
-	// RewardBroke counts those of them whose reward raised an error or could not be reached.
+	// RewardBroke counts the rollouts without a reward whose reward raised an error or could not be reached.
 	RewardBroke int `json:"rollouts_with_broken_reward,omitempty"`
 	// EnvBroke counts the part of RewardBroke in which the error came from the environment.
 	EnvBroke int `json:"rollouts_with_broken_env,omitempty"`
@@ -67,8 +67,8 @@ type Tally struct {
 	Shapes Shapes `json:"tree_shapes,omitzero"`
 	// Risks counts the groups with each possible cause of a biased gradient.
 	Risks map[Risk]int `json:"bias_risks,omitempty"`
-	// Turns counts all turns, also those of folds. TaskTurns counts the turns of finished
-	// rollouts without folds.
+	// Turns counts all turns, including the turns of folds. TaskTurns counts the turns of finished rollouts without
+	// folds.
 	Turns        int64 `json:"turns"`
 	TaskTurns    int   `json:"task_turns_finished"`
 	Tokens       int64 `json:"generated_tokens"`
@@ -78,8 +78,8 @@ type Tally struct {
 	ReplayedCalls int64 `json:"replayed_calls,omitempty"`
 	// ScoredTokens is the part of PromptTokens that methods have sent for scores.
 	ScoredTokens int64 `json:"scored_tokens,omitempty"`
-	// Calls counts the complete replies with a tool call. Unread counts those of them that the
-	// parser could not read.
+	// Calls counts the complete replies with a tool call. Unread counts the replies among them that the parser could
+	// not read.
 	Calls   int   `json:"replies_with_calls"`
 	Unread  int   `json:"replies_with_calls_unread"`
 	Retries int64 `json:"retries"`
@@ -87,7 +87,8 @@ type Tally struct {
 	Malformed int `json:"replies_with_calls_malformed,omitempty"`
 	// Stops counts the rollouts by stop reason.
 	Stops map[rollout.StopReason]int `json:"stops"`
-	// SubAgents does the same for the sub-agents of managers and searches. One that branches share counts once.
+	// SubAgents counts the sub-agents of context managers and searches by stop reason. A sub-agent that branches share
+	// counts once.
 	SubAgents map[rollout.StopReason]int `json:"sub_agent_stops,omitempty"`
 	// Limits has the rollouts that a limit of the job has ended between two replies.
 	Limits Limits `json:"limits,omitzero"`
@@ -102,8 +103,8 @@ type Tally struct {
 	Valued        int            `json:"checkpoints_valued"`
 	Unvalued      int            `json:"checkpoints_without_value"`
 	ValueFailures map[string]int `json:"value_failures,omitempty"`
-	// PilotStopped counts the groups that ended after their pilot. Extended counts those that got more
-	// rollouts because they had no spread, and ExtendedToSpread those of them that found some.
+	// PilotStopped counts the groups that ended after their pilot. Extended counts the groups that got more rollouts
+	// because they had no spread, and ExtendedToSpread counts the groups among them that found some.
 	PilotStopped     int `json:"groups_stopped_by_pilot,omitempty"`
 	Extended         int `json:"groups_extended,omitempty"`
 	ExtendedToSpread int `json:"groups_extended_to_spread,omitempty"`
@@ -244,8 +245,8 @@ type RewardCount struct {
 	Sum    float64 `json:"sum"`
 	// Skipped counts the rollouts to which the reward does not apply.
 	Skipped int `json:"not_applicable"`
-	// Failed counts the rollouts for which the reward broke. AsZero counts those of them that
-	// got the value 0, because the job has `on_error: zero`.
+	// Failed counts the rollouts for which the reward broke. AsZero counts the rollouts among them that got the value
+	// 0, because the job has `on_error: zero`.
 	Failed int `json:"failed"`
 	AsZero int `json:"failed_scored_zero"`
 	// Shortened counts the rollouts that a judge has read with gaps.

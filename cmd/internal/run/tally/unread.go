@@ -24,8 +24,8 @@ const (
 	exampleRunes = 240
 )
 
-// Read counts the replies with a tool call, and those of them that the parser could not read. It
-// keeps the first of these as an example.
+// Read counts the replies with a tool call, and the replies among them that the parser could not read. It keeps the
+// first of these as an example.
 func (c *Counters) Read(ctx context.Context, turns []*rollout.Turn, decode func([]rollout.TokenID) (string, []int), tools []rollout.ToolSchema) {
 	for _, t := range turns {
 		if t.Conversation != nil {

@@ -2,7 +2,7 @@ package tally
 
 import "focus/rollout"
 
-// UnusedReward counts the rewards of an environment that those of the job have replaced.
+// UnusedReward counts the rewards of an environment that the job's own rewards have replaced.
 type UnusedReward struct {
 	Scored int     `json:"scored"`
 	Sum    float64 `json:"sum"`

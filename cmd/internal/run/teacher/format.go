@@ -62,7 +62,7 @@ func otherEnd(student, teacher Model) (ours, theirs string) {
 	if len(can.StopIDs) == 0 || len(stops) == 0 || can.Decode == nil {
 		return "", ""
 	}
-	end := can.StopIDs[0] // that of its template
+	end := can.StopIDs[0] // the stop id of the policy's chat template
 	// A base model often has the template of its instruct model. Only its own files show that it ends in another
 	// way. If the policy is such a base model too, they agree.
 	declared := teacher.declaredEnds()

@@ -45,7 +45,8 @@ func (t *Teacher) inputsOf(task rollout.Task, s *dataset.Sample) ([]input, error
 	return []input{{ids.Truncate(last.At + last.N + shift), turns[:fold], shift}, {ids: row, turns: turns[fold:]}}, nil
 }
 
-// hinted returns the ids of a row with the hint. From the first sampled one on, they are those of the row.
+// hinted returns the token ids of a row with the teacher's hint in its prompt. From the first sampled token on, they
+// equal the ids of the row.
 func (t *Teacher) hinted(task rollout.Task, s *dataset.Sample, row rollout.Tokens, hint string) (rollout.Tokens, error) {
 	messages, tools := conversation(s)
 	if messages == nil {
@@ -114,8 +115,8 @@ func (t *Teacher) withHint(task rollout.Task, row rollout.Tokens, promptLen int,
 	if errPlain != nil || errHinted != nil {
 		return row, false
 	}
-	// Only the ids up to the end of the hint are replaced. The others stay those of the row, because a text
-	// that is encoded again can have other ids than the policy has sampled.
+	// Only the ids up to the end of the hint are replaced. The other ids stay as the row has them, because a text that
+	// is encoded again can have other ids than the policy has sampled.
 	oldHead, newHead := withoutCommonSuffix(plain.Tokens, hinted.Tokens)
 	if newHead.Len() == 0 {
 		return row, false // the template has not written the hint

@@ -11,7 +11,7 @@ import (
 	"focus/rollout"
 )
 
-// Keys are those that a teacher has beside the keys of its policy.
+// Keys are the keys of a job that a teacher has in addition to the keys of its policy.
 type Keys struct {
 	// TopK is how many of the teacher's most likely tokens are stored for each sampled one. Default 0.
 	TopK int `yaml:"top_k"`

@@ -9,7 +9,7 @@ import (
 )
 
 // CheckPictures refuses a teacher that does not make the same ids of each picture as the policy has. Its scores would
-// be those of another prompt.
+// belong to another prompt.
 func (t *Teacher) CheckPictures(input rollout.Tokens) error {
 	if t.PrepareOwn == nil {
 		return nil

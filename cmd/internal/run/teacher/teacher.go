@@ -32,9 +32,10 @@ type Teacher struct {
 	Window  int
 	Score   func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (policy.Scores, error)
 	Prepare func(rollout.Task, []rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
-	// PrepareOwn is that of the teacher. It is nil if the teacher is the policy, or has no server.
+	// PrepareOwn renders a prompt with the teacher's own template and tokenizer. It is nil if the teacher is the
+	// policy, or has no server.
 	PrepareOwn func([]rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
-	// Weight is that of the credit distill, or 0.
+	// Weight is the weight of `credit: distill`, or 0.
 	Weight float64
 
 	leftOut atomic.Bool
@@ -124,8 +125,8 @@ func (t *Teacher) plan(log *replies.Log, task rollout.Task, rows []*dataset.Samp
 			for _, info := range in.turns {
 				at := info.At + in.shift
 				end := at + info.N
-				// The question has the hash of all ids and pictures up to the end of the turn. So two branches share the
-				// scores of their common turns, but not those of an equal reply to another observation.
+				// The question has the hash of all ids and pictures up to the end of the turn. So two branches share
+				// the scores of their common turns, but not the scores of an equal reply to another observation.
 				read = read.AppendFrom(in.ids.Truncate(end), read.Len())
 				question := fmt.Sprintf("%s%d %d %x", name, at, info.N, read.Hash())
 				if byQuestion[question] == nil {
@@ -189,7 +190,7 @@ func worthWaiting(err error) bool {
 	return ok && e.Temporary() && e.Kind != policy.KindBadReply && blame.Of(err) != blame.Job
 }
 
-// Check refuses scores that are not those of n ids with k alternatives each. It rounds logprobs above 0 down.
+// Check returns an error unless the scores cover n ids with k alternatives each. It rounds logprobs above 0 down.
 func Check(s policy.Scores, n, k int) error {
 	return logprobs.Check(s.Logprobs, s.TopIDs, s.TopLogprobs, n, k)
 }
@@ -207,8 +208,8 @@ func (t *Teacher) fill(s *dataset.Sample, at int, got policy.Scores) {
 	if t.Weight == 0 || s.Advantages == nil {
 		return
 	}
-	// If the row was sampled with other parameters than those of the run, such as a higher temperature, the
-	// anchor has the logprobs of the policy that is trained.
+	// If the row was sampled with other parameters than the run's own, such as a higher temperature, the anchor has the
+	// logprobs of the policy that is trained.
 	own := s.Logprobs
 	if s.AnchorLogprobs != nil {
 		own = s.AnchorLogprobs
@@ -220,7 +221,8 @@ func (t *Teacher) fill(s *dataset.Sample, at int, got policy.Scores) {
 	}
 }
 
-// encode returns the scores as the log keeps them: the logprobs, those of the most likely ids, and these ids.
+// encode returns the scores as the log keeps them: the logprobs of the sampled ids, the logprobs of the most likely
+// ids, and these ids.
 func (one *turn) encode() []byte {
 	b, _ := binary.Append(nil, binary.LittleEndian, slices.Concat(one.scores.Logprobs, one.scores.TopLogprobs)) // numbers can always be written
 	b, _ = binary.Append(b, binary.LittleEndian, one.scores.TopIDs)

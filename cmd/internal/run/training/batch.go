@@ -29,7 +29,7 @@ type Batch struct {
 	TasksOnce bool
 	groups    []groupBatch
 	metadata  dataset.Metadata
-	// format is that of a new run of the job.
+	// format is the format version that a new run of the job has.
 	format int
 }
 
@@ -187,7 +187,8 @@ func (s *Session) warnOfCost(groups []*group) {
 	s.run.Plan.Warnings.Warn(notice.RowsRepeat, all.RowTokens.Warning())
 }
 
-// tooFew returns the error for a batch of n groups of which only some can be filled. The next place is that of source.
+// tooFew returns the error for a batch of n groups of which only some can be filled. source is the source whose turn it
+// is to fill the next place.
 func (s *Session) tooFew(some, n, source int) error {
 	text := fmt.Sprintf("%d of %d, for a batch of %d groups. ", some, s.run.Schedule.Planned, n)
 	if some < s.schedule.undelivered() {

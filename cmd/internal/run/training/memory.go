@@ -63,7 +63,8 @@ func (m *memory) note(groups ...*group) {
 
 // applyTo gives the outcomes since the last batch to a memory.
 func (m *memory) applyTo(to *order.Memory) {
-	// A task's group of epoch 2 can end before that of epoch 1, and the memory ignores what is older than it knows.
+	// A task's group of epoch 2 can end before its group of epoch 1, and the memory ignores what is older than it
+	// knows.
 	slices.SortStableFunc(m.unapplied, func(a, b outcome) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	for _, o := range m.unapplied {
 		to.Learn(o.Pick, o.Outcome)

@@ -171,7 +171,7 @@ func (m metrics) adaptive(groups []*group, d dropCounts) {
 	m["until_spread/found"] = float64(all.ExtendedToSpread)
 }
 
-// rewind adds the numbers of `search: rewind`, with those of dropped groups.
+// rewind adds the metrics of `search: rewind`, and includes the groups that were dropped.
 func (m metrics) rewind(groups []*group, d dropCounts) {
 	var all tally.Tally
 	all.Add(&d.count)

@@ -76,12 +76,13 @@ func (r *result) measure(s *dataset.Sample) bool {
 // dropCounts counts groups that were played and not delivered.
 type dropCounts struct {
 	stale, zeroSpread, failed, outage int
-	// lengths are those of the rollouts of stale groups, and count has the groups that teach nothing.
+	// lengths are the lengths of the rollouts in stale groups, and count has the statistics of the groups that teach
+	// nothing.
 	lengths []int
 	count   tally.Tally
 	// inARow counts the groups that teach nothing since the last one that does.
 	inARow int
-	// sources has the same for each source of a mixture, without outage.
+	// sources has the counts of dropped groups for each source of a mixture. It does not count outages.
 	sources map[string]*dropCounts
 	// reasons says why each tree was dropped.
 	reasons map[rollout.TreeID]string
@@ -98,7 +99,8 @@ func (d *dropCounts) note(tree rollout.TreeID, reason string) {
 	d.reasons[tree] = reason
 }
 
-// countsFor returns the counts to which a group of a source is added: d, and in a mixture those of the source.
+// countsFor returns the counts to which a group of a source is added: the total d, and in a mixture also the counts of
+// that source.
 func (d *dropCounts) countsFor(source string) []*dropCounts {
 	if source == "" {
 		return []*dropCounts{d}

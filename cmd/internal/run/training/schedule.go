@@ -66,8 +66,8 @@ func (s *schedule) pace() int {
 	return min(max(s.deliveredBefore, s.delivered+s.awaited), maxAhead*s.batchSize)
 }
 
-// demand returns how many groups the trainer is expected to take with the present weights and with those of
-// the next k updates. At a pace of 8 groups, of which 3 are delivered, it is 5 for k = 0 and 13 for k = 1.
+// demand returns how many groups the trainer is expected to take with the present weights and with the weights of the
+// next k updates. At a pace of 8 groups, of which 3 are delivered, it is 5 for k = 0 and 13 for k = 1.
 func (s *schedule) demand(k int) int {
 	if s.maxStaleness == 0 {
 		// On-policy, no group plays before the trainer asks for it. So the servers are idle during a

@@ -38,12 +38,13 @@ var (
 
 // Session is a job with its trainer. It is safe for concurrent use. Its calls wait until the job has begun.
 type Session struct {
-	// asked counts the groups of the open calls of Play, and lastSize those of the last call of Batch.
+	// asked counts the groups of the open calls of Play, and lastSize is the number of groups in the last call of
+	// Batch.
 	asked, lastSize atomic.Int64
 
 	cfg Config
 	run job.Driven
-	// pause is that of the policy.
+	// pause is the policy's function that pauses its requests.
 	pause func(context.Context) (resume func(), err error)
 	// weightsGate is passed by each call that needs the same weights throughout. It is shut while they change.
 	weightsGate ctxsync.Gate

@@ -38,7 +38,7 @@ type Weights struct {
 // weights is what a session knows about the weights of its policy.
 type weights struct {
 	Weights
-	// known says that the policy has these weights, and original that it has those of the run's start.
+	// known says that the policy has these weights, and original that it has the weights with which the run started.
 	known, original bool
 	// leftoverErr says that the servers have the weights of an earlier training.
 	leftoverErr error

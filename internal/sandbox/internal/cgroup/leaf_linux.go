@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// moveToLeaf moves all processes of a group of version 2 into its child, if this job may move them. Those of
-// others, such as the trainer that has started it, it moves only in a delegated group: whoever manages any other
-// group, such as a container's runtime, expects to find them there.
+// moveToLeaf moves all processes of a group of version 2 into its child, if this job may move them. The processes of
+// others, such as the trainer that has started it, it moves only in a delegated group: whoever manages any other group,
+// such as a container's runtime, expects to find them there.
 func moveToLeaf(dir string) error {
 	text, _ := os.ReadFile(filepath.Join(dir, "cgroup.procs")) // the next step fails too
 	pids := strings.Fields(string(text))

@@ -15,7 +15,7 @@ import (
 // OOMs counts how often a group has run out of memory. It is safe for concurrent use.
 //
 // Version 2 counts only the times that the group has reached its own limit. Version 1 has no such line, but sends an
-// event, also to all groups below. The events of a sandbox without those of its job are then its own.
+// event, also to all groups below. The events of a sandbox without the events of its job are then its own.
 type OOMs struct {
 	group Group
 

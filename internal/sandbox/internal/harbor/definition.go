@@ -16,7 +16,7 @@ import (
 	"focus/internal/sandbox/internal/images"
 )
 
-// DefaultImage is the image of tasks that name none, and that of `reward: tests`.
+// DefaultImage is the image of tasks that name none, and the image of `reward: tests`.
 const DefaultImage = "python:3.12"
 
 // Environment describes a sandbox as a task of Harbor does.

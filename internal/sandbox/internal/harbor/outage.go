@@ -46,7 +46,7 @@ var (
 	outageText = lazyregexp.New(`(?i)(status|code|http|error)\W{0,3}5\d\d\b|^\w*(Timeout|Connect\w*|Unavailable)(Error|Exception): |unavailable|docker daemon`)
 )
 
-// newFailure reads an error of the bridge. kind is that of its class Failure, or empty.
+// newFailure reads an error of the bridge. kind is the kind that the bridge's class Failure gives it, or empty.
 func newFailure(kind, text string) *failure {
 	f := &failure{text: shorten(text)}
 	switch {

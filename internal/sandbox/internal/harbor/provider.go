@@ -27,13 +27,13 @@ type Network struct {
 // Spec describes a sandbox.
 type Spec struct {
 	*Definition
-	// User and Dir are those of commands. Default: those of the image.
+	// User and Dir apply to the commands in the sandbox. Default: the user and the folder of the image.
 	User, Dir string
 	// Memory is in bytes. It and CPUs apply if the definition has none.
 	Memory int64
 	CPUs   float64
-	// Networks has the network at the start, and then those of the later phases. Default: none if the environment
-	// can do that, and else all.
+	// Networks has the network at the start, and then the networks of the later phases. Default: none if the
+	// environment can do that, and else all.
 	Networks []Network
 }
 

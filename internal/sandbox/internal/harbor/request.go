@@ -185,7 +185,7 @@ func (s *Sandbox) result(ctx context.Context, id string, a answer) (_ []byte, er
 	case a.status == "refused" && !shortage.MatchString(text):
 		return nil, &wire.Error{Text: text}
 	}
-	// The disk or the memory can be that of the provider's machine, so the model is not blamed.
+	// The disk or the memory that has run out can belong to the provider's machine, so the model is not blamed.
 	return nil, s.lose(text)
 }
 

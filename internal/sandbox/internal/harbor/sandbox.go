@@ -58,7 +58,8 @@ func newSandbox(p *Provider, name string, spec Spec) *Sandbox {
 	}
 }
 
-// Call answers a call of package initproc. Its errors are those of [wire.Client], [ErrLost], or those of the provider.
+// Call answers a call of package initproc. It returns the errors that a [wire.Client] would, or [ErrLost], or an error
+// of the provider.
 func (s *Sandbox) Call(ctx context.Context, op string, request any, data []byte, result any) ([]byte, error) {
 	if err := s.endedErr(); err != nil {
 		return nil, err

@@ -207,7 +207,8 @@ func (r *Recipe) build(ctx context.Context, s *Store, scratch string, use func(v
 	return use(image)
 }
 
-// registry returns that of the first base image that the builder lacks. If there is none, the build waits alone.
+// registry returns the registry of the first base image that the builder lacks. If there is none, the build waits
+// alone.
 func (r *Recipe) registry(ctx context.Context, b Builder) string {
 	for _, base := range r.names {
 		ref, err := name.ParseReference(base)

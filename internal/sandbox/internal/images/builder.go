@@ -24,7 +24,7 @@ import (
 // Builder is the name of a program that builds and holds images.
 type Builder string
 
-// Builders returns those that are installed, the preferred one first.
+// Builders returns the image builders that are installed, the preferred one first.
 func Builders() (found []Builder) {
 	for _, b := range []Builder{"buildah", "podman", "docker"} {
 		if _, err := exec.LookPath(string(b)); err == nil {
@@ -57,8 +57,8 @@ func (b Builder) runWith(ctx context.Context, flags, args []string) ([]byte, err
 	return out.Bytes(), nil
 }
 
-// cannotWork matches the line with which a builder says that it can build nothing here, or run no step. The words
-// are those of buildah 1.28 with runc, and of the client of Docker.
+// cannotWork matches the line with which a builder says that it can build nothing here, or run no step. The words come
+// from buildah 1.28 with runc, and from the client of Docker.
 var cannotWork = lazyregexp.New(`(?m)^.*(unable to apply cgroup configuration|'overlay' is not supported over|Cannot connect to the Docker daemon).*$`)
 
 // ownFault returns an error that stops the job if a build has failed for a fault of the builder, and else nil.

@@ -230,8 +230,8 @@ func (s *Store) holdOne(ctx context.Context, lock *flock.Flock, layer v1.Hash, f
 	}
 }
 
-// evictUntilFits removes unused layers, the least recently used first, until the cache fits MaxBytes.
-// The lock file of a layer holds its size, and the file's time is that of the layer's last use.
+// evictUntilFits removes unused layers, the least recently used first, until the cache fits MaxBytes. The lock file of
+// a layer holds its size, and the file's time is the time of the layer's last use.
 func (s *Store) evictUntilFits() {
 	type layer struct {
 		folder string

@@ -149,7 +149,7 @@ func isDevice(mode int) bool {
 	return mode&syscall.S_IFMT == syscall.S_IFCHR || mode&syscall.S_IFMT == syscall.S_IFBLK
 }
 
-// isOwn reports whether the ids for chown are those of the sandbox. With -1, an id stays.
+// isOwn reports whether the ids for chown are the sandbox's own. With -1, an id stays.
 func isOwn(uid, gid int) bool {
 	return (uid == -1 || uid == os.Getuid()) && (gid == -1 || gid == os.Getgid())
 }
@@ -307,7 +307,8 @@ func (b *broker) changeOpenFile(c *call, name string) error {
 	return syscall.UtimesNano(fdPath(fd), times[:])
 }
 
-// access answers with the effective rights. The kernel would use those of the user id alone, which may not enter /root.
+// access answers with the effective rights. The kernel would use the rights of the user id alone, which may not enter
+// /root.
 func (b *broker) access(p place, mode int) error {
 	const writable = 2
 	if !p.own && (isWithin(p.real, "/proc") || isWithin(p.real, "/dev")) {
@@ -348,7 +349,7 @@ func (b *broker) enter(call string, p place) error {
 		return err
 	}
 	found, err := os.Stat(p.named)
-	// In the host's /tmp, relative paths lead where those of the sandbox's /tmp do.
+	// In the host's /tmp, relative paths lead to the same files as in the sandbox's /tmp.
 	if err == nil && (os.SameFile(wanted, found) || wanted.IsDir() && found.IsDir()) {
 		return errProceed
 	}

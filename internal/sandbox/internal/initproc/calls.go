@@ -42,7 +42,7 @@ const (
 	OpUsed    = "used"    // the id: the time of the command so far
 	OpEnd     = "end"     // the id: kills the command and its process group
 	OpListen  = "listen"  // a port: Listener
-	OpAccept  = "accept"  // the id of a listener: that of a connection
+	OpAccept  = "accept" // takes the id of a listener, and returns the id of a connection
 	OpConnect = "connect" // Address: the id of a connection
 	OpReceive = "receive" // the id of a connection: data, or none at its end
 	OpSend    = "send"    // the id of a connection, and data
@@ -153,7 +153,7 @@ type Exit struct {
 	Limit Limit
 	// Omitted counts the bytes that are missing in the middle of the output.
 	Omitted int64
-	// CPU is that of the command and of the children that it has waited for.
+	// CPU is the CPU time of the command and of the children that it has waited for.
 	CPU time.Duration
 	// Time is what counts for [Command].Time, in steps of a tenth of a second.
 	Time time.Duration

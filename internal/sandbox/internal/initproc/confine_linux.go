@@ -42,8 +42,8 @@ func enterRoot(root string) error {
 	return nil
 }
 
-// protectProc keeps root in the sandbox from the settings of the kernel. Only a mount can be made read-only.
-// The paths are those of readonlyPaths in Docker 28.
+// protectProc keeps root in the sandbox from the settings of the kernel. Only a mount can be made read-only. The paths
+// come from readonlyPaths in Docker 28.
 func protectProc() error {
 	for _, path := range []string{"proc/sys", "proc/sysrq-trigger", "proc/irq", "proc/bus", "proc/fs"} {
 		err := syscall.Mount(path, path, "", syscall.MS_BIND, "")
@@ -149,7 +149,7 @@ func protectSelf() error {
 	return syscallError("prctl", errno)
 }
 
-// setRlimits sets the limits that each process inherits. It cannot raise those of the host. Memory has none:
+// setRlimits sets the limits that each process inherits. It cannot raise the limits of the host. Memory has none:
 // sanitizers and JavaScript engines map far more than they use.
 func setRlimits(s Setup) error {
 	const processes = 6 // RLIMIT_NPROC

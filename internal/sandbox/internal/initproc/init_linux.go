@@ -16,7 +16,7 @@ func init() {
 		return
 	}
 	onHost := os.Args[1] == LandlockArgument
-	// Anywhere else, ending "all other processes" would end those of the user.
+	// Anywhere else, ending "all other processes" would end the user's processes.
 	if !onHost && os.Getpid() != 1 {
 		_, _ = fmt.Fprintln(os.Stderr, "focus must be process 1 of a PID namespace of its own, as in a container without --init")
 		os.Exit(2)
@@ -176,7 +176,7 @@ func (ip *initProcess) recordExit(pid int, status syscall.WaitStatus, usage sysc
 	// A command can take too much memory and end between two looks of watch. It must get the same result as a
 	// slower one, so the cgroup's counter, or else the peak, is checked here too.
 	peakTooHigh := !ip.Cgroup && uint64(usage.Maxrss)<<10 > ip.Memory
-	// The peak of a shell that has stayed can be that of an earlier command.
+	// The peak memory of a shell that has stayed can stem from an earlier command.
 	ownPeak := p.shell == nil || !p.shell.stayed
 	if ip.killedForMemory() || peakTooHigh && ownPeak {
 		ip.endAll(LimitMemory)

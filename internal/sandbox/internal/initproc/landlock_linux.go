@@ -38,7 +38,7 @@ const (
 	mayMakeBlock = 1 << 11
 	mayTruncate  = 1 << 14
 	mayIoctl     = 1 << 15
-	// fileRights are those that a rule for a single file can have.
+	// fileRights are the rights that a Landlock rule for a single file can have.
 	fileRights = mayExecute | mayWrite | mayRead | mayTruncate | mayIoctl
 )
 

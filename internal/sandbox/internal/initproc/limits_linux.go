@@ -66,7 +66,7 @@ func (ip *initProcess) exceededByUnnamed(c census) Limit {
 		}
 	}
 	var segments []byte
-	// Under Landlock, commands can make no segments, and the file lists those of the host.
+	// Under Landlock, commands can make no segments, and the file lists the segments of the host.
 	if ip.broker == nil {
 		segments, _ = os.ReadFile("/proc/sysvipc/shm") // gVisor has none
 	}

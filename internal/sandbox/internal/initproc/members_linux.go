@@ -34,14 +34,15 @@ const MarkResource = 10
 // mark is the value of that limit.
 type mark uint64
 
-// has reports whether a process or thread has the mark. Those of this process have it too.
+// has reports whether a process or thread has the mark. The threads of this process have it too.
 func (m mark) has(pid int) bool {
 	var limit syscall.Rlimit
 	_, _, errno := syscall.RawSyscall6(syscall.SYS_PRLIMIT64, uintptr(pid), MarkResource, 0, uintptr(unsafe.Pointer(&limit)), 0, 0)
 	return errno == 0 && limit.Max == uint64(m)
 }
 
-// isMember reports whether an id is that of a process or thread of the sandbox, other than those of this process.
+// isMember reports whether an id belongs to a process or thread of the sandbox, other than this process and its
+// threads.
 func (m mark) isMember(pid int) bool {
 	return pid > 0 && m.has(pid) && syscall.Tgkill(os.Getpid(), pid, 0) == syscall.ESRCH
 }

@@ -97,7 +97,7 @@ func (ip *initProcess) takeCensus() (c census) {
 			c.live = append(c.live, pid)
 			c.resident += number(fields[statResident]) * uint64(os.Getpagesize())
 		}
-		// The state of a process is only that of its main thread.
+		// The state that /proc shows for a process is only the state of its main thread.
 		if threads > 1 {
 			c.threaded = append(c.threaded, pid)
 		} else {

@@ -17,7 +17,7 @@ type process struct {
 	// stdin and stdout are the ends of the pipes that stay here. stdout is nil unless the command is interactive.
 	stdin, stdout *os.File
 	output        *output
-	// shell is nil unless the command has Shell. stdin and output are then those of the shell.
+	// shell is nil unless the command has Shell. stdin and output then belong to the shell.
 	shell *shell
 	// ended is closed when exit is complete. initProcess.mu guards the rest.
 	ended chan struct{}

@@ -29,7 +29,7 @@ type processTable struct {
 	// userTasks is the last count of the user's, and since is how many have started on the machine after it.
 	userTasks, since int64
 	counted          bool
-	// sharesUser says that this is a container whose user ids are also those of other containers.
+	// sharesUser says that this is a container whose user ids are shared with other containers.
 	sharesUser bool
 }
 
@@ -42,7 +42,7 @@ func newProcessTable(root string) processTable {
 		p.maxID = n
 		p.machine = min(p.machine, n-reservedIDs)
 	}
-	// The limit does not hold for the root of the machine, but it does for that of a user namespace.
+	// The limit does not hold for the root of the machine, but it does for the root of a user namespace.
 	ids, _ := os.ReadFile(filepath.Join(p.proc, "self/uid_map"))
 	hasMachineUsers := strings.Join(strings.Fields(string(ids)), " ") == "0 0 4294967295"
 	if p.uid != "0" || !hasMachineUsers {

@@ -24,7 +24,7 @@ type Tracker struct {
 	// base and groupBase are the counts at a time when the sandbox was unharmed.
 	base      counts
 	groupBase groupCounts
-	// doubts are those of the watch at the same time.
+	// doubts is a copy of the watch's doubts from the same moment.
 	doubts doubts
 	// suspected says that the last call of Lasting has seen a shortage.
 	suspected bool
@@ -250,7 +250,8 @@ func (t *Tracker) Lasting() error {
 	return nil
 }
 
-// Explain returns a shortage that can be the cause of a failure, such as that of a write or of the init process, or nil.
+// Explain returns a shortage that can be the cause of a failure, such as a failed write or the end of the init process,
+// or nil.
 func (t *Tracker) Explain() error {
 	if t == nil {
 		return nil

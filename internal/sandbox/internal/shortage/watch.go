@@ -43,7 +43,7 @@ type Watch struct {
 	forkFiles []string
 	// killsGroup says that the first kill for memory would end this process too.
 	killsGroup bool
-	// jobOOMs belongs to the cgroup above those of the sandboxes.
+	// jobOOMs belongs to the cgroup above the cgroups of the sandboxes.
 	jobOOMs *cgroup.OOMs
 	// readDisk is the function of this name, except in tests.
 	readDisk func(dir string) (bytes, inodes level)
@@ -63,7 +63,7 @@ type Watch struct {
 	// readAt is the time of the last reading. allocated is the bytes of all pages that were allocated by allocatedAt.
 	readAt, allocatedAt time.Time
 	allocated           int64
-	// alarms are those of the gauges. kills and failedForks are the last values of the counters.
+	// alarms counts the alarms of the gauges. kills and failedForks are the last values of the counters.
 	alarms             counts
 	kills, failedForks int64
 	// doubts are weaker than alarms. memoryReadAt is the time of the last reading of the memory.

@@ -32,11 +32,11 @@ type entry struct {
 	Mode, UID, GID uint32
 	Size           int64
 	Atime, Mtime   unix.Timespec
-	// Target is that of a symbolic link. Same is the earlier path of a file with several names.
+	// Target is the target of a symbolic link. Same is the earlier path of a file with several names.
 	Target, Same string
 	Xattrs       map[string][]byte
 	Extents      []extent
-	// stamp is that of the file when it was read. It is zero if the file must be read again.
+	// stamp is the stamp that the file had when it was read. It is zero if the file must be read again.
 	stamp stamp
 	inode uint64
 }

@@ -211,7 +211,7 @@ func (s *saver) content(file *os.File, e *entry, before []extent) error {
 		}
 		end := min(hole, e.Size)
 		for at = data; at < end; {
-			// Extents end at multiples of blockSize, so that they line up with those of the earlier snapshot.
+			// Extents end at multiples of blockSize, so that they line up with the extents of the earlier snapshot.
 			blockEnd := min(end, (at/blockSize+1)*blockSize)
 			n, err := file.ReadAt(s.buffer[0][:blockEnd-at], at)
 			if err == io.EOF {

@@ -50,7 +50,7 @@ func (c *Client) Open(b Box) (io.ReadWriteCloser, error) {
 	return stream, nil
 }
 
-// Unpack makes the folder dir from the tar archive that write writes. id must be that of no sandbox.
+// Unpack makes the folder dir from the tar archive that write writes. id must differ from the id of every sandbox.
 func (c *Client) Unpack(id uint64, dir string, write func(io.Writer) error) error {
 	stream, err := c.send(id)
 	if err != nil {

@@ -24,8 +24,8 @@ func inOwnMounts(start func(own bool) error) error {
 			done <- inOwnMounts(start)
 			return
 		}
-		// The thread stays locked, so it ends with this goroutine. Until its mounts are private, a change
-		// of them could reach those of the container.
+		// The thread stays locked, so it ends with this goroutine. Until its mounts are private, a change of them could
+		// reach the mounts of the container.
 		own := unix.Unshare(unix.CLONE_FS|unix.CLONE_NEWNS) == nil && makeMountsPrivate() == nil
 		if own {
 			for _, path := range slices.Backward(slices.Concat(mountsBelow("/proc"), mountsBelow("/sys"))) {

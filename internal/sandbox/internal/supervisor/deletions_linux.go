@@ -18,7 +18,7 @@ import (
 // deletionList is the file in a layer that has the paths of its whiteouts in the archive, each before a zero byte.
 const deletionList = ".focus-deletions"
 
-// opaque is the attribute of a folder that hides those of lower layers.
+// opaque is the attribute of a folder that hides the same folder in lower layers.
 const opaque = "user.overlay.opaque"
 
 // listDeletions replaces the whiteouts of a layer, which were unpacked as plain files, by their list.

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// unusedID is the first of the host's ids that root gives to sandboxes. It is above those of users, of
+	// unusedID is the first of the host's ids that root gives to sandboxes. It is above the ids of users, of
 	// /etc/subuid and of systemd's containers.
 	unusedID = 0x7ffd0000
 	// maxRanges keeps a map within the page that the kernel reads.

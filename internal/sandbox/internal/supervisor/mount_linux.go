@@ -31,9 +31,9 @@ var devices = []string{"/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/d
 // are in no snapshot, and the model cannot rename the folders above them.
 type skeleton struct {
 	dir string
-	// binds are its paths at which those of the host are mounted.
+	// binds are the sandbox's paths at which paths of the host are mounted.
 	binds []string
-	// layers are those of the image.
+	// layers are the layers of the sandbox's image.
 	layers layers
 }
 

@@ -33,7 +33,7 @@ var ErrUnreachable = errors.New("no NATS server answers")
 // Access says how a process proves itself. All fields but Token are paths.
 type Access struct {
 	Token, Creds string
-	// Cert and Key are the certificate of this process. CA has signed that of the server.
+	// Cert and Key are the certificate of this process. CA has signed the server's certificate.
 	Cert, Key, CA string
 }
 
