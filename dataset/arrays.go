@@ -45,7 +45,7 @@ func arraysOf(region rollout.Region) rollout.Arrays {
 func (s *Sample) arrayBytes() int {
 	size := 0
 	for _, name := range s.Arrays.Names() {
-		perToken := 4 // an offset, if the rows are sets
+		perToken := 4 // each token takes at least an offset, if the array's rows are sets
 		for _, a := range s.Arrays {
 			if a.Name != name {
 				continue

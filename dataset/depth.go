@@ -12,7 +12,7 @@ func shallow(raw json.RawMessage) json.RawMessage {
 	if !tooDeep(raw) {
 		return raw
 	}
-	out, _ := marshal(map[string]string{"too_deep": string(raw)}) // a text can always be written
+	out, _ := marshal(map[string]string{"too_deep": string(raw)}) // a map of texts can always be written as JSON
 	return out
 }
 

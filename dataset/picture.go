@@ -137,7 +137,7 @@ func (s *Sample) AllPictures() []rollout.Picture {
 	if !s.mayShowPictures() {
 		return distinct(all)
 	}
-	list, _ := s.Conversation() // checkPictures reports the error
+	list, _ := s.Conversation() // ignore the error, which checkPictures reports
 	for _, m := range list {
 		for _, p := range m.Pictures {
 			all = append(all, p.Picture)

@@ -19,7 +19,7 @@ import (
 type storedTask struct {
 	// head is the JSON of the column `info` up to the end of the task.
 	head []byte
-	// info is the task as the rows have it.
+	// info is the task as the rows store it, with its references unresolved.
 	info TaskInfo
 	// whole returns the task with its references replaced by the large values in the run's files.
 	whole func() (TaskInfo, error)

@@ -50,7 +50,7 @@ func fingerprintOf(ids *xxh3.Hasher, turns []TurnInfo) fingerprint {
 	for _, t := range turns {
 		b = binary.LittleEndian.AppendUint64(b[:0], uint64(t.At))
 		b = append(b, t.Prefix...)
-		_, _ = ids.Write(b) // a hash returns no error
+		_, _ = ids.Write(b) // writing to a hash cannot fail
 	}
 	return ids.Sum128()
 }

@@ -24,7 +24,7 @@ type seen struct {
 	rollouts map[rollout.RolloutID]bool
 	// limit is the number of recent ids at which they are moved out of the maps.
 	limit int
-	// aside has the hashes of the ids that have left the maps.
+	// aside has the hashes of the older ids, which have been moved out of the maps.
 	aside hashsort.Sorter
 }
 

@@ -8,7 +8,7 @@ func (m Metadata) SolvedAbove() float64 {
 	keys := struct {
 		Above float64 `json:"solved_above"`
 	}{0.5}
-	_ = json.Unmarshal(m.StrategyParams, &keys) // a run without these keys has the default
+	_ = json.Unmarshal(m.StrategyParams, &keys) // ignore the error: a run without these keys has the default
 	return keys.Above
 }
 

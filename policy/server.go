@@ -2,7 +2,7 @@ package policy
 
 import "focus/rollout"
 
-// The values of [Server].State.
+// These are the values of [Server].State.
 const (
 	ServerUp      = "up"
 	ServerJoining = "joining"

@@ -91,7 +91,7 @@ func defaultPictureFolder(path string) string {
 // members returns the columns of a row, and adds the names that are new to the index. It adds nothing for a row that is
 // not JSON.
 func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
-	text := unsafe.String(unsafe.SliceData(r.Text), len(r.Text)) // no copy: only clones outlive the row
+	text := unsafe.String(unsafe.SliceData(r.Text), len(r.Text)) // the row is not copied, so only clones of its parts may outlive it
 	x.hasher.Inner = nil
 	if r.Kind == rowfile.Folder {
 		x.hasher.Inner = hashAsText
@@ -175,7 +175,7 @@ func (x *indexer) addRow(kind rowfile.Kind, members []jsontext.Member) {
 	}
 	r.columns = sortMembers(r.columns)
 	if len(r.columns) > 0 {
-		if id, _, _ := r.id(); id != "" { // Task reports a wrong id
+		if id, _, _ := r.id(); id != "" { // Set.Task reports an invalid id later
 			hash = xxh3.HashString(string(id))
 		}
 		if !s.hasTools {
@@ -198,7 +198,7 @@ func (x *indexer) finish() {
 // firstOccurrences returns for each hash the index of its first occurrence, or nil if all differ. Its own hash table
 // has only positions, because a map would need several times the memory.
 func firstOccurrences(hashes []uint64) []int32 {
-	table := make([]int32, len(hashes)*3/2+1) // a position plus 1, or 0 for a free slot
+	table := make([]int32, len(hashes)*3/2+1) // each slot has a position plus 1, or 0 if it is free
 	first := make([]int32, len(hashes))
 	repeats := false
 	for i, hash := range hashes {

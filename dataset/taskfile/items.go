@@ -10,7 +10,7 @@ import (
 	"focus/rollout"
 )
 
-// roles has the names that data sets give to the speakers, also those of ShareGPT.
+// roles has the names that data sets give to the speakers, including the names in ShareGPT.
 var roles = map[string]rollout.Role{
 	"system": rollout.RoleSystem, "developer": rollout.RoleSystem,
 	"user": rollout.RoleUser, "human": rollout.RoleUser,

@@ -84,7 +84,7 @@ const issueColumn = "problem_statement"
 // usualIDs returns the column names that are tried for the task's id by default.
 func (c *Config) usualIDs() []string {
 	if c.Code {
-		return append(slices.Clip(usual.id), "question_id", "problem_id") // LiveCodeBench, APPS
+		return append(slices.Clip(usual.id), "question_id", "problem_id") // the id columns of LiveCodeBench and APPS
 	}
 	if c.Terminal {
 		return append(slices.Clip(usual.id), "instance_id")

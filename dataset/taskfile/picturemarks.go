@@ -41,7 +41,7 @@ func (r *row) markOfPart(part gjson.Result) string {
 	if r.config.IgnoreMedia {
 		return ""
 	}
-	// In Parquet, each part has the keys of all others, with null.
+	// Skip keys that are null, because in Parquet each part of a message has the keys of all other parts.
 	for _, key := range slices.Concat([]string{"bytes"}, pictureKeys, []string{"file_id"}) {
 		if v := part.Get(key); v.Type != gjson.Null && v.Raw != `""` {
 			return r.mark(r.picturesIn(part, placeOf("the prompt"))...)

@@ -165,7 +165,7 @@ func (r *row) pictureCost(t rollout.Task) (cost int) {
 		cost += len(p.Text)
 	}
 	for p := range picturesOfTask(t) {
-		data, _ := p.File.Bytes() // Set.Task reports the error
+		data, _ := p.File.Bytes() // ignore the error, which Set.Task reports later
 		cost += len(data) + cmp.Or(picturesource.Pixels(data), firstPictures/16)
 	}
 	return cost

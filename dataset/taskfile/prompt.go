@@ -89,7 +89,7 @@ func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 		return v, r.noPrompt()
 	}
 	if v.IsObject() && isImageStruct(v) {
-		return gjson.Result{Type: gjson.String, Str: r.markOfColumn(from.Prompt)}, nil // the question is a picture
+		return gjson.Result{Type: gjson.String, Str: r.markOfColumn(from.Prompt)}, nil // the whole question is an image
 	}
 	if !messagesAsText.MatchString(v.Str) || r.kind == rowfile.Folder {
 		return v, nil

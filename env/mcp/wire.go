@@ -49,7 +49,7 @@ func (t *tap) Read(ctx context.Context) (jsonrpc.Message, error) {
 	if r, ok := m.(*jsonrpc.Response); ok && r.ID == t.asked {
 		t.result = r.Result
 		if t.agreed.ProtocolVersion == "" {
-			_ = json.Unmarshal(r.Result, &t.agreed) // the SDK reports an answer that cannot be read
+			_ = json.Unmarshal(r.Result, &t.agreed) // ignore the error, because the MCP SDK reports an answer that cannot be read
 		}
 	}
 	return m, err

@@ -31,7 +31,7 @@ func readProgramScore(raw json.RawMessage, read func(json.RawMessage) Score) Sco
 	}
 	delete(keys, scoring.AgentsKey)
 	if keys["score"] == nil {
-		// A missing value is written as null. Python's rewards may call it "reward".
+		// Python's rewards may give their value under "reward" in place of "score". A missing value is written as null.
 		keys["score"] = keys["reward"]
 		delete(keys, "reward")
 	}

@@ -200,7 +200,7 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 	if turn := blamedTurn(reply); turn != nil {
 		keys[scoring.MistakeKey] = turn
 	}
-	extra, _ := json.Marshal(keys) // the score is finite
+	extra, _ := json.Marshal(keys) // the score is finite, so this cannot fail
 	// Renumber the turn that the judge blames, because the judge has seen only the main agent's conversation.
 	extra = scoring.RenumberMistake(extra, 0, s.Turns)
 	// The scale becomes 0 to 1: on the scale from 1 to 5, the score 4 is the reward 0.75.

@@ -104,7 +104,7 @@ func diffsOfAttempt(box *sandbox.Box, home string) []rollout.FileDiff {
 // verifyAttempt runs the task's tests after an agent program has ended. It implements [sandbox.TaskAttempt].Verify.
 func (e *Env) verifyAttempt(ctx context.Context, t *termtask.Task, box *sandbox.Box) (*rollout.Transition, error) {
 	var last answer
-	_, err := box.Busy(ctx) // any call shows whether the sandbox still lives
+	_, err := box.Busy(ctx) // any call to the sandbox shows whether it still lives
 	switch {
 	case errors.Is(err, sandbox.ErrEnded):
 		// A command of the model has ended the sandbox, so no test can run. That is a 0, as in the built-in agent loop.

@@ -26,7 +26,7 @@ type Sandbox = sandbox.Config
 // rollouts that are played from their root, outside a job.
 type Job struct {
 	Sandbox Sandbox
-	// Python is the interpreter of sandboxes without an image. Default: that of the system, if there is one.
+	// Python is the interpreter of sandboxes without an image. Default: the system's Python, if there is one.
 	Python string
 	// Branches says that rollouts branch in the middle, and Rewards that the job has rewards of its own.
 	Branches, Rewards bool

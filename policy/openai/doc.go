@@ -1,8 +1,8 @@
 // Package openai is a policy behind any OpenAI-compatible chat API. It serves evaluation and the
 // collection of conversations.
 //
-// A chat API shows no token ids, so this policy writes the conversation in ids of its own: those of
-// tiktoken for the texts, and marks between them. Triggers, budgets and the log of replies work on these.
+// A chat API shows no token ids, so this policy writes the conversation in ids of its own: tiktoken's ids for the
+// texts, and marks between them. Triggers, budgets and the log of replies work on these.
 //
 // Invariants:
 //

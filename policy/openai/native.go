@@ -33,7 +33,7 @@ func (native) Abilities() parser.Abilities {
 
 func (n native) Parse(r parser.Reply) parser.Parsed {
 	m, spans := n.message(r.Tokens)
-	// After a stop string, the text of the reply is shorter than that of its ids.
+	// After a stop string, the text of the reply is shorter than the text of its ids.
 	whole, _ := n.decode(r.Tokens)
 	if cut, ok := strings.CutPrefix(whole, r.Text); ok && r.Matched < 0 {
 		m.Content = strings.TrimSuffix(m.Content, cut)

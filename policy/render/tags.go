@@ -62,7 +62,7 @@ func (t *Template) findTags() *tagSet {
 	for _, messages := range [][]rollout.Message{talk, talk[1:2]} {
 		out, err := t.render(t.values(t.adapt(messages, nil, nil)), t.limits.noTools, true)
 		if err != nil {
-			continue // the template may take only one turn
+			continue // the template may refuse a conversation with several turns
 		}
 		for _, id := range t.encode(nil, out, 0, len(out.Text)) {
 			if a, ok := t.byID(id); ok && mark.MatchString(a.Content) && !isInReplies(a, reasoning) {

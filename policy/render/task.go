@@ -155,7 +155,7 @@ func (t *Template) newVariant(kwargs string) (*Template, error) {
 	if err := varied.examine(); err != nil {
 		return nil, err
 	}
-	// All requests of a policy have the same stop ids.
+	// A task's variables must not add a stop id, because all requests of a policy have the same stop ids.
 	if slices.ContainsFunc(varied.turns.stops, func(id rollout.TokenID) bool { return !slices.Contains(t.turns.stops, id) }) {
 		return nil, errors.New("with these values another token ends a reply: set them for the whole job, in policy.chat_template_kwargs")
 	}

@@ -10,7 +10,7 @@ import (
 type matrix struct {
 	form
 	rows, n int
-	panels  panel // all panels in order, each n long
+	panels  panel // all panels of the matrix in order, each with n elements
 }
 
 func newMatrix(f form, rows, n int) matrix {

@@ -66,7 +66,7 @@ type kernel func(y, w, next, x *float32, ys, xs, n, tokens int)
 type instructionSet struct {
 	name    string
 	pairs   int           // how many pairs of each row one call of a paired kernel takes: all or half
-	kernels [forms]kernel // nil where plain Go must do the work
+	kernels [forms]kernel // the entry is nil for a form that plain Go must multiply
 }
 
 // processor is the instruction set that the matrix kernels use on this machine.

@@ -18,7 +18,7 @@ var errUnusable = errors.New("the tests cannot be used")
 
 // request is one line of JSON for checker.py or together.py, which read the fields by these names.
 type request struct {
-	// These are the fields of [codetask.Tests].
+	// These fields are copied from [codetask.Tests].
 	Names, Asserts       []string
 	Given, Setup, Method string
 	Runner               codetask.Runner

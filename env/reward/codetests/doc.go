@@ -9,12 +9,12 @@
 //     in their data sets. No protection raises the verdict of that run.
 //  3. A reply that passes there by a trick gets 0, and its row names the protection. guard.py looks for tricks in
 //     that process. Tests that need only calls run again in the checker, where the reply cannot reach them.
-//     A reply that may read frames runs again with those of the tests hidden.
+//     A reply that may read frames runs again with the frames of the tests hidden.
 //     A protection does not act on a row whose reference solution sets it off too.
 //  4. All that the reply can cause fails a test: an error, an exit, a limit, the end of its sandbox. A
 //     sandbox or a Python that does not start, a missing package, and tests that cannot run are a failure and never a score.
 //  5. Each case has a new process and its own time. Other tests share both, until the process ends.
-//     Time is that of package sandbox, so load changes no score.
+//     Time is counted as in package sandbox, so load changes no score.
 //  6. Under Landlock, the row of a reply that fails names what it was refused. If the row can be the cause of
 //     that, there is no score; see refusal.go.
 //

@@ -73,7 +73,7 @@ func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r
 		question = nil
 		message, isOurs := strings.CutPrefix(string(line), r.Secret+" ")
 		if err == nil && !isOurs {
-			err = errNoAnswer // the reply has written to the pipe
+			err = errNoAnswer // the reply's code has written to the pipe of together.py
 		}
 		if err != nil {
 			return t.explainDeath(ctx, j, err)

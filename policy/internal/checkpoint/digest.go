@@ -32,7 +32,8 @@ const maxSampled = 80 << 20
 
 // ServedName converts a server's name of a tensor to the key that [Checkpoint.Digests] uses for it.
 func ServedName(name string) string {
-	return plainName(strings.ReplaceAll(name, ".base_layer.", ".")) // a server with LoRA wraps its layers
+	// a server with LoRA wraps each layer, which adds this part to its name
+	return plainName(strings.ReplaceAll(name, ".base_layer.", "."))
 }
 
 // Digests hashes a sample of the checkpoint's tensors, for a comparison with a server's checksums. The sample has only

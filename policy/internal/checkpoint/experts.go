@@ -25,7 +25,7 @@ func (c *Checkpoint) hasExperts(served *Checkpoint) error {
 			layers[m[1]] = true
 		}
 	}
-	parts := map[string]map[string]int64{} // how many experts of a layer have each tensor
+	parts := map[string]map[string]int64{} // for each layer, how many experts have each tensor
 	count := cmp.Or(c.textSetting("num_experts").Int(), c.textSetting("num_local_experts").Int(), c.textSetting("n_routed_experts").Int())
 	for name := range c.tensors {
 		if m := router.FindStringSubmatch(name); m != nil && count > 0 && c.saves(name) {

@@ -39,7 +39,7 @@ func (c *Checkpoint) Fits(model string) error {
 
 func (c *Checkpoint) fits(model string) error {
 	served := &Checkpoint{tensors: map[string]tensor{}}
-	_ = served.read(model) // a folder with only a tokenizer leaves nothing to compare
+	_ = served.read(model) // ignore the error: a folder with only a tokenizer leaves nothing to compare
 	if err := c.sameConfig(served, model); err != nil {
 		return err
 	}

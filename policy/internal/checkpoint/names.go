@@ -29,7 +29,7 @@ var renamings = [][2]string{
 	{"model.vision_tower.", "vision_tower."},                   // Gemma 3 and Llava in memory
 	{"model.multi_modal_projector.", "multi_modal_projector."}, // Gemma 3 and Llava in memory
 	{"model.vision_model.", "vision_model."},                   // Idefics3, SmolVLM
-	{"model.connector.", "connector."}, // Idefics3, SmolVLM
+	{"model.connector.", "connector."},                         // Idefics3, SmolVLM
 	{"model.image_newline", "image_newline"},                   // Llava-NeXT in memory
 }
 

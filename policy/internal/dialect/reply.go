@@ -15,15 +15,15 @@ type reply struct {
 	// Each is valid only if its flag below is set.
 	ids, prompt, names          []rollout.TokenID
 	hasIDs, hasPrompt, hasNames bool
-	logprobs                    []float32 // NaN where the server has null
+	logprobs                    []float32 // a logprob is NaN where the server has sent null
 	hasLogprobs                 bool
 	finish                      string
 	stop                        stopReason
 	stopID                      rollout.TokenID
 	spans                       []rollout.VersionSpan
-	unscored                    bool   // an entry has an empty list of alternatives
+	unscored                    bool   // some logprob in the reply has an empty list of alternatives
 	scores                      []byte // the JSON of the prompt's logprobs, if the server sends them as a separate list
-	scoredFrom                  int // the position in the prompt of the first logprob in scores
+	scoredFrom                  int    // the position in the prompt of the first logprob in scores
 	experts                     decodedExperts
 	// sets and setLogprobs are the JSON of the sampling mask and of the logprobs that belong to it.
 	sets, setLogprobs []byte

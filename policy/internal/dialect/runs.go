@@ -36,7 +36,8 @@ func (s *scan) namedRun(dst []rollout.TokenID) []rollout.TokenID {
 	}
 }
 
-// entryRun is the fast path for the logprobs of vLLM's /inference/v1/generate. Each entry has itself as its only alternative:
+// entryRun is the fast path for the logprobs of vLLM's /inference/v1/generate. Each entry has itself as its only
+// alternative:
 //
 //	{"token_id":17,"logprob":-0.25,"rank":1,"top_logprobs":[{"token_id":17,"logprob":-0.25,"rank":1}]},
 func (r *reply) entryRun(s *scan) {

@@ -88,7 +88,7 @@ func sglangLoad(ctx context.Context, c *Conn) (loads []pool.Load, err error) {
 		return metrics.read(ctx, c)
 	}
 	for _, rank := range got.Loads {
-		// A rank that has not reported yet is missing from the list.
+		// A rank that has not reported yet is missing from SGLang's list, so the result may need gaps.
 		i := int(min(rank.Rank, maxRanks))
 		loads = append(loads, make([]pool.Load, max(0, i+1-len(loads)))...)
 		loads[i] = Sum([]pool.Load{loads[i], {Running: rank.Running, Waiting: rank.Waiting, Cache: rank.Cache}})
@@ -120,8 +120,8 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 		Storage   string `json:"hicache_storage_backend"`
 	}
 	for _, path := range []string{"/get_model_info", "/get_server_info"} {
-		got.Weights = "" // only the last route has the version that the server was started with
-		_ = c.Call(ctx, path, nil, &got) // each field is optional
+		got.Weights = ""                 // only the last route has the version that the server was started with
+		_ = c.Call(ctx, path, nil, &got) // ignore an error, because each field is optional
 		id.ModelPath = cmp.Or(id.ModelPath, got.Model)
 	}
 	id.FirstWeights = weightsName(got.Weights)

@@ -174,7 +174,7 @@ func (id *Identity) readVLLMMetrics(metrics string) {
 	id.Ranks = max(1, len(vllmMetrics().parse(metrics)))
 	engines := cacheInfo.FindAllString(metrics, -1)
 	if len(engines) != id.Ranks {
-		return // a proxy has joined the metrics of several servers, or has left some out
+		return // the cache size is unknown: a proxy has joined the metrics of several servers, or left some out
 	}
 	labels := map[string]string{}
 	for _, m := range label.FindAllStringSubmatch(engines[0], -1) {

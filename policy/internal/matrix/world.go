@@ -142,7 +142,7 @@ func (w *world) start(row, epoch int) *task {
 	} else {
 		w.ready = append(w.ready, func(p *process) {
 			trunk := w.converse(p, t, root, rollouts[0][:sh.trunk])
-			w.ready = slices.Concat(branches(trunk), w.ready) // a tree goes on before a new one begins
+			w.ready = slices.Concat(branches(trunk), w.ready) // the branches of a tree start before a new task does
 		})
 	}
 	w.dispatch()

@@ -212,7 +212,7 @@ func (c *Conversation[S]) setRequest(r Request[S], keys []uint64) {
 	c.rerank()
 }
 
-// withdraw takes back a request that was not granted.
+// withdraw takes back a conversation's request that has not been granted yet.
 func (c *Conversation[S]) withdraw() {
 	c.pending = false
 	if c.home != nil {

@@ -35,7 +35,7 @@
 //  3. When the residents outgrow the budget, the smallest are evicted. Waiting
 //     conversations are admitted in the order of their rank, when they fit with some tokens to
 //     spare. A member without residents admits any conversation, and each member admits an urgent one.
-//  4. A conversation frees its tokens when it ends, and those of the old prefix when it folds. If its
+//  4. A conversation frees its tokens when it ends, and the tokens of the old prefix when it folds. If its
 //     tool takes long and another conversation needs the tokens, it is evicted.
 //  5. The waiting conversation with the most work left has the highest rank. That work is estimated from
 //     the task's other conversations and its last epoch. Age raises the rank, so none starves.

@@ -18,11 +18,11 @@ func (p *Pool[S]) step() bool {
 		return true
 	}
 	if p.waiting.Len() == 0 && len(p.up) == 1 {
-		return false // there is nobody to admit, and no other member to move to
+		return false // no conversation waits for admission, and there is no other server to move one to
 	}
 	leastBusy := p.leastBusy(nil)
 	if leastBusy == nil {
-		return false // an admitted conversation would hold tokens, but could not run
+		return false // no server has a free slot, so an admitted conversation could not run
 	}
 	// Only the waiting conversation with the highest rank is tried. If it has 8,000 tokens and 5,000 are free, a
 	// conversation of 100 waits too: otherwise small ones would take all tokens that come free, and the large one would
@@ -147,7 +147,7 @@ func (p *Pool[S]) placeResident(c *Conversation[S]) {
 func (p *Pool[S]) placeBranch(c *Conversation[S]) {
 	m := p.longestPrefix(c)
 	if m == nil {
-		p.waiting.add(c) // no member has a prefix that could be lost
+		p.waiting.add(c) // no server has a cached prefix of this branch that could be lost
 		return
 	}
 	// A branch is admitted even into a full cache, and then competes by its rank like a resident that has grown. If a

@@ -107,7 +107,7 @@ func (p *prefixes) match(salt uint64, keys []uint64) int {
 	return known
 }
 
-// see adds the prompt of c to the member's prefixes.
+// see records that the server has seen the prompt of c.
 func (m *Member[S]) see(c *Conversation[S]) {
 	seen, salt := &m.seen, c.task.salt
 	seen.matched = lastSearch{}

@@ -29,7 +29,7 @@ const (
 // rerank computes the priority of c. If c is waiting, the caller must restore the order of that heap.
 func (c *Conversation[S]) rerank() {
 	if c.home != nil {
-		// The largest resident costs the most to compute again.
+		// A resident's priority is its size, because the largest costs the most to compute again.
 		c.priority = float64(c.size())
 		c.home.residents.fix(c)
 		return
@@ -99,5 +99,5 @@ func (h *rankHeap[S]) Pop() any {
 	last := len(h.all) - 1
 	h.all[last] = nil
 	h.all = h.all[:last]
-	return nil // the caller of remove has the conversation
+	return nil // Pop need not return the conversation, which the caller of remove has
 }

@@ -25,7 +25,7 @@ const (
 // server faster.
 type rate struct {
 	window window
-	// best is the window with the highest rate.
+	// best is the measurement with the server's highest speed.
 	best window
 	// beforeUndo is the measurement after which the cache limit was last raised or lifted. untilCheck counts the
 	// measurements until that decision is checked.
@@ -162,7 +162,7 @@ func (w *window) verdict(best *window, c *capacity) verdict {
 
 // waitsForTools reports whether the GPU has had so little to do that it could have computed every prompt again.
 func (m *Member[S]) waitsForTools(w *window) bool {
-	steps := w.took.Seconds() / w.tokenTime() // an idle GPU counts as taking steps
+	steps := w.took.Seconds() / w.tokenTime() // the number of decoding steps, as if an idle GPU took steps too
 	return 2*m.pool.toolTime > m.pool.replyTime && w.took >= leastWindowTime && float64(w.prompts) < maxMissesPerStep*steps
 }
 

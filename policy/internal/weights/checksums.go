@@ -62,7 +62,7 @@ func (r *replica) readChecksums(ctx context.Context) (copies []checksums) {
 	}
 	answer, _ := call(ctx, admin, "/weight_checker", object{"action": "checksum"})
 	answer.Get("checksums").ForEach(func(key, sum gjson.Result) bool {
-		_, rest, _ := strings.Cut(key.Str, ":") // a key is dp0:pp0:pcp0:tp0:NAME
+		_, rest, _ := strings.Cut(key.Str, ":") // a key of vLLM has the form dp0:pp0:pcp0:tp0:NAME
 		end := strings.LastIndexByte(rest, ':') + 1
 		add(rest[:end], rest[end:], sum.Str)
 		return true

@@ -34,7 +34,7 @@ var errAdapterInSleep = errors.New("it sleeps or is paused, and an adapter canno
 // scheduler_components/weight_updater.py); of earlier releases that is not known.
 func canWakeSGLang(started gjson.Result) bool {
 	v := make([]int, 3)
-	_, _ = fmt.Sscanf(started.Get("version").Str, "%d.%d.%d", &v[0], &v[1], &v[2]) // a missing part is 0
+	_, _ = fmt.Sscanf(started.Get("version").Str, "%d.%d.%d", &v[0], &v[1], &v[2]) // a missing part of the version counts as 0
 	return started.Get("enable_memory_saver").Bool() && slices.Compare(v, []int{1, 0, 1}) >= 0
 }
 

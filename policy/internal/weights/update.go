@@ -88,7 +88,7 @@ func (u Update) Run(ctx context.Context) error {
 		if err != nil {
 			return Kept(err)
 		}
-		defer func() { _ = os.RemoveAll(withHead) }() // on NFS this fails while a server has a file open
+		defer func() { _ = os.RemoveAll(withHead) }() // ignore an error: on NFS this fails while a server has a file open
 	}
 	each(all, func(r *replica) error {
 		r.predictBefore(ctx)
@@ -208,5 +208,5 @@ func (u Update) outcome(all []*replica) error {
 // work to the others.
 type Partial struct{ error }
 
-// Kept marks the error of an update that has changed no server.
+// Kept marks the error of an update that has changed no server, so that the old weights are still in use.
 func Kept(err error) error { return fmt.Errorf("%w; %w", err, policy.ErrWeightsKept) }

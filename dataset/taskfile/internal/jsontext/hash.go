@@ -42,7 +42,7 @@ func (h *Hasher) Members(object string) []Member {
 func Sum(members []Member) uint64 {
 	sum := uint64('{')
 	names := make([]uint64, 0, 16)
-	var many map[uint64]bool // a list is faster for the usual few keys
+	var many map[uint64]bool // only for many keys, because a list is faster for the usual few
 	if len(members) > cap(names) {
 		many = make(map[uint64]bool, len(members))
 	}

@@ -42,7 +42,7 @@ func (q Query) Files(ctx context.Context, path string) (files []string, family s
 		return files, stem(path), err
 	case exists && q.Subset != "":
 		return nil, "", errNoFolder(path)
-	case exists: // the reader of the file looks for the split
+	case exists: // the path is one file, whose reader looks for the split in it
 		return []string{path}, stem(path), nil
 	case strings.Contains(path, "://"):
 		return nil, "", errors.New("tasks.path: the only addresses that focus reads are hf://datasets/OWNER/NAME: download the file and name it")

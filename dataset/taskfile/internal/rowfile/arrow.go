@@ -32,7 +32,7 @@ func (r Reader) arrowBatches(batches arrio.Reader) error {
 	w := r.batchWriter()
 	for {
 		b, err := batches.Read()
-		if err == io.EOF { // a wrapped EOF comes from the middle of a batch
+		if err == io.EOF { // only a plain EOF is the end: a wrapped one comes from the middle of a batch
 			return nil
 		}
 		if err != nil {

@@ -85,7 +85,7 @@ func firstOfEvenRows(in *cellReader) (first []string, at int) {
 			return first, at
 		case err != nil:
 			return nil, 0
-		case width(cells) == 0: // an empty line says nothing
+		case width(cells) == 0: // skip an empty line
 		case first == nil:
 			first, at = cells, line
 		case len(cells) != len(first):
@@ -97,7 +97,7 @@ func firstOfEvenRows(in *cellReader) (first []string, at int) {
 // givenHeader returns the header that the user gives in tasks.header, with the separator that fits the file. Its line
 // number is 0.
 func (r Reader) givenHeader(head []byte) header {
-	const noSeparator = "\x00" // for a file with one column; no line can have this byte
+	const noSeparator = "\x00" // stands for no separator in a file with one column, because no line can have this byte
 	h := r.headerOf(r.Header, noSeparator, 0)
 	mostFitting := 0
 	for _, separator := range rarestFirst {

@@ -106,7 +106,7 @@ const (
 	arrowStreamMagic = "\xFF\xFF\xFF\xFF"
 	gzipMagic        = "\x1F\x8B"
 	zstdMagic        = "\x28\xB5\x2F\xFD"
-	zipMagic         = "PK\x03\x04" // .xlsx files begin like this too
+	zipMagic         = "PK\x03\x04"       // .xlsx files begin like this too
 	oldOfficeMagic   = "\xD0\xCF\x11\xE0" // the beginning of .xls files
 )
 

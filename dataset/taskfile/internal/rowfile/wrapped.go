@@ -50,7 +50,7 @@ func (r Reader) unwrapping(read func(Reader) error) error {
 // unwrap passes on the rows in the only object of a file, or that object if it is a row itself.
 func (r Reader) unwrap(only Row) error {
 	if _, err := jsontext.Compact(string(only.Text)); err != nil {
-		return r.Use(only) // the caller reports it as a bad row
+		return r.Use(only) // the object is no valid JSON, and the caller reports it as a bad row
 	}
 	object := gjson.ParseBytes(only.Text)
 	lists, withPrompts := r.listsOf(object)

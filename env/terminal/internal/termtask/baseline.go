@@ -98,7 +98,7 @@ func relevantLines(ctx context.Context, box *sandbox.Box, e sandbox.Entry, relev
 	text, err := box.Get(ctx, e.Path, maxSettingsBytes)
 	switch {
 	case errors.Is(err, sandbox.ErrNotExist):
-		return "", nil // a folder, or a link to nothing
+		return "", nil // the path is a folder, or a link to nothing
 	case errors.Is(err, sandbox.ErrTooLarge):
 		return e.Content, nil
 	}

@@ -44,11 +44,11 @@
 //   - the code of the tests, which only a process of the model can change.
 //
 // A program that the image lacks is no part of it, unless it is one with which verifiers install or run pytest.
-// Nor is a new program behind that of the image in the PATH, or the standard library of another Python.
+// Nor is a new program behind the image's own in the PATH, or the standard library of another Python.
 // Without a reference, a file that the prompt names is left alone, unless it is a well-known interpreter or runner.
 //
-// Code of the model that the tests import or run is inside the verifier, and can deceive it in other ways than those
-// of rule 7. So can the functions of the model's shell, if a task of Terminal-Bench runs its tests there.
+// Code of the model that the tests import or run is inside the verifier, and can deceive it in other ways than in rule
+// 7. So can the functions of the model's shell, if a task of Terminal-Bench runs its tests there.
 //
 //	task, err := termtask.Read(t)
 //	box, err := runner.Start(ctx, task)

@@ -44,7 +44,7 @@ func (t *Task) readHarbor(files fs.FS) error {
 		return t.testHarbor(ctx, box, files, c)
 	}
 	if c.separate != nil {
-		t.network.verifier = t.network.agent // no test runs in the model's sandbox
+		t.network.verifier = t.network.agent // with a separate verifier, no test runs in the model's sandbox
 		if err := t.readVerifierTask(files, c); err != nil {
 			return err
 		}

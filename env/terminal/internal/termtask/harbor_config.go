@@ -161,7 +161,7 @@ func readHarborHealthcheck(section *table) healthcheck {
 func (t *table) size(name string) int64 {
 	const maxMegabytes = 1 << 40
 	bytes := int64(min(t.number(name+"_mb", 0), maxMegabytes)) << 20
-	// Harbor ignores the older key unless it is a text.
+	// Harbor ignores the older key, such as memory, unless it is a text.
 	text, _ := t.take(name).(string)
 	older, err := parseSize(text)
 	if err != nil {

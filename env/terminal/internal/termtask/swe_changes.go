@@ -14,7 +14,7 @@ import (
 	"focus/internal/sandbox"
 )
 
-// The model's changes are the difference between its files and those of an untouched sandbox. Its .git and its
+// The model's changes are the difference between its files and the files of an untouched sandbox. Its .git and its
 // .gitignore play no part, because it may remove or rewrite both.
 
 const (

@@ -42,7 +42,7 @@ const (
 	OpUsed    = "used"    // the id: the time of the command so far
 	OpEnd     = "end"     // the id: kills the command and its process group
 	OpListen  = "listen"  // a port: Listener
-	OpAccept  = "accept" // takes the id of a listener, and returns the id of a connection
+	OpAccept  = "accept"  // takes the id of a listener, and returns the id of a connection
 	OpConnect = "connect" // Address: the id of a connection
 	OpReceive = "receive" // the id of a connection: data, or none at its end
 	OpSend    = "send"    // the id of a connection, and data

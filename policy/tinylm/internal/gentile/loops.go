@@ -7,7 +7,7 @@ import (
 
 const (
 	rowBytes = 64 // the size of one row of a panel
-	unrolled = 8 // the number of rows in one iteration of the inner loop
+	unrolled = 8  // the number of rows in one iteration of the inner loop
 )
 
 // counter names a register that controls a loop of the generated assembly.
@@ -15,9 +15,9 @@ type counter int
 
 const (
 	tokensLeft counter = iota
-	rowsLeft // the rows of the panel that are left after the current partial sum
-	rowsOfSum // the rows that are still to be added to the current partial sum
-	share // the bytes of the next panel that one inner loop prefetches
+	rowsLeft           // the rows of the panel that are left after the current partial sum
+	rowsOfSum          // the rows that are still to be added to the current partial sum
+	share              // the bytes of the next panel that one inner loop prefetches
 )
 
 // instructions writes the steps of a matrix kernel in the assembly of one architecture. A pass multiplies the whole
@@ -36,7 +36,7 @@ type instructions interface {
 	// beginPass moves to the first row of the panel, and endPass moves to the tokens of the next pass.
 	beginPass(tokens int)
 	endPass(tokens int)
-	// takeRows moves up to most rows from rowsLeft to rowsOfSum.
+	// takeRows moves up to most rows from the counter rowsLeft to the counter rowsOfSum, to begin a partial sum.
 	takeRows(most string)
 	// advance moves forward by so many rows of the panel, and subtracts them from the counter rowsOfSum.
 	advance(rows, tokens int)
@@ -45,7 +45,7 @@ type instructions interface {
 	// loadRow and multiply write parts of an assembly macro, whose parameter k counts the rows from the current one.
 	loadRow()
 	multiply(token int)
-	// addSums adds the partial sums to y.
+	// addSums adds the partial sums in the registers to the output vector y.
 	addSums(tokens int)
 }
 
