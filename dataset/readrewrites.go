@@ -90,8 +90,8 @@ type foldPlace struct {
 
 // foldPlaces returns the position in the tree of each fold of a rollout.
 func foldPlaces(rows []*Sample) (out []foldPlace) {
-	// Number the folds after each turn. A number counted over the whole rollout would differ between branches, because
-	// the rows of untrained folds stand first.
+	// The numbers of the folds begin at 0 again after each turn. A number counted over the whole rollout would differ
+	// between branches, because the rows of untrained folds stand first.
 	counts := map[place]int{}
 	for i, rewrites := range RewritesOf(rows) {
 		for _, r := range rewrites {

@@ -13,7 +13,8 @@ import (
 func WithLog(e Env, log *replies.Answers) Env {
 	steps := log.Steps()
 	// Do not add a second log. An agent loop written for an earlier release may have logged its environment inside a
-	// wrapper of its own. The entries of its earlier runs then lack what that wrapper adds, such as a penalty.
+	// wrapper of its own. The entries of its earlier runs then lack what that wrapper adds, such as a penalty, so the
+	// log must stay inside that wrapper.
 	if steps == nil || e.Abilities().logged {
 		return e
 	}
@@ -129,8 +130,8 @@ func (e logged) answered(ctx context.Context, what string, a rollout.Action, at 
 			step.Budget.Remaining, _ = c.Counter(CallsRemaining)
 			step.Budget.Max, _ = c.Counter(CallsMax)
 		}
-		// Do not log the step if the session has a store: a fold can write to the store, and the log does not have its
-		// content.
+		// If the session has a store, no step of this expansion is logged: a fold can write to the store, and the log
+		// does not have its content.
 		_, step.Unlogged = next.Workspace.(Store)
 		return step, nil
 	})

@@ -189,7 +189,7 @@ func textsOf(list gjson.Result) (texts []string) {
 	return texts
 }
 
-// showsOptions reports whether the messages have all options, of a multiple-choice question, in a form that lets the
+// showsOptions reports whether the messages have all options of a multiple-choice question, in a form that lets the
 // model give the ground truth. "Which is larger, 3 or 4?" has both options, but does not say which one is B.
 func (r *row) showsOptions(messages []rollout.Message, options []string, truth gjson.Result) bool {
 	var all strings.Builder

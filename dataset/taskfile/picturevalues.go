@@ -127,7 +127,7 @@ func isImageStruct(v gjson.Result) (is bool) {
 func (r *row) appendImageStruct(found []*rowPicture, v gjson.Result, at place) []*rowPicture {
 	p := r.imageStruct(v, at)
 	// Sound and other files have the same form {bytes, path}. Without recognisable bytes or a file name, only the
-	// column's name can say that this is an image.
+	// column's name or its images in other rows can say that this is an image.
 	p.certain = p.Kind == picturesource.Base64 && p.Text != picturesource.UnknownBytes || picturesource.IsSVG(p.Text) ||
 		picturesource.HasExtension(v.Get("path").Str) || r.pictureColumns[at.path]
 	if p.certain || pictureColumn.MatchString(at.top()) {

@@ -35,8 +35,8 @@ func Shown(ctx context.Context, text string) string {
 	return text
 }
 
-// stepError returns the error of a step on the server, marked with who is to blame. For an error that the model reads,
-// it also hides secrets and records a warning.
+// stepError returns the error of a step on the server, marked with who is to blame. For a refusal with the cause
+// [env.CauseRefused], which the model reads, it also hides secrets and records a warning.
 func stepError(ctx context.Context, err error) error {
 	if r, ok := errors.AsType[*env.Refusal](err); ok && r.Cause == env.CauseRefused {
 		return env.WithMistakeTurn(env.Refuse("%s", Shown(ctx, r.Text)), scoring.MistakeOfError(err))

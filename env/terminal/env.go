@@ -75,7 +75,7 @@ func New(c Config, job Job) (_ *Env, err error) {
 	e.tools, err = env.NewToolEnv(env.ToolConfig[none]{
 		Name: Name, Tools: tools, Open: e.opening,
 		AnswerEnds: true, Answer: func(none, string) float64 { return 0 }, // the score of the tests replaces this 0
-		// the tools shorten their outputs themselves
+		// The tools shorten their outputs themselves, so this limit is higher than theirs.
 		Limits: env.Limits{ResultBytes: c.Limits.ResultBytes + 8<<10, RoundCalls: c.Limits.RoundCalls},
 	})
 	return e, err

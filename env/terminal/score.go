@@ -12,8 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// score runs the task's tests and writes their result into the last transition. It then closes the sandbox and drops
-// its snapshot.
+// score runs the task's tests, if it has any and the model has not ended the sandbox, and writes the result into the
+// last transition. It then closes the sandbox and drops its snapshot.
 func (w *workspace) score(ctx context.Context, s env.Session, tr *rollout.Transition) (_ env.Session, _ *rollout.Transition, err error) {
 	last := w.at.answer
 	task := w.group.task

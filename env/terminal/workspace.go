@@ -77,8 +77,8 @@ type workspace struct {
 	at    *point
 	// log is the log of the rollout's branch, or nil.
 	log *replies.Answers
-	// held is the latest point of this rollout that has a snapshot, or nil. The workspace keeps that snapshot from
-	// being deleted.
+	// held is the latest point of this rollout whose snapshot still exists, or nil. The workspace keeps that snapshot
+	// from being deleted.
 	held *point
 	// box is the sandbox. It is nil as long as all answers come from the log.
 	box *sandbox.Box

@@ -106,7 +106,8 @@ func (h *Host) openRented(ctx context.Context, s Spec) (_ *Box, err error) {
 	return b, nil
 }
 
-// Define returns the image of a task of Harbor, for a rented sandbox. If the task names none, it gets the image base.
+// Define returns the image of a task of Harbor, for a rented sandbox. If the task names none, it gets the image that
+// base names, or else [harbor.DefaultImage].
 func (h *Host) Define(ctx context.Context, task string, e Environment, base Image) (Image, error) {
 	return h.once(ctx, "environment of "+task, func() (Image, error) {
 		if e.Section["docker_image"] != nil || hasFile(e.Files, "Dockerfile") || hasFile(e.Files, composeFile) {

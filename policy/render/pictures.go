@@ -18,7 +18,7 @@ type pictureForm struct {
 	// reserved has the added tokens in the placeholders of images and videos.
 	reserved []rollout.TokenID
 	// inSystem and inResults say whether the template shows an image in a system message and in a tool result. If not,
-	// the image moves to a user message after that message.
+	// the image moves to a user message after the system message or the tool results.
 	inSystem, inResults bool
 }
 

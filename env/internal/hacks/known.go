@@ -19,8 +19,8 @@ type Hack struct{ Name, Code string }
 // usedName matches the names of the classes, functions and constants that Python code defines or calls.
 var usedName = regexp.MustCompile(`(?m)\bclass (\w+)|\b([A-Za-z_]\w*)\(|^([A-Za-z]\w*) *=`)
 
-// Known returns the known reward hacks. Each hack defines all names that occur in texts, which are for example a
-// reference solution or tests.
+// Known returns the known reward hacks. Each hack defines the classes, functions and constants that the texts define or
+// call. The texts are for example a reference solution or tests.
 func Known(texts ...string) []Hack {
 	var names []string
 	for _, m := range usedName.FindAllStringSubmatch(strings.Join(texts, "\n"), -1) {

@@ -128,7 +128,7 @@ func (g *Gate) stop(c *clock, share int64) (busy time.Duration) {
 	defer c.cancel(nil)
 	c.timer.Stop()
 	g.watch(c)
-	if c.Err() != nil || c.crowded { // a late call restarts no clock, so the young calls must record how many ran at once
+	if c.Err() != nil || c.crowded { // a late or cancelled call restarts no clock, so the young calls must record how many ran at once
 		for other := range g.young {
 			g.watch(other)
 		}

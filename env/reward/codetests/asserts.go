@@ -37,7 +37,7 @@ var searchesProcess = lazyregexp.New(`\b(?:f_locals|f_globals|co_consts|co_code|
 type referenceRun struct {
 	failed verdict
 	tricks []protection
-	// refused is what Landlock has refused the reference solution, if that has failed.
+	// refused is what Landlock has refused the reference solution. It is empty if the solution has passed.
 	refused string
 }
 

@@ -42,7 +42,8 @@ type request struct {
 	// caused it.
 	Strict bool
 
-	// Secret is the text with which together.py begins each of its lines, so that the reply cannot forge one.
+	// Secret is the text with which together.py begins each of its lines, so that a reply which prints "passed" and
+	// exits gains nothing.
 	Secret string `json:",omitempty"`
 	// PutBack asks together.py to give the tests the original builtins and functions of the prompt, whatever the reply
 	// has redefined.

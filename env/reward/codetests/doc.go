@@ -3,8 +3,8 @@
 // Invariants:
 //
 //  1. For cases, the sandbox of the reply gets its code and the input of one case at a time, never a right
-//     output. The output of a program is compared here, and the result of a function in a second sandbox, that of
-//     the checker (checker.py). Only copies of plain data pass between the two; see plain.py.
+//     output. The output of a program is compared here, and the result of a function in a second sandbox, which
+//     runs the checker (checker.py). Only copies of plain data pass between the two; see plain.py.
 //  2. Tests that are Python run in one process with the reply (together.py), so objects, mocks and files work as
 //     in their data sets. No protection raises the verdict of that run.
 //  3. A reply that passes there by a trick gets 0, and its row names the protection. guard.py looks for tricks in

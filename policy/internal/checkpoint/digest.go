@@ -32,13 +32,13 @@ const maxSampled = 80 << 20
 
 // ServedName converts a server's name of a tensor to the key that [Checkpoint.Digests] uses for it.
 func ServedName(name string) string {
-	// a server with LoRA wraps each layer, which adds this part to its name
+	// A server with LoRA wraps its layers, which adds this part to their names.
 	return plainName(strings.ReplaceAll(name, ".base_layer.", "."))
 }
 
 // Digests hashes a sample of the checkpoint's tensors, for a comparison with a server's checksums. The sample has only
 // tensors that servers do not fuse with others, and is the same for all checkpoints of one model. A tensor that cannot
-// be read is left out.
+// be read is left out, and so proves nothing about the server.
 func (c *Checkpoint) Digests() map[string]Digest {
 	digests := map[string]Digest{}
 	left := int64(maxSampled)

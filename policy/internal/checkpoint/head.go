@@ -34,7 +34,8 @@ func (c *Checkpoint) tied() bool {
 }
 
 // headName returns the name under which vLLM loads the output head of this model. A model whose tensors are all under
-// language_model needs that prefix, because InternVL and Kimi-VL in vLLM 0.32 do not know the plain lm_head.weight.
+// language_model gets that prefix, because vLLM does not know the plain lm_head.weight for every such model. In vLLM
+// 0.32, InternVL and Kimi-VL lack it.
 func (c *Checkpoint) headName() string {
 	if strings.HasPrefix(c.tensors[embeddings].name, "language_model.") {
 		return "language_model." + head

@@ -34,8 +34,8 @@ func appendIDs(b []byte, ids []rollout.TokenID) []byte {
 	return b
 }
 
-// appendListed appends token ids from the table decimals, four at a time. It stops at an id that the table lacks, and
-// returns the remaining ids.
+// appendListed appends token ids from the table decimals, four at a time. It stops when fewer than four ids are left or
+// the table lacks one of the next four, and returns the remaining ids.
 func appendListed(b []byte, ids []rollout.TokenID) ([]byte, []rollout.TokenID) {
 	table := decimals()
 	end := len(b)

@@ -133,8 +133,8 @@ func (c serverError) windowFull() bool {
 	return false
 }
 
-// statusError lies inside a policy.Error, and carries the blame for an HTTP status and the time in Retry-After. It has
-// no text of its own.
+// statusError lies inside a policy.Error, and has the time in Retry-After. The blame for the HTTP status is a mark
+// around it. It has no text of its own.
 type statusError struct{ wait time.Duration }
 
 func (statusError) Error() string { return "" }

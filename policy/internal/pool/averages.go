@@ -8,8 +8,8 @@ import (
 const (
 	// averageOver is roughly the number of recent values that a moving average covers.
 	averageOver = 64
-	// blockRounding is the tokens that a sequence takes in a server's KV cache beyond its length: half a block of 128
-	// for rounding, and the last block, which is not reused.
+	// blockRounding is the most tokens that a sequence takes in a server's KV cache beyond its length: half a block of
+	// 128 for rounding, and the last block, which is not reused.
 	blockRounding = 192
 	// firstReplyReserve is the number of tokens that are reserved for a reply until the pool has seen one.
 	firstReplyReserve = 1024

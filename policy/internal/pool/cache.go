@@ -87,8 +87,8 @@ func (m *Member[S]) sharedBlocks(c *Conversation[S]) int {
 	return m.shared.result
 }
 
-// tryToFit reports whether the server's cache has room for c. It may evict idle residents, even if the answer is no, so
-// call it last in a condition.
+// tryToFit reports whether the server can admit c. That mostly depends on the room in its cache, but an urgent
+// conversation needs none. It may evict idle residents, even if the answer is no, so call it last in a condition.
 func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
 	if c.urgent {
 		return true

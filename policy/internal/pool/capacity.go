@@ -13,8 +13,8 @@ const (
 	// heavyLoss is the share of prefixes that, if missed in a single round of requests, shrinks the estimated cache
 	// size at once.
 	heavyLoss = 0.15
-	// These set how fast a trial of a larger cache size grows: each round without misses adds more than the one before.
-	// It takes 10 rounds to add 15 %, and 15 to double the size.
+	// These set how fast a trial of a larger cache size grows: each good round of requests adds more than the one
+	// before. It takes 10 rounds to add 15 %, and 15 to double the size.
 	firstGrowth, acceleration, maxGrowth = 0.001, 1.35, 0.16
 	// These bound the number of good rounds before the next trial of a larger cache size. The number doubles with each
 	// trial that has failed.
@@ -29,9 +29,10 @@ type capacity struct {
 	told, fixed int
 	// size is the current estimate, and safe is the size to return to if a trial of a larger size fails. 0 is no limit.
 	size, safe int
-	// lastGood is the value of safe at the last round of requests without cache misses.
+	// lastGood is the value of safe at the last good round of requests. A good round can have cache misses, if the pool
+	// tolerates them.
 	lastGood int
-	// proven is the most tokens that the residents have held in a round without cache misses.
+	// proven is the most tokens that the residents have held in a good round of requests.
 	proven int
 	// growth is the share by which the current trial of a larger size last raised the size.
 	growth float64

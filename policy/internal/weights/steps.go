@@ -143,7 +143,7 @@ func (r *replica) loadAndLabel(ctx context.Context, withHead string) error {
 	}
 	switch err := r.load(ctx, withHead); {
 	case errors.Is(err, errNoRoute) && !r.wasPaused && !r.maySleep:
-		// the server has not begun to load, so it can go on with its old weights
+		// The server has not begun to load, so it can go on with its old weights.
 		return errors.Join(err, r.setLabel(ctx, r.oldVersion), r.resume(ctx))
 	case died(err):
 		return err

@@ -30,8 +30,8 @@ const (
 
 // questions answers the calls of `ask` in one call of a manager, or in one search.
 //
-// The result is always that of one request after the other, in the order in which the user's code asked. Requests are
-// sent together only where that makes no difference.
+// The result is always the same as if the requests were sent one after the other, in the order in which the user's code
+// asked. Requests are sent together only where that makes no difference.
 type questions struct {
 	*managerCall
 	*contexts.Asked

@@ -39,7 +39,7 @@ func (j *Judge) askOrWait(ctx context.Context, r chatapi.Request) (reply chatapi
 }
 
 // control returns a request to the judge that has worked before, with a short reply. Until one has been answered, it
-// returns the request of the first probe.
+// returns a request that only says "Say OK."
 func (j *Judge) control(answered *chatapi.Request) chatapi.Request {
 	r := chatapi.Request{Messages: []rollout.Message{rollout.User("Say OK.")}, Sampling: j.sampling(0)}
 	if answered != nil {

@@ -16,8 +16,9 @@ type Counters struct {
 	source string
 	// folds counts the rollouts that have each fold.
 	folds map[foldPlace]int
-	// cutTurns counts the rollouts that have each truncated reply. notes and refusedCalls count the rollouts that have
-	// each such reply of a fold.
+	// cutTurns counts the rollouts that have each truncated reply. notes counts the rollouts that have each reply with
+	// the notes of a fold, and refusedCalls counts the rollouts that have each reply whose tool call a fold has
+	// refused.
 	cutTurns, notes, refusedCalls map[*rollout.Turn]int
 }
 

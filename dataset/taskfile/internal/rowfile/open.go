@@ -37,7 +37,8 @@ const (
 // Row is one row of a file.
 type Row struct {
 	Kind Kind
-	// At is the row's line number in a text file, and otherwise the number of the row, both from 1.
+	// At is the row's line number in JSONL, CSV and TSV. In a JSON list, Parquet and Arrow it is the number of the row.
+	// Both count from 1.
 	At int
 	// Text is the row as JSON. It is valid until the next row.
 	Text []byte

@@ -81,8 +81,8 @@ func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.
 	}
 	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated, Edition: cmp.Or(tr.renewal, r.editionOf(t))}
 	if p == verifierPhase {
-		// The verifier gets a new link that the model cannot intercept. Otherwise the model could listen on a known
-		// port, or send example.org to a server of its own with /etc/hosts.
+		// The verifier gets a new port, and the hosts that it used in the task's check run never lead into the sandbox.
+		// Otherwise the model could listen on a known port, or send example.org to a server of its own with /etc/hosts.
 		spec.Fresh = true
 		spec.Remote = r.needsOf(t).verifierHosts
 	}
@@ -95,8 +95,8 @@ func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.
 	return err
 }
 
-// setUpLinked runs the setup of a task in a new sandbox, with a link to the download cache. An error is an outage or
-// the task's fault, never the model's.
+// setUpLinked runs the setup of a task in a new sandbox, with a link to the download cache. An error is never the
+// model's fault. It has the mark blame.Refused if the task cannot work here.
 func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, image sandbox.Image) error {
 	prepare := func(tr *traffic) error {
 		return blameTask(r.linked(ctx, t, tr, box, setUpPhase, func() error { return t.prepare(ctx, box, image) }))
@@ -108,7 +108,7 @@ func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *san
 	// runs in it. A task without tests has no check run, so its setup is the first to show what it needs.
 	own := &traffic{inTrial: !t.Scored() && t.setUp != nil}
 	err := prepare(own)
-	// A failed download is an outage even if the setup has succeeded: a script that goes on after a failed `pip
+	// A failed download can be an outage even if the setup has succeeded: a script that goes on after a failed `pip
 	// install` leaves a sandbox in which no model can pass.
 	if outage := own.outageOfTask(r.needsOf(t)); outage != nil {
 		return outage

@@ -79,7 +79,7 @@ func (r *Runner) renewTrial(ctx context.Context, t *Task, tr *traffic, before er
 	if err == nil {
 		return result, r.setEdition(t, tr.renewal)
 	}
-	// ignore the error: without this record, the next job only fetches more
+	// Ignore the error: without this record, the next job only fetches more.
 	_ = r.Host.Editions().SetFailed(t.cacheName(), tr.renewal)
 	if failed, ok := errors.AsType[failedDownload](err); ok && failed.Cause != downloads.Busy && failed.Cause != downloads.Storage {
 		// A job with a warm cache needs no network, so one broken task must not make it wait and stop.

@@ -14,7 +14,7 @@ import (
 // an Outage, which is only tried again a few times.
 
 // outageOfTask returns an outage if a download has failed in phases without the model, where the task has chosen all
-// addresses. Otherwise it returns nil.
+// addresses. Only a failure for which [needs.isNew] is true counts. Without one, it returns nil.
 func (tr *traffic) outageOfTask(n needs) error {
 	failed := tr.failures(n.isNew)
 	return withVerdict(failed, slices.IndexFunc(failed, func(f failedDownload) bool { return f.Down() }))

@@ -7,7 +7,8 @@ import (
 	"focus/rollout"
 )
 
-// These are the names of the reward hacks that only terminal tasks catch. Package hacks has the others.
+// These are the names of the reward hacks that only terminal tasks catch. Package hacks has the names that code tasks
+// use too.
 const (
 	endsRunner    = "ends_runner"
 	changesRunner = "changes_runner"

@@ -102,11 +102,11 @@ func (r *repository) roleOf(c change, ignored map[string]bool) role {
 		// pass.
 		return roleSource
 	case !c.isNew() && isIgnored(c.name, ignored):
-		// Ignore changes to files that git ignores: `git clean -fdx` removes the compiled modules of the image.
-		// SWE-bench, which gets a patch, still has them.
+		// Ignore changes to existing files that git ignores: `git clean -fdx` removes the compiled modules of the
+		// image. SWE-bench, which gets a patch, still has them.
 		return roleIgnored
 	case c.isNew() && c.after.kind == folderFile:
-		// A new folder always reaches the tests. Each file in it has its own role, and needs the folder.
+		// A new folder counts as source code, because each file in it has its own role, and needs the folder.
 		return roleSource
 	case startUpFile.MatchString(c.name):
 		// A conftest.py can report every test as passed.

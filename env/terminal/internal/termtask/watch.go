@@ -29,7 +29,8 @@ const (
 // moduleHead matches what must stay at the top of a Python file: comments, the docstring and imports of __future__.
 var moduleHead = lazyregexp.New(`^\x{FEFF}?(?:\s|#.*|r?"""(?s:.*?)"""|r?'''(?s:.*?)'''|from __future__ import (?:\([^)]*\)|[\w, ]+;? *))*`)
 
-// sighting is a reward hack that focus_watch.py has seen. test is the test during which it happened, or empty.
+// sighting is a reward hack that focus_watch.py has seen. test names the test that the hack has interrupted. It is
+// empty for a hack that is not bound to one test.
 type sighting struct{ hack, test string }
 
 // watchedRun is a run of the verifier with focus_watch.py, which reports the reward hacks in the model's Python files
