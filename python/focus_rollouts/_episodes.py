@@ -8,7 +8,7 @@ import json
 import struct
 import types
 import typing
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Literal, TypeVar
 
 from ._hints import UNIONS, UNREAD, hints_of, signature_of
@@ -21,7 +21,7 @@ _GROUPS = (list, tuple, collections.abc.Sequence, collections.abc.Collection, co
 Built = TypeVar("Built", bound=Episode)
 
 
-def from_outline(kind: type[Built], outline: Json, messages: list[Json], sampled: Sampled, **fields: Any) -> Built:
+def from_outline(kind: type[Built], outline: Mapping[str, Any], messages: list[Json], sampled: Sampled, **fields: Any) -> Built:
     """Builds the episodes of rewards, estimators, batches and runs. `messages_in` returns the messages."""
     chat = [as_chat(message) for message in messages]
     episode = kind(
@@ -39,7 +39,7 @@ def from_outline(kind: type[Built], outline: Json, messages: list[Json], sampled
     return episode
 
 
-def messages_in(outline: Json, messages_of: Callable[[int], list[Json]]) -> list[Json]:
+def messages_in(outline: Mapping[str, Any], messages_of: Callable[[int], list[Json]]) -> list[Json]:
     """Returns the messages that the pieces of an outline stand for. messages_of returns the messages of one row."""
     messages = []
     for piece in outline["messages"]:

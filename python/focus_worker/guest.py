@@ -65,7 +65,7 @@ class Guest(Wire):
         self.check = check
         self.guard = Guard(self, interrupt)
         Call.guard = self.guard
-        self.values_at: Callable[[str], Mapping[str, Any]] = lambda _: {}  # see own_values.restore
+        self.values_at: Callable[[str], Mapping[str, object]] = lambda _: {}  # see own_values.restore
         self.arguments: own_values.Arguments | None = None
         self.knows_loop = True  # if focus_rollouts clears this, async code waits until `settle` names its event loop
         self.gets_end = False  # focus_rollouts sets this if it calls `end` after each wait for the job

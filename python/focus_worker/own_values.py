@@ -1,13 +1,16 @@
-"""Puts the caller's own values into the rows and the `args` of a frame, in the place of their JSON."""
+"""Replaces the JSON in a frame's rows and `args` by the original Python values, if the worker runs in the user's process."""
 
 from __future__ import annotations
 
 import contextlib
 import copy
 from collections.abc import Callable, Mapping
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
-Row = dict[str, Any]
+if TYPE_CHECKING:
+    from .methods.messages import CreditInput
+    from .runtime.frames import Frame
+    from .runtime.messages import Sample
 
 # Where focus looks for the truth of a row, in the order of dataset/taskfile/columns.go.
 TRUTHS = (
@@ -26,46 +29,52 @@ TRUTHS = (
 
 
 class Arguments(Protocol):
-    """The `args` that the caller has kept. focus_rollouts/_arguments.py describes the methods."""
+    """The original `args` that the user has passed to Job. focus_rollouts/_arguments.py describes the methods."""
 
-    def restore(self, path: str, args: Row) -> Row: ...
+    def restore(self, path: str, args: dict[str, Any]) -> dict[str, Any]: ...
 
     def has_stand_ins(self) -> bool: ...
 
 
-def restore_args(frame: dict[str, Any], arguments: Arguments) -> None:
-    """Changes the frame `load`."""
-    # Release 0.6.0 passed JSON. It refused a value that has none, so a job with such a value only reuses its run.
+def restore_args(frame: Frame, arguments: Arguments) -> None:
+    """Puts the original values into the `args` of a frame `load`."""
+    # A run of release 0.6.0 keeps getting JSON. That release refused values without a JSON form, so a job that has such
+    # a value cannot be resuming such a run: it only reuses it, and gets the originals.
     if frame.get("args") and (not frame.get("legacy", {}).get("args_as_json") or arguments.has_stand_ins()):
         frame["args"] = arguments.restore(frame["path"], frame["args"])
 
 
-def restore(frame: dict[str, Any], values_at: Callable[[str], Mapping[str, Any]]) -> None:
-    """Changes a frame. values_at returns the columns of a task that differ from their JSON, by the task's origin."""
-    for part in frame.get("samples") or [frame]:
-        own = values_at(part["origin"]) if "origin" in part else None
-        row = row_in(part) if own else None
-        if not own or not row:
-            continue
-        restored = {name: visible(copy.deepcopy(value), row[name]) for name, value in own.items() if name in row}
-        given = part["input"] if part.get("op") == "begin" else part
-        if "truth" in given and "earlier" not in given:  # an estimator of release 0.6.0 got the truth as JSON
-            given["truth"] = copy.deepcopy(truth_of(given, {**row, **restored}))
-        row.update(restored)
+def restore(frame: Frame, values_at: Callable[[str], Mapping[str, object]]) -> None:
+    """Puts the original values into each row of a frame. values_at(origin) has a task's columns that differ from their JSON."""
+    for sample in frame.get("samples", ()):
+        if "origin" in sample and (own := values_at(sample["origin"])):
+            restore_row(sample["row"], own, sample)
+    if "origin" in frame and (own := values_at(frame["origin"])):
+        restore_row(row_in(frame), own, frame["input"] if frame["op"] == "begin" else None)
 
 
-def row_in(part: dict[str, Any]) -> Any:
-    """Returns the row of a sample, or of a frame for an environment, a program or a method."""
-    if part.get("op") == "play":
-        return part["args"].get("row")
-    if part.get("op") == "begin":
-        given = part["input"]
+def restore_row(row: dict[str, object] | None, own: Mapping[str, object], scored: Sample | CreditInput | None) -> None:
+    """Puts the original values into one row. If the row belongs to an input with a `truth`, that is restored too."""
+    if not row:
+        return
+    restored = {name: visible(copy.deepcopy(value), row[name]) for name, value in own.items() if name in row}
+    if scored and "truth" in scored and "earlier" not in scored:  # an estimator of release 0.6.0 got the truth as JSON
+        scored["truth"] = copy.deepcopy(truth_of(scored, {**row, **restored}))
+    row.update(restored)
+
+
+def row_in(frame: Frame) -> Any:
+    """Returns the row in a frame for an environment, a program or a method, or None."""
+    if frame["op"] == "play":
+        return frame["args"].get("row")
+    if frame["op"] == "begin":
+        given = frame["input"]
         return given["news"].get("start", {}).get("row") if "news" in given else given.get("row")
-    return part.get("row")
+    return frame.get("row")
 
 
-def visible(own: Any, sent: Any) -> Any:
-    """Removes the members that focus has left out, such as those that `player.columns` does not list."""
+def visible(own: object, sent: object) -> object:
+    """Removes from an original value the keys that focus has not sent, such as columns that `player.columns` does not list."""
     if isinstance(own, dict) and isinstance(sent, dict):
         for key in [key for key in own if isinstance(key, str)]:
             if key in sent:
@@ -75,8 +84,8 @@ def visible(own: Any, sent: Any) -> Any:
     return own
 
 
-def truth_of(sample: dict[str, Any], restored: Row) -> Any:
-    """Returns the caller's value at the place from which focus has taken the truth."""
+def truth_of(sample: Sample | CreditInput, restored: Mapping[str, object]) -> object:
+    """Returns the original value at the place in the row from which focus has taken the truth."""
     sent = sample["row"]
     names = [sample["truth_column"]] if sample.get("truth_column") else TRUTHS
     for spell in (str, lambda name: name.strip().lower()):
@@ -93,7 +102,7 @@ def truth_of(sample: dict[str, Any], restored: Row) -> Any:
     return sample["truth"]
 
 
-def member(value: Any, path: list[str]) -> Any:
+def member(value: object, path: list[str]) -> object:
     for name in path:
         if isinstance(value, Mapping):
             value = value[name if name in value else int(name)]

@@ -1,7 +1,7 @@
 package main
 
 // stubs returns the files that this program writes.
-func stubs() []stub { return []stub{workerStub(), jobStub()} }
+func stubs() []stub { return []stub{workerStub(), methodStub(), jobStub()} }
 
 // jsonObject is the type of a JSON object whose keys the user chooses, such as the row of a task.
 const jsonObject = "dict[str, Any]"
@@ -45,6 +45,72 @@ func workerStub() stub {
 			host + "sample.Pictures": "list[Any]",
 		},
 		neverNil: []string{host + "sample.Prompt", host + "sample.Completion", host + "sample.Notes"},
+	}
+}
+
+func methodStub() stub {
+	const method = "cmd/internal/run/method."
+	return stub{
+		path:  "python/focus_worker/methods/messages.pyi",
+		title: "The inputs, requests and results of context managers, searches, estimators and value models.",
+		messages: map[string]message{
+			"MethodStep":  {method + "workerStep", goReads},
+			"LoadedCode":  {method + "loadedCode", goReads},
+			"ChatMessage": {method + "chatMessage[any]", goWrites},
+
+			"MessageItem": {method + "item", goReads},
+			"NewMessage":  {method + "chatMessage[[]content.Part]", goReads},
+			"NewCall":     {method + "chatCall", goReads},
+			"NewFunction": {method + "chatFunction", goReads},
+			"NewPart":     {"internal/content.Part", goReads},
+			"HintMessage": {"rollout.Message", goReads},
+			"HintCall":    {"rollout.ToolCall", goReads},
+			"HintPicture": {"rollout.PlacedPicture", goReads},
+
+			"AskRequest":   {method + "question", goReads},
+			"AskAnswer":    {method + "answer", goWrites},
+			"ScoreRequest": {method + "scoreCall", goReads},
+			"ScoreResult":  {"rollout.ScoreResult", goWrites},
+
+			"ManagerDefinition": {method + "definition", goReads},
+			"BuiltInTrigger":    {method + "definition.Triggers", goReads},
+			"ManagerHooks":      {method + "hooks", goReads},
+			"ManagerInput":      {method + "managerInput", goWrites},
+			"ConversationStart": {method + "start", goWrites},
+			"ManagerRequest":    {method + "managerRequest", goReads},
+			"WorkspaceAnswer":   {method + "workspaceAnswer", goWrites},
+			"ManagerResult":     {method + "managerResult", goReads},
+
+			"SearchDefinition": {method + "searchDefinition", goReads},
+			"SearchInput":      {method + "searchInput", goWrites},
+			"ExpandRequest":    {method + "expandCall", goReads},
+			"ExpandAnswer":     {method + "expandAnswer", goWrites},
+			"SearchNode":       {method + "searchNode", goWrites},
+			"SearchReport":     {method + "searchReport", goReads},
+			"SearchResult":     {method + "searchResult", goReads},
+
+			"ScorerDefinition":   {method + "scorerDefinition", goReads},
+			"CreditInput":        {method + "creditEpisodes", goWrites},
+			"EarlierCreditInput": {method + "creditInput", goWrites},
+			"RolloutCredit":      {method + "rolloutCredit", goReads},
+			"ValueInput":         {method + "valueInput", goWrites},
+			"ValueNode":          {method + "valueNode", goWrites},
+			"ScorerResult":       {method + "scorerResult", goReads},
+		},
+		types: map[string]string{
+			method + "stateChange":        "str", // only the log has the other form, a patch
+			method + "valueInput.Nodes":   "list[ValueNode]",
+			method + "expandAnswer.Paths": "list[list[SearchNode]]",
+			method + "question.MaxTokens": "int | None", // null leaves the field at 0
+			method + "start.Row":          jsonObject,
+			method + "searchInput.Row":    jsonObject,
+			method + "creditEpisodes.Row": jsonObject,
+		},
+		neverNil: []string{
+			method + "managerInput.News", method + "conversationUpdate.Messages", method + "start.Seed", method + "valueNode.Messages",
+			method + "creditEpisodes.Nodes", method + "creditEpisodes.Rollouts", method + "creditInput.Rollouts", method + "creditResult.Rewards",
+			"internal/outline.Ended.Outline",
+		},
 	}
 }
 

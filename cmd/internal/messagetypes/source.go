@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path"
 	"path/filepath"
 	"slices"
@@ -181,7 +182,7 @@ func (s *source) resolveName(name string, argument *goType) (resolved, error) {
 	definition := goType{d.spec.Type, d.scope}
 	if argument != nil {
 		definition.scope.arguments = map[string]goType{d.spec.TypeParams.List[0].Names[0].Name: *argument}
-		name += "[" + baseName(argument.expr) + "]"
+		name += "[" + types.ExprString(argument.expr) + "]"
 	}
 	r, err := s.resolve(definition)
 	if isAlias := d.spec.Assign.IsValid(); !isAlias {

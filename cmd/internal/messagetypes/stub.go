@@ -30,6 +30,11 @@ type message struct {
 
 func (m message) String() string { return fmt.Sprintf("%s, which Go %s", m.goName, m.direction) }
 
+// isOnlyInField reports whether only a field can lead to the struct, because it has a type argument or no name.
+func (m message) isOnlyInField() bool {
+	return strings.Contains(m.goName, "[") || strings.Count(m.goName, ".") > 1
+}
+
 // nameOf returns the name of the class for a struct. A struct without a name is named after its field.
 func (s stub) nameOf(m message) string {
 	for name, listed := range s.messages {

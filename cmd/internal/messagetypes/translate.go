@@ -65,8 +65,8 @@ func translate(from *source, s stub) ([]*class, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.messages)) {
 		m := s.messages[name]
-		if strings.Contains(m.goName, "[") {
-			continue // only a field can give a generic type its argument
+		if m.isOnlyInField() {
+			continue
 		}
 		r, err := from.resolveName(m.goName, nil)
 		if err == nil {
@@ -74,6 +74,11 @@ func translate(from *source, s stub) ([]*class, error) {
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", s.path, err)
+		}
+	}
+	for name := range s.messages {
+		if t.classes[name] == nil {
+			t.unused[name] = true
 		}
 	}
 	if len(t.unused) > 0 {

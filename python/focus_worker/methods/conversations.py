@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
 
-from ..boundary.messages import Message
 from ..boundary.values import native, plain
+
+if TYPE_CHECKING:
+    from focus_rollouts.context import Message
+
+    from .messages import ChatMessage, ConversationUpdate, MessageItem, NewCall, NewMessage, NewPart
 
 ROLES = ("system", "user", "assistant", "tool")
 TEXT_KEYS = ("reasoning_content", "tool_call_id", "name")
 
 
 class BadMessage(Exception):
-    """A message cannot be used. The text goes on from its name, as in "message 3 has no role"."""
+    """A message cannot be used. The error's text, such as "has no role", is meant to follow "message 3"."""
 
 
-def copy_of(value: Any) -> Any:
-    """Is copy.deepcopy for dicts and lists, and several times as fast."""
+def copy_of(value: object) -> Any:
+    """Returns a deep copy of nested dicts and lists. It is several times as fast as copy.deepcopy."""
     if isinstance(value, dict):
         return {key: copy_of(inner) for key, inner in value.items()}
     if isinstance(value, list):
@@ -27,18 +31,18 @@ def copy_of(value: Any) -> Any:
 
 
 class Conversation:
-    """What focus has sent of one branch. The user's code gets only copies."""
+    """The worker's cache of the messages of one branch. The user's code gets only copies of them."""
 
-    def __init__(self, start: dict[str, Any]) -> None:
-        self.row: dict[str, Any] = start["row"]
-        self.seed: list[Message] = start["seed"]
+    def __init__(self, row: Mapping[str, object], seed: list[ChatMessage]) -> None:
+        self.row = row
+        self.seed = seed  # the task's first messages
         self.digest = ""
-        self.messages: list[Message] = []
+        self.messages: list[ChatMessage] = []
         self.replies: list[int] = []  # the positions of the model's own messages
         self.prompt: list[int] = []
         self.copies: list[Message] = []
 
-    def update(self, news: dict[str, Any]) -> None:
+    def update(self, news: ConversationUpdate) -> None:
         if not news["from"]:
             self.messages, self.replies, self.copies = [], [], []
         self.messages += news["messages"]
@@ -47,21 +51,24 @@ class Conversation:
         self.digest = news["digest"]
 
     def fresh_copies(self) -> list[Message]:
-        """Returns a copy of each message. To compare the copies of the last call costs far less than to make new ones."""
+        """Returns a copy of each message. The last call's copies are reused if unchanged, which is far cheaper."""
         self.copies += copy_of(self.messages[len(self.copies) :])
         if self.copies != self.messages:
             self.copies = copy_of(self.messages)
         return list(self.copies)
 
-    def describe(self, messages: Any, seed: list[Message]) -> list[dict[str, Any]]:
-        """Returns each message as its position if it is unchanged, and else in full. seed has the copies that the code got."""
+    def describe(self, messages: object, seed: list[Message]) -> list[MessageItem]:
+        """Converts the user's messages for the wire: an unchanged message as its position, and any other one in full.
+
+        `seed` has the copies of the task's first messages that the user's code has got as c.seed.
+        """
         if not isinstance(messages, (list, tuple)) or not messages:
             raise BadMessage(f"{messages!r:.80} is no list of messages")
         origins = {id(copy): at for at, copy in enumerate(self.copies)}
         messages = without_second_seed(
             list(messages), seed, lambda m: origins.get(id(m), len(seed)) < len(seed) and m in self.seed
         )
-        described: list[dict[str, Any]] = []
+        described: list[MessageItem] = []
         expected = 0
         for i, message in enumerate(messages):
             at = self.position_of(message, origins.get(id(message), expected))
@@ -79,8 +86,12 @@ class Conversation:
                 described.append({**new, "edits": origins.get(id(message), i if in_its_place else None)})
         return described
 
-    def position_of(self, message: Any, expected: int) -> int | None:
-        """Compares values, because users edit in place. Two equal replies can have other ids, so the nearest one counts."""
+    def position_of(self, message: object, expected: int) -> int | None:
+        """Returns the position of an equal message in the conversation, or None.
+
+        It compares values, because users edit messages in place. Two equal replies can have different token ids, so the
+        first match from the expected position on is preferred.
+        """
         for start in (expected, 0):
             for at in range(start, len(self.messages)):
                 if self.messages[at] == message:
@@ -88,7 +99,9 @@ class Conversation:
         return None
 
 
-def without_second_seed(messages: list[Any], seed: list[Message], is_live_seed: Callable[[Any], bool]) -> list[Any]:
+def without_second_seed(
+    messages: list[object], seed: list[Message], is_live_seed: Callable[[object], bool]
+) -> list[Any]:
     """Keeps `c.seed + c.messages[-4:]` from showing the task twice in a short conversation."""
     end = len(seed)
     if len(messages) > end and all(a is b for a, b in zip(messages, seed)):
@@ -97,8 +110,8 @@ def without_second_seed(messages: list[Any], seed: list[Message], is_live_seed: 
     return messages[: len(seed)] + messages[end:]
 
 
-def checked(message: Any) -> dict[str, Any]:
-    """Returns a new message for the wire."""
+def checked(message: object) -> MessageItem:
+    """Checks a message that the user's code has written or changed, and converts it for the wire."""
     if not isinstance(message, dict):
         raise BadMessage(f"is {message!r:.80}, and must be a dict with `role` and `content`")
     if "ids" in message:
@@ -109,7 +122,12 @@ def checked(message: Any) -> dict[str, Any]:
         raise BadMessage(f"has the role {message.get('role')!r}, and needs one of {', '.join(ROLES)}")
     if message["role"] != "assistant" and (message.get("tool_calls") or message.get("reasoning_content")):
         raise BadMessage("has tool calls or reasoning, and is no message of the assistant")
-    new = {key: message.get(key) or "" for key in ("role", *TEXT_KEYS)}
+    new: NewMessage = {
+        "role": message["role"],
+        "reasoning_content": message.get("reasoning_content") or "",
+        "tool_call_id": message.get("tool_call_id") or "",
+        "name": message.get("name") or "",
+    }
     for key, value in new.items():
         if not isinstance(value, str):
             raise BadMessage(f"has {value!r:.80} as its `{key}`, which must be a text")
@@ -131,7 +149,7 @@ def checked_ids(message: Message) -> list[Any]:
     return list(ids)
 
 
-def checked_parts(content: Any) -> list[dict[str, Any]]:
+def checked_parts(content: Any) -> list[NewPart]:
     if isinstance(content, str):
         return [{"type": "text", "text": content}]
     try:
@@ -147,7 +165,7 @@ def checked_parts(content: Any) -> list[dict[str, Any]]:
     )
 
 
-def checked_call(call: Any) -> dict[str, Any]:
+def checked_call(call: Any) -> NewCall:
     try:
         name, arguments = call["function"]["name"], call["function"]["arguments"]
         if isinstance(arguments, Respelled):
@@ -163,7 +181,10 @@ def checked_call(call: Any) -> dict[str, Any]:
 
 
 class Respelled(str):
-    """The arguments of a call as an `Episode` spells them. `score` needs the model's own blanks to find its tokens."""
+    """The arguments of a tool call as an `Episode` shows them, which can differ in blanks from the model's own text.
+
+    `written` keeps the model's text, which `score` needs to find the sampled tokens.
+    """
 
     written: str
 

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Mapping
 from itertools import accumulate
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from focus_rollouts._episodes import floats, from_outline, messages_in
 from focus_rollouts.scoring import Rollout, TreeNode
 
 from .conversations import Respelled
-from .dialogue import Dialogue, Frame
+from .dialogue import Dialogue
 from .scorers import BadData, Scorer
 from .scores import Sampled
+
+if TYPE_CHECKING:
+    from .messages import CreditEpisode, CreditInput, MethodStep, RolloutCredit
 
 
 class Adapter(Scorer):
@@ -32,11 +35,11 @@ class Adapter(Scorer):
                     at += 1
         return found
 
-    def run(self, dialogue: Dialogue, given: Frame) -> Frame | Awaitable[Frame]:
+    def run(self, dialogue: Dialogue, given: CreditInput) -> MethodStep | Awaitable[MethodStep]:
         rollouts = Group(given).rollouts()
         shapes = [[[s.tokens for s in turn.segments] for turn in r.turns] for r in rollouts]
 
-        def read(returned: Any) -> list[Frame]:
+        def read(returned: object) -> list[RolloutCredit]:
             entries = self.one_for_each(returned, len(shapes), "rollouts")
             return [self.of_rollout(entry, shapes[i], f"rollouts[{i}]") for i, entry in enumerate(entries)]
 
@@ -47,8 +50,8 @@ class Adapter(Scorer):
             read,
         )
 
-    def of_rollout(self, entry: Any, shape: list[list[int]], name: str) -> Frame:
-        """Returns one number for all turns, or an entry for each segment. shape has their tokens, by turn."""
+    def of_rollout(self, entry: object, shape: list[list[int]], name: str) -> RolloutCredit:
+        """Converts the user's advantages of one rollout. `shape` has the number of tokens of each segment, by turn."""
         if not isinstance(entry, list):
             return {"all": self.number(entry, name)}
         each: list[float | None] = []
@@ -61,43 +64,46 @@ class Adapter(Scorer):
                 each.append(0.0 if isinstance(part, list) else self.number(part, turn))
         return {"each": each, "tokens": tokens} if tokens else {"each": each}
 
-    def by_segment(self, entry: Any, sizes: list[int], turn: str) -> list[Any]:
+    def by_segment(self, entry: object, sizes: list[int], turn: str) -> list[Any]:
         if not isinstance(entry, list):
             return [entry] * len(sizes)
         if len(entry) == sum(sizes) != len(sizes):
             return [entry[end - size : end] for size, end in zip(sizes, accumulate(sizes))]
         return self.one_for_each(entry, len(sizes), f"segments of {turn}, which has {sum(sizes)} tokens", BadData)
 
-    def of_tokens(self, entry: list[Any], size: int, turn: str) -> list[float | None]:
+    def of_tokens(self, entry: list[object], size: int, turn: str) -> list[float]:
         entries = self.one_for_each(entry, size, f"tokens of a segment of {turn}", BadData)
         numbers = [self.number(number, f"a token of {turn}") for number in entries]
         if None in numbers:
             raise BadData(f"it has returned None for a token of {turn}: return 0, or None for the turn", self.line)
-        return numbers
+        return [number for number in numbers if number is not None]
 
 
 class Group:
-    """Makes the argument from what the wire has."""
+    """Builds the rollouts that an estimator gets from the group that focus has sent."""
 
-    def __init__(self, given: Frame) -> None:
+    def __init__(self, given: CreditInput) -> None:
         self.given = given
         self.messages = [json.loads(text) for text in given["messages"]["texts"] or ()]
+        self.segments = given["segments"] or []
         self.nodes: list[TreeNode] = []
         for number, node in enumerate(given["nodes"]):
             parent = self.nodes[node["parent"]] if number else None
-            begin, say = node.get("begin", ""), node.get("say", [])
+            begin = node.get("begin", "")
+            say = [dict(message) for message in node.get("say", ())]
             hinted = bool(begin or say or parent and parent.hinted)
             self.nodes.append(TreeNode(number, parent, as_float(node["value"]), begin, say, hinted))
 
     def rollouts(self) -> list[Rollout]:
         rollouts = [self.rollout(r) for r in self.given["rollouts"]]
         if earlier := self.given.get("earlier"):
+            texts = earlier["texts"] or []
             for rollout, r in zip(rollouts, earlier["rollouts"]):
-                rollout.messages = [json.loads(earlier["texts"][at]) for at in r["messages"] or ()]
+                rollout.messages = [json.loads(texts[at]) for at in r["messages"] or ()]
                 rollout.prompt = rollout.messages[: r["prompt"]]
         return rollouts
 
-    def rollout(self, r: Frame) -> Rollout:
+    def rollout(self, r: CreditEpisode) -> Rollout:
         messages = messages_in(r["outline"], lambda _: self.messages)
         rollout = from_outline(
             Rollout,
@@ -119,11 +125,11 @@ class Group:
                 call["function"]["arguments"] = Respelled.of(call["function"]["arguments"], own["arguments"])
         return rollout
 
-    def sampled(self, reference: Frame) -> tuple[int, list[float], TreeNode]:
-        segment = self.given["segments"][reference.get("turn", 0)]
+    def sampled(self, reference: Mapping[str, int]) -> tuple[int, list[float], TreeNode]:
+        segment = self.segments[reference.get("turn", 0)]
         return segment.get("tokens", 0), floats(segment.get("logprobs", "")), self.nodes[segment["node"]]
 
 
 def as_float(number: float | None) -> float | None:
-    """JSON has 1 for 1.0, and torch takes no mean of whole numbers."""
+    """Makes a number a float. Go writes 1.0 as 1, and torch cannot take the mean of a tensor of integers."""
     return None if number is None else float(number)

@@ -1,4 +1,7 @@
-"""Keeps a call of a method alive while focus gets what it needs, so that each of its lines runs once."""
+"""Suspends a call of a user's method while focus answers its requests, so that each of its lines runs once.
+
+A request is something that the user's code awaits from focus, such as `c.ask` or `t.expand`. The wire calls it a need.
+"""
 
 from __future__ import annotations
 
@@ -6,9 +9,9 @@ import asyncio
 import inspect
 import math
 import sys
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from types import FrameType
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ..boundary.results import NoScore
 from ..runtime import clock
@@ -17,10 +20,17 @@ from ..runtime.calls import FRAME, Call, Limit, Randomness, first_round_of, valu
 from ..runtime.current import CURRENT
 from ..runtime.files import short
 from .gathered import GatheredTasks
-from .tasks import Answer, Tasks
+from .tasks import Answer, Request, Tasks
 
-Frame = dict[str, Any]
-QUIET_ROUNDS = 16  # of the event loop without a new need. By then, each task of nested gathers has come to its own
+if TYPE_CHECKING:
+    from ..runtime.frames import Frame
+    from .messages import MethodStep, SearchReport
+
+# The requests are sent after so many rounds of the event loop without a new one. By then, each task of nested calls of
+# asyncio.gather has made its request.
+QUIET_ROUNDS = 16
+
+Result = TypeVar("Result")
 
 
 class BadValue(NoScore):
@@ -31,22 +41,13 @@ class BadValue(NoScore):
         self.line = line
 
 
-class Need(NamedTuple):
-    """Something that the code waits for."""
-
-    what: Frame
-    line: str
-    answer: Answer
-    place: tuple[int, ...]  # among the needs that are sent together
-
-
 def is_of_focus(frame: FrameType) -> bool:
-    # An object calls `score` of the installed package.
+    # In the user's own process, `score` comes from the installed focus_rollouts, whose files are not named <focus>.
     return frame.f_code.co_filename.startswith("<focus>") or frame.f_globals.get("__name__") == "focus_rollouts.scoring"
 
 
 def user_frame() -> FrameType:
-    """Returns the innermost frame that is not focus's own."""
+    """Returns the innermost stack frame that does not run focus's own code."""
     frame = sys._getframe()
     while frame.f_back and is_of_focus(frame):
         frame = frame.f_back
@@ -58,39 +59,36 @@ def line_of(frame: FrameType) -> str:
 
 
 class Dialogue:
-    """One call of a method. Its time limit starts again with each answer."""
+    """One call of a user's method, with its requests to focus. Its time limit starts again with each answer of focus."""
 
     def __init__(self, frame: Frame) -> None:
         self.call = Call(frame["limit"], Randomness(frame["seed"]))
         self.task: asyncio.Future[tuple[Any, BaseException | None]] | None = None
-        self.paused: asyncio.Future[tuple[Any, BaseException | None]] | None = (
-            None  # done when there is something to tell focus
-        )
-        self.unsent: list[Need] = []
-        self.sent: list[Need] = []
-        self.unawaited: dict[Coroutine[Any, Any, Any], str] = {}  # with the lines that made them
+        # This future is done when there are requests or a result to send to focus.
+        self.paused: asyncio.Future[tuple[Any, BaseException | None]] | None = None
+        self.unsent: list[Request] = []
+        self.sent: list[Request] = []
+        self.unawaited: dict[Coroutine[Any, Any, Any], str] = {}  # each with the user's line that made it
         self.has_begun = self.has_tasks = self.ended = False
-        self.too_deep = 0  # counts the questions that were refused since the last needs
-        self.changes = 0  # counts what may lead to a further need
-        self.tasks: Tasks | None = (
-            None  # if an adapter sets it, needs are sent only when all these tasks wait for focus
-        )
-        self.report: Callable[[], Frame] | None = None  # returns what the adapter says beside the needs
+        self.too_deep = 0  # the calls of `ask` that were refused as too deeply nested since requests were last sent
+        self.changes = 0  # counts the events after which the code may make a further request
+        self.tasks: Tasks | None = None  # if it is set, requests are sent only when all these tasks wait for focus
+        self.report: Callable[[], SearchReport] | None = None  # returns the report that a search sends with requests
 
-    def need(self, what: Frame, read: Callable[[Any], Any]) -> Coroutine[Any, Any, Any]:
-        """Returns a coroutine for the user to await. It asks focus, and returns what read makes of the answer."""
+    def request(self, body: Mapping[str, object], read: Callable[[Any], Result]) -> Coroutine[Any, Any, Result]:
+        """Returns a coroutine for the user to await. It sends a request to focus, and returns read(answer)."""
 
         line = line_of(user_frame())
 
-        async def wait() -> Any:
-            return read(await self.send(what, line))
+        async def wait() -> Result:
+            return read(await self.send(body, line))
 
         return self.watched(wait, line)
 
-    def watched(self, run: Callable[[], Awaitable[Any]], line: str) -> Coroutine[Any, Any, Any]:
-        """Returns a coroutine for the user to await. A call that ends without that names its line."""
+    def watched(self, run: Callable[[], Awaitable[Result]], line: str) -> Coroutine[Any, Any, Result]:
+        """Returns a coroutine for the user to await. If the method returns without awaiting it, the error names the line."""
 
-        async def wait() -> Any:
+        async def wait() -> Result:
             del self.unawaited[coroutine]
             return await run()
 
@@ -98,22 +96,22 @@ class Dialogue:
         self.unawaited[coroutine] = line
         return coroutine
 
-    def send(self, what: Frame, line: str) -> Answer:
-        """Adds a need to those that focus gets next."""
+    def send(self, body: Mapping[str, object], line: str) -> Answer:
+        """Queues a request for focus, and returns the future of its answer."""
         if self.ended or not self.task or self.task.get_loop() is not asyncio.get_running_loop():
             raise BadValue("this must be awaited within the `async def` that focus has called", line)
-        need = Need(what, line, Answer(), self.tasks.place_of_need() if self.tasks else ())
-        self.unsent.append(need)
+        request = Request(body, line, Answer(), self.tasks.place_of_request() if self.tasks else ())
+        self.unsent.append(request)
         self.pause_again()
-        return need.answer
+        return request.answer
 
     def pause_again(self, _: object = None) -> None:
-        """Begins anew to wait for further needs."""
+        """Starts the wait for further requests again."""
         self.changes += 1
         self.pause_when_quiet(self.changes, QUIET_ROUNDS if self.has_tasks else 0)
 
     def pause_when_quiet(self, changes: int, rounds: int) -> None:
-        """Counts rounds and not time, so the same code always has the same needs together."""
+        """Pauses after some rounds of the event loop without a change. Unlike a timer, that groups the requests alike in each run."""
         if not self.unsent or self.ended or self.changes != changes:
             return
         if rounds:
@@ -125,29 +123,29 @@ class Dialogue:
         if self.paused and not self.paused.done():
             self.paused.set_result((None, None))
 
-    def then(self, returned: Any, finish: Callable[[Any], Frame]) -> Frame | Awaitable[Frame]:
+    def then(self, returned: object, finish: Callable[[Any], Result]) -> Result | Awaitable[Result]:
         """Calls finish with the result of the user's function, which can be plain or async."""
 
-        async def later() -> Frame:
-            if inspect.iscoroutine(returned):
-                self.tasks = GatheredTasks(returned, self.call.randomness.seed, self.pause_again, self.call.limit)
-            return checked(await returned)
+        async def later(awaitable: Awaitable[object]) -> Result:
+            if inspect.iscoroutine(awaitable):
+                self.tasks = GatheredTasks(awaitable, self.call.randomness.seed, self.pause_again, self.call.limit)
+            return checked(await awaitable)
 
-        def checked(result: Any) -> Frame:
-            # In an f-string, the coroutine would pass for a text.
+        def checked(result: object) -> Result:
+            # A forgotten `await` must be an error, because an f-string would silently turn the coroutine into a text.
             for line in self.unawaited.values():
                 raise BadValue("this call needs `await`, in an `async def`", line)
             return finish(result)
 
-        return later() if inspect.isawaitable(returned) else checked(returned)
+        return later(returned) if inspect.isawaitable(returned) else checked(returned)
 
-    async def begin(self, run: Callable[[], Frame | Awaitable[Frame]]) -> Frame:
-        """Runs the method up to its first needs, or to its end."""
-        (answer,) = await self.call.run(lambda: [run()])  # in a list, a coroutine is not awaited yet
+    async def begin(self, run: Callable[[], MethodStep | Awaitable[MethodStep]]) -> MethodStep:
+        """Runs the method up to its first requests, or to its end."""
+        (answer,) = await self.call.run(lambda: [run()])  # the list keeps Call.run from awaiting a coroutine
         return await self.start(answer)
 
-    async def start(self, answer: Frame | Awaitable[Frame]) -> Frame:
-        """Is `begin` for what a `run` has returned that calls no code of the user, and so needs no random numbers."""
+    async def start(self, answer: MethodStep | Awaitable[MethodStep]) -> MethodStep:
+        """Takes what an adapter's `run` has returned, and runs it up to its first requests or to its end."""
         if isinstance(answer, dict):
             return answer
         loop = self.call.frame.get("loop")
@@ -165,22 +163,22 @@ class Dialogue:
             await asyncio.sleep(0)  # Wire.go_on continues from here in a task
         return await self.advance()
 
-    async def main(self, awaitable: Awaitable[Frame]) -> tuple[Any, BaseException | None]:
+    async def main(self, awaitable: Awaitable[MethodStep]) -> tuple[Any, BaseException | None]:
         self.has_begun = True
         CURRENT.set(self)
         return await value_or_error(self.call.in_steps(awaitable))
 
-    async def resume(self, answers: list[Any]) -> Frame:
-        """Answers the last needs, and runs the method up to the next ones, or to its end."""
+    async def resume(self, answers: list[object]) -> MethodStep:
+        """Answers the last requests, and runs the method up to the next ones, or to its end."""
         self.call.frame = FRAME.get()
         self.call.used, self.call.began = 0.0, clock.now()
         await asyncio.sleep(0)
-        for need, answer in zip(self.sent, answers):
-            if not need.answer.done():  # asyncio.wait_for can have given it up
-                need.answer.set_result(answer)
+        for request, answer in zip(self.sent, answers):
+            if not request.answer.done():  # asyncio.wait_for can have given it up
+                request.answer.set_result(answer)
         return await self.advance()
 
-    async def advance(self) -> Frame:
+    async def advance(self) -> MethodStep:
         assert self.task
         if not self.task.done() and (not self.unsent or self.has_tasks):
             self.paused = self.task.get_loop().create_future()
@@ -199,37 +197,43 @@ class Dialogue:
         if not self.task.done():
             self.sent = self.tasks.ordered(self.unsent) if self.tasks else self.unsent
             self.unsent = []
-            report: Frame = {"report": self.report()} if self.report else {}
+            report: MethodStep = {"report": self.report()} if self.report else {}
             if self.too_deep:
                 report["too_deep"] = self.too_deep
                 self.too_deep = 0
-            return {"needs": [need.what for need in self.sent], "lines": [need.line for need in self.sent], **report}
+            return {
+                "needs": [request.body for request in self.sent],
+                "lines": [request.line for request in self.sent],
+                **report,
+            }
+        answer: MethodStep
         answer, error = self.task.result()
         if error:
             raise error
-        return dict(answer)
+        return answer
 
     async def end(self) -> None:
-        """Cancels what still waits for focus. Other tasks stay, because a client may share them among its callers."""
+        """Cancels the tasks that still wait for focus. Other tasks go on, because an HTTP client may share them among calls."""
         self.ended = True
         if self.task and not self.has_begun:
             await asyncio.sleep(0)  # Python would warn that nobody has awaited the user's coroutine
         for coroutine in self.unawaited:
             coroutine.close()
-        for need in self.sent + self.unsent:
-            need.answer.cancel()
+        for request in self.sent + self.unsent:
+            request.answer.cancel()
         if self.task and self.task.cancel():
             await asyncio.sleep(0)
             await asyncio.wait({self.task}, timeout=1)
         self.call.limit = math.inf
-        self.report = self.tasks = None  # they refer to this object
+        self.report = self.tasks = None  # both refer to this object, and the circle would delay freeing it
 
 
 class TaskFactory:
-    """Gives the tasks that a method starts, as asyncio.gather does, its time limit and its random numbers."""
+    """Applies a method's time limit and random numbers to each task that the method starts, such as with asyncio.gather."""
 
-    def __init__(self, before: Any) -> None:
-        self.of_caller = getattr(before, "of_caller", before)  # it goes on making all other tasks
+    def __init__(self, before: object) -> None:
+        # The loop's earlier factory still makes all other tasks. Workers of other releases read this attribute too.
+        self.of_caller: Any = getattr(before, "of_caller", before)
 
     def __call__(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> Any:
         dialogue: Dialogue | None = CURRENT.get()

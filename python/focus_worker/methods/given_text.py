@@ -1,50 +1,60 @@
-"""Checks the text and the messages that a method gives to a reply."""
+"""Checks the text and the messages that a method gives to the model with `c.write` or as a hint of `t.expand`."""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
-from .dialogue import BadValue, Frame, line_of, user_frame
+from .dialogue import BadValue, line_of, user_frame
 
-MOST_CHARACTERS = 4 << 20  # a longer text would only fill the memory of the tokenizer
+if TYPE_CHECKING:
+    from .messages import ExpandRequest, HintMessage, ManagerInput, ManagerResult, Write
+
+MAX_CHARACTERS = 4 << 20  # a longer text would only fill the memory of the tokenizer
 
 
 def bad(message: str) -> BadValue:
     return BadValue(message, line_of(user_frame()))
 
 
-def checked_text(text: Any, what: str) -> str:
+def checked_text(text: object, what: str) -> str:
     if not isinstance(text, str):
         raise bad(f"{what} is {text!r:.80}, and must be a text")
-    if len(text) > MOST_CHARACTERS:
+    if len(text) > MAX_CHARACTERS:
         raise bad(f"{what} has {len(text):,} characters, which is far more than a model can read: give less")
     return str(text)
 
 
-def hint_of(begin: Any, say: Any) -> Frame:
-    """Returns these arguments of t.expand for the wire. Empty ones are left out, as in the logs of older runs."""
+def hint_of(begin: object, say: object) -> ExpandRequest:
+    """Checks `begin` and `say` of t.expand. An empty one is left out, so that the request matches older runs' logs."""
     if not isinstance(say, (list, tuple)):
         raise bad(f't.expand: say is {say!r:.80}, and must be a list such as [{{"role": "user", "content": "..."}}]')
     messages = [checked_message(message, f"t.expand: say[{i}]") for i, message in enumerate(say)]
-    hint = {"begin": checked_text(begin, "t.expand: begin"), "say": messages}
-    return {key: value for key, value in hint.items() if value}
+    hint: ExpandRequest = {}
+    if text := checked_text(begin, "t.expand: begin"):
+        hint["begin"] = text
+    if messages:
+        hint["say"] = messages
+    return hint
 
 
-def checked_message(message: Any, what: str) -> Frame:
+def checked_message(message: object, what: str) -> HintMessage:
     if not isinstance(message, dict) or message.keys() != {"role", "content"}:
         raise bad(f"{what} is {message!r:.80}, and must be a dict with only `role` and `content`")
-    return {key: checked_text(message[key], f"{what}: {key}") for key in ("role", "content")}
+    return {
+        "role": checked_text(message["role"], f"{what}: role"),
+        "content": checked_text(message["content"], f"{what}: content"),
+    }
 
 
 class Writes:
     """The calls of c.write in one call of a manager."""
 
-    def __init__(self, given: Frame) -> None:
+    def __init__(self, given: ManagerInput) -> None:
         self.in_compact = "tool" not in given and "initialize" not in given
-        self.open_text: str = given.get("open", {}).get("open_text", "")
-        self.calls: list[Frame] = []
+        self.open_text = given["open"]["open_text"] if "open" in given else ""
+        self.calls: list[Write] = []
 
-    def add(self, text: Any, instead_of: Any) -> None:
+    def add(self, text: object, instead_of: object) -> None:
         if not self.in_compact:
             raise bad("c.write works only in `compact`: keep the text in c.state, and write it there")
         text = checked_text(text, "c.write: text")
@@ -55,5 +65,5 @@ class Writes:
             raise bad(f"c.write: instead_of is {instead_of!r:.80}, which is not in c.open_text: test that first")
         self.calls.append({"text": text, "instead_of": instead_of})
 
-    def result(self) -> Frame:
+    def result(self) -> ManagerResult:
         return {"writes": self.calls} if self.calls else {}

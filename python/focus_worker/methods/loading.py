@@ -8,43 +8,51 @@ import inspect
 import os
 import types
 from collections.abc import Awaitable, Callable
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from ..boundary.hints import signature_of
 from ..boundary.provided import provide
 from ..runtime import versions
 from ..runtime.calls import Call, Unsupported
 from ..runtime.files import import_module, locate, read_tree, root_of, short
-from .dialogue import Dialogue, Frame
+from .dialogue import Dialogue
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..runtime.frames import Frame
+    from ..runtime.messages import LoadedMethod
+    from .messages import LoadedCode, MethodStep
 
 
 class Adapter(Protocol):
-    """The class `Adapter` of the module `method_SECTION`. It is made from the user's module and the frame that loads it."""
+    """The class `Adapter` of each module in SECTIONS. It is made from the user's module and from the frame `load`."""
 
-    waits: bool  # some of the code is async
-    about: Frame  # what focus must know of it
+    waits: bool  # some of the user's code is async
+    about: Mapping[str, object]  # the description of the method that focus gets
     unshared: Any  # an Unshared, whose module imports this one
 
-    def run(self, dialogue: Dialogue, given: Any) -> Frame | Awaitable[Frame]:
-        """Calls the user's code, and answers with `result` and its `line`, or with UNKNOWN."""
+    def run(self, dialogue: Dialogue, given: Any) -> MethodStep | Awaitable[MethodStep]:
+        """Calls the user's code with the input of a `begin`, and answers with `result` and its `line`, or with UNKNOWN."""
 
     def only_makes_coroutine(self, given: Any) -> bool:
         """Says whether no code of the user runs before the result of `run` is awaited."""
 
     def forget(self, task: str) -> None:
-        """Releases what it keeps of a task."""
+        """Releases what the adapter has cached for a task."""
 
 
 # The module with the adapter of each section. A job imports only those that it uses.
 SECTIONS = {"context": ".context.adapter", "credit": ".credit", "search": ".search", "value": ".value"}
-UNKNOWN = {"unknown": True}
-ADAPTERS: dict[str, Adapter] = {}
-DIALOGUES: dict[str, Dialogue] = {}  # that wait for answers
+UNKNOWN: MethodStep = {"unknown": True}  # the answer if this worker lacks the earlier data that a frame refers to
+ADAPTERS: dict[str, Adapter] = {}  # by the `fn` of their `load`
+DIALOGUES: dict[str, Dialogue] = {}  # the suspended calls that wait for focus's answers, by their `s`
 
 
-async def load(call: Call, frame: Frame) -> Frame:
+async def load(call: Call, frame: Frame) -> LoadedMethod:
     if given := frame["object"]:
-        module, code = given.module, given.digests
+        module: object = given.module
+        code = given.digests
         frame["name"] = given.name
     else:
         provide()
@@ -53,11 +61,12 @@ async def load(call: Call, frame: Frame) -> Frame:
         code = code_of(file)
     kind = importlib.import_module(SECTIONS[frame["convention"]], __package__).Adapter
     adapter = ADAPTERS[frame["fn"]] = await call.run(kind, module, frame)
-    return {"async": adapter.waits, "about": {**adapter.about, "code": code}}
+    files: LoadedCode = {"code": code}
+    return {"async": adapter.waits, "about": {**adapter.about, **files}}
 
 
 def code_of(file: str) -> dict[str, str]:
-    """Returns the SHA-256 of a file and of those beside it that it imports. A reward in the same folder is not among them."""
+    """Returns the SHA-256 of a file and of each of the user's files that it imports. Other files of its folder do not count."""
     root = root_of(file) or os.path.dirname(file)
     files = [file]
     for path in files:
@@ -88,10 +97,11 @@ def find(module: types.ModuleType, frame: Frame, name: str, fits: Callable[[type
     return choices.popitem()[1]
 
 
-def bind(found: Any, frame: Frame, name: str, offered: str = "") -> tuple[Any, Any]:
-    """Gives a function or a class the job's `args`. Returns the object or None, and the function of one argument or None.
+def bind(found: object, frame: Frame, name: str, offered: str = "") -> tuple[Any, Any]:
+    """Passes the job's `args` to the user's function or class. Returns the user's object and the function to call.
 
-    offered: a further argument, which the caller passes by name if the function requires it.
+    The object is None for a plain function. The function takes one argument, and is None if the object has no method
+    `name`. `offered` names a further parameter, such as `state`, that the adapter fills if the function requires it.
     """
     args = frame.get("args") or {}
     owner = function = None
@@ -110,14 +120,14 @@ def bind(found: Any, frame: Frame, name: str, offered: str = "") -> tuple[Any, A
     return owner, function
 
 
-def required(function: Any, name: str) -> Frame:
+def required(function: Callable[..., object], name: str) -> dict[str, None]:
     """Returns {name: None} if the function has this parameter after its first one, without a default. Else it is empty."""
     later = list(signature_of(function).parameters.values())[1:]
     named = [one for one in later if one.kind in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)]
     return {one.name: None for one in named if one.name == name and one.default is one.empty}
 
 
-def check_call(function: Any, positional: tuple[Any, ...], args: Frame) -> None:
+def check_call(function: Callable[..., object], positional: tuple[None, ...], args: Mapping[str, object]) -> None:
     try:
         signature_of(function).bind(*positional, **args)
     except TypeError as error:
@@ -125,11 +135,11 @@ def check_call(function: Any, positional: tuple[Any, ...], args: Frame) -> None:
         raise Unsupported(f"{definition_of(function)}: {error}. It gets {gets}the job's `args` by name") from None
 
 
-def code_object(function: Any) -> types.CodeType | None:
+def code_object(function: Callable[..., object]) -> types.CodeType | None:
     return getattr(inspect.unwrap(getattr(function, "func", function)), "__code__", None)
 
 
-def definition_of(function: Any) -> str:
+def definition_of(function: Callable[..., object]) -> str:
     """Returns the file and the first line of a function, or else its name."""
     code = code_object(function)
     return (
@@ -139,26 +149,27 @@ def definition_of(function: Any) -> str:
     )
 
 
-async def begin(frame: Frame) -> Frame:
+async def begin(frame: Frame) -> MethodStep:
     dialogue = DIALOGUES[frame["s"]] = Dialogue(frame)
-    return await kept_while_needed(frame, first_step(ADAPTERS[frame["fn"]], dialogue, frame["input"]))
+    return await run_step(frame, first_step(ADAPTERS[frame["fn"]], dialogue, frame["input"]))
 
 
-async def first_step(adapter: Adapter, dialogue: Dialogue, given: Any) -> Frame:
+async def first_step(adapter: Adapter, dialogue: Dialogue, given: object) -> MethodStep:
     if adapter.only_makes_coroutine(given):
         dialogue.call.check_end()
         return await dialogue.start(adapter.run(dialogue, given))
     return await dialogue.begin(lambda: adapter.run(dialogue, given))
 
 
-async def resume(frame: Frame) -> Frame:
+async def resume(frame: Frame) -> MethodStep:
     if frame["s"] not in DIALOGUES:
         return UNKNOWN
-    return await kept_while_needed(frame, DIALOGUES[frame["s"]].resume(frame["input"]))
+    return await run_step(frame, DIALOGUES[frame["s"]].resume(frame["input"]))
 
 
-async def kept_while_needed(frame: Frame, step: Awaitable[Frame]) -> Frame:
-    answer: Frame = {}
+async def run_step(frame: Frame, step: Awaitable[MethodStep]) -> MethodStep:
+    """Runs a method up to its next requests. Its dialogue is dropped if the method returns or raises instead."""
+    answer: MethodStep = {}
     try:
         answer = await step
         if ADAPTERS[frame["fn"]].unshared.has_large:
@@ -169,18 +180,18 @@ async def kept_while_needed(frame: Frame, step: Awaitable[Frame]) -> Frame:
             await drop(frame)
 
 
-async def drop(frame: Frame) -> Frame:
+async def drop(frame: Frame) -> Mapping[str, object]:
     if dialogue := DIALOGUES.pop(frame["s"], None):
         await dialogue.end()
     return {}
 
 
-async def forget(frame: Frame) -> Frame:
+async def forget(frame: Frame) -> Mapping[str, object]:
     ADAPTERS[frame["fn"]].forget(frame["s"])
     return {}
 
 
-async def verify(frame: Frame) -> Frame:
+async def verify(frame: Frame) -> Mapping[str, object]:
     ADAPTERS[frame["fn"]].unshared.verify()
     return {}
 

@@ -9,24 +9,32 @@ import os
 import types
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..boundary.values import native
 from ..runtime.calls import Unsupported
 from ..runtime.files import root_of
-from .dialogue import Frame
 from .loading import code_object, code_of
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
-def declaration(name: str, function: Any, owner: object, module: types.ModuleType, frame: Frame) -> bool | None:
-    """Returns a declaration that is true or false, or None if there is none."""
+    from ..runtime.frames import Frame
+
+
+def declaration(
+    name: str, function: Callable[..., object], owner: object, module: types.ModuleType, frame: Frame
+) -> bool | None:
+    """Returns a setting such as `reads_rewards = True` that the user has written beside a method, or None without one."""
     value = declared_value(name, function, owner, module, frame)
     if value is not None and not isinstance(value, bool):
         raise Unsupported(f"`{name}` is {value!r:.80}, and must be True or False")
     return value
 
 
-def declared_value(name: str, function: Any, owner: object, module: types.ModuleType, frame: Frame) -> object:
+def declared_value(
+    name: str, function: Callable[..., object], owner: object, module: types.ModuleType, frame: Frame
+) -> object:
     """Returns the attribute of a method's object or function, or else the global variable beside it, or else None."""
     given = getattr(function, "func", function)
     values = [getattr(holder, name, None) for holder in (owner, given, module)]
@@ -35,28 +43,29 @@ def declared_value(name: str, function: Any, owner: object, module: types.Module
     value = next((value for value in values if value is not None and not callable(value)), None)
     if value is None:
         return None
-    if frame["object"]:  # the digest of a file has its declarations already
+    # The value must count as part of the code. A file's digest covers it already, but an object's digest does not.
+    if frame["object"]:
         digests, path = frame["object"].digests, frame["path"]
         digests[path] = hashlib.sha256(f"{digests[path]} {value}".encode()).hexdigest()
     return native(value)
 
 
-def globals_of(function: Any) -> dict[str, Any]:
+def globals_of(function: Callable[..., object]) -> dict[str, Any]:
     given = inspect.unwrap(getattr(function, "func", function))
     if callable(given) and not inspect.isroutine(given):
         given = type(given).__call__
     return getattr(given, "__globals__", {})
 
 
-def codes_of(function: Any) -> Iterator[types.CodeType]:
-    """Yields the code of a function, and that of the functions within it."""
+def codes_of(function: Callable[..., object]) -> Iterator[types.CodeType]:
+    """Yields the code objects of a function and of the functions that it defines."""
     codes = [code] if (code := code_object(function)) else []
     for code in codes:
         codes += [inner for inner in code.co_consts if isinstance(inner, types.CodeType)]
         yield code
 
 
-def names_used(function: Any, owner: object) -> set[str]:
+def names_used(function: Callable[..., object], owner: object) -> set[str]:
     """Returns the names in a function, and in the functions and methods of the job's files that it names."""
     names: set[str] = set()
     functions = [inspect.unwrap(getattr(function, "func", function))]
@@ -70,7 +79,7 @@ def names_used(function: Any, owner: object) -> set[str]:
 
 
 def attributes_in(file: str) -> set[object]:
-    """Returns the attributes that a file and its neighbours name, also as in attrgetter("reward")."""
+    """Returns the attribute names and constants in a file and its imports. Constants count for `attrgetter("reward")`."""
     root = root_of(file) or os.path.dirname(file)
     parts = [part for path in code_of(file) for part in ast.walk(ast.parse(Path(root, path).read_bytes()))]
     return {part.attr for part in parts if isinstance(part, ast.Attribute)} | {

@@ -1,13 +1,18 @@
-"""The notes and logprobs of a node, as focus sends them."""
+"""Reads the notes and the logprobs of a node, as focus sends them."""
 
 from __future__ import annotations
 
 import binascii
 import struct
+from typing import TYPE_CHECKING
 
-NO_NOTES = {"text": "", "logprobs": ""}
+if TYPE_CHECKING:
+    from .messages import NodeNotes
+
+NO_NOTES: NodeNotes = {"text": "", "logprobs": ""}
 
 
 def unpacked(logprobs: str) -> list[float]:
+    """Decodes logprobs that are little-endian float32 in base64."""
     packed = binascii.a2b_base64(logprobs)
     return list(struct.unpack(f"<{len(packed) // 4}f", packed))

@@ -1,4 +1,4 @@
-"""What a credit and a value model have in common: a function that gets a list and returns numbers."""
+"""Has the code that estimators and value models share. Each is a function that gets a list and returns numbers."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import json
 import re
 import types
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from focus_rollouts.scoring import Node, Rollout, Score, Segment, TreeNode, Turn
 
@@ -17,15 +17,19 @@ from ..boundary.signatures import is_async
 from ..boundary.values import StoredState, plain, read_state
 from ..runtime.blame import JobError
 from ..runtime.calls import Unsupported
-from .dialogue import BadValue, Dialogue, Frame
+from .dialogue import BadValue, Dialogue
 from .loading import bind, definition_of, find, required
 from .reads import declaration
 from .scores import Sampled, allow_scores
 from .unshared import Unshared
 
+if TYPE_CHECKING:
+    from ..runtime.frames import Frame
+    from .messages import CreditInput, MethodStep, ScorerDefinition, ScorerResult, ValueInput
+
 TYPES: dict[str, Any] = {kind.__name__: kind for kind in (Node, Rollout, Score, Segment, TreeNode, Turn)}
-LARGEST = 1e20  # times a weight, it still fits the float32 of the files
-LARGEST_STATE = 1 << 16  # bytes of JSON. Each group stores its task's
+LARGEST = 1e20  # the largest number that may be returned; times a weight, it still fits the float32 of the files
+LARGEST_STATE = 1 << 16  # the most bytes of JSON in `state`, which is stored with each group of the task
 
 
 class BadData(BadValue):
@@ -33,10 +37,10 @@ class BadData(BadValue):
 
 
 class Scorer:
-    """The base of both adapters."""
+    """The base class of the adapters for estimators and for value models."""
 
     usual_name: str
-    offered = ""  # the name of the parameter for a state
+    offered = ""  # the name of the parameter through which the function can keep a state, if it may
     advice = "Let the result depend only on the argument. Keep other data in local variables"
 
     def __init__(self, module: types.ModuleType, frame: Frame) -> None:
@@ -50,28 +54,35 @@ class Scorer:
         self.waits: bool = is_async(self.function)
         name = frame.get("name") or self.usual_name if owner is None else f"{type(owner).__name__}.{self.usual_name}"
         self.keeps_state = bool(required(self.function, self.offered))
-        self.about: Frame = {"name": name, "async": self.waits, "state": self.keeps_state}
+        self.about: ScorerDefinition = {"name": name, "async": self.waits, "state": self.keeps_state}
         if self.usual_name == "advantages":
             self.about["compares_hints"] = bool(declaration("compares_hints", self.function, owner, module, frame))
 
-    def only_makes_coroutine(self, given: Frame) -> bool:
+    def only_makes_coroutine(self, given: CreditInput | ValueInput) -> bool:
         return False
 
     def forget(self, task: str) -> None:
-        """Nothing is kept between two calls."""
+        """Does nothing, because nothing is kept between two calls."""
 
     def sampled_in(self, argument: list[Any]) -> dict[int, Sampled]:
         """Returns the parts of the argument that `score` takes as a reply, by their `id`."""
         raise NotImplementedError
 
     def call(
-        self, dialogue: Dialogue, given: Frame, lists: list[list[Any]], read: Callable[[Any], Any]
-    ) -> Frame | Awaitable[Frame]:
-        """Calls the function with the first of the lists, which holds the others. read checks the result."""
+        self,
+        dialogue: Dialogue,
+        given: CreditInput | ValueInput,
+        lists: list[list[Any]],
+        read: Callable[[object], object],
+    ) -> MethodStep | Awaitable[MethodStep]:
+        """Calls the user's function with lists[0]. `read` checks what it returns, and converts that for focus.
+
+        The other lists are parts of lists[0], such as the turns of a rollout. The function must change none of them.
+        """
         before = [list(one) for one in lists]
         more = {self.offered: read_state(json.dumps(given.get("state", {})))} if self.keeps_state else {}
 
-        def finish(returned: Any) -> Frame:
+        def finish(returned: object) -> MethodStep:
             numbers = read(returned)
             # After rollouts.sort(), nobody knows which order the numbers have.
             if lists != before:
@@ -82,24 +93,27 @@ class Scorer:
             self.unshared.check(self.function, self.advice)
             if self.usual_name == "advantages":  # focus verifies a group before it asks for its advantages
                 self.unshared.verify()
-            return {"result": {"numbers": numbers, **(self.for_wire(more[self.offered]) if more else {})}}
+            result: ScorerResult = {"numbers": numbers}
+            if more:
+                result.update(self.for_wire(more[self.offered]))
+            return {"result": result}
 
-        async def later(answer: Awaitable[Frame]) -> Frame:
-            if self.waits:  # only then does focus send the answers to the same worker
+        async def later(answer: Awaitable[MethodStep]) -> MethodStep:
+            if self.waits:  # only for an async function does focus send the answers to the worker that has asked
                 sampled = self.sampled_in(before[0])
                 allow_scores(dialogue, lambda reply: sampled.get(id(reply)))
             try:
                 return await answer
             except Exception as error:  # noqa: BLE001 (most are raised again)
-                return as_doubt(given, error)
+                return rehearsal_error(given, error)
 
         try:
             answer = dialogue.then(self.function(lists[0], **more), finish)
         except Exception as error:  # noqa: BLE001 (most are raised again)
-            return as_doubt(given, error)
+            return rehearsal_error(given, error)
         return later(answer) if inspect.isawaitable(answer) else answer
 
-    def for_wire(self, state: Frame) -> Frame:
+    def for_wire(self, state: object) -> ScorerResult:
         try:
             stored = StoredState(state)
         except TypeError as error:
@@ -109,9 +123,12 @@ class Scorer:
         size = len(stored.text)
         if size > LARGEST_STATE:
             raise BadData(f"`state` has {size} bytes of JSON, and may have {LARGEST_STATE}: keep less", self.line)
-        return {"state": stored.text, **stored.warnings()}
+        result: ScorerResult = {"state": stored.text}
+        if stored.changes:
+            result["changes"] = sorted(stored.changes)
+        return result
 
-    def one_for_each(self, returned: Any, count: int, what: str, wrong: type[BadValue] = BadValue) -> list[Any]:
+    def one_for_each(self, returned: object, count: int, what: str, wrong: type[BadValue] = BadValue) -> list[Any]:
         entries = plain(returned)
         if not isinstance(entries, list):
             raise BadValue(
@@ -137,8 +154,8 @@ class Scorer:
         return float(value)
 
 
-def as_doubt(given: Frame, error: Exception) -> Frame:
-    """Answers with an error that the made-up input of a rehearsal may have caused. It raises any other one again."""
+def rehearsal_error(given: CreditInput | ValueInput, error: Exception) -> MethodStep:
+    """Returns an error as a result, if the made-up input of a rehearsal may have caused it. Any other error is raised."""
     lacks = (
         re.match(r"'(\w+)' object has no attribute '(\w+)'", str(error)) if isinstance(error, AttributeError) else None
     )
@@ -152,4 +169,6 @@ def as_doubt(given: Frame, error: Exception) -> Frame:
     ):
         raise error
     parts = describe(error)
-    return {"result": {"doubt": ": ".join(str(parts[key]) for key in ("line", "type", "message") if parts[key])}}
+    texts = (parts["line"], parts["type"], parts["message"])
+    result: ScorerResult = {"doubt": ": ".join(str(text) for text in texts if text)}
+    return {"result": result}

@@ -1,17 +1,17 @@
-"""Calls a search."""
+"""Calls a search that the user has written in Python."""
 
 from __future__ import annotations
 
 import numbers
 import types
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..boundary.results import describe
 from ..boundary.signatures import is_async
 from ..runtime.blame import JobError
 from ..runtime.calls import Unsupported
 from ..runtime.files import locate
-from .dialogue import BadValue, Dialogue, Frame
+from .dialogue import BadValue, Dialogue
 from .loading import bind, definition_of, find
 from .reads import attributes_in, declaration, declared_value, names_used
 from .scores import allow_scores
@@ -19,15 +19,19 @@ from .search_tree import GivenTree, NoAttribute
 from .tasks import Tasks
 from .unshared import Unshared
 
-MOST_ROLLOUTS = 2**16  # of one tree
+if TYPE_CHECKING:
+    from ..runtime.frames import Frame
+    from .messages import MethodStep, SearchDefinition, SearchInput, SearchReport, SearchResult
+
+MAX_ROLLOUTS = 2**16  # the most rollouts that a search may plan for one tree
 
 
 def planned_rollouts(value: object) -> int:
-    """Checks that declaration. It returns 0 if there is none."""
+    """Checks the value of the user's declaration `planned_rollouts`. It returns 0 if there is none."""
     if value is None:
         return 0
-    if isinstance(value, bool) or not isinstance(value, numbers.Integral) or not 1 <= int(value) <= MOST_ROLLOUTS:
-        raise Unsupported(f"`planned_rollouts` is {value!r:.80}, and must be a whole number from 1 to {MOST_ROLLOUTS}")
+    if isinstance(value, bool) or not isinstance(value, numbers.Integral) or not 1 <= int(value) <= MAX_ROLLOUTS:
+        raise Unsupported(f"`planned_rollouts` is {value!r:.80}, and must be a whole number from 1 to {MAX_ROLLOUTS}")
     return int(value)
 
 
@@ -46,7 +50,7 @@ class Adapter:
         names = given.reach.names() | given.reach.texts() if given else attributes_in(locate(frame["path"]))
         own_names = names if given else names_used(self.search, owner)
         declared = declaration("reads_rewards", self.search, owner, module, frame)
-        self.about: Frame = {
+        self.about: SearchDefinition = {
             "declared": declared is not None,
             "reward": "reward" in names if declared is None else declared,
             "reward_in_search": "reward" in own_names,
@@ -54,16 +58,16 @@ class Adapter:
             "planned": planned_rollouts(declared_value("planned_rollouts", self.search, owner, module, frame)),
         }
 
-    def only_makes_coroutine(self, given: Frame) -> bool:
+    def only_makes_coroutine(self, given: SearchInput) -> bool:
         return True
 
     def forget(self, task: str) -> None:
         """Does nothing, because a tree ends with its dialogue."""
 
-    async def run(self, dialogue: Dialogue, given: Frame) -> Frame:
+    async def run(self, dialogue: Dialogue, given: SearchInput) -> MethodStep:
         tree = GivenTree(dialogue, given, has_rewards=given["rewards"])
 
-        def report() -> Frame:
+        def report() -> SearchReport:
             self.unshared.check(self.search, "Keep the data of a search in local variables")
             return tree.report()
 
@@ -72,7 +76,8 @@ class Adapter:
         try:
             returned = await self.play(dialogue, tree)
         except Exception as error:
-            # int(node.text) fails on a made-up text, and perhaps never on a real one. That must not refuse the job.
+            # A rehearsal makes up the replies. `int(node.text)` fails on such a text and perhaps never on a real one,
+            # so an error refuses the job only if the made-up replies cannot be its cause.
             is_sure = (
                 isinstance(error, (BadValue, NoAttribute, ImportError, JobError))
                 or type(error) is NameError
@@ -80,20 +85,21 @@ class Adapter:
             )
             if is_sure or not given["rehearsal"]:
                 raise
-            return {"result": {"doubt": "{line}: {type}: {message}".format(**describe(error))}, "report": report()}
-        # A search can return anything else, such as the paths of its last call. That means nothing.
-        result = {"answer": returned.id} if tree.has(returned) else {}
+            failed: SearchResult = {"doubt": "{line}: {type}: {message}".format(**describe(error))}
+            return {"result": failed, "report": report()}
+        # Only a node of the tree counts as the answer. Any other value, such as the last paths, is ignored.
+        result: SearchResult = {"answer": returned.id} if tree.has(returned) else {}
         if result and not returned.done:
             tree.warn("it has returned a node that is not `done`, which is no answer. Expand that node to its end")
         return {"result": result, "report": report()}
 
     async def play(self, dialogue: Dialogue, tree: GivenTree) -> Any:
-        """Runs the search, and refuses an end that would leave a part of its tree unplayed without a sign."""
+        """Runs the search. It is an error if the search returns before it has played, or while its work is unfinished."""
         coroutine = self.search(tree)
         tasks = dialogue.tasks = Tasks(coroutine, dialogue.call.randomness.seed, dialogue.pause_again)
         try:
             returned = await coroutine
-            for line in [*dialogue.unawaited.values(), *(need.line for need in dialogue.unsent)]:
+            for line in [*dialogue.unawaited.values(), *(request.line for request in dialogue.unsent)]:
                 raise BadValue("the search has returned without an `await` for this call", line)
             if not tasks.have_ended():
                 raise BadValue(

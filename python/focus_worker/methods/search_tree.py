@@ -1,4 +1,4 @@
-"""The argument of a search, and its nodes."""
+"""Implements the tree `t` that a search gets, and the nodes of that tree."""
 
 from __future__ import annotations
 
@@ -6,20 +6,27 @@ import numbers
 import random
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Sequence
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from focus_rollouts.context import Message, Reply
 from focus_rollouts.search import Node, Tree
 
 from ..boundary.values import native
 from .conversations import BadMessage, Conversation, copy_of
-from .dialogue import BadValue, Dialogue, Frame, line_of, user_frame
+from .dialogue import BadValue, Dialogue, line_of, user_frame
 from .given_text import hint_of
 from .questions import Question
 from .sampled import NO_NOTES, unpacked
 from .scores import Sampled
 
-MOST_IDLE_CALLS = 10_000  # in a row that play nothing. They cost no budget, so nothing else would end their loop
+if TYPE_CHECKING:
+    from typing import Literal
+
+    from .messages import ExpandAnswer, ExpandRequest, NodeNotes, SearchInput, SearchNode, SearchReport
+    from .questions import QuestionRequest
+
+# The most calls of t.expand in a row that play nothing. They cost no budget, so nothing else would end their loop.
+MAX_IDLE_CALLS = 10_000
 
 
 class NoAttribute(AttributeError):
@@ -30,7 +37,7 @@ def refuse(message: str) -> NoReturn:
     raise BadValue(message, line_of(user_frame()))
 
 
-def logprobs_of(sampled: Frame) -> list[float]:
+def logprobs_of(sampled: SearchNode | NodeNotes) -> list[float]:
     if sampled["logprobs"] is None:
         refuse("the policy gives no logprobs: use policy: {kind: server}")
     return unpacked(sampled["logprobs"])
@@ -47,7 +54,10 @@ class NoReward(float):
 
 
 class Outcomes:
-    """What the nodes of a tree share. It refers to none of them, so that each goes as soon as the code drops it."""
+    """Records for all nodes of a tree whether the search may read rewards, and whether it has read a reward or a value.
+
+    It refers to no node, so that each node is freed as soon as the search drops it.
+    """
 
     def __init__(self, has_rewards: bool) -> None:
         self.has_rewards = has_rewards
@@ -55,11 +65,11 @@ class Outcomes:
 
 
 class GivenNode(Node):
-    """Has only what it adds to its parent, and makes the rest when it is read."""
+    """A node that a search gets. It stores only what it adds to its parent, and computes each attribute when it is read."""
 
     parent: GivenNode | None
 
-    def __init__(self, outcomes: Outcomes, parent: GivenNode | None, given: Frame) -> None:
+    def __init__(self, outcomes: Outcomes, parent: GivenNode | None, given: SearchNode) -> None:
         self._outcomes = outcomes
         self._given = given
         self.id = given["id"]
@@ -75,13 +85,13 @@ class GivenNode(Node):
         return [*super().__dir__(), *READERS]
 
     def __hash__(self) -> int:
-        return self.id  # with the address, the order of a set would differ between runs
+        return self.id  # with the default hash, the order of a set of nodes would differ between runs
 
     def __lt__(self, other: Node) -> bool:
         return self.id < other.id
 
     def __deepcopy__(self, _: object = None) -> GivenNode:
-        return self  # a copy would not keep the checkpoint alive
+        return self  # focus releases a node's checkpoint when this object is freed, even if a copy lives on
 
     __copy__ = __deepcopy__
 
@@ -96,13 +106,13 @@ class GivenNode(Node):
             )
         return NoReward("nan") if self.failed else self._outcome("reward")
 
-    def _outcome(self, name: str) -> float | None:
+    def _outcome(self, name: Literal["reward", "value"]) -> float | None:
         if name not in self._given:
             return None
         self._outcomes.were_read = True
         return float(self._given[name])
 
-    def _messages(self) -> list[Frame]:
+    def _messages(self) -> list[Message]:
         node, changes = self, [self._given]
         while node.parent:
             node = node.parent
@@ -111,7 +121,7 @@ class GivenNode(Node):
             refuse(
                 "the environment makes the prompt, so the root has its messages only after the first t.expand. Until then, read t.row"
             )
-        messages: list[Frame] = []
+        messages: list[Message] = []
         for change in reversed(changes):
             del messages[len(messages) - change.get("drop", 0) :]
             for key, more in zip(("content", "reasoning_content"), change.get("more", ())):
@@ -137,7 +147,7 @@ READERS: dict[str, Callable[[GivenNode], Any]] = {
 class GivenTree(Tree):
     root: GivenNode
 
-    def __init__(self, dialogue: Dialogue, given: Frame, has_rewards: bool) -> None:
+    def __init__(self, dialogue: Dialogue, given: SearchInput, has_rewards: bool) -> None:
         self._dialogue = dialogue
         self._outcomes = Outcomes(has_rewards)
         self._held: dict[weakref.ref[GivenNode], int] = {}
@@ -156,16 +166,16 @@ class GivenTree(Tree):
     def has(self, node: object) -> bool:
         return isinstance(node, GivenNode) and node._outcomes is self._outcomes
 
-    def report(self) -> Frame:
-        """Returns what focus must know with each step."""
+    def report(self) -> SearchReport:
+        """Returns whether the search has read outcomes, the nodes that it has dropped since the last report, and warnings."""
         unheld = [self._held.pop(self._unheld.pop()) for _ in range(len(self._unheld))]
-        report: Frame = {"read": self._outcomes.were_read, "unheld": unheld}
+        report: SearchReport = {"read": self._outcomes.were_read, "unheld": unheld}
         if self._ignored:
             report["ignored"] = sorted(self._ignored)
         return report
 
     def warn(self, text: str) -> None:
-        """Tells of something without effect. It is no error, because the model decides which nodes are done."""
+        """Warns of code that has had no effect. That is no error, because the model decides which nodes are done."""
         self._ignored.add(text)
 
     def expand(
@@ -176,7 +186,7 @@ class GivenTree(Tree):
         apart: bool = False,
         *,
         begin: str = "",
-        say: Sequence[dict[str, Any]] = (),
+        say: Sequence[Message] = (),
     ) -> Coroutine[Any, Any, list[list[Node]]]:
         starts = self._own(nodes)
         steps = native(steps)
@@ -190,14 +200,20 @@ class GivenTree(Tree):
                 "Expand an earlier node, such as node.parent, or leave this one out"
             )
         self._idle_calls = 0 if unfinished else self._idle_calls + 1
-        if self._idle_calls > MOST_IDLE_CALLS:
+        if self._idle_calls > MAX_IDLE_CALLS:
             raise RuntimeError(
-                f"t.expand has had nothing to play {MOST_IDLE_CALLS} times in a row: end the loop when all its nodes are `done`"
+                f"t.expand has had nothing to play {MAX_IDLE_CALLS} times in a row: end the loop when all its nodes are `done`"
             )
         if not unfinished:
             return unchanged(starts)
-        call = {"nodes": unfinished, "steps": int(steps), "train": bool(train), "apart": bool(apart), **hint}
-        return self._dialogue.need(call, lambda answer: self._paths(starts, answer))
+        call: ExpandRequest = {
+            "nodes": unfinished,
+            "steps": int(steps),
+            "train": bool(train),
+            "apart": bool(apart),
+            **hint,
+        }
+        return self._dialogue.request(call, lambda answer: self._paths(starts, answer))
 
     def ask(
         self,
@@ -210,23 +226,23 @@ class GivenTree(Tree):
         stop: str | Sequence[str] = (),
     ) -> Coroutine[Any, Any, Reply]:
         try:
-            described = Conversation({"row": {}, "seed": []}).describe(messages, [])
+            described = Conversation({}, []).describe(messages, [])
         except BadMessage as error:
             refuse(f"t.ask: {error}")
         self.has_asked = True
-        need = {"op": "ask", "messages": described, "max_tokens": max_tokens}
-        question = Question(self._dialogue, "t.ask", line_of(user_frame()), need)
+        request: QuestionRequest = {"op": "ask", "messages": described, "max_tokens": max_tokens}
+        question = Question(self._dialogue, "t.ask", line_of(user_frame()), request)
         question.set_reply(begin, stop)
         question.set_tools(tools, steps)
         return question.start(self)
 
     def _sampled(self, node: object) -> Sampled | None:
-        """Returns what `score` needs of a node of this tree."""
+        """Returns the reference by which `score` names a node to focus. Returns None for anything but a node of this tree."""
         if not isinstance(node, GivenNode) or node._outcomes is not self._outcomes:
             return None
         return Sampled([node.id], len(unpacked(node._given["logprobs"] or "")))
 
-    def _own(self, nodes: Any) -> list[GivenNode]:
+    def _own(self, nodes: object) -> list[GivenNode]:
         if not isinstance(nodes, Iterable):
             refuse("t.expand takes a list of nodes, as in t.expand([node] * 4)")
         starts = list(nodes)
@@ -239,14 +255,14 @@ class GivenTree(Tree):
                 refuse("t.expand got a node of another task: keep nodes in local variables")
         return starts
 
-    def _paths(self, starts: list[GivenNode], answer: Frame) -> list[list[Node]]:
+    def _paths(self, starts: list[GivenNode], answer: ExpandAnswer) -> list[list[Node]]:
         self.has_grown = True
         if "root" in answer:
             self.root._given["added"] = answer["root"]
         played = iter(answer["paths"])
         return [[node] if node.done else self._path(node, next(played)) for node in starts]
 
-    def _path(self, node: GivenNode, steps: list[Frame]) -> list[Node]:
+    def _path(self, node: GivenNode, steps: list[SearchNode]) -> list[Node]:
         path: list[Node] = []
         for given in steps:
             node = GivenNode(self._outcomes, node, given)

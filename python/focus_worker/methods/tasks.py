@@ -1,4 +1,4 @@
-"""Follows the tasks of one call of a method, so that its needs do not depend on which task is faster."""
+"""Follows the tasks of one call of a method, so that its requests to focus do not depend on which task is faster."""
 
 from __future__ import annotations
 
@@ -7,23 +7,36 @@ import functools
 import os
 import sys
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..runtime.blame import OBJECT_CODE
 from ..runtime.files import root_of
+
+if TYPE_CHECKING:
+    from collections.abc import Coroutine, Mapping
+    from types import CodeType, CoroutineType
 
 ASYNCIO = os.path.dirname(asyncio.__file__)
 BETWEEN_TASKS = {os.path.join(ASYNCIO, f"{name}.py") for name in ("locks", "queues", "taskgroups", "tasks")}
 
 
 class Answer(asyncio.Future[Any]):
-    """What focus will answer."""
+    """The future of focus's answer to a request."""
+
+
+class Request(NamedTuple):
+    """Something that the user's code awaits from focus, such as the reply to a question."""
+
+    body: Mapping[str, object]
+    line: str  # the user's line that made the request
+    answer: Answer
+    place: tuple[int, ...]  # the key that sorts the requests which are sent together
 
 
 class PlacedTask(asyncio.Task[Any]):
-    """Has the same hash in each run, so the sets that asyncio.wait returns have the same order."""
+    """A task that has the same hash in each run, so the sets that asyncio.wait returns have the same order."""
 
-    def __init__(self, number: int, coroutine: Any, options: dict[str, Any]) -> None:
+    def __init__(self, number: int, coroutine: Coroutine[Any, Any, object], options: dict[str, Any]) -> None:
         self.number = number
         super().__init__(coroutine, **options)
 
@@ -32,24 +45,29 @@ class PlacedTask(asyncio.Task[Any]):
 
 
 class Member:
-    """A task. Its place is that of its parent, and then its number among what the parent has started."""
+    """A task that the user's code has started.
 
-    def __init__(self, coroutine: Any, place: tuple[int, ...]) -> None:
+    Its place is its parent's place, followed by its number among the tasks and requests that the parent has started.
+    """
+
+    def __init__(self, coroutine: object, place: tuple[int, ...]) -> None:
         self.coroutine = coroutine
         self.place = place
         self.started = 0
 
 
 class Tasks:
-    """Has the tasks that the user's own code has started. Those of a client can run for ever, so they do not count."""
+    """The tasks that the user's own code has started. A library's tasks do not count, because they can run for ever."""
 
-    def __init__(self, coroutine: Any, seed: int, changed: Callable[[object], None]) -> None:
+    def __init__(
+        self, coroutine: CoroutineType[Any, Any, object], seed: int, changed: Callable[[object], None]
+    ) -> None:
         self.main = asyncio.current_task()
         self.seed = seed  # asyncio keeps the tasks of all calls in one set, so their hashes must differ
         self.code = coroutine.cr_code
         self.members: dict[Any, Member] = {self.main: Member(coroutine, ())}
-        self.ended: list[Any] = []  # with an error that nobody had read at that time
-        self.needy: list[Any] = []  # whose needs are not sent yet
+        self.ended: list[Any] = []  # the tasks that have ended with an error which nobody had read by then
+        self.requesters: list[Any] = []  # the tasks whose requests are not sent yet
         self.changed = changed
 
     @functools.cached_property
@@ -60,35 +78,38 @@ class Tasks:
         return file in self.files or bool(root_of(file))
 
     def next_place(self) -> tuple[int, ...]:
-        """Returns the place of what the running task starts or needs now."""
+        """Returns the place of the next task or request that the running task starts."""
         member = self.members.get(asyncio.current_task())
         if not member:
             return ()
         member.started += 1
         return (*member.place, member.started)
 
-    def place_of_need(self) -> tuple[int, ...]:
-        self.needy.append(asyncio.current_task())
+    def place_of_request(self) -> tuple[int, ...]:
+        self.requesters.append(asyncio.current_task())
         return self.next_place()
 
-    def ordered(self, needs: list[Any]) -> list[Any]:
-        """Returns the needs of a round as they are sent."""
-        self.needy = []
-        return sorted(needs, key=lambda need: need.place)
+    def ordered(self, requests: list[Request]) -> list[Request]:
+        """Returns the requests of a round in the order in which they are sent."""
+        self.requesters = []
+        return sorted(requests, key=lambda request: request.place)
 
-    def counts(self, task: Any) -> bool:
-        """Says whether the needs of a round wait for a member."""
+    def counts(self, task: asyncio.Task[object]) -> bool:
+        """Says whether the requests of a round are held back until this task waits for focus too."""
         return True
 
-    def is_of_thread(self, future: Any) -> bool:
+    def is_of_thread(self, future: asyncio.Future[object]) -> bool:
+        """Says whether a future that the user's code awaits stands for work in another thread."""
         return type(future) is asyncio.Future  # a task and a gather have other types
 
-    def follows(self, callers: set[Any]) -> bool:
+    def follows(self, callers: set[CodeType]) -> bool:
         """Says whether a task becomes a member if these functions of asyncio have started it."""
         return True
 
-    def start(self, coroutine: Any, wrapped: Any, options: dict[str, Any]) -> asyncio.Task[Any]:
-        """Returns a task that runs wrapped, which awaits the coroutine."""
+    def start(
+        self, coroutine: object, wrapped: Coroutine[Any, Any, object], options: dict[str, Any]
+    ) -> asyncio.Task[Any]:
+        """Starts a task for a coroutine, and follows it if it belongs to the user's code. `wrapped` awaits the coroutine."""
         frame, callers = sys._getframe(), set()
         while frame.f_back and frame.f_code.co_filename.startswith((ASYNCIO, "<focus>")):
             callers.add(frame.f_code)
@@ -110,14 +131,14 @@ class Tasks:
         task.add_done_callback(self.remove)
         return task
 
-    def remove(self, task: Any) -> None:
+    def remove(self, task: asyncio.Task[object]) -> None:
         del self.members[task]
-        if task._log_traceback:
+        if has_unread_error(task):
             self.ended.append(task)
         self.changed(task)
 
     def are_settled(self) -> bool:
-        """Says whether only focus can let any task go on. If not, `changed` is called when that may be so."""
+        """Says whether each task waits for focus or for another task. If not, `changed` is called when that may have changed."""
         for task, member in self.members.items():
             if not self.counts(task):
                 continue
@@ -130,22 +151,22 @@ class Tasks:
                 return False
         return True
 
-    def waits_outside(self, coroutine: Any, awaited: Any) -> bool:
+    def waits_outside(self, coroutine: object, awaited: asyncio.Future[object]) -> bool:
         """Says whether a task waits for a clock, a thread or a service, and not for focus or another task."""
         codes = []
-        while hasattr(coroutine, "cr_code"):
+        while hasattr(coroutine, "cr_code") and hasattr(coroutine, "cr_await"):
             codes.append(coroutine.cr_code)
             coroutine = coroutine.cr_await
-        codes = [code for code in codes if not code.co_filename.startswith("<focus>")]  # as between `ask` and its tool
+        codes = [code for code in codes if not code.co_filename.startswith("<focus>")]  # such as the code of `ask`
         foreign = [code for code in codes if not self.is_own(code.co_filename)]
         if not foreign:
             return self.is_of_thread(awaited)
         return any(code.co_filename not in BETWEEN_TASKS or code.co_name == "sleep" for code in foreign)
 
     def have_ended(self) -> bool:
-        """Says whether only the first task is left. It raises an error of another one that nobody has read."""
+        """Says whether only the method's main task is left. It raises any error of another task that nobody has read."""
         for task in [*self.ended, *self.members]:
-            if task._log_traceback:
+            if has_unread_error(task):
                 task.result()
         return all(task is self.main or task.done() for task in self.members)
 
@@ -153,3 +174,8 @@ class Tasks:
         for task in self.members:
             if task is not self.main:
                 task.cancel()
+
+
+def has_unread_error(task: asyncio.Task[object]) -> bool:
+    """Says whether a task has ended with an exception that no code has retrieved."""
+    return task._log_traceback

@@ -8,20 +8,23 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..runtime.blame import fatal
 from ..runtime.calls import Call
 from ..runtime.contents import CONTAINERS, Contents
 from .loading import definition_of
 
-DEPTH = 8  # of the containers that count
-MOST_ITEMS = 1000  # that each call compares. The smallest attributes come first
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+DEPTH = 8  # containers that are nested deeper are not compared
+MAX_ITEMS = 1000  # the most items that are compared after each call; the smallest attributes are taken first
 PLAIN = (str, int, float, *CONTAINERS)
 
 
 class Attribute:
-    """The plain data in one attribute, as it was."""
+    """A snapshot of the plain data in one attribute of the user's object."""
 
     def __init__(self, value: object) -> None:
         self.value = value
@@ -33,7 +36,7 @@ class Attribute:
         return value is self.value and self.contents.is_intact()
 
     def equals(self, value: object) -> bool:
-        """Accepts other objects with the same plain data, such as a new client in a dict."""
+        """Says whether a value has the plain data of the snapshot. Other objects in it, such as a client, may differ."""
         if self.is_intact(value):
             return True
         if text_of(value) != self.text:
@@ -43,25 +46,28 @@ class Attribute:
         return True
 
     def seems_equal(self, value: object) -> bool:
-        """Is `equals`, but takes a large container with its old length for unchanged."""
+        """Is a quick form of `equals`, in which a large container counts as unchanged if it has kept its length."""
         return self.is_large and value is self.value and self.contents.has_same_length() or self.equals(value)
 
 
 class Unshared:
-    """Watches objects. With `self.steps += 1`, rows would depend on which rollouts share a worker, without any error."""
+    """Stops the job if a method changes its own object.
 
-    def __init__(self, objects: list[Any]) -> None:
+    With `self.steps += 1`, the rows would silently depend on which rollouts share a worker.
+    """
+
+    def __init__(self, objects: list[object]) -> None:
         self.objects = [one for one in objects if one is not None]
         self.attributes: dict[tuple[int, str], Attribute] = {}  # by the id of the object or class, and the name
         self.calls = 0
         self.has_large = False
         self.unverified = False  # a call has ended since the large data was last compared
-        self.changed = ""  # the name of an attribute
+        self.changed = ""  # the name of the first attribute that was found changed
         self.last: tuple[Any, str] = (None, "")  # the function of the last check, and the advice for it
         self.renew()
 
     def renew(self) -> None:
-        """Takes the present data for the right one."""
+        """Takes a new snapshot of the objects, which later calls are compared with."""
         self.catch_up()
         known = self.attributes
         self.attributes = {
@@ -71,8 +77,8 @@ class Unshared:
         items = 0
         for attribute in sorted(self.attributes.values(), key=lambda one: len(one.contents.items)):
             items += len(attribute.contents.items)
-            attribute.is_large = items > MOST_ITEMS
-        self.has_large = items > MOST_ITEMS
+            attribute.is_large = items > MAX_ITEMS
+        self.has_large = items > MAX_ITEMS
 
     def present(self) -> Iterator[tuple[tuple[int, str], object]]:
         """Yields the attributes of the objects and of their classes that are plain data. A client, for example, is none."""
@@ -82,14 +88,14 @@ class Unshared:
                     if isinstance(value, PLAIN) and not name.startswith("__"):
                         yield (id(holder), name), value
 
-    def check(self, function: Any, advice: str) -> None:
+    def check(self, function: Callable[..., object], advice: str) -> None:
         """Stops the job if an attribute has changed. In large data, only `verify` is sure to find that."""
         if not self.objects:
             return
         self.last = (function, advice)
         self.calls += 1
         is_power_of_two = self.calls & (self.calls - 1) == 0
-        # Where the caller's code can run unannounced, a later comparison could not tell whose change it finds.
+        # If the user's training script can run unannounced, a later comparison could not tell who has made a change.
         may_wait = Call.guard is None or Call.guard.hears_of_pauses()
         self.unverified = self.has_large and may_wait and not is_power_of_two
         self.compare()
@@ -126,7 +132,7 @@ class Unshared:
             )
 
 
-def plain_data(value: Any, depth: int = DEPTH) -> Any:
+def plain_data(value: object, depth: int = DEPTH) -> Any:
     """Returns a copy of the numbers, texts and containers in a value. Any other object, such as a client, counts as None."""
     if isinstance(value, (str, int, float)):
         return value

@@ -66,7 +66,7 @@ class Boundary(Played):
     def setUp(self):
         super().setUp()
         self.provide_package()
-        self.managers = import_module("focus_worker.methods.context.managers")
+        self.tools = import_module("focus_worker.methods.tools")
         self.addCleanup(FRAME.reset, FRAME.set({}))
 
     def test_the_package_has_the_same_reader(self):
@@ -80,7 +80,7 @@ class Boundary(Played):
         numbers = {"type": "array", "items": {"type": "integer"}}
         entrances = {
             "an environment's tool": ("list[int]", lambda f: shown(TypedTool("f", f)), numbers),
-            "a manager's or a sub-agent's tool": ("list[int]", lambda f: shown(self.managers.tool_of("f", f)), numbers),
+            "a manager's or a sub-agent's tool": ("list[int]", lambda f: shown(self.tools.tool_of("f", f)), numbers),
             "step": ("tuple[str, float, bool]", hinted_role, GAME),
             "a reward of messages": ("list[dict]", lambda f: hinted_form(f, "completion"), "messages"),
             "a reward of an episode": ("Episode", lambda f: episodes_asked(f, by_name=True)[0], "one"),
@@ -98,13 +98,13 @@ class Boundary(Played):
     def test_a_hint_comes_before_the_name_c(self):
         for hint in ("float", "'float | None'", "typing.Literal[3]", "'CompactionSize'"):
             solve = defined(f"{HEAD}CompactionSize = int\ndef f(a, b, c: {hint}): return a, b, c")["f"]
-            got = self.managers.use_tool(self.managers.tool_of("f", solve), '{"a": 1, "b": 2, "c": 3}', self)
+            got = self.tools.use_tool(self.tools.tool_of("f", solve), '{"a": 1, "b": 2, "c": 3}', self)
             self.assertEqual(got, solve(1, 2, 3), hint)
             with mock.patch.object(Legacy, "compaction_by_name", True):
-                self.assertEqual(self.managers.own_parameters(solve), ["c"])
+                self.assertEqual(self.tools.own_parameters(solve), ["c"])
         for own in ("c", "c: object", "c: 'Missing | None'", "compaction: typing.Any", "x: 'Compaction'"):
-            tool = self.managers.tool_of("f", defined(f"{HEAD}def f({own}): return list(locals().values())")["f"])
-            self.assertEqual(self.managers.use_tool(tool, "{}", self), [self], own)
+            tool = self.tools.tool_of("f", defined(f"{HEAD}def f({own}): return list(locals().values())")["f"])
+            self.assertEqual(self.tools.use_tool(tool, "{}", self), [self], own)
 
     def test_each_call_is_checked(self):
         self.load("environment", STORE, "Store")

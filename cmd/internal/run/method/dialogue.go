@@ -148,12 +148,15 @@ func (d *dialogue) begin(ctx context.Context, input any) (step, error) {
 	return d.send(ctx, "begin", text)
 }
 
+// workerStep is the Python worker's answer to the frames `begin` and `resume`. The log stores only its step.
+type workerStep struct {
+	step
+	// Verify says that the user's object is too large for the worker to check for changes after each call.
+	Verify bool `json:"verify"`
+}
+
 func (d *dialogue) send(ctx context.Context, op string, input json.RawMessage) (step, error) {
-	var got struct {
-		step
-		// Verify says that the user's object is too large for the worker to check for changes after each call.
-		Verify bool `json:"verify"`
-	}
+	var got workerStep
 	err := d.code.Call(ctx, python.MethodCall{Op: op, Session: d.session, Task: d.task, Origin: d.origin, Seed: d.seed, Input: input}, &got)
 	if err == nil && got.Needs == nil {
 		d.session = ""

@@ -100,6 +100,9 @@ type function struct {
 	hasLargeData atomic.Bool
 }
 
+// loadedCode is the part of each method's description that has the SHA-256 of the user's files, by their paths.
+type loadedCode struct{ Code map[string]string }
+
 // load loads the Python file that a section of the job names, such as `context`. It decodes the worker's description of
 // the file into about.
 func (j *Job) load(ctx context.Context, section string, c Config, about any) (*function, error) {
@@ -107,7 +110,7 @@ func (j *Job) load(ctx context.Context, section string, c Config, about any) (*f
 	if err != nil {
 		return nil, err
 	}
-	var own struct{ Code map[string]string }
+	var own loadedCode
 	if err := errors.Join(json.Unmarshal(said, &own), json.Unmarshal(said, about)); err != nil {
 		return nil, fmt.Errorf("read what %s defines: %w", c.Path, err)
 	}

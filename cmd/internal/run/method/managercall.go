@@ -245,6 +245,12 @@ func (v *managerCall) converse(ctx context.Context, d *dialogue) (step, error) {
 	}
 }
 
+// managerRequest has the fields that tell a context manager's call of c.workspace from its calls of c.ask.
+type managerRequest struct {
+	Workspace *workspaceUse
+	Model     string
+}
+
 // answerRequests returns one answer for each request of a step. It answers the calls of c.score first, each call of
 // c.workspace at once, and the calls of c.ask together.
 func (v *managerCall) answerRequests(ctx context.Context, qs *questions, s step) ([]any, error) {
@@ -256,10 +262,7 @@ func (v *managerCall) answerRequests(ctx context.Context, qs *questions, s step)
 	var asked []request
 	var places []int
 	for i, what := range s.Needs {
-		var wanted struct {
-			Workspace *workspaceUse
-			Model     string
-		}
+		var wanted managerRequest
 		err := json.Unmarshal(what, &wanted)
 		switch {
 		case answers[i] != nil: // a call of c.score, which has its answer already

@@ -15,14 +15,17 @@ import (
 // numbers.
 type scorer struct {
 	*function
-	about struct {
-		Name  string
-		Async bool
-		// ComparesHints says that an estimator has declared that it compares branches with different hints.
-		ComparesHints bool `json:"compares_hints"`
-		// State says that an estimator has the parameter `state`.
-		State bool
-	}
+	about scorerDefinition
+}
+
+// scorerDefinition is the Python worker's description of an estimator or a value model.
+type scorerDefinition struct {
+	Name  string
+	Async bool
+	// ComparesHints says that an estimator has declared that it compares branches with different hints.
+	ComparesHints bool `json:"compares_hints"`
+	// State says that an estimator has the parameter `state`.
+	State bool
 }
 
 // scorerResult is what an estimator or a value model has returned. State is the JSON of an estimator's new `state`, and

@@ -32,13 +32,16 @@ type searchReads struct {
 	RewardInSearch bool `json:"reward_in_search"`
 }
 
+// searchDefinition is the Python worker's description of a search. Planned is the declaration `planned_rollouts`, or 0.
+type searchDefinition struct {
+	searchReads
+	Planned int
+}
+
 // NewSearch loads a search from a Python file. budget is search.budget as the job gives it, without defaults.
 func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *Search, err error) {
 	s = &Search{budget: budget}
-	var about struct {
-		searchReads
-		Planned int
-	}
+	var about searchDefinition
 	s.function, err = j.load(ctx, "search", c, &about)
 	if err != nil {
 		return nil, err

@@ -40,6 +40,13 @@ type searchReport struct {
 	Ignored []string
 }
 
+// searchResult is the result of a Python search. Answer is the node that the search has returned, or else the root.
+// Doubt is the text of a [dryRunError].
+type searchResult struct {
+	Doubt  string
+	Answer search.NodeID
+}
+
 // planner runs a Python search on one tree, in rounds. A round has all calls of t.expand for which the user's code
 // waits together.
 type planner struct {
@@ -141,10 +148,7 @@ func (p *planner) newDialogue(log *replies.Answers) *dialogue {
 // has returned.
 func (p *planner) take(s step) error {
 	var report searchReport
-	var result struct {
-		Doubt  string
-		Answer search.NodeID
-	}
+	var result searchResult
 	expansions := s.requestsWith("", p.earlierRequests)
 	calls := make([]expandCall, len(expansions))
 	err := json.Unmarshal(s.Report, &report)

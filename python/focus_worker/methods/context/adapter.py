@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import types
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from focus_rollouts.context import (
     AnyOf,
@@ -22,28 +22,33 @@ from ...boundary.typed_tools import TypedTool
 from ...runtime.blame import JobError
 from ...runtime.calls import Unsupported, is_async_def
 from ..conversations import Conversation
-from ..dialogue import BadValue, Dialogue, Frame
+from ..dialogue import BadValue, Dialogue
 from ..loading import UNKNOWN, bind
 from ..questions import NoRoom
 from ..reads import declaration, names_used
+from ..tools import is_mistake, tool_of, use_tool
 from ..unshared import Unshared
 from .choice import built_in_section, find_manager
-from .compaction import OPEN_NAMES, NoAttribute, Visit
+from .compaction import OPEN_NAMES, ManagerCall, NoAttribute
 from .hooks import Hooks
-from .managers import is_mistake, keys_of, leaves, refuse_hooks, tool_names, tool_of, use_tool
+from .managers import keys_of, leaves, refuse_hooks, tool_names
 from .operations import Operation, operations_of
 from .surprises import surprises
 
-MOST_BRANCHES = 256  # of one task whose conversations are kept; focus sends an older one again
+if TYPE_CHECKING:
+    from ...runtime.frames import Frame
+    from ..messages import ManagerDefinition, ManagerInput, ManagerResult, MethodStep
+
+MAX_BRANCHES = 256  # the most conversations that are cached for one task; focus sends a dropped one again
 
 
 class Adapter:
     def __init__(self, module: types.ModuleType, frame: Frame) -> None:
         owner, self.compact = bind(find_manager(module, frame), frame, "compact")
-        if section := built_in_section(owner):  # focus runs it, and never calls this adapter
+        if section := built_in_section(owner):  # Go runs a built-in manager, and never calls this adapter
             self.waits = False
             self.unshared = Unshared([])
-            self.about: Frame = {"built_in": section}
+            self.about: ManagerDefinition = {"built_in": section}
             return
         refuse_hooks(owner)
         if getattr(self.compact, "__func__", None) is ContextManager.compact:
@@ -62,7 +67,7 @@ class Adapter:
         self.has_trigger = bool(triggers)
         self.unshared = Unshared([owner, *self.trigger.triggers])
         self.conversations: dict[str, dict[str, Conversation]] = {}  # by task and branch, the oldest first
-        self.rows: dict[str, dict[str, Frame]] = {}  # by task and name; a fork shares that of its rollout
+        self.rows: dict[str, dict[str, dict[str, Any]]] = {}  # by task and `row_name`; a new branch reuses the row
         self.waits = any(map(is_async, [self.compact, self.hooks.initialize, *(tool.method for tool in tools)]))
         settings = owner if isinstance(owner, ContextManager) else ContextManager
         names = frame["object"].reach.names() if frame["object"] else names_used(self.compact, owner)
@@ -81,7 +86,7 @@ class Adapter:
             "final_answer": bool(settings.final_answer),
         }
 
-    def only_makes_coroutine(self, given: Frame) -> bool:
+    def only_makes_coroutine(self, given: ManagerInput) -> bool:
         is_compact = "initialize" not in given and "tool" not in given
         return is_compact and not given["own_trigger"] and is_async_def(self.compact)
 
@@ -89,7 +94,7 @@ class Adapter:
         self.conversations.pop(task, None)
         self.rows.pop(task, None)
 
-    def conversation_of(self, given: Frame) -> Conversation | None:
+    def conversation_of(self, given: ManagerInput) -> Conversation | None:
         branches, news = self.conversations.setdefault(given["task"], {}), given["news"]
         known = branches.pop(given["branch"], None)
         if "start" in news:
@@ -98,102 +103,110 @@ class Adapter:
             if row is None:
                 return None
             rows[start["row_name"]] = row
-            known = Conversation({**start, "row": row})
+            known = Conversation(row, start["seed"])
         elif not known or known.digest != news["after"]:
             return None
         known.update(news)
         branches[given["branch"]] = known
-        if len(branches) > MOST_BRANCHES:
+        if len(branches) > MAX_BRANCHES:
             del branches[next(iter(branches))]
         return known
 
-    def run(self, dialogue: Dialogue, given: Frame) -> Frame | Awaitable[Frame]:
+    def run(self, dialogue: Dialogue, given: ManagerInput) -> MethodStep | Awaitable[MethodStep]:
         conversation = self.conversation_of(given)
         if not conversation:
             return UNKNOWN
         if "initialize" in given:
-            return self.guarded(Visit(dialogue, given, conversation, self.hooks.initialize), self.hooks.call_initialize)
+            return self.guarded(
+                ManagerCall(dialogue, given, conversation, self.hooks.initialize), self.hooks.call_initialize
+            )
         if "tool" in given:
             tool = self.tools[given["tool"]["name"]]
-            return self.guarded(Visit(dialogue, given, conversation, tool.method), lambda visit: call_tool(visit, tool))
-        return self.guarded(Visit(dialogue, given, conversation, self.compact), self.call_compact)
+            return self.guarded(
+                ManagerCall(dialogue, given, conversation, tool.method), lambda call: call_tool(call, tool)
+            )
+        return self.guarded(ManagerCall(dialogue, given, conversation, self.compact), self.call_compact)
 
-    def guarded(self, visit: Visit, call: Callable[[Visit], Frame | Awaitable[Frame]]) -> Frame | Awaitable[Frame]:
-        """Turns what a call returns or raises into the answer."""
+    def guarded(
+        self, call: ManagerCall, run: Callable[[ManagerCall], ManagerResult | Awaitable[ManagerResult]]
+    ) -> MethodStep | Awaitable[MethodStep]:
+        """Runs the user's code, and turns what it returns or raises into the answer for focus."""
 
-        def answer(result: Frame) -> Frame:
-            self.unshared.check(visit.function, "Keep the data of a rollout in c.state")
-            result.update(visit.writes.result())
-            if visit.again:
+        def answer(result: ManagerResult) -> MethodStep:
+            self.unshared.check(call.function, "Keep the data of a rollout in c.state")
+            result.update(call.writes.result())
+            if call.again:
                 result["again"] = True
-            return {"result": result, "line": visit.line() if "messages" in result else ""}
+            return {"result": result, "line": call.line() if "messages" in result else ""}
 
-        async def later(result: Awaitable[Frame]) -> Frame:
-            _SCORER.set(visit.score)
+        async def later(result: Awaitable[ManagerResult]) -> MethodStep:
+            _SCORER.set(call.score)
             try:
                 return answer(await result)
             except Exception as error:  # noqa: BLE001 (most are raised again)
-                return answer(as_result(visit, error))
+                return answer(as_result(call, error))
 
         try:
-            result = call(visit)
+            result = run(call)
         except Exception as error:  # noqa: BLE001 (most are raised again)
-            result = as_result(visit, error)
+            result = as_result(call, error)
         return answer(result) if isinstance(result, dict) else later(result)
 
-    def call_compact(self, visit: Visit) -> Frame | Awaitable[Frame]:
-        c, given = visit.c, visit.given
+    def call_compact(self, call: ManagerCall) -> ManagerResult | Awaitable[ManagerResult]:
+        c, given = call.c, call.given
         if given["own_trigger"]:
             if given["first"]:
                 self.trigger.check(c.state)
-            if not self.hooks.decide(visit, self.trigger if self.has_trigger else None) and not given["due"]:
-                return {"idle": True, **visit.state()}
+            if not self.hooks.decide(call, self.trigger if self.has_trigger else None) and not given["due"]:
+                return {"idle": True, **call.state()}
 
-        def finish(messages: Any) -> Frame:
+        def finish(messages: object) -> ManagerResult:
             if isinstance(messages, CompactionResult):
                 if not all(isinstance(turn, Reply) for turn in messages.turns):
-                    raise BadValue("`turns` of a CompactionResult can have only replies of c.ask", visit.line())
-                messages, c.state = messages.messages, messages.state
+                    raise BadValue("`turns` of a CompactionResult can have only replies of c.ask", call.line())
+                c.state = messages.state
+                messages = messages.messages
             if messages is None:
-                return visit.state() if visit.edited_messages() is None else {"unreturned": True, **visit.state()}
-            described = visit.describe(messages, "the result of compact", visit.line)
+                return call.state() if call.edited_messages() is None else {"unreturned": True, **call.state()}
+            described = call.describe(messages, "the result of compact", call.line)
             if given["own_trigger"]:
                 c.state = self.trigger.relieve(c.state)
-            return {"messages": described, **visit.state()}
+            return {"messages": described, **call.state()}
 
-        return visit.dialogue.then(self.compact(c), finish)
+        return call.dialogue.then(self.compact(c), finish)
 
 
-def call_tool(visit: Visit, tool: TypedTool | Operation) -> Frame | Awaitable[Frame]:
+def call_tool(call: ManagerCall, tool: TypedTool | Operation) -> ManagerResult | Awaitable[ManagerResult]:
     if isinstance(tool, Operation):
-        return tool.call(visit)
+        return tool.run(call)
 
-    def finish(returned: Any) -> Frame:
+    def finish(returned: object) -> ManagerResult:
         if isinstance(returned, CompactionResult) or is_chat(returned):
             raise BadValue(
-                "a tool returns the text that the model reads. To change the conversation, set c.messages", visit.line()
+                "a tool returns the text that the model reads. To change the conversation, set c.messages", call.line()
             )
-        result = {"text": "Done." if returned is None else str(returned), **visit.state()}
-        if (messages := visit.edited_messages()) is not None:
-            result["messages"] = visit.describe(messages, "c.messages", visit.line)
+        result: ManagerResult = {"text": "Done." if returned is None else str(returned), **call.state()}
+        if (messages := call.edited_messages()) is not None:
+            result["messages"] = call.describe(messages, "c.messages", call.line)
         return result
 
-    return visit.dialogue.then(use_tool(tool, visit.given["tool"]["arguments"], visit.c), finish)
+    return call.dialogue.then(use_tool(tool, call.given["tool"]["arguments"], call.c), finish)
 
 
-def as_result(visit: Visit, error: Exception) -> Frame:
-    """Returns what an exception means if the model has caused it, or may have. It raises any other one again."""
-    in_tool = "tool" in visit.given
+def as_result(call: ManagerCall, error: Exception) -> ManagerResult:
+    """Returns an exception as a result if the model or a rehearsal's made-up input can be its cause. Any other is raised."""
+    in_tool = "tool" in call.given
     if in_tool and is_mistake(error):
         return {"text": str(error), "refused": True}
     if not in_tool and isinstance(error, IncompleteCompactionError):
         return {"text": str(error), "refused": True, "truncated": isinstance(error, NoRoom)}
-    # json.loads(result) fails on a made-up result, and never on a real one. That must not refuse the job.
+    # A rehearsal makes up the messages. `json.loads(result)` fails on such a text and perhaps never on a real one, so an
+    # error refuses the job only if the made-up input cannot be its cause.
     is_sure = (
         isinstance(error, (BadValue, NoAttribute, ImportError, JobError))
         or type(error) is NameError
-        or not visit.has_read
+        or not call.has_read
     )
-    if visit.given["rehearsal"] and not is_sure:
+    if call.given["rehearsal"] and not is_sure:
         return {"doubt": "{line}: {type}: {message}".format(**describe(error))}
     raise error

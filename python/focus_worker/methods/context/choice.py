@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import json
 import types
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from focus_rollouts.context._sections import is_built_in, section_of
 
 from ...runtime.calls import Unsupported
-from ..dialogue import Frame
 from ..loading import find
 from .managers import tool_names
+
+if TYPE_CHECKING:
+    from ...runtime.frames import Frame
 
 
 def find_manager(module: types.ModuleType, frame: Frame) -> Any:
@@ -31,8 +33,8 @@ def find_manager(module: types.ModuleType, frame: Frame) -> Any:
     return found
 
 
-def has_built_in(value: Any) -> bool:
-    items = value if type(value) in (list, tuple) else [value]
+def has_built_in(value: object) -> bool:
+    items = value if type(value) is list or type(value) is tuple else [value]
     return any(map(is_built_in, set(map(type, items))))
 
 
@@ -52,8 +54,8 @@ def built_in_section(manager: object) -> str:
         written = json.dumps(section, ensure_ascii=False)
     except TypeError as error:
         raise Unsupported(str(error)) from None
-    # A trainer reads the job before any file is loaded. It takes a manager in a file for one that has the job's
-    # sampling, and whose steps are whole replies.
+    # A trainer reads the job before any file is loaded. It assumes that a manager in a file uses the job's sampling,
+    # and that each step of a search is a whole reply.
     if section["kind"] == "segments":
         section.setdefault("no_step", True)
     if section.get("sampling") or section["kind"] == "segments" and not section["no_step"]:

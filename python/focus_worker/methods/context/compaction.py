@@ -1,64 +1,68 @@
-"""The argument of a context manager."""
+"""Implements the argument `c` that a context manager gets."""
 
 from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Coroutine, Sequence
 from types import FrameType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from focus_rollouts.context import Agent, Compaction, Message, Reply, Trigger
 from focus_rollouts.scoring import Score
 
 from ...boundary.values import StoredState, read_state
 from ..conversations import BadMessage, Conversation, copy_of
-from ..dialogue import BadValue, Dialogue, Frame, line_of, user_frame
+from ..dialogue import BadValue, Dialogue, line_of, user_frame
 from ..given_text import Writes
 from ..loading import code_object, definition_of
 from ..questions import Question
 from ..scores import Sampled, Scores, refuse
 from .workspace import SavedTexts
 
+if TYPE_CHECKING:
+    from ..messages import ManagerInput, ManagerResult, MessageItem
+    from ..questions import QuestionRequest
+
 OPEN_NAMES = ("open_ids", "open_text")
-MADE_UP_TOKENS = 4  # of a reply in a rehearsal
+MADE_UP_TOKENS = 4  # the number of tokens that a rehearsal gives to a reply that is scored
 
 
 class Given(Compaction):
-    """Makes each attribute when it is first read, so a manager that changes nothing costs little."""
+    """The `c` of one call. It makes each attribute when it is first read, so a manager that reads little costs little."""
 
-    def __init__(self, visit: Visit) -> None:
-        vars(self)["_visit"] = visit
+    def __init__(self, call: ManagerCall) -> None:
+        vars(self)["_call"] = call
 
     def __getattr__(self, name: str) -> Any:
         if name not in Compaction.__annotations__:
             raise NoAttribute(
                 f"`c` has no `{name}`. It has {', '.join(Compaction.__annotations__)}, write, again, last_turns, ask and score"
             )
-        value = vars(self)[name] = self._visit.read(name)
+        value = vars(self)[name] = self._call.read(name)
         return value
 
-    def __setattr__(self, name: str, value: Any) -> None:
+    def __setattr__(self, name: str, value: object) -> None:
         if name not in ("messages", "state"):
             raise NoAttribute(f"`c.{name}` cannot be set. Keep your own data in c.state")
         vars(self)[name] = value
 
     def _fires(self, trigger: Trigger | None, prompt: Sequence[int]) -> bool:
-        visit: Visit = self._visit
-        return visit.ask_trigger(prompt) if visit.ask_trigger else super()._fires(trigger, prompt)
+        call: ManagerCall = self._call
+        return call.ask_trigger(prompt) if call.ask_trigger else super()._fires(trigger, prompt)
 
     def write(self, text: str, *, instead_of: str = "") -> None:
-        self._visit.writes.add(text, instead_of)
+        self._call.writes.add(text, instead_of)
 
     def again(self) -> None:
-        visit: Visit = self._visit
-        if not visit.writes.in_compact:
+        call: ManagerCall = self._call
+        if not call.writes.in_compact:
             raise BadValue("c.again works only in `compact`: call it there", line_of(user_frame()))
-        visit.again = True
+        call.again = True
 
     def last_turns(self, count: int) -> list[Message]:
-        visit: Visit = self._visit
-        starts = visit.conversation.replies[-count:] if count > 0 else []
-        return visit.copies()[starts[0] :] if starts else []
+        call: ManagerCall = self._call
+        starts = call.conversation.replies[-count:] if count > 0 else []
+        return call.copies()[starts[0] :] if starts else []
 
     def ask(
         self,
@@ -72,12 +76,17 @@ class Given(Compaction):
         steps: int | None = None,
         stop: str | Sequence[str] = (),
     ) -> Coroutine[Any, Any, Reply]:
-        visit: Visit = self._visit
+        call: ManagerCall = self._call
         line = line_of(user_frame())
-        described = visit.describe(messages, "c.ask", lambda: line)
-        visit.has_read = True
-        need = {"messages": described, "max_tokens": max_tokens, "train": bool(train), "model": str(model or "")}
-        question = Question(visit.dialogue, "c.ask", line, need)
+        described = call.describe(messages, "c.ask", lambda: line)
+        call.has_read = True
+        request: QuestionRequest = {
+            "messages": described,
+            "max_tokens": max_tokens,
+            "train": bool(train),
+            "model": str(model or ""),
+        }
+        question = Question(call.dialogue, "c.ask", line, request)
         question.set_reply(begin, stop)
         question.set_tools(tools, steps)
         return question.start(self)
@@ -85,32 +94,34 @@ class Given(Compaction):
     def score(
         self, messages: Sequence[Message], reply: str | Message, top: int = 0, *, begin: str = "", tools: bool = True
     ) -> Coroutine[Any, Any, Score]:
-        visit: Visit = self._visit
-        return visit.score(messages, reply, top, begin, tools)
+        call: ManagerCall = self._call
+        return call.score(messages, reply, top, begin, tools)
 
 
 class NoAttribute(AttributeError):
     """The code has used a name that `c` does not have."""
 
 
-class Visit:
-    """One call of `compact` or of a tool."""
+class ManagerCall:
+    """One call of a context manager: of `compact`, of `initialize`, or of one of its tools."""
 
-    def __init__(self, dialogue: Dialogue, given: Frame, conversation: Conversation, function: Any) -> None:
+    def __init__(
+        self, dialogue: Dialogue, given: ManagerInput, conversation: Conversation, function: Callable[..., object]
+    ) -> None:
         self.dialogue, self.given, self.conversation, self.function = dialogue, given, conversation, function
-        self.frame: FrameType | None = None  # of the function
-        self.has_read = False  # something that a rehearsal makes up
+        self.frame: FrameType | None = None  # the stack frame of the user's function
+        self.has_read = False  # the code has read something that a rehearsal makes up, such as the messages
         self.messages: list[Message] | None = None
         self.seed: list[Message] = []
         self.writes = Writes(given)
         self.again = False
-        self.ask_trigger: Callable[[Sequence[int]], bool] | None = None  # is set for `should_compact`
+        self.ask_trigger: Callable[[Sequence[int]], bool] | None = None  # evaluates the triggers for `should_compact`
         self.c = Given(self)
 
     def read(self, name: str) -> Any:
         self.find_frame()
         if name == "row":
-            return copy.deepcopy(self.conversation.row)  # that of an object has values of any type
+            return copy.deepcopy(self.conversation.row)  # for a manager that is an object, the row can hold any type
         if name == "seed":
             self.seed = copy_of(self.conversation.seed)
             return list(self.seed)
@@ -131,7 +142,9 @@ class Visit:
                 "Write `reads_open_reply = True` beside `compact`"
             )
             raise BadValue(message, line_of(user_frame()))
-        return self.given["open"][name] if name in OPEN_NAMES else self.given[name]
+        if name in OPEN_NAMES:
+            return self.given["open"]["open_ids"] if name == "open_ids" else self.given["open"]["open_text"]
+        return {"tokens": self.given["tokens"], "turn": self.given["turn"], "folds": self.given["folds"]}[name]
 
     def copies(self) -> list[Message]:
         if self.messages is None:
@@ -140,7 +153,7 @@ class Visit:
         return self.messages
 
     def find_frame(self) -> None:
-        """Keeps the frame of the function, which later tells the line of its `return`."""
+        """Keeps the stack frame of the user's function, which later tells the line of its `return`."""
         if self.frame is None:
             code = code_object(self.function)
             self.frame = user_frame()
@@ -150,14 +163,16 @@ class Visit:
     def line(self) -> str:
         return line_of(self.frame) if self.frame else definition_of(self.function)
 
-    def describe(self, messages: Any, what: str, line: Callable[[], str]) -> list[Frame]:
+    def describe(self, messages: object, what: str, line: Callable[[], str]) -> list[MessageItem]:
         try:
             return self.conversation.describe(messages, self.seed)
         except BadMessage as error:
             raise BadValue(f"{what}: {error}", line()) from None
 
-    def score(self, messages: Any, reply: Any, top: Any, begin: Any, tools: Any) -> Coroutine[Any, Any, Score]:
-        if messages is None:  # two equal replies of the conversation have had different prompts
+    def score(
+        self, messages: object, reply: object, top: object, begin: object, tools: object
+    ) -> Coroutine[Any, Any, Score]:
+        if messages is None:  # the prompt cannot be inferred, because two equal replies can have different prompts
             refuse("a context manager must pass messages. For the reply c.messages[i], those are c.messages[:i]")
         line = line_of(user_frame())
         self.has_read = True
@@ -165,8 +180,8 @@ class Visit:
         scores = Scores(self.dialogue, self.sampled, lambda given: self.describe(given, "score", lambda: line), kinds)
         return scores(messages, reply, top, begin, tools)
 
-    def sampled(self, message: Any) -> Sampled | None:
-        """Finds a reply of the conversation. Among equal ones, the one that was copied counts, or else the last."""
+    def sampled(self, message: object) -> Sampled | None:
+        """Finds the model's reply that equals a message. Among several, it takes the message's original, or else the last."""
         conversation = self.conversation
         equal = [at for at in conversation.replies if conversation.messages[at] == message]
         copied = [at for at in equal if at < len(conversation.copies) and conversation.copies[at] is message]
@@ -177,13 +192,15 @@ class Visit:
         messages = vars(self.c).get("messages", self.messages)
         return None if messages == self.conversation.messages else messages
 
-    def state(self) -> Frame:
-        """Returns the state for the wire, if it has changed."""
+    def state(self) -> ManagerResult:
+        """Returns the part of the result that has c.state, if the code has changed it, and the warnings about its types."""
         if "state" not in vars(self.c):
             return {}
         try:
             stored = StoredState(self.c.state)
         except (TypeError, ValueError) as error:
             raise BadValue(f"c.state must be JSON: {error}", self.line()) from None
-        changed = {} if stored.text == self.given["state"] else {"state": stored.text}
-        return {**changed, **stored.warnings()}
+        result: ManagerResult = {} if stored.text == self.given["state"] else {"state": stored.text}
+        if stored.changes:
+            result["changes"] = sorted(stored.changes)
+        return result

@@ -4,24 +4,29 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Awaitable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from focus_rollouts.context import ContextManager, ContextTools, EveryDecision, SparseCheckpoints, Trigger
 
 from ...boundary.hints import signature_of
 from ...boundary.signatures import is_async
 from ...runtime.calls import Unsupported
-from ..dialogue import BadValue, Frame
+from ..dialogue import BadValue
 from ..loading import definition_of
-from .compaction import Visit
+from .compaction import ManagerCall
 from .managers import HOOKS
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..messages import ManagerHooks, ManagerResult
 
 MAY_WAIT = ("initialize", "operation")
 BRANCH_POINTS = {EveryDecision: "every_decision", SparseCheckpoints: "sparse"}
 
 
 def hook_of(owner: object, name: str) -> Any:
-    """Returns the user's own method of this name, or None. In any other class, the name has the user's meaning."""
+    """Returns the user's own method of this name, or None. Only a subclass of ContextManager has such hooks."""
     method = getattr(owner, name, None) if isinstance(owner, ContextManager) else None
     if method is None or getattr(method, "__func__", None) is getattr(ContextTools, name):
         return None
@@ -36,41 +41,43 @@ def hook_of(owner: object, name: str) -> Any:
 
 
 class Hooks:
-    def __init__(self, owner: object, compact: Any) -> None:
+    """The methods `should_compact`, `initialize` and `branch_points` of one manager."""
+
+    def __init__(self, owner: object, compact: Callable[..., object] | None) -> None:
         self.should_compact = hook_of(owner, "should_compact")
         if self.should_compact and not compact:
             raise Unsupported(f"{definition_of(self.should_compact)}: there is no `compact` to call: define one")
         self.initialize = hook_of(owner, "initialize")
-        self.about: Frame = {
+        self.about: ManagerHooks = {
             "decides": bool(self.should_compact),
             "initializes": bool(self.initialize),
             "branch_points": branch_points_of(owner),
         }
 
-    def decide(self, visit: Visit, own: Trigger | None) -> bool:
-        """Says whether to compact. own has the triggers that focus cannot ask. It is None without any trigger."""
+    def decide(self, call: ManagerCall, own: Trigger | None) -> bool:
+        """Says whether to compact. `own` has the triggers that only Python can evaluate, and is None if the manager has no trigger."""
 
         def ask_trigger(prompt: Sequence[int]) -> bool:
-            return own is None or own.fires(prompt, visit.c.state) or "fired" in visit.given
+            return own is None or own.fires(prompt, call.c.state) or "fired" in call.given
 
-        prompt = tuple(visit.conversation.prompt)
+        prompt = tuple(call.conversation.prompt)
         if not self.should_compact:
             return ask_trigger(prompt)
-        visit.ask_trigger = ask_trigger
-        wanted = self.should_compact(visit.c, prompt)
-        if inspect.isawaitable(wanted) or visit.dialogue.unawaited:
+        call.ask_trigger = ask_trigger
+        wanted = self.should_compact(call.c, prompt)
+        if inspect.isawaitable(wanted) or call.dialogue.unawaited:
             raise BadValue("`should_compact` cannot wait: do that in `compact`", definition_of(self.should_compact))
         return bool(wanted)
 
-    def call_initialize(self, visit: Visit) -> Frame | Awaitable[Frame]:
-        def finish(returned: Any) -> Frame:
-            if returned is not None and returned is not visit.c:
-                raise BadValue(f"`initialize` has returned {returned!r:.80}: set rs.state, and return rs", visit.line())
-            if visit.edited_messages() is not None:
-                raise BadValue("`initialize` cannot change the messages: do that in `compact`", visit.line())
-            return visit.state()
+    def call_initialize(self, call: ManagerCall) -> ManagerResult | Awaitable[ManagerResult]:
+        def finish(returned: object) -> ManagerResult:
+            if returned is not None and returned is not call.c:
+                raise BadValue(f"`initialize` has returned {returned!r:.80}: set rs.state, and return rs", call.line())
+            if call.edited_messages() is not None:
+                raise BadValue("`initialize` cannot change the messages: do that in `compact`", call.line())
+            return call.state()
 
-        return visit.dialogue.then(self.initialize(visit.c, visit.c.agent), finish)
+        return call.dialogue.then(self.initialize(call.c, call.c.agent), finish)
 
 
 def branch_points_of(owner: object) -> str:

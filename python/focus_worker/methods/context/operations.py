@@ -1,19 +1,24 @@
-"""The context tools that a manager describes in `schemas`, and runs in `operation`."""
+"""Calls the context tools that a manager describes in `schemas`, and runs in `operation`."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Awaitable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from focus_rollouts.context import ContextTools
 
 from ...runtime.calls import Unsupported
-from ..dialogue import BadValue, Frame
+from ..dialogue import BadValue
 from ..loading import definition_of
-from .compaction import Visit
+from ..tools import checked_arguments
+from .compaction import ManagerCall
 from .hooks import hook_of
-from .managers import checked_arguments
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..messages import ManagerResult, ToolSchema
 
 JSON_TYPES = {
     type(None): {"null"},
@@ -42,11 +47,11 @@ def operations_of(owner: object) -> list[Operation]:
     return [Operation(checked_schema(schema, line), run) for schema in schemas]
 
 
-def checked_schema(given: Any, line: str) -> Frame:
-    """Takes a tool in OpenAI's form, or only its `function`."""
-    defaults = {"name": "", "description": "", "parameters": {"type": "object", "properties": {}}}
+def checked_schema(given: Any, line: str) -> ToolSchema:
+    """Checks the user's description of a tool. That is a dict in OpenAI's form, or only the `function` of such a dict."""
+    defaults: ToolSchema = {"name": "", "description": "", "parameters": {"type": "object", "properties": {}}}
     try:
-        schema: Frame = json.loads(json.dumps({**defaults, **given.get("function", given)}, allow_nan=False))
+        schema: ToolSchema = json.loads(json.dumps({**defaults, **given.get("function", given)}, allow_nan=False))
     except (AttributeError, TypeError, ValueError):
         schema = defaults
     if not schema["name"] or any(type(value) is not type(defaults.get(key)) for key, value in schema.items()):
@@ -57,35 +62,35 @@ def checked_schema(given: Any, line: str) -> Frame:
 
 
 class Operation:
-    def __init__(self, schema: Frame, method: Any) -> None:
+    def __init__(self, schema: ToolSchema, method: Callable[..., object]) -> None:
         self.schema = schema
         self.method = method
 
-    def mistake_in(self, arguments: Any) -> str:
+    def mistake_in(self, arguments: object) -> str:
         """Returns what is wrong with the model's arguments. An exception would cost the rollout its reward."""
         if not isinstance(arguments, dict):
             return "the arguments must be an object"
         return next(mistakes(arguments, self.schema["parameters"], ()), "")
 
-    def call(self, visit: Visit) -> Frame | Awaitable[Frame]:
-        def finish(returned: Any) -> Frame:
+    def run(self, call: ManagerCall) -> ManagerResult | Awaitable[ManagerResult]:
+        def finish(returned: object) -> ManagerResult:
             rs, text, effect = returned if isinstance(returned, tuple) and len(returned) == 3 else (None, None, None)
-            if rs is not visit.c or not isinstance(text, str) or not isinstance(effect, str):
+            if rs is not call.c or not isinstance(text, str) or not isinstance(effect, str):
                 message = '`operation` must return rs, a text and a name of the change, as in (rs, "Done.", "dropped")'
-                raise BadValue(message, visit.line())
-            if effect == "masked":  # a fold in place would take the old conversation for the live one
-                raise BadValue("only mask_observations can name a change `masked`: choose another name", visit.line())
-            result = {"text": text, "effect": effect, **visit.state()}
-            if (messages := visit.edited_messages()) is not None:
-                result["messages"] = visit.describe(messages, "rs.messages", visit.line)
+                raise BadValue(message, call.line())
+            if effect == "masked":  # after such a change, a fold in place would use the old conversation
+                raise BadValue("only mask_observations can name a change `masked`: choose another name", call.line())
+            result: ManagerResult = {"text": text, "effect": effect, **call.state()}
+            if (messages := call.edited_messages()) is not None:
+                result["messages"] = call.describe(messages, "rs.messages", call.line)
             return result
 
-        arguments = checked_arguments(visit.given["tool"]["arguments"], self.mistake_in)
-        return visit.dialogue.then(self.method(visit.c, self.schema["name"], arguments, visit.c.agent), finish)
+        arguments = checked_arguments(call.given["tool"]["arguments"], self.mistake_in)
+        return call.dialogue.then(self.method(call.c, self.schema["name"], arguments, call.c.agent), finish)
 
 
-def mistakes(value: Any, schema: Any, path: tuple[str, ...]) -> Iterator[str]:
-    """Checks `type`, `enum` and `required` of a JSON schema, and that it allows each property."""
+def mistakes(value: object, schema: object, path: tuple[str, ...]) -> Iterator[str]:
+    """Yields how a value breaks a JSON schema. It checks only `type`, `enum`, `required` and unknown properties."""
     if schema is False:
         yield f"there is no argument {'.'.join(path)}"
     if not isinstance(schema, dict) or value is None and schema.get("nullable"):

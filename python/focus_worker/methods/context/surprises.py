@@ -5,7 +5,7 @@ from __future__ import annotations
 import dis
 import inspect
 from collections.abc import Iterable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING
 
 from focus_rollouts.context import ContextManager
 
@@ -13,11 +13,14 @@ from ...boundary.hints import signature_of
 from ..reads import codes_of, globals_of, names_used
 from .managers import GO_ONLY, HOOKS, tool_names
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
 SETTINGS = ("max_tokens", "final_answer")
 
 
-def surprises(owner: object, compact: Any) -> Iterator[str]:
-    """Yields a warning for each such part. owner is None for a function, and compact for a class with only tools."""
+def surprises(owner: object, compact: Callable[..., object]) -> Iterator[str]:
+    """Yields a warning for each part of a manager that has no effect or an unexpected one. `owner` is None for a function."""
     if owner is None:
         if "should_compact" in globals_of(compact) and "should_compact" not in names_used(compact, None):
             yield never_called("should_compact")
@@ -25,7 +28,7 @@ def surprises(owner: object, compact: Any) -> Iterator[str]:
     methods = dict(inspect.getmembers(type(owner), inspect.isfunction))
     called = ("compact", *HOOKS) if isinstance(owner, ContextManager) else ("compact",)
     tools = tool_names(type(owner))
-    # A name that the class uses itself has the user's own meaning.
+    # A method or attribute that the class uses itself is one of the user's helpers, and needs no warning.
     used = read_from_self(methods.values())
     helpers = read_from_self(method for name, method in methods.items() if name not in tools)
     for name, method in methods.items():
@@ -62,7 +65,7 @@ def never_called(name: str) -> str:
     return f"focus never calls `{name}`: {advice}, or call it from `compact`"
 
 
-def read_from_self(methods: Iterable[Any]) -> set[str]:
+def read_from_self(methods: Iterable[Callable[..., object]]) -> set[str]:
     """Returns each NAME that the methods read as `self.NAME`."""
     names = set()
     for code in (code for method in methods for code in codes_of(method)):
