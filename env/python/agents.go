@@ -5,8 +5,8 @@ import (
 	"focus/rollout"
 )
 
-// agentsOf returns what the worker gets of the agents of a program. It is nil if no program has played, and empty
-// if the function does not read them.
+// agentsOf returns the messages of each agent of a program, as the reward function gets them. The result is nil if no
+// program has played the rollout, and empty if the function does not read them.
 func (s *scorer) agentsOf(one reward.Sample) map[string][]rollout.Message {
 	if one.Agents != nil && !s.ReadsAgents {
 		return map[string][]rollout.Message{}

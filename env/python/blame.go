@@ -13,8 +13,9 @@ import (
 	"focus/rollout"
 )
 
-// marked says in an error of Python code which part of the job has failed, and marks who caused it.
-// model is called only for an exception. It is nil if the model has had no say in the call.
+// marked adds to an error of Python code the section of the job that has failed, and marks who caused the error.
+// model returns what the model has written. It is called only for an exception, and is nil if the call had no input
+// from the model.
 func (k *code) marked(err error, model func() blame.Model) error {
 	e, ok := errors.AsType[*Error](err)
 	if !ok {
@@ -36,7 +37,7 @@ func (k *code) marked(err error, model func() blame.Model) error {
 	return &out
 }
 
-// judge changes the kind of an exception that the model has not caused.
+// judge changes the kind of an exception to an outage or to an error of the job, if the model has not caused it.
 func (k *code) judge(e *Error, model func() blame.Model) {
 	var m blame.Model
 	if model != nil {
@@ -77,12 +78,14 @@ func modelOf(samples []reward.Sample) blame.Model {
 	return blame.Model{Said: strings.Join(said, "\n"), Given: strings.Join(given, "\n"), Earlier: earlier}
 }
 
-// listedTypes returns the names of the job and of this code, for which a worker looks among the bases of an error.
+// listedTypes returns the names of exception types under `outages`, both of the job and of this code's own section.
+// A worker reports which of them an exception belongs to.
 func (k *code) listedTypes() []string {
 	return slices.Concat(k.host.job.Outages.Add, k.host.job.Outages.Remove, k.outages.Add, k.outages.Remove)
 }
 
-// checkTypes refuses a name that is a type of exception in none of the hosts: with a misspelt one, outages would become rewards.
+// checkTypes refuses a name under `outages` that no worker knows as a type of exception. With a misspelt name, an
+// outage would be scored as the model's mistake.
 func checkTypes(hosts []*Host, add, remove []string) error {
 	lists := map[string][]string{"add": add, "remove": remove}
 	for _, key := range slices.Sorted(maps.Keys(lists)) {
@@ -109,7 +112,7 @@ func (h *Host) hasCode() bool {
 	return len(h.loaded) > 0
 }
 
-// unknownType says what is wrong with a listed name, or nothing.
+// unknownType returns why a name under `outages` is no type of exception in the workers, or "" if it is one.
 func (h *Host) unknownType(name string) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"focus/rollout"
 )
 
-// The values of the key branching.
+// These are the values of the job's key env.branching.
 const (
 	byCopy   = "copy"
 	byReplay = "replay"
@@ -48,10 +48,10 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	if err != nil {
 		return err
 	}
-	c.home, c.patience = w.host.homeOf(task), importLimit // it makes several calls, each with its own limit
+	c.home, c.patience = w.host.homeOf(task), importLimit // a probe makes several calls, each with its own limit
 	var a probeAnswer
 	err = w.host.do(ctx, c, &a)
-	// The class needs a sandbox, so each worker tries it and decides for itself.
+	// The class needs a sandbox, which a coordinator does not make. Each worker of the cluster probes the class itself.
 	if a.Elsewhere && w.host.LeftToWorkers != nil && w.host.LeftToWorkers() {
 		w.tried = true
 		return nil
@@ -67,7 +67,8 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 			"If it names a session or a folder with them, the rollouts share that: use uuid or tempfile. "+
 			"If it only makes up the task, set warnings.random-shared to ignore", a.DrawsFrom)
 	}
-	// A global variable can hold the puzzle of a task, and common random numbers can name one folder for all its rollouts.
+	// The rollouts of a task must stay in one process if `reset` may keep the task's puzzle in a global variable, or may
+	// name a folder with random numbers that all these rollouts share.
 	w.resetsAlone.Store(err == nil && !a.Caches && a.DrawsFrom == "")
 	if unwatched {
 		a.Replay = "focus does not watch what an object shares with the rest of your process"
@@ -88,7 +89,7 @@ func (w *World) chooseBranching(requested, whyNoCopy string) error {
 	}
 	switch {
 	case w.Whole:
-		// No rollout branches, so there is nothing to choose.
+		// The search never branches a rollout, so there is nothing to choose.
 	case whyNoCopy != "" && w.cfg.Branching == byCopy:
 		return fmt.Errorf("branching: the objects of %s cannot be copied: %s. Give the class a method __deepcopy__, or leave the key out", w.cfg.Path, whyNoCopy)
 	case requested == byReplay:
@@ -145,7 +146,7 @@ func (w *World) noteRefusedCopy(why string) {
 	w.warn(notice.EnvReplay, "replay", "branches now replay the actions of their rollouts, because %s. %s", why, copyAdvice)
 }
 
-// hash leaves out the text that may differ between two equal sessions.
+// hash returns the hash of a step's observations, without the text that env.ignore allows to differ in a replay.
 func (w *World) hash(t *rollout.Transition) string {
 	return env.HashObservations(w.replayRule.StripObservations(t))
 }

@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	// objectPrefix begins the path of an object that the caller has, such as object:score.
+	// objectPrefix begins a path such as object:score. Such a path names an object of the caller, which is the user's
+	// Python process that has started focus.
 	objectPrefix = "object:"
-	// noLimit stands for the time limit of an object if the job writes none: its user may be in a debugger.
+	// noLimit is the time limit of an object if the job sets none. It is so long because the user may be in a debugger.
 	noLimit = 7 * 24 * time.Hour
 )
 
@@ -28,8 +29,8 @@ func isObject(path string) bool {
 	return strings.HasPrefix(path, objectPrefix) && !strings.HasSuffix(path, ".py")
 }
 
-// hostOf returns the host that runs the code of a path in a section of the job. The workers of a host of objects
-// are the caller and, for rewards and environments, the other ranks of its trainer.
+// hostOf returns the host that runs the code at a path for a section of the job. A file runs in h. An object runs in the
+// user's own Python process and, if it is a reward or an environment, also in the other ranks of the user's trainer.
 func (h *Host) hostOf(section, path string) *Host {
 	if !isObject(path) {
 		return h
@@ -53,7 +54,7 @@ func (h *Host) hostOf(section, path string) *Host {
 	return added
 }
 
-// objectLimit returns the time limit of an object for which the job has written this one, or 0.
+// objectLimit returns the time limit for a call of a Python object. written is the limit in the job, or 0 without one.
 func (h *Host) objectLimit(written time.Duration) time.Duration {
 	if h.job.Legacy.UnlimitedObjects {
 		return noLimit
@@ -61,7 +62,8 @@ func (h *Host) objectLimit(written time.Duration) time.Duration {
 	return cmp.Or(written, noLimit)
 }
 
-// origin returns the origin of a task for a frame. Only the caller needs it, to find its own values of the row.
+// origin returns the value of a frame's `origin` for a task. It is empty unless the worker runs in the user's own process,
+// which finds the row's original Python values by it.
 func (h *Host) origin(ofTask string) string {
 	if !h.inCaller() {
 		return ""
@@ -69,17 +71,18 @@ func (h *Host) origin(ofTask string) string {
 	return ofTask
 }
 
-// inCaller reports whether h is a host of objects.
+// inCaller reports whether the workers of h run inside the user's own Python process, for the objects of the job.
 func (h *Host) inCaller() bool { return h.job != h }
 
-// allHosts returns the host of the job's files, and those of its objects.
+// allHosts returns the host that runs the job's Python files, and the hosts that run its Python objects.
 func (h *Host) allHosts() []*Host {
 	h.job.mu.Lock()
 	defer h.job.mu.Unlock()
 	return append([]*Host{h.job}, h.job.objects...)
 }
 
-// checkObject refuses an object that nobody can run, and warns of keys that do nothing for it.
+// checkObject refuses a Python object if no Python process has started focus. It also warns if the job sets
+// python.workers, which does not apply to objects.
 func (k *code) checkObject() error {
 	job := k.host.job
 	if job.Caller == nil {
@@ -91,7 +94,8 @@ func (k *code) checkObject() error {
 	return nil
 }
 
-// blocksCaller reports whether the loaded code is an object none of whose calls can be ended.
+// blocksCaller reports whether the loaded code is a plain function or class in the user's own process. No time limit can
+// interrupt such code.
 func (k *code) blocksCaller() bool { return k.host.inCaller() && !k.async && cap(k.threads) == 0 }
 
 // warnOfUnusedLimit warns if python.limit does nothing for the loaded code.
@@ -101,14 +105,15 @@ func (k *code) warnOfUnusedLimit() {
 	}
 }
 
-// answeredInTime reports whether an object has answered within its limit by the caller's clock. Unlike that of
-// focus, this clock stands still during a step of the trainer.
+// answeredInTime reports whether a Python object has answered within its time limit, by the clock of the user's process.
+// Unlike focus's own clock, that clock stands still during a step of the trainer.
 func (k *code) answeredInTime(out any, err error) bool {
 	step, isStep := out.(*stepped)
 	return k.host.inCaller() && err == nil && (!isStep || !step.LateScore)
 }
 
-// readCaller is [Host.answered] for the caller, which also tells what has held its thread, and which calls wait long.
+// readCaller handles a line from the user's own process. Beside the answers that [Host.answered] handles, that process
+// reports what has blocked its thread, and which calls have waited long.
 func (h *Host) readCaller(s *slot, p *process, line []byte) time.Duration {
 	if bytes.HasPrefix(line, []byte(`{"held":`)) {
 		h.mu.Lock()
@@ -140,8 +145,8 @@ func (h *Host) hasEnv() bool {
 	return h.closeLimit != 0
 }
 
-// runCaller opens one connection after the other, until the host is closed or the caller has left.
-// Calls then wait for the end of the job, which the caller brings about.
+// runCaller connects to the user's Python process, and connects again each time the connection ends. It returns when the
+// host is closed or that process has gone. Open calls then wait until the job ends.
 func (h *Host) runCaller(s *slot) {
 	for again := true; again; {
 		conn, err := connect(h.job.Caller, h.addressee(s))
@@ -166,8 +171,8 @@ func (h *Host) runCaller(s *slot) {
 	}
 }
 
-// interrupted handles a connection that the caller has ended, as it does at Ctrl-C. No call is to blame, however
-// often that happens. It returns whether another connection must follow.
+// interrupted handles a connection that the user's Python process has ended, as it does at Ctrl-C. No call is blamed,
+// however often that happens. It returns whether a new connection must be opened.
 func (h *Host) interrupted(s *slot) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -190,8 +195,8 @@ func (h *Host) interrupted(s *slot) bool {
 	return s.broken == nil
 }
 
-// connect makes a pair of sockets, and sends one of them to the caller. They have no address: whoever
-// could connect to the caller could run code in it.
+// connect makes a pair of sockets, and sends one of them to the user's Python process. The sockets have no address,
+// because whoever could connect to that process could run code in it.
 func connect(caller *net.UnixConn, addressee int) (net.Conn, error) {
 	syscall.ForkLock.RLock()
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
@@ -215,7 +220,8 @@ func connect(caller *net.UnixConn, addressee int) (net.Conn, error) {
 	return net.FileConn(ours)
 }
 
-// connection stands for the process of a worker. focus neither signals nor kills its caller.
+// connection takes the place of a worker's process if the worker runs inside the user's own Python process. focus never
+// signals or kills that process, and only closes the connection.
 type connection struct {
 	done chan struct{}
 	end  func()

@@ -17,7 +17,8 @@ import (
 // longBlocked is how long calls may hold up others without using the CPU until the user is told.
 const longBlocked = 2 * time.Second
 
-// code is what a reward and an environment have in common: how their calls run.
+// code is the user's Python code for one section of the job, such as a reward or an environment. It sends that code's
+// calls to the workers, within their time limits.
 type code struct {
 	host *Host
 	// part is the section of the job, such as "reward" or "env".
@@ -25,7 +26,7 @@ type code struct {
 	outages    Outages
 	// threads has one element for each call that runs in a thread. It has no capacity if the job asks for none.
 	threads chan struct{}
-	// hasNoThreads says that its section has no key threads.
+	// hasNoThreads says that the code's section of the job has no key `threads`, so no warning may suggest that key.
 	hasNoThreads bool
 	// async says that some of the code is async.
 	async bool
@@ -69,7 +70,7 @@ func (k *code) load(ctx context.Context, f frame, out any) error {
 	return nil
 }
 
-// call returns the call that sends f. Unless it closes a session, it must be sent with [code.do].
+// call prepares a frame for sending. Unless the frame closes a session, send the call with [code.do].
 func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 	f.Threads = cap(k.threads) > 0
 	together := k.async || f.Threads
@@ -82,7 +83,8 @@ func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 	return c, err
 }
 
-// do sends a call and decodes its answer into out. Equal calls have the same timed, which only matters if they run together.
+// do sends a call and decodes its answer into out. timed lets the time limit recognise a call that is tried again. It is
+// used only for code that is async or runs in threads.
 func (k *code) do(ctx context.Context, c *call, timed timelimit.Call, out any) (err error) {
 	if c.together {
 		timed.Limit = c.limit
@@ -121,7 +123,8 @@ func (k *code) addBlocked(d time.Duration) {
 	k.warn(notice.PythonBlocked, "blocked", "the Python workers wait in this code without using the CPU, and other calls wait for them. %s", advice)
 }
 
-// together sends a call that runs beside others, and so can wait for them in a queue of the user's code.
+// together sends a call of code that is async or runs in threads. Such a call runs beside others, and can reach its time
+// limit only because it has waited for them, for example at a semaphore in the user's code.
 func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out any) (err error) {
 	if cap(k.threads) > 0 {
 		leaveQueue := throttle.Queue(ctx)
@@ -147,8 +150,8 @@ func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out 
 		}
 		k.warn(notice.PythonOverloaded, "crowded", "several calls reached their time limit together, so they are tried again with fewer at once. To avoid this, raise python.limit or lower run.concurrency")
 	}
-	// The error of the gate comes first. A call that may have been late only because of a queue must be tried
-	// again, and its own answer must not be scored.
+	// The error of the time limit takes precedence. A call that may have been late only because of a queue must be
+	// tried again, and its own answer must not be scored.
 	if gateErr != nil {
 		return gateErr
 	}
@@ -171,14 +174,14 @@ func (h *Host) passOn(w notice.Warning) {
 	notice.To(h.Notice).Add(w)
 }
 
-// say tells the user at the start how the code is run.
+// say prints a line for the user at the start of the job, about how the Python code is run.
 func (k *code) say(format string, args ...any) {
 	if k.host.job.Notice != nil {
 		_, _ = fmt.Fprintf(k.host.job.Notice, "%s %s: %s\n", k.part, k.path, fmt.Sprintf(format, args...))
 	}
 }
 
-// Warnings returns the new warnings about the user's code. Until its first call they go to Notice instead.
+// Warnings returns the new warnings about the user's code. Until Warnings is first called, they go to Notice instead.
 func (h *Host) Warnings() []string {
 	h.telling.Lock()
 	defer h.telling.Unlock()

@@ -66,7 +66,7 @@ func (h *Host) confirmAnswer(ctx context.Context, c *call, a answer) answer {
 	return answer{err: &Error{part: "python", kind: kindLost, text: "the Python worker ran out of memory, files or threads", innocent: true}}
 }
 
-// alone repeats a call, with the history of its session, in a process of its own.
+// alone repeats a call in a new worker that runs nothing else, after replaying the history of the call's session.
 func (h *Host) alone(ctx context.Context, c *call) (a answer) {
 	own := New(Config{Interpreter: h.cfg.Interpreter, Workers: 1, Limit: h.cfg.Limit})
 	h.mu.Lock()
@@ -111,7 +111,8 @@ func (h *Host) retired(c *call) bool {
 	return c.at.life != c.life || c.at.retired == c.life
 }
 
-// retire lets the worker that answered a call close its sessions and end, as soon as it has answered what it has.
+// retire tells the worker that answered a call to close its sessions and end, once it has answered the frames that it
+// already has.
 func (h *Host) retire(c *call) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -10,11 +10,12 @@ import (
 	"focus/rollout"
 )
 
-// group scores samples in one call. If a reply may have broken the call, it finds those that break a
-// call of their own, and scores the others together again: the function may compare them.
+// group scores the samples of a group in one call of the reward function. If a reply may have made that call fail, it
+// scores each sample alone to find the failing ones. The others are then scored together again, because the function
+// may compare them.
 func (s *scorer) group(ctx context.Context, samples []reward.Sample) []reward.Score {
 	out, groupErr := s.ask(ctx, samples, s.host.cfg.Limit)
-	// Only an error that a reply can cause is worth a search. After an outage, for example, all samples fail alike.
+	// The samples are tried one by one only for an error that a reply can cause. After an outage, all fail alike.
 	if groupErr == nil || len(samples) == 1 || out[0].Failure.Class != rollout.FailureTask {
 		return out
 	}

@@ -13,13 +13,14 @@ import (
 	"focus/rollout"
 )
 
-// event is a frame that a session has answered. Copies of a session share the events before them.
+// event is one entry in the history of a session: a frame that the session has answered. A copy of a session shares the
+// earlier events with its original.
 type event struct {
 	before *event
 	op     string
 	text   *string
 	call   *toolCall
-	// answer is what a replay must answer too.
+	// answer is the session's answer to the frame. A replay of the frame must give the same one.
 	answer string
 }
 
@@ -68,7 +69,8 @@ func (s *session) play(ctx context.Context, f frame) (a stepped, err error) {
 	return a, err
 }
 
-// answerOf returns what must be equal in a replay. It returns false after an error that the session does not survive.
+// answerOf returns the text of an environment's answer that must be equal when the step is replayed. It returns false
+// after an error that the session does not survive.
 func (w *World) answerOf(a stepped, err error) (string, bool) {
 	// The session goes on after an exception or a time limit, so that is a part of its history too.
 	// Only the kind must be the same in a replay, not the text.
@@ -86,7 +88,7 @@ func (w *World) answerOf(a stepped, err error) (string, bool) {
 	return strings.Join(parts, "\n"), err == nil
 }
 
-// ready makes the object of a session that has only a history.
+// ready replays the history of a session that has no Python object yet, such as a new branch that was not copied.
 func (s *session) ready(ctx context.Context) error {
 	if s.life.Load() != 0 || s.past == nil {
 		return nil
@@ -115,7 +117,7 @@ func (s *session) replay(ctx context.Context) (err error) {
 		got, ok := s.world.answerOf(a, err)
 		if _, scorable := broken(err); scorable && (!ok || got != e.answer) {
 			// An earlier action has failed in the replay only. That is no answer to the present action, so it
-			// must not be scored. The new error has only the text, and so counts as one of the infrastructure.
+			// must not be scored. The new error keeps only the text, and so counts as a failure of the infrastructure.
 			return errors.New("replay: " + err.Error())
 		}
 		if !ok {
@@ -129,7 +131,7 @@ func (s *session) replay(ctx context.Context) (err error) {
 	return nil
 }
 
-// discard ends the object of a session, which keeps its history.
+// discard closes the Python object of a session. The session keeps its history, so it can be replayed.
 func (s *session) discard() {
 	if s.life.Load() != 0 {
 		s.send(frame{Op: "close"})
@@ -137,7 +139,7 @@ func (s *session) discard() {
 	}
 }
 
-// replayError says that the same actions got another answer.
+// replayError says that an environment answered differently when the same actions were replayed.
 type replayError struct {
 	task      rollout.TaskID
 	want, got string

@@ -7,19 +7,21 @@ import (
 	"focus/internal/account"
 )
 
-// This file finds out whom a call has waited for. A quick step behind a slow reward would otherwise count as time of
-// the environment. The callers of its functions hold the lock of the host.
+// This file finds out which other calls a call has waited for in a worker. A quick step that queues behind a slow reward
+// would otherwise count as time of the environment. Each function here requires the lock of the host.
 
-// holding is what a call needs for the account of seconds.
+// holding has the measurements of one call from which its waiting time is split among the activities of the job.
 type holding struct {
-	// activity is what the call is a part of.
+	// activity is the kind of work that the call belongs to, such as the reward or the environment.
 	activity account.Activity
 	queued   time.Time
-	// before is [Host.heldFor] at that moment. others is what the call has waited for, once it has its answer.
+	// before is the result of [Host.heldFor] when the call was queued. others is how long the call has waited for each
+	// activity, and is set when the call has its answer.
 	before, others account.Times
 }
 
-// heldFor returns for how long each activity has held the workers that c can get, on average.
+// heldFor returns how long each activity has occupied the worker of a call so far. For a call that any worker can
+// answer, it returns the mean over all workers.
 func (h *Host) heldFor(c *call) account.Times {
 	if c.home != nil {
 		return c.home.held
@@ -36,8 +38,8 @@ func (h *Host) addHeld(s *slot, a account.Activity, d time.Duration) {
 	h.heldByAll[a] += d
 }
 
-// noteHold counts time in which the caller could answer nothing, as far as calls have waited for it. The cause is the
-// async call with this id, or else its own work, such as sampling.
+// noteHold records time in which the user's own process was blocked while calls waited for it. The time counts for the
+// activity of the async call with this id. Without such a call, the process did its own work, such as sampling.
 func (h *Host) noteHold(s *slot, id uint64, d time.Duration) {
 	if len(s.sent) == 0 {
 		return
@@ -51,10 +53,11 @@ func (h *Host) noteHold(s *slot, id uint64, d time.Duration) {
 	h.addHeld(s, activity, d)
 }
 
-// noteAnswer counts the time of a call that [slot.take] has just returned.
+// noteAnswer records how long a call has occupied its worker, and which activities the call has waited for. Call it right
+// after [slot.take] has returned the call.
 func (h *Host) noteAnswer(s *slot, c *call) {
 	var own time.Duration
-	if !c.together { // such a call leaves the worker free while it waits
+	if !c.together { // an async or threaded call leaves the worker free while it waits
 		own = max(0, s.since.Sub(c.began)-s.reported)
 	}
 	s.reported = 0
@@ -64,7 +67,8 @@ func (h *Host) noteAnswer(s *slot, c *call) {
 		others[a] -= c.before[a]
 		sum += others[a]
 	}
-	// A call that was running already has added all its time, also that before c came.
+	// A call that was already running has added all its time, including the part before this call was queued. So the
+	// times are scaled down to what this call has really waited.
 	if waited := max(0, s.since.Sub(c.queued)-own); sum > waited {
 		for a := range others {
 			others[a] = time.Duration(float64(others[a]) * float64(waited) / float64(sum))

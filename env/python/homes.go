@@ -4,7 +4,7 @@ import (
 	"focus/rollout"
 )
 
-// homeOf returns the worker for what the rollouts of a task must find in one process.
+// homeOf returns the worker that is assigned to a task. The calls that must share a process for that task all go there.
 func (h *Host) homeOf(task rollout.Task) *slot {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -14,20 +14,20 @@ func (h *Host) homeOf(task rollout.Task) *slot {
 	return h.slotFrom(uint(task.Index))
 }
 
-// nextHome returns each worker in turn.
+// nextHome returns the next worker, going round all workers in turn.
 func (h *Host) nextHome() *slot {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.deal()
 }
 
-// deal is [Host.nextHome] for a caller that holds the lock.
+// deal returns the next worker in turn, as [Host.nextHome] does. It requires the lock of the host.
 func (h *Host) deal() *slot {
 	h.dealt++
 	return h.slotFrom(h.dealt - 1)
 }
 
-// slotFrom returns the worker with a number, or the next one that is not broken. The caller holds the lock.
+// slotFrom returns the worker with a number, or the next one that is not broken. It requires the lock of the host.
 func (h *Host) slotFrom(number uint) *slot {
 	first := int(number % uint(len(h.slots)))
 	for i := range h.slots {
@@ -46,21 +46,21 @@ func (w *World) homeOfNew(s *session) *slot {
 	return w.host.nextHome()
 }
 
-// sharesWorker reports whether a new session must be in the same worker as the others of its task.
+// sharesWorker reports whether a new session must be in the same worker as the other sessions of its task.
 func (w *World) sharesWorker(s *session) bool {
 	switch {
 	case w.host.inCaller():
-		// Nothing shows what objects share with the rest of their process.
+		// focus cannot see what an object in the user's own process shares with the rest of that process.
 		return true
 	case w.host.sessions.read() || len(s.lateReaders) > 0:
 		// One call of a reward gets the objects of the whole group.
 		return true
 	case !w.Whole || w.Starts:
-		// A copy is made in the worker of its original. A replay must get the same answers, and those
-		// can have a value of the process, such as a folder that the import has made.
+		// A copy is made in the worker of its original. A replay must get the same answers, which
+		// can contain a value of one process, such as a folder that the import has made.
 		return true
 	case w.host.job.Legacy.GroupInOneWorker:
-		// The groups that such a run already has were each played in one worker.
+		// An earlier release has begun this run, and played each group in one worker.
 		return true
 	}
 	return !w.resetsAlone.Load()

@@ -2,7 +2,7 @@ package python
 
 import "context"
 
-// Machine has the names of what code can find on a machine.
+// Machine lists the modules, programs, environment variables and paths that Python code can find on a machine.
 type Machine struct {
 	// Modules can be imported. Programs are in PATH. Variables are in the environment.
 	Modules   []string `json:"modules"`
@@ -12,6 +12,8 @@ type Machine struct {
 	Paths []string `json:"paths"`
 }
 
+// owner describes the coordinator's machine to a worker of a cluster. Mirror is the folder that has the copies of the
+// coordinator's files.
 type owner struct {
 	Machine
 	Mirror string `json:"mirror"`

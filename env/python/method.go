@@ -18,20 +18,20 @@ type Method struct {
 	code  *code
 	fn    string
 	limit time.Duration
-	// hasOwnLimit says that its section has the key limit.
+	// hasOwnLimit says that the method's section of the job has a key `limit`, which applies in place of python.limit.
 	hasOwnLimit bool
 }
 
 // MethodConfig names a [Method].
 type MethodConfig struct {
-	// Section is that of the job, such as "context". The others are its keys.
+	// Section is the method's section of the job, such as "context". Path, Name and Args are that section's keys.
 	Section, Path, Name string
 	Args                map[string]any
 	// Modules has the text of each module that the user's file can import without installing it, by name.
 	Modules map[string]string
-	// Apart gives the method so many Workers of its own, with their own Limit. With none it uses those of the host.
+	// Apart gives the method Workers of its own, with their own Limit. With 0 Workers it runs in the host's workers.
 	Apart Config
-	// WrittenLimit is the Limit of Apart without a default. An object has no other.
+	// WrittenLimit is the time limit that the job sets for the method, or 0. A Python object gets no default limit.
 	WrittenLimit time.Duration
 }
 
@@ -41,7 +41,7 @@ type loadedMethod struct {
 	About json.RawMessage
 }
 
-// Method loads a method in all workers, and returns what they say about it.
+// Method loads a method in all workers, and returns their description of it as JSON.
 func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMessage, error) {
 	if c.Apart.Workers > 0 && !isObject(c.Path) {
 		return h.methodApart(ctx, c)
@@ -49,7 +49,7 @@ func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMes
 	m := &Method{code: h.code(c.Section, c.Path, 0, Outages{}), fn: h.name(c.Section)}
 	m.code.hasNoThreads = true
 	m.limit = m.code.host.cfg.Limit
-	if c.Apart.Workers > 0 { // an object stays in the caller, but has the limit of its section
+	if c.Apart.Workers > 0 { // an object stays in the user's process, but has the limit of its section
 		m.limit = h.objectLimit(c.WrittenLimit)
 		m.hasOwnLimit = true
 	}
@@ -62,7 +62,8 @@ func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMes
 	return m, loaded.About, err
 }
 
-// methodApart loads a method in new workers. Their files and output count as those of h, and they end with it.
+// methodApart loads a method in new workers that run nothing else. They share the list of files and the log of h, and
+// they end when h is closed.
 func (h *Host) methodApart(ctx context.Context, c MethodConfig) (*Method, json.RawMessage, error) {
 	c.Apart.Interpreter = h.cfg.Interpreter
 	own := New(c.Apart)
@@ -84,7 +85,7 @@ func (h *Host) methodApart(ctx context.Context, c MethodConfig) (*Method, json.R
 	return m, about, err
 }
 
-// apartHosts returns those of [Host.methodApart].
+// apartHosts returns the further hosts that h has made, for methods with their own workers and for Python objects.
 func (h *Host) apartHosts() []*Host {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -98,7 +99,7 @@ type MethodCall struct {
 	Task  *rollout.Task
 	Seed  int64
 	Input json.RawMessage
-	// Origin is that of the task whose row is in Input. Default: that of Task.
+	// Origin is the Origin of the task whose row is in Input. Default: Task.Origin.
 	Origin string
 }
 
@@ -116,7 +117,8 @@ func (m *Method) Call(ctx context.Context, mc MethodCall, out any) error {
 	return err
 }
 
-// Post sends a frame that releases something, and does not wait. A worker that has ended has released it too.
+// Post sends a frame that releases something, such as `drop`, and does not wait for the answer. Errors are ignored,
+// because a worker that has ended has released everything.
 func (m *Method) Post(mc MethodCall) {
 	if c, err := m.call(mc); err == nil {
 		m.code.host.post(c, func(error) {})

@@ -15,8 +15,8 @@ import (
 
 func (w *World) joinsOpening() bool { return w.host.job.Legacy.JoinedOpening }
 
-// mayBeginEmpty reports whether a task is one that a game has made of a seed, also as a row with "prompt": []. No
-// question can be lost there, and released jobs play such games without any first message.
+// mayBeginEmpty reports whether a task may begin without any message. That is so for a game that makes its tasks from
+// seeds, also if a row has "prompt": []. No question can be lost there, and jobs of earlier releases play such games.
 func (w *World) mayBeginEmpty(task rollout.Task) bool {
 	return w.loaded.Tasks == "seeds" && (len(task.Row) == 0 || gjson.GetBytes(task.Row, "prompt").Exists())
 }
@@ -33,12 +33,12 @@ func (w *World) lacksPrompt(task rollout.Task) bool {
 		return false
 	}
 	if len(task.Row) == 0 {
-		return task.Family == w.loaded.Name // otherwise a program in Go has written the task
+		return task.Family == w.loaded.Name // otherwise Go code has written the task, with its own system message
 	}
 	return !systemRole.Match(task.Row)
 }
 
-// firstMessages returns the opening of a task, given the worker's answer to `open`.
+// firstMessages returns the messages with which a rollout of a task begins, given the worker's answer to `open`.
 func (w *World) firstMessages(task rollout.Task, a stepped) ([]rollout.Message, error) {
 	if w.joinsOpening() || !w.lacksPrompt(task) {
 		return w.joined(task, a), nil
@@ -66,7 +66,8 @@ func hasContent(m rollout.Message) bool {
 	return strings.TrimSpace(m.Content) != "" || len(m.Pictures) > 0
 }
 
-// joined returns the worker's messages, with the first observation in its place.
+// joined returns the worker's first messages of a rollout. The first observation either continues the prompt's last
+// message, or follows it as a message of its own.
 func (w *World) joined(task rollout.Task, a stepped) []rollout.Message {
 	last := len(a.Messages) - 1
 	if last < 1 || !a.Written[last].Joins {
@@ -83,7 +84,7 @@ func (w *World) joined(task rollout.Task, a stepped) []rollout.Message {
 	return opening.Of(opening.Parts{Prompt: prompt, Observation: a.Messages[last], Continues: continues})
 }
 
-// checkTask tries the first task, and refuses rows without a prompt until `reset` has written one.
+// checkTask tries the environment on a task. It refuses a row without a prompt, unless `reset` writes one.
 func (w *World) checkTask(ctx context.Context, task rollout.Task) error {
 	if err := w.try(ctx, task); err != nil {
 		return err

@@ -39,7 +39,8 @@ func (s *scorer) neededColumns() []string {
 	})
 }
 
-// outputOf returns what the parameter `output` gets, or nil if it has the meaning that it has without a program.
+// outputOf returns the program's output for a reward's parameter `output`. It returns nil if that parameter gets a column
+// or the model's reply instead, as it does in a job without a program.
 func (s *scorer) outputOf(one reward.Sample) *string {
 	if one.Output == nil || s.outputIsColumn.Load() || s.Reply == outputName && one.Chosen != nil {
 		return nil
@@ -56,7 +57,7 @@ func (s *scorer) outputOf(one reward.Sample) *string {
 		s.warn(notice.ProgramAnswer, "no output", "the program printed or returned nothing, so the parameter output gets its last reply"+advice)
 		return nil
 	case output == reply:
-		// The line break of print(reply) would make `output == answer` false for all of them.
+		// The line break of print(reply) would make `output == answer` false for all rollouts.
 		return nil
 	case !strings.Contains(reply, output):
 		s.warn(notice.ProgramAnswer, "other output", "the parameter output gets what the program has printed or returned, which is not its last reply"+advice)

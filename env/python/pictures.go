@@ -15,11 +15,11 @@ import (
 	"focus/rollout"
 )
 
-// message is a message of a worker. If it has pictures, its content is in Parts.
+// message is a chat message as a worker writes it. If it has pictures, its content is in Parts.
 type message struct {
 	rollout.Message
 	Parts []part
-	// Joins marks a first observation that is no message of its own yet.
+	// Joins marks the first observation of a rollout, which focus may append to the last message of the prompt.
 	Joins bool
 }
 
@@ -33,12 +33,12 @@ type part struct {
 
 // answer sends a frame that an environment answers with messages.
 func (s *session) answer(ctx context.Context, f frame) (a stepped, err error) {
-	a.Written = make([]message, 0, 1) // most answers have one, and the decoder would make room for more
+	a.Written = make([]message, 0, 1) // most answers have one message, and the decoder would make room for more
 	if err := s.ask(ctx, f, &a); err != nil {
 		return a, err
 	}
 	if a.Broke != nil {
-		// The model reads the error of a tool only if it can be the cause.
+		// The model reads the error of a tool only if the model can have caused that error.
 		err := s.world.marked(located(s.world.path, a.Broke.read()), func() blame.Model { return s.model(f) })
 		if _, ofModel := broken(err); !ofModel {
 			return stepped{}, err

@@ -19,13 +19,13 @@ type Program struct {
 	fn   string
 }
 
-// Program loads such a function in all workers. Without a name it is `play`, or the only async function of the file.
+// Program loads a [Program] in all workers. Without a name it is `play`, or the only async function of the file.
 func (h *Host) Program(ctx context.Context, path, name string) (*Program, error) {
 	p := &Program{code: h.code("player", path, 0, Outages{}), fn: h.name("program")}
 	return p, p.code.load(ctx, frame{Fn: p.fn, Kind: "program", Name: name}, &struct{}{})
 }
 
-// Playing is a call of a [Program]. It takes no place among the other calls of its worker.
+// Playing is a running call of a [Program]. It does not count towards the calls that its worker may have at once.
 type Playing struct {
 	code   *code
 	name   string
@@ -34,7 +34,7 @@ type Playing struct {
 	returned *returned
 }
 
-// returned is what a worker makes of the value that a [Program] has returned.
+// returned is the result of a [Program], as the worker has read it from the function's return value.
 type returned struct {
 	Reward      *float64
 	Agents      rollout.AgentScores
@@ -44,13 +44,14 @@ type returned struct {
 	NoReward    string `json:"no_reward"`
 }
 
-// Start calls the function with those of the arguments that it has, in the worker that plays fewest rollouts.
+// Start calls the function in the worker that plays fewest rollouts. The function gets only the arguments that it names.
 // limit is the longest time for which the function may keep its worker busy.
 func (p *Program) Start(ctx context.Context, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
 	return p.StartAt(ctx, "", args, seed, limit)
 }
 
-// StartAt is [Program.Start] with the origin of the task, by which an object gets the caller's own values of the row.
+// StartAt is [Program.Start] with the origin of the task. By the origin, a function in the user's own process gets the
+// row's original Python values in place of their JSON.
 func (p *Program) StartAt(ctx context.Context, origin string, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
 	h := p.code.host
 	one := &Playing{code: p.code, name: h.name("play"), result: h.expect(), returned: &returned{}}
@@ -65,7 +66,7 @@ func (p *Program) StartAt(ctx context.Context, origin string, args map[string]an
 	return one, nil
 }
 
-// expect returns a call that is never sent, and that a worker answers when a function has ended.
+// expect reserves the id under which a worker sends the result of a program, and returns the call that receives it.
 func (h *Host) expect() *call {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -80,7 +81,7 @@ func (h *Host) expect() *call {
 	return c
 }
 
-// failPlays ends the functions of a worker that has ended.
+// failPlays gives an error to each program that was running in a worker that has ended.
 func (s *slot) failPlays(err error) {
 	for _, c := range s.plays {
 		c.answer <- answer{err: err}
@@ -88,7 +89,7 @@ func (s *slot) failPlays(err error) {
 	clear(s.plays)
 }
 
-// send sends a frame about the call to its worker, which answers at once.
+// send sends a frame about the running program to its worker, which answers at once.
 func (p *Playing) send(ctx context.Context, f frame, limit time.Duration, out any) error {
 	f.Session = p.name
 	c, err := f.call(limit, p.code.path)
@@ -108,17 +109,17 @@ func (p *Playing) send(ctx context.Context, f frame, limit time.Duration, out an
 
 // cancel cancels the function, and does not wait for it.
 func (p *Playing) cancel(ctx context.Context) {
-	_ = p.send(ctx, frame{Op: "cancel"}, 0, nil) // then the worker has ended
+	_ = p.send(ctx, frame{Op: "cancel"}, 0, nil) // an error means that the worker has ended, and the function with it
 }
 
 // usedAnswer is the answer to the frame `used`.
 type usedAnswer struct{ Seconds float64 }
 
-// Used returns the time since the start, without that in which the worker ran other calls or waited for a CPU.
+// Used returns the time since the function began. Time in which the worker ran other calls or waited for a CPU does not count.
 // It is 0 when the function has ended.
 func (p *Playing) Used(ctx context.Context) time.Duration {
 	var a usedAnswer
-	_ = p.send(ctx, frame{Op: "used"}, 0, &a) // Wait has the error
+	_ = p.send(ctx, frame{Op: "used"}, 0, &a) // Wait reports any error
 	return time.Duration(a.Seconds * float64(time.Second))
 }
 

@@ -6,7 +6,7 @@ import (
 	"focus/rollout"
 )
 
-// recentTasks is the least number of tasks whose ranks are known at once. A job plays far fewer at the same time.
+// recentTasks is how many of the latest tasks are sure to keep their rank. A job plays far fewer at the same time.
 const recentTasks = 1 << 17
 
 // ranks returns how many processes of the trainer run the rewards and environments that are objects.
@@ -15,7 +15,8 @@ func (h *Host) ranks() int { return max(1, int(gjson.GetBytes(h.job.Trainer, "ra
 // hasRanks reports whether the workers of h are several ranks of a trainer.
 func (h *Host) hasRanks() bool { return h.inCaller() && h.cfg.Workers > 1 }
 
-// addressee returns the number by which the caller knows whose connection it gets; see wire.md.
+// addressee returns the number that tells the user's process which rank a new connection is for: the rank plus 1, or 0
+// for a trainer with one process. See python/wire.md.
 func (h *Host) addressee(s *slot) int {
 	if h.ranks() == 1 {
 		return 0
@@ -43,7 +44,7 @@ type playOfTask struct {
 	index int
 }
 
-// find returns the worker of a task. A new task gets that of deal.
+// find returns the worker of a task. A new task gets the worker that deal returns.
 func (r *recentHomes) find(task *rollout.Task, deal func() *slot) *slot {
 	play := playOfTask{task.Key(), task.Index}
 	if home := r.newer[play]; home != nil {

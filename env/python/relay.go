@@ -9,7 +9,8 @@ import (
 	"focus/rollout"
 )
 
-// relayTool is the only tool of a class that relays calls. wire.md describes such a class.
+// relayTool is the only real tool of an environment class of the plug-in for TRL. Each tool call of the model is passed
+// to it unchecked. See `relays` in python/wire.md.
 const relayTool = "call"
 
 // relayedCall has the arguments of [relayTool].
@@ -27,8 +28,8 @@ func (w *World) shownTools() []rollout.ToolSchema {
 	return w.loaded.Tools
 }
 
-// relayed returns f for a class that checks names and arguments itself. TRL runs double(n=2.5) although n is an
-// integer, and a script that comes from TRL must get the same observation.
+// relayed wraps f so that each tool call goes unchecked to [relayTool], if the class relays its calls. TRL runs
+// double(n=2.5) although n is an integer, and a script that comes from TRL must get the same observation.
 func (w *World) relayed(f apply) apply {
 	if w.loaded.Relays == nil {
 		return f

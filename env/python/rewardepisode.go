@@ -18,19 +18,21 @@ func (s *scorer) addEpisode(to *sample, from *reward.Sample, w *outline.Writer) 
 		return fmt.Errorf("%s: %s takes an Episode, so it can only be a reward of a job", s.path, s.Name)
 	}
 	to.Episode = &episode{Ended: outline.EndOf(end, w.Of(end, outline.Whole{}))}
-	to.Episode.HasEnv = s.ofPythonEnv || from.Session != "" && s.host.hasEnv() // a step from the log has no session
+	to.Episode.HasEnv = s.ofPythonEnv || from.Session != "" && s.host.hasEnv() // a rollout that was restored from the log has no session
 	to.Episode.EnvIsElsewhere = to.Episode.HasEnv && !s.host.hasEnv()
 	return nil
 }
 
+// episode is the part of a sample from which the worker builds an Episode. HasEnv says that the environment is written in
+// Python, and EnvIsElsewhere that its object is in another process than the reward.
 type episode struct {
 	outline.Ended
 	HasEnv         bool `json:"has_env,omitempty"`
 	EnvIsElsewhere bool `json:"env_is_elsewhere,omitempty"`
 }
 
-// sessionsOf returns the sessions whose objects a call gets. An Episode has None if there are none, as in a source of
-// a mixture without a class in Python.
+// sessionsOf returns the sessions whose environment objects a call of the reward gets. Without sessions, `episode.env` is
+// None. That happens for a source of a mixture whose environment is not in Python.
 func (s *scorer) sessionsOf(samples []reward.Sample) ([]*session, error) {
 	if !s.Sessions {
 		if len(s.host.sessions.keptFor(s, samples)) < len(samples) {
@@ -45,7 +47,7 @@ func (s *scorer) sessionsOf(samples []reward.Sample) ([]*session, error) {
 // releaseSessions says that the reward is done with the sessions of some samples.
 func (s *scorer) releaseSessions(samples []reward.Sample) {
 	if s.Sessions {
-		read, _ := s.host.sessions.find(samples) // the scores have the error
+		read, _ := s.host.sessions.find(samples) // the scoring has already reported any error
 		s.host.sessions.scored(read)
 	} else if read := s.host.sessions.keptFor(s, samples); len(read) > 0 {
 		s.host.sessions.scored(read)

@@ -18,10 +18,10 @@ func (k *code) warnOfGuesses(kind notice.Code, guesses []string) {
 	}
 }
 
-// isOfScript reports whether the function is the one by which the plug-in for TRL calls those of a script.
+// isOfScript reports whether the reward is the wrapper by which the plug-in for TRL calls a script's reward functions.
 func (s *scorer) isOfScript() bool { return strings.Contains(s.Parameters, "_focus_replies") }
 
-// called is [reward.Reward].Called.
+// called says for people which function is the reward, and what it gets. It implements [reward.Reward].Called.
 func (s *scorer) called() string {
 	if s.isOfScript() {
 		return "" // the function belongs to the plug-in for TRL, and its user has not written it
@@ -36,7 +36,7 @@ func (s *scorer) called() string {
 	return text + "; it gets " + s.Gets
 }
 
-// formTrial is what a function has given to some samples in one form.
+// formTrial has the scores that a reward has given to some samples when it got them in one form: as a text or as messages.
 type formTrial struct {
 	Scores []score
 	// Form is "a text" or "messages", and Declaration says how to ask for it.
@@ -55,13 +55,15 @@ func (t formTrial) values() string {
 	return strings.Join(all, ", ")
 }
 
-// otherForm is the OtherForm of the reward.
+// otherForm scores samples both as a text and as messages. It returns sentences that show both results, or "" unless they
+// differ. It implements [reward.Reward].OtherForm.
 func (s *scorer) otherForm(ctx context.Context, samples []reward.Sample) string {
 	other := s.tryForm(ctx, samples, "other")
 	if other.values() == "" {
 		return ""
 	}
-	// A function that compares rollouts can give these few other values than it gave in their whole group.
+	// The usual form is scored again too. A function that compares rollouts can score these few samples differently than it
+	// did within their whole group.
 	same := s.tryForm(ctx, samples, "same")
 	if slices.Contains([]string{"", other.values()}, same.values()) {
 		return ""
@@ -70,7 +72,8 @@ func (s *scorer) otherForm(ctx context.Context, samples []reward.Sample) string 
 		same.Form, same.values(), other.Form, other.values(), other.Declaration)
 }
 
-// tryForm scores samples for a warning. After an error it returns no scores: most functions raise one in the wrong form.
+// tryForm scores samples in the form "same" or "other", only for a warning. After an error it returns no scores, because
+// most functions raise one when they get the wrong form.
 func (s *scorer) tryForm(ctx context.Context, samples []reward.Sample, which string) formTrial {
 	f, err := s.frameOf(samples)
 	if err != nil {

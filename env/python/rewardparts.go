@@ -12,7 +12,7 @@ import (
 	"focus/rollout"
 )
 
-// The parts of an episode that a function can read; wire.md describes them.
+// These are the parts of an episode that a reward function can read. python/wire.md describes them.
 const (
 	partEpisode    = "episode"
 	partPrompt     = "prompt"
@@ -33,7 +33,7 @@ type sampledReply struct {
 
 func (s *scorer) reads(part string) bool { return slices.Contains(s.Parts, part) }
 
-// readsNoText is [reward.Reward].NoText.
+// readsNoText reports whether the reward reads neither the text nor the token ids of a rollout. See [reward.Reward].NoText.
 func (s *scorer) readsNoText() bool {
 	return !s.reads(partText) && !s.reads(partSingleText) && !s.IDs && !s.Rendered
 }
@@ -129,7 +129,7 @@ func (s *scorer) notePartColumns(tasks []rollout.Task) {
 	}
 }
 
-// input is [reward.Reward].Input.
+// input returns the text of a sample that the reward function reads. It implements [reward.Reward].Input.
 func (s *scorer) input(one reward.Sample) string {
 	if one.Chosen != nil {
 		return *one.Chosen
@@ -171,6 +171,6 @@ func asJSON(messages []rollout.Message) string {
 	var text strings.Builder
 	out := json.NewEncoder(&text)
 	out.SetEscapeHTML(false)
-	_ = out.Encode(messages) // they have been sent to a worker as JSON
+	_ = out.Encode(messages) // this cannot fail, because the messages were sent to a worker as JSON
 	return strings.TrimSpace(text.String())
 }

@@ -27,8 +27,8 @@ func (s *scorer) notePicturesColumn(tasks []rollout.Task) {
 	}
 }
 
-// addPictures gives a function that asks for them the pictures of a rollout. Any other one gets messages without
-// the key pictures, because it may send them to a chat API that refuses unknown keys.
+// addPictures adds the pictures of a rollout to a sample, if the reward function asks for them. Any other function gets
+// messages without the key `pictures`, because it may send them to a chat API that refuses unknown keys.
 func (s *scorer) addPictures(f *frame, to *sample, from reward.Sample) error {
 	if s.ReadsPictures && !s.picturesIsColumn.Load() {
 		hashes := []string{}
@@ -51,11 +51,11 @@ func (s *scorer) addPictures(f *frame, to *sample, from reward.Sample) error {
 	return nil
 }
 
-// indirectColumns are those that a function can get under another name.
+// indirectColumns are the columns that a reward function can get through a parameter of another name.
 var indirectColumns = []string{"info", "extra_info", "ground_truth", "answer", "label", "task"}
 
-// prepareRow tells the worker whether the row can have pictures, and leaves out the bytes of those that the
-// function cannot read.
+// prepareRow tells the worker whether the row can have pictures, and leaves out the bytes of the pictures in
+// columns that the reward function cannot read.
 func (s *scorer) prepareRow(to *sample, task rollout.Task) {
 	if len(content.Pictures(task.Messages)) > 0 {
 		to.RowPictures = "shown"

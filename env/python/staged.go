@@ -26,7 +26,7 @@ func (h *Host) firstWorkers() int {
 	return h.cfg.Workers
 }
 
-// startOthers adds workers up to the wanted number, unless the first one uses a GPU. The caller holds h.loading.
+// startOthers adds workers up to the wanted number, unless the first one uses a GPU. It requires the lock h.loading.
 func (h *Host) startOthers(ctx context.Context) error {
 	if len(h.slots) == 0 || len(h.slots) >= h.wanted {
 		return nil
@@ -57,7 +57,8 @@ func (h *Host) startOthers(ctx context.Context) error {
 // gpuAnswer is the answer to the frame `gpu`. Used says that the code has started CUDA.
 type gpuAnswer struct{ Used bool }
 
-// usesGPU asks a worker whether its code has started CUDA. life is that of [call].
+// usesGPU asks a worker whether its code has started CUDA. life numbers the process of the slot that must answer, and is
+// 0 if any may.
 func (h *Host) usesGPU(ctx context.Context, s *slot, life int) (bool, error) {
 	c, err := frame{Op: "gpu"}.call(importLimit, "the start of a worker")
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 // with an adapter appends its name: 120+lora.
 var stepName = regexp.MustCompile(`^[A-Za-z_ -]*(\d{1,9})(?:\+.*)?$`)
 
-// step returns trainer_state.global_step. It comes from the version of the weights, because that is also right
-// after a resume and on each worker.
+// step returns the trainer_state.global_step that a reward for TRL gets. The number comes from the version of the
+// weights, because that is also right after a resume and on each worker of a cluster.
 func (s *scorer) step() int {
 	if s.host.job.Version == nil {
 		return 0
@@ -29,7 +29,7 @@ func (s *scorer) step() int {
 	return step
 }
 
-// warnOfTrainerState says at the start which values of trainer_state nobody has given.
+// warnOfTrainerState warns at the start if the reward reads values of trainer_state that neither a trainer nor the job gives.
 func (s *scorer) warnOfTrainerState() {
 	switch {
 	case s.Trainer && s.host.job.Version == nil:

@@ -25,6 +25,7 @@ and never in a circle, not even for a type. ../layers.toml holds that.
 
 6. runtime        imports and calls any code of the user, within its limits, and collects the evidence of errors.
 
+The .pyi files have the types of the messages. Only mypy reads them, and focus does not send them.
 The __init__.py of a folder has only a docstring, because focus sends it as a plain module.
 The tests in ../tests/worker need no Go.
 """

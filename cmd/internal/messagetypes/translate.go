@@ -255,13 +255,14 @@ func (t *translator) keyOf(of goType, d direction, field, tag string) (key, erro
 		omitted = omitted || option == "omitzero" || !isStruct // no struct counts as empty
 	}
 	k := key{name: cmp.Or(options[0], goName), required: d == goWrites && !omitted}
-	defer delete(t.unused, field)
+	delete(t.unused, field)
 	if given, ok := t.stub.types[field]; ok {
 		k.pythonType = given
 		return k, nil
 	}
 	k.pythonType, err = t.typeOfResolved(r, d, field)
-	if d == goWrites && omitted && !t.pointsToNil(r) || slices.Contains(t.stub.neverNil, field) {
+	omitsNil := d == goWrites && omitted && !t.pointsToNil(r)
+	if omitsNil || slices.Contains(t.stub.neverNil, field) {
 		k.pythonType = strings.TrimSuffix(k.pythonType, orNone)
 	}
 	return k, err

@@ -120,9 +120,9 @@ class StandIn:
             loader: Any = self  # its base class, in importlib.abc, is slow to import
             return ModuleSpec(name, loader, is_package=True)
         if self.is_loaded and name.startswith(PACKAGE + "."):
-            from ..runtime.owner import need_module
+            from ..runtime.owner import require_module
 
-            need_module(PACKAGE)
+            require_module(PACKAGE)
             raise ModuleNotFoundError(
                 f"{name} needs the whole package: install it for {sys.executable}, or set python.interpreter",
                 name=PACKAGE,

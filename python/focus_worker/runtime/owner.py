@@ -121,7 +121,7 @@ class Guard:
             )
 
 
-def need_module(name: str) -> None:
+def require_module(name: str) -> None:
     """Stops the job if the coordinator has a module that this machine lacks. It does nothing outside of a cluster."""
     for finder in sys.meta_path:
         if isinstance(finder, Guard):
