@@ -140,7 +140,10 @@ class Guest(Wire):
             adapter.unshared.catch_up()
 
     def method_table(self, name: str) -> dict[str, Any]:
-        """Returns a copy of a dict of the module `methods.loading`. It is empty if the job has not imported that module."""
+        """Returns a copy of a dict of the module `methods.loading`.
+
+        It is empty if the job has not imported that module.
+        """
         return dict(getattr(sys.modules.get(f"{__package__}.methods.loading"), name, {}))
 
     def excuse(self, seconds: float) -> None:
@@ -169,7 +172,10 @@ class Guest(Wire):
         RESTORE.clear()
 
     def closing(self) -> Iterator[tuple[list[asyncio.Task[None]], float | None]]:
-        """Closes all sessions as Wire does. It also cancels programs and methods, because the caller's event loop lives on."""
+        """Closes all sessions as Wire does.
+
+        It also cancels programs and methods, because the caller's event loop lives on.
+        """
         self.silence()
         for name in list(PLAYING):
             self.start_own("cancel", name, {})
@@ -208,7 +214,10 @@ class Guard:
         self.numpy_state: Any = None
 
     def enter(self) -> None:
-        """Saves the state of the caller's random generators until `Guest.leave`. Saving is slow, so it is done once for many calls."""
+        """Saves the state of the caller's random generators until `Guest.leave`.
+
+        Saving is slow, so it is done once for many calls.
+        """
         if self.around:
             self.entered.enter_context(self.around())
             if (frame := FRAME.get(None)) and frame["op"] == "begin":
@@ -252,7 +261,10 @@ class Guard:
         self.guest.write(to_json({"waits": name_of(call)}))
 
     def raised(self, error: object) -> None:
-        """Interrupts the caller after Ctrl-C or a quit in the debugger. Stops the job after an error about another event loop."""
+        """Interrupts the caller after Ctrl-C or a quit in the debugger.
+
+        Stops the job after an error about another event loop.
+        """
         if not isinstance(error, BaseException) or not error.__traceback__:
             return
         if not FATAL and not Legacy.other_loop_is_tool_error and (why := other_loop.complaint(error)):

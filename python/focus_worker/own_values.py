@@ -45,7 +45,10 @@ def restore_args(frame: Frame, arguments: Arguments) -> None:
 
 
 def restore(frame: Frame, values_at: Callable[[str], Mapping[str, object]]) -> None:
-    """Puts the original values into each row of a frame. values_at(origin) has a task's columns that differ from their JSON."""
+    """Puts the original values into each row of a frame.
+
+    values_at(origin) has a task's columns that differ from their JSON.
+    """
     for sample in frame.get("samples", ()):
         if "origin" in sample and (own := values_at(sample["origin"])):
             restore_row(sample["row"], own, sample)

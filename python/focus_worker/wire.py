@@ -40,9 +40,8 @@ class Wire:
     def __init__(self, sink: int) -> None:
         self.sink = sink
         self.unread = bytearray()
-        self.waiting: dict[
-            asyncio.Task[None], str
-        ] = {}  # each running task, with the `op` of the frame that it answers
+        # Each running task, with the `op` of the frame that it answers.
+        self.waiting: dict[asyncio.Task[None], str] = {}
 
     @functools.cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -104,7 +103,10 @@ class Wire:
         task.add_done_callback(self.waiting.pop)
 
     def tasks_of(self, *operations: str) -> list[asyncio.Task[None]]:
-        """Returns the tasks that answer frames with these values of `op`. Tasks of an earlier event loop are left out."""
+        """Returns the tasks that answer frames with these values of `op`.
+
+        Tasks of an earlier event loop are left out.
+        """
         return [task for task, one in self.waiting.items() if one in operations and task.get_loop() is self.loop]
 
     def closing(self) -> Iterator[tuple[list[asyncio.Task[None]], float | None]]:
@@ -184,7 +186,10 @@ class Process(Wire):
             self.feed(chunk)
 
     def run_until_input(self) -> None:
-        """Runs the event loop until input arrives. The reader stays registered, because adding it costs as much as a quick call."""
+        """Runs the event loop until input arrives.
+
+        The reader stays registered, because adding it costs as much as a quick call.
+        """
         if not self.is_polled:
             self.loop.add_reader(self.polled, self.on_input)
         self.is_polled = self.awaits_input = True
@@ -204,7 +209,10 @@ class Process(Wire):
         super().handle(frame)
 
     def close_at_sigterm(self) -> None:
-        """Lets SIGTERM end the process in an orderly way. A fork keeps the usual end, which multiprocessing relies on."""
+        """Lets SIGTERM end the process in an orderly way.
+
+        A fork keeps the usual end, which multiprocessing relies on.
+        """
         if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
             signal.signal(signal.SIGTERM, self.on_sigterm)
             os.register_at_fork(after_in_child=self.forget_sigterm)

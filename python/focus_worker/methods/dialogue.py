@@ -59,7 +59,10 @@ def line_of(frame: FrameType) -> str:
 
 
 class Dialogue:
-    """One call of a user's method, with its requests to focus. Its time limit starts again with each answer of focus."""
+    """One call of a user's method, with its requests to focus.
+
+    Its time limit starts again with each answer of focus.
+    """
 
     def __init__(self, frame: Frame) -> None:
         self.call = Call(frame["limit"], Randomness(frame["seed"]))
@@ -86,7 +89,10 @@ class Dialogue:
         return self.watched(wait, line)
 
     def watched(self, run: Callable[[], Awaitable[Result]], line: str) -> Coroutine[Any, Any, Result]:
-        """Returns a coroutine for the user to await. If the method returns without awaiting it, the error names the line."""
+        """Returns a coroutine for the user to await.
+
+        If the method returns without awaiting it, the error names the line.
+        """
 
         async def wait() -> Result:
             del self.unawaited[coroutine]
@@ -111,7 +117,10 @@ class Dialogue:
         self.pause_when_quiet(self.changes, QUIET_ROUNDS if self.has_tasks else 0)
 
     def pause_when_quiet(self, changes: int, rounds: int) -> None:
-        """Pauses after some rounds of the event loop without a change. Unlike a timer, that groups the requests alike in each run."""
+        """Pauses after some rounds of the event loop without a change.
+
+        Unlike a timer, that groups the requests alike in each run.
+        """
         if not self.unsent or self.ended or self.changes != changes:
             return
         if rounds:
@@ -213,7 +222,10 @@ class Dialogue:
         return answer
 
     async def end(self) -> None:
-        """Cancels the tasks that still wait for focus. Other tasks go on, because an HTTP client may share them among calls."""
+        """Cancels the tasks that still wait for focus.
+
+        Other tasks go on, because an HTTP client may share them among calls.
+        """
         self.ended = True
         if self.task and not self.has_begun:
             await asyncio.sleep(0)  # Python would warn that nobody has awaited the user's coroutine

@@ -1,4 +1,7 @@
-"""Loads and calls a user's own methods. Each section of a job has an adapter, which knows what its function gets and returns."""
+"""Loads and calls a user's own methods.
+
+Each section of a job has an adapter, which knows what its function gets and returns.
+"""
 
 from __future__ import annotations
 
@@ -66,7 +69,10 @@ async def load(call: Call, frame: Frame) -> LoadedMethod:
 
 
 def code_of(file: str) -> dict[str, str]:
-    """Returns the SHA-256 of a file and of each of the user's files that it imports. Other files of its folder do not count."""
+    """Returns the SHA-256 of a file and of each of the user's files that it imports.
+
+    Other files of its folder do not count.
+    """
     root = root_of(file) or os.path.dirname(file)
     files = [file]
     for path in files:
@@ -121,7 +127,10 @@ def bind(found: object, frame: Frame, name: str, offered: str = "") -> tuple[Any
 
 
 def required(function: Callable[..., object], name: str) -> dict[str, None]:
-    """Returns {name: None} if the function has this parameter after its first one, without a default. Else it is empty."""
+    """Returns {name: None} if the function has this parameter after its first one, without a default.
+
+    Else it is empty.
+    """
     later = list(signature_of(function).parameters.values())[1:]
     named = [one for one in later if one.kind in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)]
     return {one.name: None for one in named if one.name == name and one.default is one.empty}

@@ -79,7 +79,10 @@ def names_used(function: Callable[..., object], owner: object) -> set[str]:
 
 
 def attributes_in(file: str) -> set[object]:
-    """Returns the attribute names and constants in a file and its imports. Constants count for `attrgetter("reward")`."""
+    """Returns the attribute names and constants in a file and its imports.
+
+    Constants count for `attrgetter("reward")`.
+    """
     root = root_of(file) or os.path.dirname(file)
     parts = [part for path in code_of(file) for part in ast.walk(ast.parse(Path(root, path).read_bytes()))]
     return {part.attr for part in parts if isinstance(part, ast.Attribute)} | {

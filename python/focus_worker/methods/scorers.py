@@ -155,7 +155,10 @@ class Scorer:
 
 
 def rehearsal_error(given: CreditInput | ValueInput, error: Exception) -> MethodStep:
-    """Returns an error as a result, if the made-up input of a rehearsal may have caused it. Any other error is raised."""
+    """Returns an error as a result, if the made-up input of a rehearsal may have caused it.
+
+    Any other error is raised.
+    """
     lacks = (
         re.match(r"'(\w+)' object has no attribute '(\w+)'", str(error)) if isinstance(error, AttributeError) else None
     )

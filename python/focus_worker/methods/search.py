@@ -94,7 +94,10 @@ class Adapter:
         return {"result": result, "report": report()}
 
     async def play(self, dialogue: Dialogue, tree: GivenTree) -> Any:
-        """Runs the search. It is an error if the search returns before it has played, or while its work is unfinished."""
+        """Runs the search.
+
+        It is an error if the search returns before it has played, or while its work is unfinished.
+        """
         coroutine = self.search(tree)
         tasks = dialogue.tasks = Tasks(coroutine, dialogue.call.randomness.seed, dialogue.pause_again)
         try:

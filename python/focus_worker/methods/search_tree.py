@@ -65,7 +65,10 @@ class Outcomes:
 
 
 class GivenNode(Node):
-    """A node that a search gets. It stores only what it adds to its parent, and computes each attribute when it is read."""
+    """A node that a search gets.
+
+    It stores only what it adds to its parent, and computes each attribute when it is read.
+    """
 
     parent: GivenNode | None
 
@@ -237,7 +240,10 @@ class GivenTree(Tree):
         return question.start(self)
 
     def _sampled(self, node: object) -> Sampled | None:
-        """Returns the reference by which `score` names a node to focus. Returns None for anything but a node of this tree."""
+        """Returns the reference by which `score` names a node to focus.
+
+        Returns None for anything but a node of this tree.
+        """
         if not isinstance(node, GivenNode) or node._outcomes is not self._outcomes:
             return None
         return Sampled([node.id], len(unpacked(node._given["logprobs"] or "")))

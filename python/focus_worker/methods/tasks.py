@@ -109,7 +109,10 @@ class Tasks:
     def start(
         self, coroutine: object, wrapped: Coroutine[Any, Any, object], options: dict[str, Any]
     ) -> asyncio.Task[Any]:
-        """Starts a task for a coroutine, and follows it if it belongs to the user's code. `wrapped` awaits the coroutine."""
+        """Starts a task for a coroutine, and follows it if it belongs to the user's code.
+
+        `wrapped` awaits the coroutine.
+        """
         frame, callers = sys._getframe(), set()
         while frame.f_back and frame.f_code.co_filename.startswith((ASYNCIO, "<focus>")):
             callers.add(frame.f_code)
@@ -138,7 +141,10 @@ class Tasks:
         self.changed(task)
 
     def are_settled(self) -> bool:
-        """Says whether each task waits for focus or for another task. If not, `changed` is called when that may have changed."""
+        """Says whether each task waits for focus or for another task.
+
+        If not, `changed` is called when that may have changed.
+        """
         for task, member in self.members.items():
             if not self.counts(task):
                 continue
@@ -164,7 +170,10 @@ class Tasks:
         return any(code.co_filename not in BETWEEN_TASKS or code.co_name == "sleep" for code in foreign)
 
     def have_ended(self) -> bool:
-        """Says whether only the method's main task is left. It raises any error of another task that nobody has read."""
+        """Says whether only the method's main task is left.
+
+        It raises any error of another task that nobody has read.
+        """
         for task in [*self.ended, *self.members]:
             if has_unread_error(task):
                 task.result()

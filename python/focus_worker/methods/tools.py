@@ -24,7 +24,10 @@ COLLECTIONS = (set, Iterable, Mapping, Sequence)  # the model can write values o
 
 
 def checked_arguments(text: str, mistake_in: Callable[[object], str]) -> Any:
-    """Parses the JSON arguments that the model has written. For a mistake it raises a ContextError, which the model reads."""
+    """Parses the JSON arguments that the model has written.
+
+    For a mistake it raises a ContextError, which the model reads.
+    """
     try:
         arguments = json.loads(text)
     except (ValueError, RecursionError):
@@ -58,7 +61,10 @@ def is_for_model(hint: object) -> bool:
 
 
 def use_tool(tool: TypedTool, text: str, c: object) -> Any:
-    """Calls a tool with the arguments that the model has written. The time limit of the whole method covers the tool."""
+    """Calls a tool with the arguments that the model has written.
+
+    The time limit of the whole method covers the tool.
+    """
     arguments = checked_arguments(text, lambda given: mistake_in(tool, given))
     try:
         return tool.call(run_now, tool.method, {**dict.fromkeys(tool.hidden, c), **arguments})
@@ -71,7 +77,10 @@ def run_now(function: Callable[..., object], /, *args: object, **named: object) 
 
 
 def mistake_in(tool: TypedTool, arguments: object) -> str:
-    """Returns how the model's arguments break the schema of a tool, or "". For an environment's tools, Go checks that."""
+    """Returns how the model's arguments break the schema of a tool, or "".
+
+    For an environment's tools, Go checks that.
+    """
     if not isinstance(arguments, dict):
         return "the arguments must be an object"
     parameters = tool.schema["parameters"]
@@ -87,7 +96,10 @@ def mistake_in(tool: TypedTool, arguments: object) -> str:
 
 
 def is_mistake(error: Exception) -> bool:
-    """Says whether an exception of a tool is the model's mistake. The model then reads its text, and the rollout goes on."""
+    """Says whether an exception of a tool is the model's mistake.
+
+    The model then reads its text, and the rollout goes on.
+    """
     # A manager needs no import, so a class of the user with this name counts too.
     return isinstance(error, IncompleteCompactionError) or any(
         kind.__name__ == "ContextError" for kind in type(error).__mro__

@@ -36,7 +36,10 @@ class Attribute:
         return value is self.value and self.contents.is_intact()
 
     def equals(self, value: object) -> bool:
-        """Says whether a value has the plain data of the snapshot. Other objects in it, such as a client, may differ."""
+        """Says whether a value has the plain data of the snapshot.
+
+        Other objects in it, such as a client, may differ.
+        """
         if self.is_intact(value):
             return True
         if text_of(value) != self.text:
@@ -81,7 +84,10 @@ class Unshared:
         self.has_large = items > MAX_ITEMS
 
     def present(self) -> Iterator[tuple[tuple[int, str], object]]:
-        """Yields the attributes of the objects and of their classes that are plain data. A client, for example, is none."""
+        """Yields the attributes of the objects and of their classes that are plain data.
+
+        A client, for example, is none.
+        """
         for one in self.objects:
             for holder in (one, *type(one).__mro__[:-1]):
                 for name, value in list(getattr(holder, "__dict__", {}).items()):
@@ -133,7 +139,10 @@ class Unshared:
 
 
 def plain_data(value: object, depth: int = DEPTH) -> Any:
-    """Returns a copy of the numbers, texts and containers in a value. Any other object, such as a client, counts as None."""
+    """Returns a copy of the numbers, texts and containers in a value.
+
+    Any other object, such as a client, counts as None.
+    """
     if isinstance(value, (str, int, float)):
         return value
     if depth and isinstance(value, dict):

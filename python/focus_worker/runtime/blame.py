@@ -79,7 +79,10 @@ def evidence_of(error: BaseException) -> Evidence:
 
 
 def read(kind: type, attribute: Callable[[], object]) -> Any:
-    """Returns an attribute of an error if it has the given type. Returns None if it has another type, is missing or raises."""
+    """Returns an attribute of an error if it has the given type.
+
+    Returns None if it has another type, is missing or raises.
+    """
     with suppress(Exception):
         value = attribute()
         if isinstance(value, kind):
@@ -98,7 +101,10 @@ def names_of(error: BaseException) -> list[str]:
 
 
 def owner_of(frame: FrameType, caller: FrameType | None) -> str:
-    """Says whose code a stack frame runs. Code without a file counts as the model's, unless a library has generated it."""
+    """Says whose code a stack frame runs.
+
+    Code without a file counts as the model's, unless a library has generated it.
+    """
     file = frame.f_code.co_filename
     if is_library(file):
         return "library"
@@ -132,7 +138,10 @@ def is_import_race(error: BaseException) -> bool:
 
 
 def is_starved(error: BaseException) -> bool:
-    """Says whether the process has run out of memory, file descriptors or threads. A leak in other calls can be the cause."""
+    """Says whether the process has run out of memory, file descriptors or threads.
+
+    A leak in other calls can be the cause.
+    """
     return any(
         isinstance(cause, MemoryError)
         or isinstance(cause, OSError)
@@ -193,7 +202,10 @@ def is_called(kind: type, name: str) -> bool:
 
 
 def imported_by_job(error: ImportError) -> bool:
-    """Says whether the job's code chose the import. Code that the model wrote, and that a tool runs, can import anything."""
+    """Says whether the job's code chose the import.
+
+    Code that the model wrote, and that a tool runs, can import anything.
+    """
     if 'File "<string>"' in str(error.__cause__):  # a pool of processes sends its traceback as text
         return False
     chosen, at = False, error.__traceback__
@@ -247,7 +259,10 @@ def commands(frame: FrameType) -> Iterator[str]:
 
 
 def unknown_types(names: Iterable[str]) -> dict[str, str]:
-    """Remembers the type names under the job's `outages`. Returns what is wrong with each name that names no exception."""
+    """Remembers the type names under the job's `outages`.
+
+    Returns what is wrong with each name that names no exception.
+    """
     unknown = {}
     for name in names:
         NAMED.add(name)

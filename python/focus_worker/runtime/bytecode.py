@@ -1,4 +1,7 @@
-"""Reads the bytecode of a function in the same form under each Python from 3.11 on. Older ones give no source positions."""
+"""Reads the bytecode of a function in the same form under each Python from 3.11 on.
+
+Older ones give no source positions.
+"""
 
 from __future__ import annotations
 

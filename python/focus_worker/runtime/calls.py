@@ -55,7 +55,10 @@ def excused() -> Iterator[None]:
 
 
 def host_is_short(error: OSError) -> OSError:
-    """Marks an error as a lack of resources for a sandbox. The running call ends with it, even if the user's code catches it."""
+    """Marks an error as a lack of resources for a sandbox.
+
+    The running call ends with it, even if the user's code catches it.
+    """
     error.__dict__["host_is_short"] = True
     frame = FRAME.get(None)
     # A thread that the user has started has no frame or an old one. It may work for any open call, so all of them end.
@@ -65,7 +68,10 @@ def host_is_short(error: OSError) -> OSError:
 
 
 class Guard(Protocol):
-    """Protects the user's own Python process while a worker runs inside it. A piece is code that runs between two awaits."""
+    """Protects the user's own Python process while a worker runs inside it.
+
+    A piece is code that runs between two awaits.
+    """
 
     def enter(self) -> None:
         """Runs before each piece of the user's code."""
@@ -271,9 +277,8 @@ class Call:
                 if Call.guard and seconds >= LONG_WAIT:
                     Call.guard.waits_long(self)
                 await asyncio.wait({task}, timeout=min(self.limit - seconds, LONG_WAIT / 10))
-            if (
-                not task.done() and self.frame["id"] in STOPS
-            ):  # only focus knows whether the call waits behind other workers' calls
+            # Only focus knows whether the call is late because it waits behind the calls of other workers.
+            if not task.done() and self.frame["id"] in STOPS:
                 either: set[Future[Any]] = {task, STOPS[self.frame["id"]]}
                 await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -309,7 +314,10 @@ class Call:
 
     @types.coroutine
     def steps(self, coroutine: Coroutine[object, Any, object]) -> Generator[Any, Any, Any]:
-        """Runs a coroutine. The call's clock and random numbers apply only while the coroutine runs, not while it waits."""
+        """Runs a coroutine.
+
+        The call's clock and random numbers apply only while the coroutine runs, not while it waits.
+        """
         resume: Callable[[Any], Any] = coroutine.send
         value = None
         while True:
@@ -328,7 +336,10 @@ class Call:
 
 
 def is_async_def(function: object) -> bool:
-    """Says whether calling a function runs none of its code. inspect.iscoroutinefunction also accepts some plain wrappers."""
+    """Says whether calling a function runs none of its code.
+
+    inspect.iscoroutinefunction also accepts some plain wrappers.
+    """
     while type(function) is functools.partial:
         function = function.func
     plain = function.__func__ if isinstance(function, types.MethodType) else function
@@ -337,7 +348,10 @@ def is_async_def(function: object) -> bool:
 
 @types.coroutine
 def first_round_of(task: Future[tuple[object, BaseException | None]]) -> Generator[Any, None, None]:
-    """Lets a new task run up to its first wait. Await this only outside of any task, where Wire.proceed drives the code."""
+    """Lets a new task run up to its first wait.
+
+    Await this only outside of any task, where Wire.proceed drives the code.
+    """
     yield task
 
 

@@ -22,7 +22,10 @@ sys.meta_path.insert(0, Finder())
 
 
 class InstallFinder:
-    """Runs FINDER in the process that unpickles it. A child cannot import that code, because the worker has no files."""
+    """Runs FINDER in the process that unpickles it.
+
+    A child cannot import that code, because the worker has no files.
+    """
 
     def __reduce__(self) -> tuple[Any, ...]:
         return exec, (FINDER, {"files": FILES})

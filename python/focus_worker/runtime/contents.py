@@ -1,4 +1,7 @@
-"""Detects changes in large nested lists and dicts. It uses only built-in iterators, because a loop in Python is too slow."""
+"""Detects changes in large nested lists and dicts.
+
+It uses only built-in iterators, because a loop in Python is too slow.
+"""
 
 from __future__ import annotations
 

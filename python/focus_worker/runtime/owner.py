@@ -31,7 +31,10 @@ IMPORTERS = ("importlib", "_frozen_importlib", "pkgutil", "pkg_resources", "focu
 
 
 class Guard:
-    """Watches imports, paths and started programs. It stops the job if one is missing here and exists on the coordinator."""
+    """Watches imports, paths and started programs.
+
+    It stops the job if one is missing here and exists on the coordinator.
+    """
 
     def __init__(self, owner: Owner) -> None:
         self.mirror = os.path.realpath(owner["mirror"])
@@ -47,7 +50,10 @@ class Guard:
         return path[len(self.mirror) :] if path.startswith(self.mirror + "/") else path
 
     def require_path(self, path: str, reads: bool = True) -> None:
-        """Stops the job if only the coordinator has the file at an absolute path. A missing mirrored folder is created."""
+        """Stops the job if only the coordinator has the file at an absolute path.
+
+        A missing mirrored folder is created.
+        """
         if os.access(path, os.F_OK):
             return
         self.require_path(os.path.dirname(path))
@@ -105,7 +111,10 @@ class Guard:
                 self.require_folder(absolute(os.path.join(folder, word)))
 
     def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> None:
-        """Stops the job if only the coordinator has a module. Python calls this for modules that no other finder has."""
+        """Stops the job if only the coordinator has a module.
+
+        Python calls this for modules that no other finder has.
+        """
         if not asked_by_user() or any(f.find_spec(name, path) for f in sys.meta_path[sys.meta_path.index(self) + 1 :]):
             return
         for folder in path or sys.path:
@@ -129,7 +138,10 @@ def require_module(name: str) -> None:
 
 
 def absolute(path: Any) -> str:
-    """Returns the absolute form of a path. Returns "/" for a value that is no usable path, such as a file descriptor."""
+    """Returns the absolute form of a path.
+
+    Returns "/" for a value that is no usable path, such as a file descriptor.
+    """
     try:
         text = os.path.abspath(os.fsdecode(path))
         return "/" if b"\0" in os.fsencode(text) or text.count("/") > 100 else text
@@ -152,7 +164,10 @@ def listing(frame: FrameType) -> tuple[str, str]:
 
 
 def asked_by_user() -> bool:
-    """Says whether the job's or the model's code has asked for a file. Libraries look for many files that they do not need."""
+    """Says whether the job's or the model's code has asked for a file.
+
+    Libraries look for many files that they do not need.
+    """
     frame: FrameType | None = sys._getframe()
     while frame:
         file = frame.f_code.co_filename

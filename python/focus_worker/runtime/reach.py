@@ -37,7 +37,10 @@ VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME")
 
 
 class Reach:
-    """The user's code and values that one object uses. A library is read only if it is the module that defines the object."""
+    """The user's code and values that one object uses.
+
+    A library is read only if it is the module that defines the object.
+    """
 
     def __init__(self, root: object, trigger: object) -> None:
         self.home = getattr(root.func if isinstance(root, functools.partial) else root, "__module__", None)
@@ -132,7 +135,10 @@ class Reach:
         return digest(sorted(map(text_of_code, self.codes)) + sorted(self.written))
 
     def variables_digest(self) -> str:
-        """Returns a SHA-256 of the plain values that the code reads. Values that the code changes, such as a counter, are left out."""
+        """Returns a SHA-256 of the plain values that the code reads.
+
+        Values that the code changes, such as a counter, are left out.
+        """
         assigned: set[str] = set()
         filled = filled_by(self.codes)
         for code in self.codes:

@@ -24,7 +24,10 @@ LOCAL = threading.local()
 
 
 class Lane:
-    """The thread of one session or one call of a reward. Objects such as a sqlite3 connection need the same thread each time."""
+    """The thread of one session or one call of a reward.
+
+    Objects such as a sqlite3 connection need the same thread each time.
+    """
 
     def __init__(self) -> None:
         self.work: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
@@ -71,7 +74,10 @@ def serve(work: queue.SimpleQueue[Callable[[], None] | None]) -> None:
 
 
 def prepare() -> None:
-    """Patches random, numpy.random and signal for use in threads. Call it before the user's code imports names from them."""
+    """Patches random, numpy.random and signal for use in threads.
+
+    Call it before the user's code imports names from them.
+    """
     refuse_alarms()
     for name in GENERATORS:
         if hasattr(sys.modules.get(name), "seed"):
@@ -101,7 +107,10 @@ def separate_random_numbers(module: str) -> None:
 
 @functools.cache
 def refuse_alarms() -> None:
-    """Stops the job if code in a thread sets an alarm. Python raises ValueError there, which many graders turn into the score 0."""
+    """Stops the job if code in a thread sets an alarm.
+
+    Python raises ValueError there, which many graders turn into the score 0.
+    """
     install = signal.signal
 
     def checked(number: int, handler: _HANDLER) -> _HANDLER:

@@ -81,8 +81,8 @@ type managerResult struct {
 	Refused, Truncated bool
 	// Effect is the name that a tool made with `operation` has given to its change of the conversation.
 	Effect string
-	// Doubt is the text of a [dryRunError]: an error that the made-up input of the check at the start may have caused.
-	Doubt string
+	// DryRunError is the text of an error that the made-up input of the check at the start may have caused.
+	DryRunError string `json:"doubt"`
 }
 
 // managerCall is one call of a Python context manager: of `compact`, of `initialize`, or of one of its tools.
@@ -169,8 +169,8 @@ func (v *managerCall) call(ctx context.Context) (out managerResult, err error) {
 	if err := json.Unmarshal(s.Result, &out); err != nil {
 		return out, fmt.Errorf("read the result of %s: %w", v.path, err)
 	}
-	if out.Doubt != "" {
-		return out, dryRunError(out.Doubt)
+	if out.DryRunError != "" {
+		return out, dryRunError(out.DryRunError)
 	}
 	v.warnOfChanges(out.Changes)
 	if out.Writes != nil && !v.c.Agent.Abilities().ExactTokens {

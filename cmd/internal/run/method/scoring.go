@@ -29,10 +29,11 @@ type scorerDefinition struct {
 }
 
 // scorerResult is what an estimator or a value model has returned. State is the JSON of an estimator's new `state`, and
-// Doubt is the text of a [dryRunError].
+// DryRunError is the text of a [dryRunError].
 type scorerResult struct {
-	Numbers      any
-	State, Doubt string
+	Numbers     any
+	State       string
+	DryRunError string `json:"doubt"`
 	// Changes has a warning for each value in `state` whose type does not survive being stored.
 	Changes []string
 }
@@ -69,8 +70,8 @@ func (s *scorer) score(ctx context.Context, asks *scores, input any, out *scorer
 	if err := json.Unmarshal(last.Result, out); err != nil {
 		return fmt.Errorf("read the result of %s: %w", s.path, err)
 	}
-	if out.Doubt != "" {
-		return dryRunError(s.about.Name + " in " + out.Doubt)
+	if out.DryRunError != "" {
+		return dryRunError(s.about.Name + " in " + out.DryRunError)
 	}
 	d.keep()
 	return nil

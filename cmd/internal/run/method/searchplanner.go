@@ -41,10 +41,10 @@ type searchReport struct {
 }
 
 // searchResult is the result of a Python search. Answer is the node that the search has returned, or else the root.
-// Doubt is the text of a [dryRunError].
+// DryRunError is the text of a [dryRunError].
 type searchResult struct {
-	Doubt  string
-	Answer search.NodeID
+	DryRunError string `json:"doubt"`
+	Answer      search.NodeID
 }
 
 // planner runs a Python search on one tree, in rounds. A round has all calls of t.expand for which the user's code
@@ -161,8 +161,8 @@ func (p *planner) take(s step) error {
 	switch {
 	case err != nil:
 		return p.badValueAt(p.path, err)
-	case result.Doubt != "":
-		return dryRunError(result.Doubt)
+	case result.DryRunError != "":
+		return dryRunError(result.DryRunError)
 	}
 	if !p.isRehearsal { // do not warn in the check, whose made-up rollouts end at other nodes than real ones
 		for _, text := range report.Ignored {

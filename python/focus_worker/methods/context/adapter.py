@@ -194,7 +194,10 @@ def call_tool(call: ManagerCall, tool: TypedTool | Operation) -> ManagerResult |
 
 
 def as_result(call: ManagerCall, error: Exception) -> ManagerResult:
-    """Returns an exception as a result if the model or a rehearsal's made-up input can be its cause. Any other is raised."""
+    """Returns an exception as a result if the model or a rehearsal's made-up input can be its cause.
+
+    Any other is raised.
+    """
     in_tool = "tool" in call.given
     if in_tool and is_mistake(error):
         return {"text": str(error), "refused": True}

@@ -28,7 +28,10 @@ MADE_UP_TOKENS = 4  # the number of tokens that a rehearsal gives to a reply tha
 
 
 class Given(Compaction):
-    """The `c` of one call. It makes each attribute when it is first read, so a manager that reads little costs little."""
+    """The `c` of one call.
+
+    It makes each attribute when it is first read, so a manager that reads little costs little.
+    """
 
     def __init__(self, call: ManagerCall) -> None:
         vars(self)["_call"] = call
@@ -181,7 +184,10 @@ class ManagerCall:
         return scores(messages, reply, top, begin, tools)
 
     def sampled(self, message: object) -> Sampled | None:
-        """Finds the model's reply that equals a message. Among several, it takes the message's original, or else the last."""
+        """Finds the model's reply that equals a message.
+
+        Among several, it takes the message's original, or else the last.
+        """
         conversation = self.conversation
         equal = [at for at in conversation.replies if conversation.messages[at] == message]
         copied = [at for at in equal if at < len(conversation.copies) and conversation.copies[at] is message]

@@ -55,7 +55,10 @@ class Hooks:
         }
 
     def decide(self, call: ManagerCall, own: Trigger | None) -> bool:
-        """Says whether to compact. `own` has the triggers that only Python can evaluate, and is None if the manager has no trigger."""
+        """Says whether to compact.
+
+        `own` has the triggers that only Python can evaluate, and is None if the manager has no trigger.
+        """
 
         def ask_trigger(prompt: Sequence[int]) -> bool:
             return own is None or own.fires(prompt, call.c.state) or "fired" in call.given

@@ -50,7 +50,10 @@ def leaves(trigger: object) -> Iterator[Trigger]:
 
 
 def keys_of(trigger: Trigger) -> BuiltInTrigger | None:
-    """Returns the settings of a built-in trigger, which Go evaluates without calling Python. Returns None for any other."""
+    """Returns the settings of a built-in trigger, which Go evaluates without calling Python.
+
+    Returns None for any other.
+    """
     if type(trigger) is StateCounter:
         return {"counter": {"remaining": trigger.remaining, "maximum": trigger.maximum}}
     if type(trigger) not in (PromptTokens, Turns):

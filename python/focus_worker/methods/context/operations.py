@@ -48,7 +48,10 @@ def operations_of(owner: object) -> list[Operation]:
 
 
 def checked_schema(given: Any, line: str) -> ToolSchema:
-    """Checks the user's description of a tool. That is a dict in OpenAI's form, or only the `function` of such a dict."""
+    """Checks the user's description of a tool.
+
+    That is a dict in OpenAI's form, or only the `function` of such a dict.
+    """
     defaults: ToolSchema = {"name": "", "description": "", "parameters": {"type": "object", "properties": {}}}
     try:
         schema: ToolSchema = json.loads(json.dumps({**defaults, **given.get("function", given)}, allow_nan=False))

@@ -20,7 +20,10 @@ SETTINGS = ("max_tokens", "final_answer")
 
 
 def surprises(owner: object, compact: Callable[..., object]) -> Iterator[str]:
-    """Yields a warning for each part of a manager that has no effect or an unexpected one. `owner` is None for a function."""
+    """Yields a warning for each part of a manager that has no effect or an unexpected one.
+
+    `owner` is None for a function.
+    """
     if owner is None:
         if "should_compact" in globals_of(compact) and "should_compact" not in names_used(compact, None):
             yield never_called("should_compact")
