@@ -16,7 +16,7 @@ func attempterOf(t *testing.T, f *fleet) *attempter {
 	return &attempter{
 		fleet: f, model: sd.model, served: f.served, sender: sd, pauser: sd.pauser, teacher: new(teacher), stats: f.stats, echoEvery: 1,
 		checker:   &replyChecker{model: sd.model, served: f.served, sender: sd, pauser: sd.pauser, stats: f.stats},
-		versioner: &versioner{fleet: f, served: f.served, sender: sd, pauser: sd.pauser},
+		versioner: &versioner{fleet: f, served: f.served, observer: &observer{fleet: f}, sender: sd, pauser: sd.pauser},
 	}
 }
 
@@ -48,4 +48,22 @@ func TestAttempterAsksForThePromptAtFirstAndThenSeldom(t *testing.T) {
 		}
 	}
 	require.Equal(t, []int64{1, 2, 5, 8}, echoed)
+}
+
+func TestAttempterKeepsTheVersionFromBeforeTheRequest(t *testing.T) {
+	var f *fleet
+	adopt := func(name string) {
+		training := &policy.Training{Everyone: byNothing, Proofs: map[string]string{}}
+		f.change(func(l *ledger) { l.adoptTrained(&weights{label: name, name: name, training: training}, nil) })
+	}
+	f = fleetOf(replicasAt(t, transportFunc(func(r *http.Request) (*http.Response, error) {
+		adopt("2")
+		return repliesTo(r)
+	}), "a"))
+	adopt("1")
+
+	part, err := attempterOf(t, f).attempt(t.Context(), f.all()[0].ranks[0], shortRequest(), 0)
+	require.NoError(t, err)
+	require.EqualValues(t, "2", f.served.version())
+	require.Equal(t, []rollout.VersionSpan{{Version: "1", End: 3}}, part.Spans, "a row must never look newer than it is")
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// background owns the goroutines of a policy, and ends them at Close.
+// background owns the goroutines that watch servers and send abort requests. It ends them at Close.
 type background struct {
 	// ctx ends at stop.
 	ctx    context.Context

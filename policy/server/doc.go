@@ -96,12 +96,13 @@
 //
 // The state:
 //
-//   - background (background.go) owns all goroutines, and network (network.go) makes the connections.
+//   - background (background.go) owns the goroutines that watch servers and send aborts.
+//   - network (network.go) makes the connections.
 //   - localModel (localmodel.go) has the tokenizer, the chat template and the facts from config.json.
 //   - servedModel (servedmodel.go) has the capabilities that all replicas share, and the newest weights.
-//   - ledger (ledger.go) has the state of each replica, and the rules that say which of them get work. It does no IO.
-//     The rules for weights are in version.go without a trainer, in ledgertraining.go with one, and in lineage.go
-//     for a worker.
+//   - ledger (ledger.go) has the state of each replica, and the rules that say which of them get work. It sends no
+//     request. The rules for weights are in version.go without a trainer, in ledgertraining.go with one, and in
+//     lineage.go for a worker.
 //   - fleet (fleet.go, ranks.go) guards the ledger with its lock, and keeps the pool in step with it.
 //
 // Requests to a single replica:
@@ -128,8 +129,12 @@
 //   - generator (generate.go, score.go, stop.go) puts a reply together from its parts, and scores ids.
 //   - pictureExpander (pictures.go, pictureproof.go) finds the ids that stand for an image.
 //
-// Locks are taken in this order: the weightLoader's lock, the gates of a pause, the updateTracker's lock, the fleet's
-// lock, and then the lock of the monitor, the teacher or the pool. The lock of background comes last.
+// Locks are taken in this order: the gates of a pause, the updateTracker's lock, the fleet's lock, and then the lock of
+// the monitor, the teacher or the pool. The lock of background comes last.
+//
+// The weightLoader's lock comes before all these locks, but it has no fixed order with the gates. Train and LoadWeights
+// take the lock and then pause, while CheckUpdate takes it inside the trainer's pause. So a trainer must not call Train
+// during its own pause.
 //
 // # Data-parallel ranks
 //

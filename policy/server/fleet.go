@@ -193,7 +193,7 @@ func (f *fleet) observeIfChanged(r *replica, s observedState) {
 func (f *fleet) countFailure(r *replica, err error) {
 	if dialect.IsPaused(err) {
 		// A paused server is neither broken nor full, so it keeps its limit of open requests. After several failures
-		// in a row it is ejected, if other replicas work.
+		// in a row it must answer a test request or is ejected, if other replicas work.
 		r.paused.Store(true)
 		r.failureStreak.Add(1)
 		return

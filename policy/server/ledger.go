@@ -13,7 +13,8 @@ import (
 )
 
 // ledger records the state of each replica and which weights are the newest, and says from that who gets work.
-// It sends no request and has no lock: it is reached only through [fleet.read] and [fleet.change].
+// It sends no request and has no lock: the fleet's lock guards it. Other parts reach it only through [fleet.read] and
+// [fleet.change].
 type ledger struct {
 	served   *servedModel
 	pool     *pool.Pool[*rank]

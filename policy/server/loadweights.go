@@ -32,7 +32,8 @@ type weightLoader struct {
 	modelName, adminKeyEnv string
 	trustWeights           bool
 
-	// updating is held during an update and during its check. It is taken before any other lock, and before a pause.
+	// updating is held during an update and during its check. It is taken before any other lock. An update takes it
+	// before its own pause, but the check of a trainer's update takes it inside the trainer's pause.
 	updating sync.Mutex
 	history  update.History
 }

@@ -32,5 +32,6 @@ func TestMembershipStartsWithoutAServerThatIsNotReady(t *testing.T) {
 		machines.with("b", func(m *machine) { m.cut = false })
 		time.Sleep(2 * healthEvery)
 		require.Equal(t, "left up up", statesOf(f))
+		requireUnwatched(t, machines, "a")
 	})
 }

@@ -32,3 +32,16 @@ func TestMonitorEjectsAndReadmitsOnlyWhatItWatches(t *testing.T) {
 		require.Equal(t, "up up", statesOf(f))
 	})
 }
+
+func TestMonitorDoesNotWatchAReplicaThatLeftWhileItRejoined(t *testing.T) {
+	onFarm(t, func(t *testing.T, machines *farm, f *fleet) {
+		m := monitorOf(observerOf(t, f))
+		all := f.all()
+		f.eject(all[0], refusedDial())
+		machines.before = func(*machine, string) { f.change(func(l *ledger) { l.list(all[1:]) }) }
+
+		m.rejoin(t.Context())
+		require.Equal(t, "left up", statesOf(f))
+		requireUnwatched(t, machines, "a")
+	})
+}

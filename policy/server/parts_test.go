@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -99,4 +100,20 @@ func statesOf(f *fleet) string {
 // shortRequest returns a request for at most 8 ids.
 func shortRequest() *dialect.Request {
 	return &dialect.Request{Prompt: rollout.NewTokens(1, 2), Sampling: sampling(8), Max: 8, Echo: true}
+}
+
+// requireUnwatched fails if a machine gets any request in the time of several health checks.
+func requireUnwatched(t *testing.T, machines *farm, host string) {
+	t.Helper()
+	var paths []string
+	machines.with(host, func(unwatched *machine) {
+		machines.before = func(m *machine, path string) {
+			if m == unwatched {
+				paths = append(paths, path)
+			}
+		}
+	})
+	time.Sleep(3 * healthEvery)
+	machines.with(host, func(*machine) { machines.before = nil })
+	require.Empty(t, paths, "machine %s got requests", host)
 }

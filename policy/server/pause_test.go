@@ -129,3 +129,22 @@ func TestPauserWaitsForARequestAndHoldsBackWhatFollows(t *testing.T) {
 		require.EqualValues(t, 1, f.served.weightChanges.Load())
 	})
 }
+
+func TestPauserWaitsForAbortsThatAreOnTheirWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var arrived atomic.Bool
+		r := replicasAt(t, transportFunc(func(r *http.Request) (*http.Response, error) {
+			time.Sleep(abortTimeout / 2)
+			arrived.Store(true)
+			return status(http.StatusOK)(r)
+		}), "a")[0]
+		f := fleetOf(nil)
+		p := newPauser(f, f.served, newAborter(backgroundOf(t), ""))
+		p.aborter.sendAbort(r.conn, "/abort_requests", struct{}{})
+
+		resume, err := p.pause(t.Context())
+		require.NoError(t, err)
+		defer resume()
+		require.True(t, arrived.Load())
+	})
+}

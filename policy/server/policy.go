@@ -61,8 +61,9 @@ func (p *Policy) Replicas() (list []Replica) { return p.fleet.describeReplicas()
 // Servers returns the state and the counts of each server, also for servers that have left the list.
 func (p *Policy) Servers() (servers []policy.Server) { return p.fleet.servers() }
 
-// Capabilities returns what the probe has found that all working servers can do. Before the probe, it returns what the
-// configuration says.
+// Capabilities returns what the probe has found on one server with the newest weights. Window is the smallest window of
+// the servers that passed the probe, and Score says that all of them can score. Before the probe, Capabilities returns
+// what the configuration says.
 func (p *Policy) Capabilities() Capabilities { return *p.served.common.Load() }
 
 // Folder returns the folder from which [Open] has read the tokenizer and the chat template. It is

@@ -34,8 +34,9 @@ func (pb *prober) withAddress(r *replica, err error) error {
 	return fmt.Errorf("%s %s: %w", strings.TrimSpace(pb.cfg.Dialect+" server"), r.conn.Name, err)
 }
 
-// commonCapabilities returns what all these replicas can do, together with the label of the newest weights. If the
-// labels have no order, the label of most replicas counts as the newest, and in a tie the first replica decides.
+// commonCapabilities returns the capabilities of one replica with the newest weights, with Window and Score lowered to
+// what all these replicas can do. It fails if a replica does not match the result. If the labels have no order, the
+// label of most replicas counts as the newest, and in a tie the first replica decides.
 func (pb *prober) commonCapabilities(ready []*replica) (*Capabilities, error) {
 	votes := map[string]int{}
 	for _, r := range ready {

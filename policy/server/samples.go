@@ -82,7 +82,7 @@ func (c *replyChecker) settleEvidence(ctx context.Context, r *replica, req diale
 	for n := 0; e.Undecided() && n < maxExtraReplies && r.samplerError.Load() == nil; n++ {
 		extra, err := c.sampleExtra(ctx, r, req, n)
 		if err != nil {
-			return // this happens in a pause; a reply counts unless the sampler is proven wrong
+			return // a pause or a failure ends the test, and a reply counts unless the sampler is proven wrong
 		}
 		e.Add(extra.Logprobs...)
 	}

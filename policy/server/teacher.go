@@ -56,8 +56,8 @@ type identityCheck struct {
 	last  weightsSnapshot
 }
 
-// teacher checks that the servers of a teacher model keep their weights and keep answering. It does nothing until the
-// job says that the policy is a teacher.
+// teacher checks that the servers of a teacher model keep their weights and keep answering. The checks begin when the
+// job says that the policy is a teacher. The weights that the probe finds are recorded for every policy.
 type teacher struct {
 	fleet    *fleet
 	sender   *sender

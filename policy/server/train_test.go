@@ -272,3 +272,18 @@ func TestUpdateTrackerMarksProcessesForAPause(t *testing.T) {
 		require.EqualValues(t, "1", f.served.version())
 	})
 }
+
+func TestUpdateTrackerTakesEachFolderForNewOnlyOnce(t *testing.T) {
+	onFarm(t, func(t *testing.T, machines *farm, f *fleet) {
+		u := trackerOf(observerOf(t, f))
+		startedWith := func(folder string) bool {
+			machines.with("a", func(m *machine) { m.root = folder })
+			return u.hasNewRoot(t.Context(), f.all()[0])
+		}
+		require.False(t, startedWith("first"), "the probe has seen this folder")
+		require.True(t, startedWith("step-1"))
+		require.False(t, startedWith("step-1"), "a restart with the old checkpoint is no update")
+		require.True(t, startedWith("step-2"))
+		require.False(t, startedWith("step-1"))
+	})
+}

@@ -62,7 +62,8 @@ func (u *updateTracker) statesBeforeUpdate() map[*replica]observedState {
 }
 
 // hasNewRoot reports whether a replica was started with a folder that it has never had before. A trainer can update
-// weights by such a restart. SGLang is left out, because it reports the folder of its last update.
+// weights by such a restart. The result is always false for a router, for a server with an adapter, and for SGLang,
+// which reports the folder of its last update.
 func (u *updateTracker) hasNewRoot(ctx context.Context, r *replica) bool {
 	s := r.probeResult.Load()
 	if s.Router || s.id.Dialect.Renames || s.id.Adapter != "" {
