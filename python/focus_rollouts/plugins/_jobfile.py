@@ -124,9 +124,9 @@ class JobFile:
         return {}
 
     def follow_overlong(self, setting: str, longest: int, buffer: int) -> dict[str, object]:
-        """Gives the job DAPO's penalty for long rollouts. Returns a problem for `refuse` if the job file has another
-        rule.
+        """Gives the job DAPO's penalty for long rollouts.
 
+        Returns a problem for `refuse` if the job file has another rule.
         setting: the trainer's setting that asks for the penalty.
         """
         wanted = {"overlong": "soft", "soft_overlong": {"max": longest, "buffer": buffer}}

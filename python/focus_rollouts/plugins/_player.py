@@ -35,9 +35,7 @@ class _TrainersJob(Job):
         return False  # A plug-in makes only blocking calls, so it needs no event loop.
 
     def _warn_of_values(self, tables: object) -> None:
-        """Gives no warning about the values in the tasks, because the trainer has made the tasks and the user has
-        not.
-        """
+        """Gives no warning about the values in the tasks, because they come from the trainer and not the user."""
 
     def resume_with(self, version: int, adapter: str) -> None:
         self._json("POST /v1/resume", {"version": str(version), "adapter": adapter})
@@ -95,9 +93,9 @@ class Player:
         state: Mapping[str, Any] | None = None,
         adapter: str | None = None,
     ) -> Job:
-        """Returns the running job of this name, with these keys and weights. It starts or restarts the job if
-        necessary.
+        """Returns the running job of this name, with these keys and weights.
 
+        It starts or restarts the job if necessary.
         weights: the folder of the weights to load, or None if the trainer has sent them to its servers.
         state: the saved state from which the job resumes, if it has to start.
         adapter: the name of the LoRA adapter on the servers, if the weights are an adapter.

@@ -1,6 +1,4 @@
-"""Converts training sequences into the form that trainers want: a prompt, a response, and an advantage for each
-token.
-"""
+"""Converts training sequences into the form that trainers want: a prompt, a response, and per-token advantages."""
 
 from __future__ import annotations
 
@@ -186,9 +184,7 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
 
 
 def agents_differ(group: Sequence[Sequence[Sample]], tolerance: float = 0.0) -> bool:
-    """Says whether the rewards of any one agent have a standard deviation above `tolerance`, over the rollouts of a
-    group.
-    """
+    """Says whether any agent's rewards within a group have a standard deviation above `tolerance`."""
     for name in {name for rows in group for name in rows[0].agents}:
         rewards = [reward for rows in group if (reward := rows[0].agents.get(name)) is not None]
         if len(rewards) > 1 and statistics.stdev(rewards) > tolerance:

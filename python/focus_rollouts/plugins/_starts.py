@@ -1,5 +1,4 @@
-"""Saves what a job remembers about each task: its start in a reverse curriculum, and the state of its advantage
-estimator.
+"""Saves what a job remembers about each task: its start in a reverse curriculum, and its estimator's state.
 
 It serves trainers that bring their own tasks, because their checkpoints have no place for the state of a job.
 """

@@ -67,6 +67,7 @@ if TYPE_CHECKING:
     )
     from transformers.trainer_utils import TrainOutput
 
+    from .._messages import PolicyDescription
     from ..keys import Context, Credit, Search
     from ._trl.internals import GRPOConfig, RewardFunc, RolloutFunc
 
@@ -82,7 +83,7 @@ class _Generated(NamedTuple):
     """What the main process hands to all ranks."""
 
     metrics: dict[str, float]
-    policy: dict[str, Any]  # The field `policy` of the job's description.
+    policy: PolicyDescription  # The field `policy` of the job's description.
     comparable: bool  # True if each trained token has a logprob at the trainer's temperature.
 
 
@@ -404,9 +405,7 @@ class FocusTrainer(RowsTrainer):
             )
 
     def _for_rewards(self) -> dict[str, Any]:
-        """Returns the facts about the training from which the job builds the arguments that TRL would pass to a
-        reward.
-        """
+        """Returns the facts about the training from which the job builds TRL's arguments for a reward."""
         told = {"max_steps": self.state.max_steps, "parses_replies": parses_replies(Internals(self).tokenizer)}
         batches = self.callback_handler.train_dataloader
         # Rewards get no epochs if TRL's epochs do not count passes over the tasks.

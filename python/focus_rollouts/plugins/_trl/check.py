@@ -17,6 +17,7 @@ from .._samples import Sample
 if TYPE_CHECKING:
     from trl import GRPOTrainer
 
+    from ..._messages import PolicyDescription
     from .width import Scores
 
 _PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1 and pad_to_multiple_of=None"
@@ -57,7 +58,7 @@ class Check:
         """Says whether each trained token has a logprob at the trainer's temperature. It needs no other rank."""
         return all(np.count_nonzero(self._comparable(row)) == row.trained for row in samples)
 
-    def begin(self, policy: Mapping[str, Any], *, own_sampler: bool, comparable: bool) -> None:
+    def begin(self, policy: PolicyDescription, *, own_sampler: bool, comparable: bool) -> None:
         """Starts the comparison for a new generation.
 
         policy: the field `policy` of the job's description.
@@ -155,9 +156,7 @@ class Check:
 
 
 def _problem(sums: NDArray[np.float64], limit: float) -> str:
-    """Describes the first kind of sequence whose logprobs differ by more than the limit, or returns "" if there is
-    none.
-    """
+    """Describes the first kind of sequence whose logprobs differ by more than the limit, or returns ""."""
     for numbers, causes in zip(sums, _CAUSES, strict=True):
         drift = Drift(*numbers)
         if drift.exceeds(limit):
@@ -174,7 +173,7 @@ def _own_limit(trainer: GRPOTrainer) -> float:
     return _drift.FLOAT32 if types == {torch.float32} and not mixes else _drift.BFLOAT16
 
 
-def _doubt(policy: Mapping[str, Any]) -> str:
+def _doubt(policy: PolicyDescription) -> str:
     """Returns why the sampler's logprobs may not come from a model, as with scripted replies.
 
     It returns "" if there is no such reason.
