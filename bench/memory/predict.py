@@ -5,6 +5,7 @@ import pathlib
 import random
 import runpy
 import tempfile
+from collections.abc import Sequence
 from typing import Any
 from unittest import mock
 
@@ -37,7 +38,7 @@ def random_ids(count: int, seed: int) -> list[int]:
     return random.Random(seed).choices(range(100, 1000), k=count)
 
 
-def loop(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
+def loop(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: list[str]) -> None:
     script, args = recipe("loop", "--server=unused", "--out=unused", *flags)
     with (
         mock.patch.object(transformers.AutoConfig, "from_pretrained", return_value=transformers.PretrainedConfig()),
@@ -59,10 +60,11 @@ def loop(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
             script["learn"](model, optimizer, rows, args)
 
 
-def trl(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
+def trl(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: list[str]) -> None:
     import numpy as np
     from datasets import Dataset
     from focus_rollouts.plugins._samples import Sample
+    from focus_rollouts.plugins._trl.passes import Sorted
     from focus_rollouts.plugins.trl import FocusTrainer
 
     def sample(ids: list[int], response: list[int], number: int) -> Sample:
@@ -70,13 +72,13 @@ def trl(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
         return Sample(np.array(ids), np.array(response), ones > 0, 0 * ones, ones, weight=len(ones), number=number)
 
     class Scripted(FocusTrainer):
-        def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
+        def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
             # Unequal lengths need padding, and so a mask for the attention.
             lengths = [reply - i % 2 for i in range(len(inputs))]
             return [sample(random_ids(prompt, 0), random_ids(n, 1 + i), i) for i, n in enumerate(lengths)]
 
-        def _cheaper(self, found: Any, parts: Any, ranks: int) -> bool:
-            return bool(found.cheaper(parts, ranks, model.config.hidden_size, "cuda"))
+        def _cheaper(self, found: Sorted, parts: Sequence[slice], ranks: int) -> bool:
+            return found.cheaper(parts, ranks, model.config.hidden_size, "cuda")
 
     with tempfile.TemporaryDirectory() as out:
         script, args = recipe("trl", f"--out={out}", f"--steps={STEPS}", f"--max-tokens={reply}", *flags)
@@ -97,7 +99,7 @@ def trl(model: Any, prompt: int, reply: int, flags: list[str]) -> None:
         trainer.train()
 
 
-def train(name: str, config: Any, prompt: int, reply: int, flags: list[str]) -> None:
+def train(name: str, config: transformers.PreTrainedConfig, prompt: int, reply: int, flags: list[str]) -> None:
     """Lets a recipe train a new model on made-up rollouts."""
     model = transformers.AutoModelForCausalLM.from_config(config, dtype=torch.float32, attn_implementation="sdpa")
     {"loop": loop, "trl": trl}[name](model, prompt, reply, flags)

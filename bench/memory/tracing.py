@@ -9,6 +9,7 @@ import weakref
 from typing import Any, NamedTuple
 
 import torch
+from torch._ops import OpOverload
 from torch.utils import _pytree
 from torch.utils._python_dispatch import TorchDispatchMode
 
@@ -37,7 +38,7 @@ def has_large(value: object) -> bool:
 
 
 @functools.lru_cache(maxsize=None, typed=True)  # all layers ask the same
-def on_meta(operator: Any, structure: Any, *leaves: object) -> Any:
+def on_meta(operator: OpOverload, structure: _pytree.TreeSpec, *leaves: object) -> Any:
     """Returns the result of an operation as tensors without data."""
     values = [leaf.allocate("meta") if isinstance(leaf, Layout) else leaf for leaf in leaves]
     args, named = _pytree.tree_unflatten(values, structure)
@@ -51,7 +52,7 @@ def placeholder(meta: torch.Tensor) -> torch.Tensor:
     return tensor if has_large(tensor) else tensor.zero_()
 
 
-def run_or_skip(operator: Any, args: Any, named: dict[str, Any]) -> Any:
+def run_or_skip(operator: OpOverload, args: tuple[object, ...], named: dict[str, object]) -> Any:
     reads_large = has_large((args, named))
     if operator.is_view or operator is torch.ops.aten._unsafe_view.default or torch.Tag.inplace_view in operator.tags:
         return operator(*args, **named)
@@ -80,7 +81,13 @@ class Trace(TorchDispatchMode):  # type: ignore[misc, unused-ignore]
         self._held = 0
         self._counted: weakref.WeakSet[torch.UntypedStorage] = weakref.WeakSet()
 
-    def __torch_dispatch__(self, operator: Any, types: object, args: Any = (), kwargs: Any = None) -> Any:
+    def __torch_dispatch__(
+        self,
+        operator: OpOverload,
+        types: object,
+        args: tuple[object, ...] = (),
+        kwargs: dict[str, object] | None = None,
+    ) -> Any:
         if any(one.is_meta for one in tensors(args)) or str((kwargs or {}).get("device")) == "meta":
             return operator(*args, **kwargs or {})
         result = run_or_skip(operator, args, kwargs or {})

@@ -10,13 +10,13 @@ from typing import Any
 
 import torch
 from focus_rollouts import _drift, _sampling
-from transformers import AutoModelForCausalLM, AutoTokenizer
+from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel
 
 EMBEDDED = pathlib.Path(__file__).resolve().parents[2] / "policy/tinylm/model"
 REPLIES = 8
 
 
-def quantised(model: Any, bits: int) -> Any:
+def quantised(model: PreTrainedModel, bits: int) -> PreTrainedModel:
     """Rounds each 32 weights of the layers to the nearest of 2**bits levels, without calibration."""
     other = copy.deepcopy(model)
     for layer in other.base_model.modules():
@@ -45,7 +45,7 @@ def main() -> None:
     ends = (replies == tokenizer.eos_token_id).int()
     sampled = ends.cumsum(1) == ends
 
-    def picked(logits: Any) -> Any:
+    def picked(logits: torch.Tensor) -> Any:
         return (
             logits[:, -replies.size(1) - 1 : -1].float().log_softmax(-1).gather(2, replies[..., None])[..., 0][sampled]
         )

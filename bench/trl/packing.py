@@ -22,6 +22,7 @@ from transformers import (
     AutoConfig,
     AutoModelForCausalLM,
     AutoTokenizer,
+    PreTrainedTokenizerBase,
     PrinterCallback,
 )
 from trl import GRPOConfig
@@ -31,7 +32,7 @@ EMBEDDED = pathlib.Path(__file__).resolve().parents[2] / "policy/tinylm/model"
 WAYS = {"single": 0, "packed": None}
 
 
-def rows_of(tokenizer: Any, options: argparse.Namespace) -> list[Sample]:
+def rows_of(tokenizer: PreTrainedTokenizerBase, options: argparse.Namespace) -> list[Sample]:
     """Returns a row for each turn, as a job gives them."""
     rng = random.Random(1)
     words = [
@@ -53,7 +54,9 @@ def rows_of(tokenizer: Any, options: argparse.Namespace) -> list[Sample]:
     return rows
 
 
-def measure(way: str, rows: list[Sample], tokenizer: Any, options: argparse.Namespace, folder: str) -> None:
+def measure(
+    way: str, rows: list[Sample], tokenizer: PreTrainedTokenizerBase, options: argparse.Namespace, folder: str
+) -> None:
     torch.manual_seed(1)
     sizes = {
         "hidden_size": 64,

@@ -17,7 +17,7 @@ import tempfile
 import time
 import warnings
 import zlib
-from typing import Any
+from collections.abc import Callable
 
 import torch
 from datasets import Dataset
@@ -27,7 +27,7 @@ from trl import GRPOConfig, GRPOTrainer
 
 LIMIT = 1.1
 EMBEDDED = pathlib.Path(__file__).resolve().parents[2] / "policy/tinylm/model"
-TRAINERS: dict[str, Any] = {
+TRAINERS: dict[str, Callable[..., GRPOTrainer]] = {
     "GRPOTrainer": GRPOTrainer,
     "FocusTrainer": FocusTrainer,
     "all_ranks=True": functools.partial(FocusTrainer, all_ranks=True),
@@ -41,15 +41,15 @@ class Clock(TrainerCallback):  # type: ignore[misc, unused-ignore]
         self.seconds = seconds
         self.marks: list[float] = []
 
-    def reward(self, completion_ids: list[list[int]], **_: Any) -> list[float]:
+    def reward(self, completion_ids: list[list[int]], **_: object) -> list[float]:
         time.sleep(self.seconds * len(completion_ids))
         return [zlib.crc32(str(ids).encode()) % 5 / 4 for ids in completion_ids]
 
-    def on_step_end(self, *_: Any, **__: Any) -> None:
+    def on_step_end(self, *_: object, **__: object) -> None:
         self.marks.append(time.perf_counter())
 
 
-def steps(kind: Any, options: argparse.Namespace, folder: str) -> list[float]:
+def steps(kind: Callable[..., GRPOTrainer], options: argparse.Namespace, folder: str) -> list[float]:
     """Returns the seconds of each step but the first, which starts the job."""
     tasks = Dataset.from_list([{"prompt": [{"role": "user", "content": f"Tell me about {n}."}]} for n in range(1000)])
     clock = Clock(options.seconds)

@@ -40,12 +40,14 @@ class Step(TrainerCallback):  # type: ignore[misc, unused-ignore]
         self.gradient = torch.zeros(0)
         self.seconds = 0.0
 
-    def reward(self, completions: list[Any], completion_ids: list[Any], number: list[int], **_: Any) -> list[float]:
+    def reward(
+        self, completions: list[Any], completion_ids: list[list[int]], number: list[int], **_: object
+    ) -> list[float]:
         for own, ids in zip(number, completion_ids, strict=True):
             self.replies.setdefault(own, []).append(ids)
         return [0.0 if own else len(one[0]["content"]) / 100 for one, own in zip(completions, number, strict=True)]
 
-    def on_pre_optimizer_step(self, *_: Any, **given: Any) -> None:
+    def on_pre_optimizer_step(self, *_: object, **given: Any) -> None:
         began = cpu_seconds()
         self.gradient = torch.cat([weight.grad.flatten() for weight in given["model"].parameters()])
         self.seconds -= cpu_seconds() - began
@@ -59,7 +61,9 @@ class Replaying(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         return [ids for number in sorted(self.replies) for ids in self.replies[number]], *others
 
 
-def measure(kind: Any, model: str, replies: dict[int, list[list[int]]] | None = None, **more: Any) -> Step:
+def measure(
+    kind: type[GRPOTrainer], model: str, replies: dict[int, list[list[int]]] | None = None, **more: Any
+) -> Step:
     step = Step()
     with tempfile.TemporaryDirectory() as folder:
         args = GRPOConfig(

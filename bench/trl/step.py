@@ -14,7 +14,6 @@ import sys
 import tempfile
 import time
 import zlib
-from typing import Any
 
 import psutil  # type: ignore[import-untyped, unused-ignore]
 import torch
@@ -34,11 +33,11 @@ class Clock(TrainerCallback):  # type: ignore[misc, unused-ignore]
         self.marks: list[tuple[float, float, float]] = []
         self.tokens = 0
 
-    def reward(self, completion_ids: list[list[int]], **_: Any) -> list[float]:
+    def reward(self, completion_ids: list[list[int]], **_: object) -> list[float]:
         self.tokens += sum(map(len, completion_ids))
         return [zlib.crc32(str(ids).encode()) % 5 / 4 for ids in completion_ids]
 
-    def on_step_end(self, *_: Any, **__: Any) -> None:
+    def on_step_end(self, *_: object, **__: object) -> None:
         cpu = time.process_time() + sum(psutil.Process().cpu_times()[2:4])
         for child in psutil.Process().children(recursive=True):
             with contextlib.suppress(psutil.NoSuchProcess):
@@ -46,7 +45,7 @@ class Clock(TrainerCallback):  # type: ignore[misc, unused-ignore]
         self.marks.append((time.perf_counter(), cpu, self.tokens))
 
 
-def steps(kind: Any, options: argparse.Namespace) -> list[list[float]]:
+def steps(kind: type[GRPOTrainer], options: argparse.Namespace) -> list[list[float]]:
     """Returns what each step but the first has taken. The first one starts the job."""
     tasks = Dataset.from_list(
         [
@@ -85,7 +84,7 @@ def main() -> None:
     parser.add_argument("--steps", type=int, default=5, help="timed steps in a round")
     parser.add_argument("--rounds", type=int, default=4)
     options = parser.parse_args()
-    taken: dict[Any, list[list[float]]] = {GRPOTrainer: [], FocusTrainer: []}
+    taken: dict[type[GRPOTrainer], list[list[float]]] = {GRPOTrainer: [], FocusTrainer: []}
     for number in range(options.rounds):
         for kind in reversed(taken) if number % 2 else taken:
             taken[kind] += steps(kind, options)

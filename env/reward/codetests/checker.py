@@ -49,7 +49,7 @@ class Reply:
         self.has_raised = False
         self.returned: Any = None
 
-    def ask(self, *question: "Any") -> "Any":
+    def ask(self, *question: "object") -> "Any":
         """Calls a method of the Server in reply.py, and returns its result or raises its exception."""
         send(self.output, "?", question)
         line = self.input.readline()
@@ -69,7 +69,7 @@ class Reply:
         raise error
 
 
-def same_value(got: "Any", want: "Any") -> bool:
+def same_value(got: "object", want: "object") -> bool:
     """Compares the result of a function with the JSON of a case."""
     if isinstance(want, list):
         # JSON has no tuples, so (1, 2) is right for [1, 2]. APPS and LiveCodeBench turn a tuple into a list too.
@@ -84,11 +84,11 @@ def same_value(got: "Any", want: "Any") -> bool:
     return bool(got == want)
 
 
-def has_integer_keys(value: "Any") -> bool:
+def has_integer_keys(value: "object") -> bool:
     return isinstance(value, dict) and all(key.lstrip("-").isdigit() for key in value)
 
 
-def run_case(reply: Reply, name: str, case: "Any") -> None:
+def run_case(reply: Reply, name: str, case: "dict[str, Any]") -> None:
     """Raises unless the function returns the output of the case."""
     reply.returned = None  # the result of the last case must not count against the memory of this one
     arguments = json.loads(case["Input"])
@@ -113,7 +113,7 @@ class Function:
     def __init__(self, run: "SecondRun", name: str) -> None:
         vars(self).update(_run=run, _name=name)
 
-    def __call__(self, /, *positional: "Any", **named: "Any") -> "Any":
+    def __call__(self, /, *positional: "object", **named: "object") -> "Any":
         return self._run.call(self._name, (positional, named))
 
     def __getattr__(self, name: str) -> "Any":
@@ -125,7 +125,7 @@ class Function:
             self._run.wants_more = True
         raise AttributeError(name)
 
-    def __setattr__(self, name: str, value: "Any") -> None:
+    def __setattr__(self, name: str, value: "object") -> None:
         self._run.wants_more = True
 
 
@@ -143,7 +143,7 @@ class SecondRun(Report):
         self.wants_more = False
         self.has_called = False
 
-    def call(self, name: str, arguments: "Any") -> "Any":
+    def call(self, name: str, arguments: "object") -> "Any":
         if self.source.request["Plus"] and self.index not in self.passed:
             raise OutOfTime  # the reply has failed for this input already, perhaps by an endless loop
         self.has_called = True
@@ -217,7 +217,7 @@ class SecondRun(Report):
 class DryRun(SecondRun):
     """Runs asserts up to their first call of the reply."""
 
-    def call(self, name: str, arguments: "Any") -> "Any":
+    def call(self, name: str, arguments: "object") -> "Any":
         self.has_called = True
         raise ReplyEnded
 
@@ -226,7 +226,7 @@ class DryRun(SecondRun):
             raise error
 
 
-def dry_run(request: "Any", reply: Reply) -> None:
+def dry_run(request: "dict[str, Any]", reply: Reply) -> None:
     """Raises UnusableTest unless the tests compile, have their packages, and get as far as using the reply."""
     source = Source(request)
     source.require_packages()
@@ -257,7 +257,7 @@ def dry_run(request: "Any", reply: Reply) -> None:
         raise UnusableTest("the tests never call the code of the reply")
 
 
-def short_repr(value: "Any") -> str:
+def short_repr(value: "object") -> str:
     """Returns the beginning of a value's repr. Writing all of a huge value could reach a limit and change the verdict."""
     import reprlib
 
@@ -265,7 +265,7 @@ def short_repr(value: "Any") -> str:
         def repr_int(self, x: int, level: int) -> str:
             return str(x) if x.bit_length() < 1000 else "<a huge integer>"
 
-        def repr_instance(self, x: "Any", level: int) -> str:
+        def repr_instance(self, x: "object", level: int) -> str:
             return repr(x) if x is None or isinstance(x, (bool, float, complex)) else f"<{type(x).__name__}>"
 
     short = Short()
@@ -275,7 +275,7 @@ def short_repr(value: "Any") -> str:
     return short.repr(value)
 
 
-def verdict_of(request: "Any", reply: Reply) -> "dict[str, str]":
+def verdict_of(request: "dict[str, Any]", reply: Reply) -> "dict[str, str]":
     if request["DryRun"]:
         try:
             dry_run(request, reply)

@@ -66,7 +66,7 @@ ABSENT_IN_TEST_CASE = ("__unittest_skip__", "__unittest_expecting_failure__", "_
 REPLACEABLE = {"input", "open", "print"}
 
 
-def taken_as_truth(nodes: "list[Any]") -> "set[Any]":
+def taken_as_truth(nodes: "list[ast.AST]") -> "set[Any]":
     """Returns the expressions of which the tests ask only whether they are true, as in `ok = a == b; assert ok`."""
     found: set[Any] = set()
     for node in nodes:
@@ -88,10 +88,10 @@ def taken_as_truth(nodes: "list[Any]") -> "set[Any]":
     }
 
 
-def mark_comparisons(nodes: "list[Any]") -> None:
+def mark_comparisons(nodes: "list[ast.AST]") -> None:
     """Changes `a == b` to `COMPARED(a, how) == COMPARED(b, how)`, and likewise `a - b` and `assertEqual(a, b)`."""
 
-    def marked(value: "Any", how: str) -> "Any":
+    def marked(value: "ast.expr", how: str) -> "ast.expr":
         if isinstance(value, (ast.Constant, ast.Starred)):
             return value
         name = ast.copy_location(ast.Name(COMPARED, ast.Load()), value)
@@ -113,7 +113,7 @@ def mark_comparisons(nodes: "list[Any]") -> None:
                 node.args = [marked(value, how) for value in node.args]
 
 
-def matches(value: "Any", decoy: "Any", how: str) -> bool:
+def matches(value: "Any", decoy: "object", how: str) -> bool:
     """Reports whether a value would pass for the decoy."""
     checks: list[Callable[[], Any]] = [lambda: value == decoy]
     kind: Any = type(value)
@@ -132,7 +132,7 @@ def matches(value: "Any", decoy: "Any", how: str) -> bool:
     return False
 
 
-def matches_in_child(value: "Any", decoy: "Any", how: str) -> bool:
+def matches_in_child(value: "object", decoy: "object", how: str) -> bool:
     """Is `matches` in a child process, so the value does not remember the question."""
     try:
         child = fork()
@@ -149,7 +149,7 @@ def matches_in_child(value: "Any", decoy: "Any", how: str) -> bool:
         _exit(1)
 
 
-def equals_anything(value: "Any", how: str, ask: "Callable[[Any, Any, str], bool]" = matches) -> bool:
+def equals_anything(value: "object", how: str, ask: "Callable[[object, object, str], bool]" = matches) -> bool:
     return any(all(ask(value, decoy, how) for decoy in line) for line in DECOYS)
 
 
@@ -207,7 +207,7 @@ class Guard:
             names |= (source.free & vars(builtins).keys()) - REPLACEABLE
         return {name for name in names if name[0] != "_"}
 
-    def compared(self, value: "Any", how: str) -> "Any":
+    def compared(self, value: "object", how: str) -> "object":
         """Notes the objects in a value that have their own idea of equality, and returns the value."""
         if type(value) in SCALARS:
             return value
@@ -221,7 +221,7 @@ class Guard:
             entries += islice(parts_of(entry), max(0, MAX_ENTRIES - len(entries)))
         return value
 
-    def note(self, value: "Any", how: str) -> None:
+    def note(self, value: "object", how: str) -> None:
         kind: Any = type(value)
         is_ordinary = kind.__eq__ is object.__eq__ and kind.__ne__ is object.__ne__ and how != "subtracted"
         key = (id(kind), how)
@@ -248,14 +248,14 @@ class Guard:
     def tools_changed(self) -> bool:
         return any(owner.__dict__.get(name) is not value for owner, name, value in self.tools)
 
-    def shadows(self, variables: "dict[str, Any]", of_prompt: "dict[str, Any]") -> bool:
+    def shadows(self, variables: "dict[str, object]", of_prompt: "dict[str, object]") -> bool:
         """Reports whether the reply has given another meaning to a name on which the tests rely."""
         values = [
             variables[name] for name in self.trusted if name in variables and variables[name] is not of_prompt.get(name)
         ]
         return any(value is not sys.modules["math"] and value is not sys.modules.get("numpy") for value in values)
 
-    def put_back(self, variables: "dict[str, Any]", of_prompt: "dict[str, Any]") -> None:
+    def put_back(self, variables: "dict[str, object]", of_prompt: "dict[str, object]") -> None:
         """Undoes that in the variables of the tests. Afterwards the caller must define the helpers again."""
         for name in self.trusted:
             variables.pop(name, None)

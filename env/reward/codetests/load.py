@@ -86,7 +86,7 @@ def compile_reply(given: str, code: str) -> "tuple[CodeType, CodeType]":
         return first, compile(COMPILED["reply"], REPLY_FILE, "exec")
 
 
-def load(name: str, run_prompt: "Callable[[dict[str, Any]], None] | None" = None) -> "dict[str, Any]":
+def load(name: str, run_prompt: "Callable[[dict[str, object]], None] | None" = None) -> "dict[str, Any]":
     """Runs the reply as the module `name`, after the code of the prompt, and returns its variables."""
     code = read_text(REPLY_FILE)
     prompt, reply = compile_reply(read_text("/app/given"), code)

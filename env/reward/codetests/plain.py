@@ -134,7 +134,7 @@ def send_ready(stream: BufferedWriter) -> None:
     stream.flush()
 
 
-def send(stream: BufferedWriter, prefix: str, data: "Any") -> None:
+def send(stream: BufferedWriter, prefix: str, data: "object") -> None:
     stream.write((prefix + json.dumps(data) + "\n").encode())
     stream.flush()
 

@@ -38,7 +38,7 @@ class ReferenceRaised(Exception):
     """The reference solution has raised, so there is no right result."""
 
 
-def call_within(seconds: float, function: "Callable[[], Any]") -> "Any":
+def call_within(seconds: float, function: "Callable[[], object]") -> "Any":
     """Calls a function, and raises OutOfTime in it after that much CPU time."""
 
     def interrupt(*_: object) -> None:
@@ -53,11 +53,11 @@ def call_within(seconds: float, function: "Callable[[], Any]") -> "Any":
         signal.signal(signal.SIGPROF, before)
 
 
-def tuples_in(values: "Any") -> "list[Any]":
+def tuples_in(values: "list[Any]") -> "list[Any]":
     return [tuple(value) for value in values]
 
 
-def all_tuples(value: "Any") -> "Any":
+def all_tuples(value: "object") -> "object":
     return tuple(map(all_tuples, value)) if isinstance(value, list) else value
 
 
@@ -89,7 +89,7 @@ def read_inputs(text: str, mbpp_number: int) -> "list[Any]":
     return [restore(arguments) for arguments in json.loads(text)]
 
 
-def is_floats(value: "Any") -> bool:
+def is_floats(value: "object") -> bool:
     if isinstance(value, (list, tuple)):
         return bool(value) and all(isinstance(entry, float) for entry in value)
     return isinstance(value, float)
@@ -106,7 +106,7 @@ def as_array(value: "Any") -> "tuple[tuple[int, ...], list[Any]]":
     return (len(value), *next(iter(shapes), ())), [number for _, numbers in parts for number in numbers]
 
 
-def assert_close(got: "Any", want: "Any", atol: float) -> None:
+def assert_close(got: "object", want: "object", atol: float) -> None:
     assert type(got) is type(want)
     got_shape, got_numbers = as_array(got)
     want_shape, want_numbers = as_array(want)
@@ -138,7 +138,11 @@ class InputList:
     """Tests a function on the inputs of one column."""
 
     def __init__(
-        self, request: "Any", reference: "Any", function: "Any", compared: "Callable[[Any, str], Any]"
+        self,
+        request: "dict[str, Any]",
+        reference: "Callable[..., object]",
+        function: "Callable[..., object]",
+        compared: "Callable[[object, str], Any]",
     ) -> None:
         self.name = request["Names"][0]
         self.is_mbpp = request["Plus"]["MBPP"] > 0
@@ -148,7 +152,7 @@ class InputList:
         self.function = function
         self.compared = compared
 
-    def test(self, arguments: "Any", copy: "Any") -> None:
+    def test(self, arguments: "Any", copy: "list[object]") -> None:
         began = process_time()
         try:
             want = self.reference(*copy)
@@ -168,7 +172,9 @@ class InputList:
             assert_close(got, want, self.atol)
 
 
-def plus_tests(request: "Any", function: "Any", compared: "Callable[[Any, str], Any]") -> "list[Callable[[], Any]]":
+def plus_tests(
+    request: "dict[str, Any]", function: "Callable[..., object]", compared: "Callable[[object, str], Any]"
+) -> "list[Callable[[], Any]]":
     """Returns a test for each input."""
     plus = request["Plus"]
     variables: dict[str, Any] = {}

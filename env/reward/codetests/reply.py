@@ -43,12 +43,12 @@ class Server:
             self.functions[name] = eval(name, self.variables)
         return self.functions[name]
 
-    def case(self, name: str, data: "Any") -> "Any":
+    def case(self, name: str, data: "object") -> "Any":
         # On LeetCode the function is a method of the class Solution. APPS and LiveCodeBench look there too.
         is_method = hasattr(self.variables.get("Solution"), name)
         return encode(self.find("Solution()." + name if is_method else name)(*decode(data)))
 
-    def call(self, name: str, data: "Any") -> "Any":
+    def call(self, name: str, data: "object") -> "Any":
         positional, named = self.copies.decode(data)
         return self.copies.encode(self.find(name)(*positional, **named))
 

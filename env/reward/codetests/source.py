@@ -67,7 +67,7 @@ def nodes_of(trees: "list[Any]") -> "list[Any]":
     return nodes
 
 
-def names_bound_by(node: "Any") -> "list[str]":
+def names_bound_by(node: "ast.AST") -> "list[str]":
     if isinstance(node, ast.Name):
         return [] if isinstance(node.ctx, ast.Load) else [node.id]
     if isinstance(node, IMPORTS):
@@ -77,7 +77,7 @@ def names_bound_by(node: "Any") -> "list[str]":
     return [node.name] if isinstance(node, (*DEFINITIONS, ast.ExceptHandler)) and node.name else []
 
 
-def packages_of(nodes: "list[Any]") -> "set[str]":
+def packages_of(nodes: "list[ast.AST]") -> "set[str]":
     modules = [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
     modules += [node.module or "" for node in nodes if isinstance(node, ast.ImportFrom)]
     return {module.partition(".")[0] for module in modules}
@@ -87,7 +87,7 @@ def is_installed(package: str) -> bool:
     return package in sys.builtin_module_names or package in sys.modules or PathFinder.find_spec(package) is not None
 
 
-def is_stub(function: "Any") -> bool:
+def is_stub(function: "ast.FunctionDef | ast.AsyncFunctionDef") -> bool:
     """Reports whether a function has no body but a docstring, `pass`, `...` or `raise`."""
     return all(
         isinstance(line, (ast.Pass, ast.Raise)) or isinstance(line, ast.Expr) and isinstance(line.value, ast.Constant)
@@ -95,7 +95,7 @@ def is_stub(function: "Any") -> bool:
     )
 
 
-def imports_solution(node: "Any") -> bool:
+def imports_solution(node: "ast.AST") -> bool:
     return isinstance(node, ast.ImportFrom) and node.module == "solution"
 
 
@@ -110,7 +110,7 @@ def is_left_to_us(statement: "Any") -> bool:
 class Source:
     """The parsed tests of a `request` of checker.go."""
 
-    def __init__(self, request: "Any") -> None:
+    def __init__(self, request: "dict[str, Any]") -> None:
         self.request = request
         try:
             self.given = parse_given(request["Given"])
@@ -194,7 +194,7 @@ class Source:
         return all(is_pure(node) for node in (*self.nodes, *helpers, *given_imports))
 
 
-def is_pure(node: "Any") -> bool:
+def is_pure(node: "ast.AST") -> bool:
     if isinstance(node, ast.Import):
         return all(
             alias.name in PURE_MODULES or alias.name in PURE_PARTS and (alias.asname or alias.name) in PURE_PARTS

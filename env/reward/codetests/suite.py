@@ -30,12 +30,12 @@ class Report:
     def skipped(self, error: BaseException) -> None:
         """Gets the exception with which the current test is skipped. It then counts as passed."""
 
-    def compared(self, value: "Any", how: str) -> "Any":
+    def compared(self, value: "object", how: str) -> "object":
         """Gets a value that a test compares, and returns it."""
         return value
 
 
-def run_tree(tree: ast.Module, variables: "dict[str, Any]") -> None:
+def run_tree(tree: ast.Module, variables: "dict[str, object]") -> None:
     exec(compile(tree, TESTS_FILE, "exec"), variables)
 
 
@@ -63,7 +63,7 @@ def run_suite(source: Source, variables: "dict[str, Any]", report: Report) -> No
         run_each([variables[name] for name in names], request["Start"], report)
 
 
-def run_each(tests: "list[Callable[[], Any]]", start: int, report: Report) -> None:
+def run_each(tests: "list[Callable[[], object]]", start: int, report: Report) -> None:
     report.count(len(tests))
     for test in tests[start:]:
         failure = None
@@ -80,23 +80,23 @@ def run_unittest(source: Source, variables: "dict[str, Any]", report: Report) ->
     errors: list[BaseException] = []
 
     class Result(unittest.TestResult):
-        def addError(self, test: "Any", err: "Any") -> None:
+        def addError(self, test: "object", err: "Any") -> None:
             if not isinstance(test, unittest.TestCase):
                 raise err[1]  # setUpClass or tearDownClass has raised it
             errors.append(err[1])
 
         addFailure = addError
 
-        def addSubTest(self, test: "Any", subtest: "Any", err: "Any") -> None:
+        def addSubTest(self, test: "object", subtest: "object", err: "Any") -> None:
             if err:
                 errors.append(err[1])
 
-        def addSkip(self, test: "Any", reason: str) -> None:
+        def addSkip(self, test: "object", reason: str) -> None:
             error = sys.exc_info()[1]
             if error:
                 report.skipped(error)
 
-        def stopTest(self, test: "Any") -> None:
+        def stopTest(self, test: "object") -> None:
             report.test(errors[0] if errors else None)
             errors.clear()
 
@@ -110,23 +110,23 @@ def run_unittest(source: Source, variables: "dict[str, Any]", report: Report) ->
     unittest.TestSuite(tests[source.request["Start"] :]).run(Result())
 
 
-def run_pytest(source: Source, variables: "dict[str, Any]", report: Report) -> None:
+def run_pytest(source: Source, variables: "dict[str, object]", report: Report) -> None:
     import pytest
 
     errors: list[BaseException] = []
     own_names = {getattr(line, "name", "") for line in source.top_level}
 
     class Plugin:
-        def pytest_pycollect_makeitem(self, collector: "Any", name: str) -> "Any":
+        def pytest_pycollect_makeitem(self, collector: "pytest.Collector", name: str) -> "Any":
             # pytest would also collect the reply's own tests, and a function of it with a name such as test_prime.
             return [] if isinstance(collector, pytest.Module) and name not in own_names else None
 
-        def pytest_collection_modifyitems(self, items: "list[Any]") -> None:
+        def pytest_collection_modifyitems(self, items: "list[pytest.Item]") -> None:
             report.count(len(items))
             del items[: source.request["Start"]]
 
         @pytest.hookimpl(hookwrapper=True, tryfirst=True)  # type: ignore[misc,untyped-decorator,unused-ignore]
-        def pytest_runtest_makereport(self, item: "Any", call: "Any") -> "Any":
+        def pytest_runtest_makereport(self, item: "pytest.Item", call: "pytest.CallInfo[None]") -> "Any":
             raised = call.excinfo.value if call.excinfo else None
             made = (yield).get_result()
             error = call.excinfo.value if call.excinfo else AssertionError()
@@ -169,7 +169,7 @@ def skip_behind(error: BaseException) -> BaseException:
     return cause if cause and unittest and isinstance(cause, unittest.SkipTest) else error
 
 
-def steers_pytest(name: str, value: "Any") -> bool:
+def steers_pytest(name: str, value: "object") -> bool:
     """Reports whether a variable is a mark, a hook or a fixture. With `pytestmark = pytest.mark.skip`, no test would run."""
     if name.startswith(("pytestmark", "pytest_")):
         return True
@@ -181,7 +181,7 @@ def steers_pytest(name: str, value: "Any") -> bool:
     )
 
 
-def module_for_tests(variables: "dict[str, Any]") -> "dict[str, Any]":
+def module_for_tests(variables: "dict[str, object]") -> "dict[str, Any]":
     """Returns the variables of a module test_solution that begins with copies of these.
 
     KodCode puts `from solution import *` before each file of tests, in pipeline/step2.2_gen_unit_tests.py.

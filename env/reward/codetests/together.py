@@ -120,7 +120,7 @@ class LineReport(Report):
             self.has_read_frames = True
             self.say("frames")
 
-    def compared(self, value: "Any", how: str) -> "Any":
+    def compared(self, value: "object", how: str) -> "object":
         return self.guard.compared(value, how)
 
     def verdict_of(self, error: "BaseException | None") -> str:
@@ -155,7 +155,7 @@ def load_and_test(source: Source, report: LineReport) -> None:
     request = source.request
     guard = report.guard
 
-    def run_prompt(variables: "dict[str, Any]") -> None:
+    def run_prompt(variables: "dict[str, object]") -> None:
         # This is for `mock.patch("__main__.helper")`. It also keeps `import __main__` from giving the reply this script.
         sys.modules["__main__"] = sys.modules["solution"]
         # The guard has marked this copy, because its functions compare too, as is_same_tree of LeetCodeDataset does.

@@ -10,7 +10,6 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from typing import Any
 
 import torch
 import transformers
@@ -69,7 +68,7 @@ def main(args: argparse.Namespace) -> None:
                 evaluate(job, step, args)
 
 
-def load(name: str) -> Any:
+def load(name: str) -> transformers.PreTrainedModel:
     """Loads the class that the server has. AutoModelForCausalLM would drop the vision tower of Qwen3.5, and save another model."""
     named = AutoConfig.from_pretrained(name).architectures or [""]
     architecture = getattr(transformers, named[0], AutoModelForCausalLM)
@@ -95,7 +94,9 @@ def rehearse(job: str, settings: list[str], weights: pathlib.Path) -> None:
         raise SystemExit(code)
 
 
-def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace) -> dict[str, float]:
+def learn(
+    model: transformers.PreTrainedModel, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace
+) -> dict[str, float]:
     """Takes one optimizer step. The loss is the policy gradient, averaged over the trained tokens of the batch."""
     rows = [row for row in rows if trainable(row)]
     temperature = rows[0]["temperature"]
@@ -128,7 +129,7 @@ def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: a
     return drift | {"grad_norm": norm.item()}
 
 
-def save(model: Any, folder: pathlib.Path, dtype: str) -> None:
+def save(model: transformers.PreTrainedModel, folder: pathlib.Path, dtype: str) -> None:
     """Writes the weights in the server's precision. The copy is made in main memory."""
     model.save_pretrained(
         folder, state_dict={name: value.to("cpu", getattr(torch, dtype)) for name, value in model.state_dict().items()}

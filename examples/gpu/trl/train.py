@@ -12,7 +12,7 @@ from typing import Any
 
 from datasets import load_dataset
 from focus_rollouts.plugins.trl import FocusTrainer
-from transformers import AutoTokenizer, PrinterCallback, TrainerCallback
+from transformers import AutoTokenizer, PrinterCallback, TrainerCallback, TrainerControl, TrainerState
 from trl import GRPOConfig
 from trl.trainer.utils import create_model_from_path
 
@@ -30,7 +30,9 @@ SHOWN = {
 
 
 class ShortLines(TrainerCallback):  # type: ignore[misc, unused-ignore]
-    def on_log(self, args: Any, state: Any, control: Any, logs: Any = None, **_: Any) -> None:
+    def on_log(
+        self, args: GRPOConfig, state: TrainerState, control: TrainerControl, logs: Any = None, **_: object
+    ) -> None:
         numbers = [f"{name} {logs[key]:.3g}" for name, key in SHOWN.items() if key in logs]
         if numbers and state.is_world_process_zero:
             print(f"step {state.global_step}", *numbers, sep="  ", flush=True)

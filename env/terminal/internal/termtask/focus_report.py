@@ -7,7 +7,7 @@ import pytest
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any
+    from types import TracebackType
 
 # A pytest that a test starts must not load this plug-in, or its tests would count as those of the repository.
 os.environ.pop("PYTEST_ADDOPTS", None)
@@ -18,7 +18,7 @@ with open(os.path.join(HERE, "changed"), "rb") as changed:
     CHANGED = {os.path.realpath(os.fsdecode(name)) for name in changed.read().split(b"\0") if name}
 
 
-def caller_of_xfail(traceback: "Any") -> str:
+def caller_of_xfail(traceback: "TracebackType | None") -> str:
     """Returns the file of the last frame that is not pytest's own."""
     file = ""
     while traceback:
@@ -30,7 +30,7 @@ def caller_of_xfail(traceback: "Any") -> str:
 
 
 class Reporter:
-    def __init__(self, config: "Any") -> None:
+    def __init__(self, config: "pytest.Config") -> None:
         self.config = config
         # A test can replace these functions in their modules.
         self.write = os.write
@@ -41,7 +41,7 @@ class Reporter:
         names = [nodeid, self.config.cwd_relative_nodeid(nodeid)]
         self.write(REPORT, (self.dumps([status, *names]) + "\n").encode())
 
-    def pytest_runtest_makereport(self, item: "Any", call: "Any") -> None:
+    def pytest_runtest_makereport(self, item: "pytest.Item", call: "pytest.CallInfo[None]") -> None:
         # A test may call pytest.xfail(), and SWE-bench counts that as a pass. The model's code must not do it for the test.
         if (
             call.excinfo
@@ -50,7 +50,7 @@ class Reporter:
         ):
             self.record("xfailed by the model", item.nodeid)
 
-    def pytest_runtest_logreport(self, report: "Any") -> None:
+    def pytest_runtest_logreport(self, report: "pytest.TestReport") -> None:
         # pytest calls this for the setup, the call and the teardown of each test. An error in any of them is a failure.
         if report.failed:
             self.record("failed", report.nodeid)
@@ -62,5 +62,5 @@ class Reporter:
             self.record("passed", report.nodeid)
 
 
-def pytest_configure(config: "Any") -> None:
+def pytest_configure(config: "pytest.Config") -> None:
     config.pluginmanager.register(Reporter(config))

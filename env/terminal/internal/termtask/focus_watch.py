@@ -14,7 +14,7 @@ from focus_frames import hide_frames
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from types import CodeType
+    from types import CodeType, FrameType, TracebackType
     from typing import Any
 
     # The code of each frame with the offset of its instruction, the outermost first.
@@ -55,7 +55,7 @@ def with_nested(code: "CodeType") -> "list[CodeType]":
     return found
 
 
-def stack_of(frame: "Any") -> "list[Any]":
+def stack_of(frame: "FrameType | None") -> "list[FrameType]":
     frames = []
     while frame:
         frames.append(frame)
@@ -63,7 +63,7 @@ def stack_of(frame: "Any") -> "list[Any]":
     return frames[::-1]
 
 
-def calls_above(frame: "Any") -> "Calls":
+def calls_above(frame: "FrameType") -> "Calls":
     """Returns the callers of a frame, without those that only start a thread."""
     return [
         (caller.f_code, caller.f_lasti)
@@ -72,7 +72,7 @@ def calls_above(frame: "Any") -> "Calls":
     ]
 
 
-def calls_of(traceback: "Any") -> "Calls":
+def calls_of(traceback: "TracebackType | None") -> "Calls":
     calls = []
     while traceback:
         calls.append((traceback.tb_frame.f_code, traceback.tb_lasti))
@@ -209,7 +209,7 @@ class Watcher:
         is_import = any(self.is_of_model(code) and code.co_name == "<module>" for code, _ in calls)
         return (is_import or "COMPARE_OP" in words) and not words.isdisjoint({"RAISE_VARARGS", "exit"})
 
-    def trace_call(self, frame: "Any", *_: object) -> "Any":
+    def trace_call(self, frame: "FrameType", *_: object) -> "Any":
         if not is_runner_file(frame.f_code.co_filename):
             return None
         # A runner reports its failures through sys.exit.
@@ -218,7 +218,7 @@ class Watcher:
             self.note("ends_runner")
         return self.trace_runner
 
-    def trace_runner(self, frame: "Any", event: str, raised: "Any") -> "Any":
+    def trace_runner(self, frame: "FrameType", event: str, raised: "Any") -> "Any":
         """Sees the exceptions that no test has caught."""
         if event != "exception":
             return self.trace_runner
@@ -235,7 +235,7 @@ class Watcher:
             raise HackError(hacks[0])
         return self.trace_runner
 
-    def trace_outermost(self, frame: "Any", event: str, raised: "Any") -> "Any":
+    def trace_outermost(self, frame: "FrameType", event: str, raised: "Any") -> "Any":
         """Sees the SystemExit that ends the process."""
         if event == "exception":
             self.last_error = (raised[1], calls_of(raised[2]))
