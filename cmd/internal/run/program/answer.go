@@ -26,9 +26,9 @@ type AnswerReader struct {
 	Warnings *notice.Channel
 }
 
-// Score scores the last reply of each sample if that reply has text and no tool call, and otherwise the program's
-// output. The choice does not depend on which of the two is right. If the better one counted, the model could give two
-// answers.
+// Score scores the last reply of each sample. If that reply has no text or has a tool call, and the program has ended
+// by itself with an output, Score scores that output in its place. The choice does not depend on which of the two is
+// right. If the better one counted, the model could give two answers.
 func (r *AnswerReader) Score(ctx context.Context, samples []reward.Sample) []reward.Score {
 	read := slices.Clone(samples)
 	for i, s := range samples {

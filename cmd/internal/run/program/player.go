@@ -25,8 +25,8 @@ import (
 	"focus/rollout"
 )
 
-// maxSilent is the number of tasks whose program may end without a request before the job stops. It applies only until
-// any rollout has sent a request.
+// maxSilent stops a job whose program cannot start: the job stops when the program has ended without a request in so
+// many tasks. It applies only until any rollout has sent a request.
 const maxSilent = 3
 
 // Job is what a player gets from its job.
