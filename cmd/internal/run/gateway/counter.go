@@ -8,7 +8,7 @@ import (
 	"focus/cmd/internal/run/tally"
 )
 
-// maxCounts is the number of keys above which a program can add no further name to the summary of a run.
+// maxCounts bounds the counts of a rollout. Once it has so many keys, a program can add no further name to them.
 const maxCounts = 64
 
 // counter holds the numbers of one session that become [rollout.State.Counts]. It is safe for concurrent use.

@@ -21,7 +21,7 @@ func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route
 		// The request may name a response of another model, which the real API would know. So a failure counts as a
 		// refusal, and the rollout gets no reward in place of a 0.
 		if err := s.responses.Serve(w, r, &s.pictureStore); err != nil {
-			route.API.WriteError(w, s.life.refuse(err))
+			route.API.WriteError(w, s.scheduler.refuse(err))
 		}
 		return
 	}
@@ -53,7 +53,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 	defer s.gate.freeSlot()
 	req, err := s.read(w, r, route)
 	if err != nil {
-		route.API.WriteError(w, s.life.refuse(err))
+		route.API.WriteError(w, s.scheduler.refuse(err))
 		return
 	}
 	if route.Kind == wire.CountTokens {
@@ -90,7 +90,7 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 	defer answer.Close()
 	choices, err := s.admit(ctx, req)
 	if err != nil {
-		answer.Fail(s.life.refuse(err))
+		answer.Fail(s.scheduler.refuse(err))
 		return
 	}
 	delivered := false
@@ -104,7 +104,7 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 			return
 		}
 		if t.err != nil {
-			answer.Fail(s.life.refuse(t.err))
+			answer.Fail(s.scheduler.refuse(t.err))
 			return
 		}
 		replies = append(replies, t.replyWithEcho())
@@ -181,7 +181,7 @@ func readInTime(ctx context.Context, w http.ResponseWriter, r *http.Request, lim
 // conversation.
 func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
 	if err := s.prepare(req); err != nil {
-		req.API.WriteError(w, s.life.refuse(err))
+		req.API.WriteError(w, s.scheduler.refuse(err))
 		return
 	}
 	tokens, err := s.model.countTokens(req)
@@ -189,7 +189,7 @@ func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
 		s.life.fail(err)
 	}
 	if err != nil {
-		req.API.WriteError(w, s.life.refuse(err))
+		req.API.WriteError(w, s.scheduler.refuse(err))
 		return
 	}
 	wire.WriteCount(w, tokens)

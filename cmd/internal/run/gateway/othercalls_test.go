@@ -75,6 +75,15 @@ func TestOtherCallsFailsTheSessionIfTheProgramMissedAnAnswer(t *testing.T) {
 	require.ErrorContains(t, o.life.stopCauses().err, "did not wait for the answer")
 }
 
+// A function may still ask its judge after a limit. Without the answer, its reward says nothing about the policy.
+func TestOtherCallsFailsTheSessionIfTheProgramMissedAnAnswerAfterALimit(t *testing.T) {
+	o, _ := otherCallsOf(t, &fakeTimeline{})
+	o.life.stopAt(rollout.StopMaxSteps)
+	serveName(o, brokenConnection{httptest.NewRecorder(), 0}, "judge")
+	o.finish(rollout.StopAnswered)
+	require.ErrorContains(t, o.life.stopCauses().err, "did not wait for the answer")
+}
+
 func TestOtherCallsAsksNoServerInAReplay(t *testing.T) {
 	o, server := otherCallsOf(t, &fakeTimeline{parentsAnswer: &chatapi.RawAnswer{Status: http.StatusOK, Body: []byte("recorded")}})
 	w := httptest.NewRecorder()

@@ -69,7 +69,7 @@ func (s *Session) refuseRoute(w http.ResponseWriter, r *http.Request, api wire.A
 		api.WriteError(w, refusal)
 		return
 	}
-	api.WriteError(w, s.life.refuse(refusal))
+	api.WriteError(w, s.scheduler.refuse(refusal))
 }
 
 // refuseKey answers a request with a wrong API key. If the request went to the address of a session, the program has a
@@ -79,7 +79,7 @@ func (g *Gateway) refuseKey(w http.ResponseWriter, r *http.Request, api wire.API
 	refusal.Name = "api_key"
 	idInPath, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, sessionPathPrefix), "/")
 	if found, open := g.sessions.Load(cmp.Or(onlyID, idInPath)); open && !wire.IsProbe(r) {
-		_ = found.(*Session).life.refuse(refusal) // a client without the key learns nothing about the session
+		_ = found.(*Session).scheduler.refuse(refusal) // a client without the key learns nothing about the session
 	}
 	api.WriteError(w, refusal)
 }

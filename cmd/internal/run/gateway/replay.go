@@ -160,8 +160,8 @@ func (r *replayer) findInParent(t *turn, messages []wire.Message, number int) (i
 }
 
 // hasSameForm reports whether turn i of the parent continues the same reply as the new turn, has as many messages, and
-// has the same model name, tool names and [shaping]. The names of subagents are not compared, because Claude Code
-// 2.1.349 makes new ones in each run.
+// has the same [wire.Request.Name], tool names and [shaping]. The ids that a program gives its subagents are not
+// compared, because Claude Code 2.1.349 makes new ones in each run.
 func (r *replayer) hasSameForm(i int, t *turn, messages int) bool {
 	record := r.past.Record.Turns[i]
 	recorded := r.past.Turns[i].Conversation

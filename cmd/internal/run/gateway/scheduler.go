@@ -102,6 +102,14 @@ func (s *scheduler) placeOtherAnswer() (answeredAt int) {
 	return s.clock
 }
 
+// refuse records why a request gets no turn, and returns the error for the program. It takes the lock, because an
+// admission forgets the last refusal, and at a branch point also its count. A refusal must not fall between the two.
+func (s *scheduler) refuse(err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.life.refuse(err)
+}
+
 // close ends the session for the trained policy, which cancels the running generations. It takes the lock, so that
 // the end comes before or after the admission of a request, and never in the middle of it.
 func (s *scheduler) close() {

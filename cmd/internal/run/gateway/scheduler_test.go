@@ -1,13 +1,20 @@
 package gateway
 
 import (
+	"context"
+	"io"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/account"
 	"focus/rollout"
 )
 
@@ -90,4 +97,79 @@ func TestSchedulerOrdersOtherModelsAmongItsTurns(t *testing.T) {
 	require.Zero(t, answeredAt, "only a branch gets a recorded answer")
 	require.Equal(t, []int{1, 2, 3, 4}, []int{draft.requestedAt, draft.repliedAt, request.Asked, s.placeOtherAnswer()})
 	require.True(t, draft.shownToOther)
+}
+
+func TestSchedulerLetsNothingFallIntoAnAdmission(t *testing.T) {
+	for name, event := range map[string]func(s *scheduler){
+		"a refusal": func(s *scheduler) { _ = s.refuse(wire.TooLong(11, 10)) },
+		"the end":   (*scheduler).close,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := schedulerOf(t, agent.Config{})
+			hasHappened := func() bool { return s.life.isOver() || s.life.stopCauses().scoredRefusal != nil }
+			happenedInside := false
+			var events sync.WaitGroup
+			// The budget is asked in the middle of an admission. The event gets many chances to run there.
+			interrupt := sync.OnceFunc(func() {
+				events.Go(func() { event(s) })
+				for range 1000 {
+					runtime.Gosched()
+				}
+				happenedInside = hasHappened()
+			})
+			room := s.budget.room
+			s.budget.room = func(spent int) int {
+				interrupt()
+				return room(spent)
+			}
+			_, err := s.admit(t.Context(), chatRequest("go"))
+			require.NoError(t, err)
+			events.Wait()
+			require.False(t, happenedInside)
+			require.True(t, hasHappened())
+		})
+	}
+}
+
+func TestSchedulerEndsTheReplayAtTheBranchPoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parent := schedulerOf(t, agent.Config{})
+		atPoint := admitAtOnce(t, parent, 1)[0]
+		past := Past{Turns: []*rollout.Turn{atPoint.Turn}, Record: &Record{Turns: []TurnRecord{{ID: atPoint.id}}}}
+
+		var clock account.Clock
+		counts := newCounter()
+		life := newLifecycle(account.With(t.Context(), &clock), counts)
+		s := newScheduler(parent.model, rootExpansion(), life, counts, new(waitTime), steadyWorkspace{}, past)
+		require.Error(t, s.refuse(wire.TooLong(11, 10)))
+		require.ErrorAs(t, s.checkBranchPointReached(rollout.StopAnswered), new(*Mismatch))
+		time.Sleep(time.Second)
+
+		require.Len(t, admitAtOnce(t, s, 1), 1)
+		time.Sleep(time.Minute)
+		require.NoError(t, s.checkBranchPointReached(rollout.StopAnswered))
+		require.Equal(t, rollout.Seconds{Replay: 1}, clock.Seconds(), "the time after the branch point is no replay")
+		require.Empty(t, counts.snapshot(), "the parent has counted the refusal")
+		require.Nil(t, life.stopCauses().scoredRefusal)
+	})
+}
+
+// lateFailingWorkspace is a workspace whose Begin waits for an error, and returns it.
+type lateFailingWorkspace struct {
+	steadyWorkspace
+	failure chan error
+}
+
+func (w lateFailingWorkspace) Begin(context.Context) error { return <-w.failure }
+
+func TestSchedulerFailsWithItsWorkspaceAlsoAfterTheClientHasLeft(t *testing.T) {
+	s := schedulerOf(t, agent.Config{})
+	workspace := lateFailingWorkspace{failure: make(chan error)}
+	s.workspace = newWorkspaceRecorder(t.Context(), workspace, true)
+	turns, err := s.admit(t.Context(), chatRequest("go"))
+	require.NoError(t, err)
+	turns[0].cancel()
+	workspace.failure <- io.EOF
+	s.drain()
+	require.ErrorIs(t, s.life.stopCauses().err, io.EOF)
 }
