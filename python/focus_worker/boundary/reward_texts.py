@@ -5,14 +5,17 @@ from __future__ import annotations
 from typing import Any
 
 Sample = dict[str, Any]  # as wire.md describes it
-Named = dict[str, Any]
+Named = dict[str, object]  # values by their names, such as the keyword arguments of a call
+
+# A reward gets its completion in one of these two forms.
+TEXT, MESSAGES = "text", "messages"
 
 
 def text_as(kind: str, sample: Sample) -> str:
     """Returns the text that the job has chosen, or else the "answer", the "text" or the "rendered" text."""
     if kind == "text" or "chosen" in sample:
         return str(sample["text"])
-    return last_answer(sample) if kind == "answer" else rendered(sample)[1]
+    return last_answer(sample["completion"]) if kind == "answer" else rendered(sample)[1]
 
 
 def messages_of(sample: Sample, *, parsed: bool) -> list[Named]:
@@ -39,9 +42,9 @@ def as_openai(message: Named) -> Named:
     return {**message, "tool_calls": calls} if calls else message
 
 
-def last_answer(sample: Sample) -> str:
+def last_answer(messages: list[Any]) -> str:
     """Returns the last message of the model, without its reasoning."""
-    return next((m.get("content") or "" for m in reversed(sample["completion"]) if m["role"] == "assistant"), "")
+    return next((m.get("content") or "" for m in reversed(messages) if m["role"] == "assistant"), "")
 
 
 def prompt_text(sample: Sample) -> str:

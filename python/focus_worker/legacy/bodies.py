@@ -13,10 +13,10 @@ from contextlib import suppress
 from typing import Any
 
 from ..boundary.hints import innermost, layers_of
+from ..boundary.reward_texts import MESSAGES, TEXT
 from ..runtime.blame import is_library
 from ..runtime.reach import Reach, attributes
 
-TEXT, MESSAGES = "text", "messages"
 # The depth of a value. An item of a list is one less.
 OTHER, MESSAGE, COMPLETION, BATCH = range(4)
 MOST_CALLS = 200

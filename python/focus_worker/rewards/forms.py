@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import inspect
-import re
 import typing
 from collections.abc import Collection, Iterable, Sequence
-from typing import Any
 
 from ..boundary.hints import class_of, hint_of, layers_of, without_none
-from ..legacy.bodies import BATCH, COMPLETION, MESSAGES, TEXT, forms_used, ignores
+from ..boundary.reward_texts import MESSAGES, TEXT
+from ..legacy.rewards import FormInBody
 from ..runtime.behaviors import Legacy
 from ..runtime.calls import Unsupported
 
@@ -19,13 +18,7 @@ HINTS = {TEXT: "str", MESSAGES: "list[dict]"}
 OPPOSITE = {TEXT: MESSAGES, MESSAGES: TEXT}
 
 
-def mentions_messages(source: str) -> bool:
-    """Says whether a source has a key of messages. Release 0.5.0 then passed no text."""
-    # What a judge answers under 'message' does not count.
-    return re.search(r"(?<!\['message'\])(\[|get\()'(content|role|tool_calls)'", source) is not None
-
-
-def hinted_form(function: Any, parameter: str) -> str:
+def hinted_form(function: object, parameter: str) -> str:
     """Returns the form that the type hint of a parameter names, or ""."""
     hint = hint_of(function, parameter)
     if parameter == "completions":
@@ -36,7 +29,7 @@ def hinted_form(function: Any, parameter: str) -> str:
     return MESSAGES if class_of(hint) in LISTS and typing.get_args(hint) != (str,) else ""
 
 
-def declared_form(*functions: Any) -> str:
+def declared_form(*functions: object) -> str:
     """Returns the first attribute `completion_form` of some functions and of what they wrap, or ""."""
     for layer in (layer for function in functions for layer in layers_of(function)):
         form = inspect.getattr_static(layer, "completion_form", None)
@@ -48,65 +41,47 @@ def declared_form(*functions: Any) -> str:
 
 
 class Form:
-    """The form of the parameter `completion` or `completions`.
+    """Whether the parameter `completion` or `completions` of one reward gets a text or messages, and the warnings about it.
 
-    The usual form is that of the convention, for one sample. `fixed` takes its place for all samples, unless it is "".
+    The convention has a usual form for each sample. `fixed` replaces that form for all samples, unless it is "".
     """
 
-    def __init__(self, function: Any, names: list[str], source: str, *, key: str, declared: str, plug_in: bool) -> None:
-        """key is reward.convention. plug_in says that the trainer runs whose convention the function has."""
+    def __init__(
+        self, function: object, names: list[str], source: str, *, key: str, declared: str, plug_in: bool
+    ) -> None:
+        """key is reward.convention. declared is the attribute completion_form. plug_in says that TRL runs a function for TRL."""
         self.parameter = next((name for name in ("completions", "completion") if name in names), "")
         self.is_plural = self.parameter != "completion" and bool({"completions", "prompts", "states"} & set(names))
         self.key = key
         self.declared = declared
         self.plug_in = plug_in
         self.hint = declared or hinted_form(function, self.parameter)
-        self.mentioned = mentions_messages(source)
-        self.indexed = re.search(r"\[-?\d\](\[|\.get\()'content'", source) is not None  # as in x[-1]["content"]
-        self.used: set[str] = set()
-        self.keeps_prompt = False  # as messages, beside a completion that is a text
-        if self.parameter:
-            depth = BATCH if self.parameter == "completions" else COMPLETION
-            self.used = {declared} if declared else forms_used(function, self.parameter, depth)
-            prompt = self.parameter.replace("completion", "prompt")
-            self.keeps_prompt = self.mentioned and key != "plain" and MESSAGES in forms_used(function, prompt, depth)
-        self.matters = bool(self.parameter) and not ignores(function, self.parameter)
-        self.fixed = self.choose()
-
-    def choose(self) -> str:
-        released = MESSAGES if self.mentioned else ""
-        if Legacy.rewards_ignore_hints:
-            return released
-        # Release 0.5.0 read no hints, and many are wrong. `"<search>" in str(c)` has worked with `list[str]` and
-        # messages. So a hint counts only if the code cannot work with the other form.
-        if self.used == {self.hint}:
-            if self.hint == MESSAGES:
-                return released if self.plug_in else MESSAGES
-            return "" if self.key or self.plug_in else TEXT
-        if self.used == {TEXT} and not self.hint and not self.indexed:
-            return ""  # the key is that of something else, as in json.loads(completion)["role"]
-        return released
+        self.body = FormInBody(function, self.parameter, source, declared=declared, key=key)
+        self.used = self.body.used
+        self.keeps_prompt = self.body.keeps_prompt
+        self.fixed = self.body.fixed_form(self.hint, plug_in=plug_in)
 
     def hint_for(self, form: str) -> str:
+        """Returns the words with which a warning names the type hint for a form."""
         if self.is_plural:
             return f"the type hint `completions: list[{HINTS[form]}]`"
         return f"the type hint `completion: {HINTS[form]}`"
 
     def warning(self, given: str, usual: str) -> str:
-        """Returns what the user must know if the function gets this form, or ""."""
+        """Returns a warning if the function may not want the given form, or "". usual is the form that its trainer passes."""
         other = OPPOSITE[given]
         gets = f"gets {WORDS[given]}"
         if self.hint == other:
             says = "completion_form" if self.declared else f"the type hint of `{self.parameter}`"
-            return f"{gets}, although {says} says {WORDS[other]}, because {self.why(given)}"
+            return f"{gets}, although {says} says {WORDS[other]}, because {self.why_hint_is_ignored(given)}"
         if self.used == {other}:
             return f"{gets}, but its code seems to read {WORDS[other]}. For that, {self.advice(other)}"
         if given != usual and not self.hint:
             return f"{gets} only because its code has the key 'content', 'role' or 'tool_calls'. {self.choices(given)}"
         return ""
 
-    def why(self, given: str) -> str:
-        """Says why the hint does not count."""
+    def why_hint_is_ignored(self, given: str) -> str:
+        """Tells the user why the function gets the given form against its type hint."""
         if self.used == {given}:
             return f"its code reads {WORDS[given]}. Write {self.hint_for(given)}"
         if Legacy.rewards_ignore_hints:
@@ -118,12 +93,13 @@ class Form:
         return f"focus cannot rule out that its code works with both. {self.choices(given)}"
 
     def choices(self, given: str) -> str:
+        """Tells the user how to keep the given form, and how to get the other one."""
         keep = "remove completion_form" if self.declared else f"write {self.hint_for(given)}"
         other = OPPOSITE[given]
         return f"To keep that, {keep}. For {WORDS[other]}, {self.advice(other)}"
 
     def advice(self, form: str) -> str:
-        """Says how a function gets a form that it does not get now."""
+        """Tells the user what to change so that the function gets this form."""
         if self.plug_in:
             return "change the form of the prompts, which decides under this trainer"
         advice = f'give the function the attribute `completion_form = "{form}"`'
@@ -133,5 +109,4 @@ class Form:
 
     def is_open(self, given: str) -> bool:
         """Says whether the function may want the other form, because nothing has declared or confirmed this one."""
-        is_confirmed = given in self.used or given == MESSAGES and self.indexed and not self.used
-        return self.matters and not (self.hint or self.key or self.plug_in or is_confirmed)
+        return self.body.is_read and not (self.hint or self.key or self.plug_in or self.body.confirms(given))

@@ -9,19 +9,19 @@ import re
 from typing import Any
 
 from .. import PACKAGE
-from ..adapters.rewards import swift
-from ..adapters.rewards.trainers import easyr1_type
+from ..adapters.rewards.base import RewardCode
+from ..adapters.rewards.names import asks_for_episode
 from ..boundary.hints import captured, layers_of
+from ..boundary.reward_texts import MESSAGES
 from ..boundary.signatures import Signature
-from ..legacy.bodies import MESSAGES
+from ..legacy.rewards import looks_like_easyr1, mentions_messages
 from ..runtime.calls import Call, Unsupported
 from ..runtime.files import import_module, locate, read_tree, short
 from ..runtime.reach import Reach
+from .conventions import ADAPTERS, adapter_of, convention_of, is_swift_orm
 from .episodes import EpisodeReward, episodes_asked
-from .forms import Form, declared_form, mentions_messages
-from .function import Reward, asks_for_episode
-from .names import CONVENTIONS, convention_of
-from .parts import ASKED
+from .forms import Form, declared_form
+from .function import Reward
 
 
 class Definitions:
@@ -125,8 +125,8 @@ async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any
 
 async def load_reward(call: Call, frame: dict[str, Any]) -> Reward | EpisodeReward:
     name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
-    if wanted and wanted not in CONVENTIONS:
-        raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")
+    if wanted and wanted not in ADAPTERS:
+        raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(ADAPTERS)}")
     if given := frame["object"]:
         file, name, function, node, source = frame["path"], given.name, given.value, None, given.reach.source()
         module = inspect.getmodule(function)
@@ -143,10 +143,10 @@ async def load_reward(call: Call, frame: dict[str, Any]) -> Reward | EpisodeRewa
         signature = next(
             (one for one in map(Signature.of, layers_of(function)) if set(one.names) - {"self"}), signature
         )
-    if not wanted and swift.is_orm(function):
+    if not wanted and is_swift_orm(function):
         wanted = "swift"
-    if wanted == "swift" and isinstance(function, type):
-        options = swift.constructor_arguments(function, options)
+    if wanted and isinstance(function, type):
+        options = adapter_of(wanted).constructor_arguments(function, options)
     convention = wanted or convention_of(signature, wants_messages=mentions_messages(source))
     made = isinstance(function, type) or not convention and set(signature.names) <= set(options) | signature.optional
     named = function
@@ -170,22 +170,25 @@ async def load_reward(call: Call, frame: dict[str, Any]) -> Reward | EpisodeRewa
         convention = "plain"
     if not convention and hasattr(module, "REWARD_TYPE"):
         convention = "easyr1"
-    looks_like_easyr1 = not convention and "'overall'" in source and "['response']" in source
-    if looks_like_easyr1:
+    is_guessed_easyr1 = not convention and looks_like_easyr1(source)
+    if is_guessed_easyr1:
         convention = "easyr1"
-    if convention == "easyr1":
-        check_easyr1(f"{short(file)}: {name}", module, signature, options)
-    if not convention or not callable(function):
+    adapter = None
+    if convention:
+        code = RewardCode(function, signature, source, module, options, trainer)
+        adapter = adapter_of(convention)(code, fixed_form=form.fixed, is_guessed=not wanted)
+        adapter.check(f"{short(file)}: {name}")
+    if not adapter or not convention or not callable(function):
         raise Unsupported(
             f"{short(file)}: focus does not know which parameter of {name}{signature} gets the reply of the model. "
             "For the messages, the calls, the row and the environment, take one parameter `episode: Episode`, "
             "after `from focus_rollouts import Episode`. For the last reply alone, name it "
             "`response`, or set `convention`. With `plain`, the first parameter gets the reply and the second the correct answer; "
-            f"the others are {', '.join(CONVENTIONS[1:])}. If another function is the reward, set `name`"
+            f"the others are {', '.join(list(ADAPTERS)[1:])}. If another function is the reward, set `name`"
         )
     check_returns(file, name, node)
-    reward = Reward(function, name, convention, signature, source, options, trainer, module, form)
-    if looks_like_easyr1:
+    reward = Reward(name, convention, adapter, form)
+    if is_guessed_easyr1:
         reward.warn(
             "is called as in EasyR1 only because its code has the key 'overall'. Set reward.convention to easyr1"
         )
@@ -208,14 +211,3 @@ def decorated(function: object) -> object:
         return None
     inner = [value for value in captured(function) if inspect.isfunction(value) and value is not function]
     return inner[0] if len(inner) == 1 else None
-
-
-def check_easyr1(name: str, module: object, signature: Signature, options: dict[str, object]) -> None:
-    kind = easyr1_type(module, signature.names)
-    if kind not in ("batch", "sequential"):
-        raise Unsupported(f"{name}: REWARD_TYPE is {kind!r}; it can be batch or sequential")
-    missing = signature.missing({*signature.names[:1], *options, "pictures", *ASKED})
-    if missing:
-        raise Unsupported(
-            f"{name} needs {', '.join(missing)}. Set in reward.args what EasyR1 has in reward_function_kwargs"
-        )

@@ -4,7 +4,7 @@ import copy
 import unittest
 
 from focus_worker.environments import shared
-from focus_worker.rewards import parts
+from focus_worker.rewards import keys
 from focus_worker.runtime import blame
 from focus_worker.runtime.reach import Reach
 
@@ -75,8 +75,8 @@ class NamesTest(unittest.TestCase):
         self.assertIn("focus_sandbox", Reach(function("import focus_sandbox"), None).packages)
 
     def test_a_use_of_the_keywords_is_found(self):
-        self.assertTrue(parts.ignores_keywords(function("return key, key", "key, **rest")))
-        self.assertFalse(parts.ignores_keywords(function("return key, rest", "key, **rest")))
+        self.assertTrue(keys.ignores_keywords(function("return key, key", "key, **rest")))
+        self.assertFalse(keys.ignores_keywords(function("return key, rest", "key, **rest")))
 
     def test_an_assignment_of_a_nonlocal_is_found(self):
         for statement, want in (("key = 1", True), ("return key", False)):

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from types import SimpleNamespace
-from typing import Any
+from typing import NoReturn
 
+from ...boundary.reward_texts import Named, Sample
 from ...boundary.signatures import Signature
+from .base import TEXT_PARTS, Convention
 
 # ms-swift puts this end of a prompt before each reply, so that its format rewards find the opening tag.
 RESPONSE_PREFIX = re.compile(r"<think>\s*(</think>\s*)?\Z")
@@ -15,30 +17,39 @@ RESPONSE_PREFIX = re.compile(r"<think>\s*(</think>\s*)?\Z")
 class Arguments(SimpleNamespace):
     """Stands in for the settings of the trainer."""
 
-    def __getattr__(self, name: str) -> Any:
+    def __getattr__(self, name: str) -> NoReturn:
         raise AttributeError(f"the reward reads args.{name} of ms-swift: set reward.args.{name}")
 
 
-def is_orm(reward: object) -> bool:
-    """Says whether a reward has ms-swift's base class and form. A user's own outcome reward model can have that name too."""
-    kind = reward if isinstance(reward, type) else type(reward)
-    bases = [base for base in kind.__mro__[1:] if base.__name__ in ("ORM", "AsyncORM")]
-    if any(base.__module__.startswith("swift.") for base in bases):
-        return True
-    return bool(bases) and Signature.of(kind.__call__).names[1:2] in (["completions"], ["infer_requests"])
+class Swift(Convention):
+    """ms-swift's convention: an object gets the last reply of each sample as a text, and a list for each column."""
+
+    is_batch = True
+    text = "replies"
+    needs_rendered = True
+    parts = (*TEXT_PARTS, "replies")
+
+    @staticmethod
+    def constructor_arguments(kind: type, options: Named) -> Named:
+        """The parameter `args` of a class gets all of reward.args, in place of the trainer's settings."""
+        signature = Signature.of(kind)
+        if "args" not in signature.names:
+            return options
+        named = {name: value for name, value in options.items() if signature.keywords or name in signature.names}
+        return {"args": Arguments(**options), **named}
+
+    def column_parameters(self) -> set[str]:
+        return self.unfilled_defaults()
+
+    def adapt_batch(self, lists: Named, samples: list[Sample]) -> None:
+        added = [columns_of(sample) for sample in samples]
+        lists.update({name: [one[name] for one in added] for name in added[0]})
+        if self.names and "completions" not in self.names:  # ms-swift passes the completions by position
+            lists[self.names[0]] = lists.pop("completions")
 
 
-def constructor_arguments(kind: object, options: dict[str, Any]) -> dict[str, Any]:
-    """Returns the arguments of a class. Its parameter `args` gets all options, in place of the trainer's settings."""
-    signature = Signature.of(kind)
-    if "args" not in signature.names:
-        return options
-    named = {name: value for name, value in options.items() if signature.keywords or name in signature.names}
-    return {"args": Arguments(**options), **named}
-
-
-def columns_of(sample: dict[str, Any]) -> dict[str, Any]:
-    """Returns what ms-swift adds to a row. Its messages have each reply as one text, with the reasoning and the calls."""
+def columns_of(sample: Sample) -> Named:
+    """Returns the columns that ms-swift adds to a row. In `messages`, each reply is one text with its reasoning and calls."""
     prefix = RESPONSE_PREFIX.search(sample.get("rendered", [""])[0])
     replies = sample.get("replies", [])
     texts = [(prefix[0] if prefix else "") + reply["text"] for reply in replies]

@@ -1,0 +1,46 @@
+"""Calls a function such as `compute_score(data_source, solution_str, ground_truth, extra_info)` as verl does."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Collection
+
+from ...boundary.reward_texts import Named, Sample
+from .base import Convention
+
+
+class Verl(Convention):
+    """verl's convention for one sample."""
+
+    has_forms = True
+    passes_truth = True
+
+    def truth_parameters(self) -> list[str]:
+        return []  # verl passes the ground truth only as `ground_truth`
+
+    def text_kind(self, parts: list[str]) -> str:
+        return "text" if "text" in parts else ""
+
+    def passed_columns(self, row: Named, needed: Collection[str]) -> Named:
+        # A column such as `score` must not replace the default of a parameter.
+        return {name: row[name] for name in ("data_source", "extra_info", *needed) if name in row}
+
+    def adapt(self, values: Named, sample: Sample) -> None:
+        values["extra_info"] = extra_info(sample)
+        super().adapt(values, sample)
+
+
+class VerlBatch(Verl):
+    """The convention of verl's batch reward manager, in which each name is in the plural."""
+
+    is_batch = True
+
+
+def extra_info(sample: Sample) -> object:
+    """Returns the column extra_info with the keys that verl's reward manager adds."""
+    info = sample["row"].get("extra_info") or {}
+    if not isinstance(info, dict):
+        return info
+    # For verl, the prompt is one turn, each reply is one, and all results of a reply together are one.
+    turns = list(itertools.groupby(message["role"] == "assistant" for message in sample["completion"]))
+    return {**info, "num_turns": 1 + len(turns), "rollout_reward_scores": {}}

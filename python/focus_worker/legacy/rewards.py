@@ -1,0 +1,66 @@
+"""Guesses from the source of a reward how it wants to be called, as earlier releases did.
+
+A function declares these things with a type hint, the attribute `completion_form` or the key reward.convention.
+"""
+
+from __future__ import annotations
+
+import re
+
+from ..boundary.reward_texts import MESSAGES, TEXT
+from ..runtime.behaviors import Legacy
+from .bodies import BATCH, COMPLETION, forms_used, ignores
+
+
+def mentions_messages(source: str) -> bool:
+    """Says whether a source looks up a key that messages have. Release 0.5.0 passed messages to such a function."""
+    # The key of a judge's answer, as in choice['message']['content'], does not count.
+    return re.search(r"(?<!\['message'\])(\[|get\()'(content|role|tool_calls)'", source) is not None
+
+
+def looks_like_easyr1(source: str) -> bool:
+    """Says whether a source has the keys of EasyR1's input and of its result."""
+    return "'overall'" in source and "['response']" in source
+
+
+class FormInBody:
+    """What the body of a reward shows about the form in which it reads its completion."""
+
+    def __init__(self, function: object, parameter: str, source: str, *, declared: str, key: str) -> None:
+        """parameter gets the completion, or is "". declared is the attribute completion_form, and key reward.convention."""
+        self.key = key
+        self.mentions_messages = mentions_messages(source)
+        self.indexes_messages = (
+            re.search(r"\[-?\d\](\[|\.get\()'content'", source) is not None
+        )  # as in x[-1]["content"]
+        self.used: set[str] = set()  # the forms in which the code reads the completion
+        self.keeps_prompt = False  # the code reads the prompt as messages, also beside a completion that is a text
+        if parameter:
+            depth = BATCH if parameter == "completions" else COMPLETION
+            self.used = {declared} if declared else forms_used(function, parameter, depth)
+            prompt = parameter.replace("completion", "prompt")
+            if self.mentions_messages and key != "plain":
+                self.keeps_prompt = MESSAGES in forms_used(function, prompt, depth)
+        self.is_read = bool(parameter) and not ignores(function, parameter)
+
+    def fixed_form(self, hint: str, *, plug_in: bool) -> str:
+        """Returns the form that the function gets for all samples, or "" if its convention decides for each one.
+
+        hint is the form that the function declares. plug_in says that the function runs under its own trainer.
+        """
+        released = MESSAGES if self.mentions_messages else ""
+        if Legacy.rewards_ignore_hints:
+            return released
+        # Release 0.5.0 read no hints, and many are wrong. `"<search>" in str(c)` has worked with `list[str]` and
+        # messages. So a hint counts only if the code cannot work with the other form.
+        if self.used == {hint}:
+            if hint == MESSAGES:
+                return released if plug_in else MESSAGES
+            return "" if self.key or plug_in else TEXT
+        if self.used == {TEXT} and not hint and not self.indexes_messages:
+            return ""  # the key belongs to another value, as in json.loads(completion)["role"]
+        return released
+
+    def confirms(self, form: str) -> bool:
+        """Says whether the code reads the completion in this form."""
+        return form in self.used or form == MESSAGES and self.indexes_messages and not self.used
