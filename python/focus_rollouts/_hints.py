@@ -19,7 +19,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
-MOST_WRAPPERS = 16
+MAX_WRAPPERS = 16
 PASSES_ALL = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS
 UNIONS: tuple[Any, ...] = (typing.Union, getattr(types, "UnionType", typing.Union))
 # This stands for each part of a hint that cannot be read. A type variable fits wherever a type does.
@@ -37,12 +37,12 @@ def hints_of(function: object, known: Mapping[str, object] | None = None) -> dic
 
 
 def hint_of(function: object, name: str) -> Any:
-    """Returns one of these hints without Optional, or None if the function has none."""
+    """Returns the hint of one parameter or of "return", without Optional. It is None if there is no hint."""
     return without_none(hints_of(function).get(name))
 
 
 def written_hints(function: object) -> dict[str, object]:
-    """Returns the hints as they are written. A wrapper can replace those of the parameters that it names."""
+    """Returns the hints as they are written. A wrapper can replace the hint of each parameter that it names."""
     hints: dict[str, object] = {}
     for layer in reversed(layers_of(function)):
         with suppress(TypeError, ValueError, NameError):  # a built-in function may have no signature
@@ -79,24 +79,24 @@ class Names(ChainMap[str, object]):
         return UNREAD
 
 
-def resolved(hint: Any, names: Names, around: tuple[object, ...]) -> Any:
-    """Reads one hint. around has the texts and aliases that contain it, because an alias can contain itself."""
+def resolved(hint: Any, names: Names, enclosing: tuple[object, ...]) -> Any:
+    """Reads one hint. enclosing has the texts and aliases that contain it, because an alias can contain itself."""
     try:
         hint = getattr(hint, "__forward_arg__", hint)
-        if hint in around:
+        if hint in enclosing:
             return Any
         if isinstance(hint, str):
-            return resolved(evaluated(hint, names), names, (*around, hint))
+            return resolved(evaluated(hint, names), names, (*enclosing, hint))
         if type(hint).__name__ == "TypeAliasType":
-            return resolved(hint.__value__, names, (*around, hint))
+            return resolved(hint.__value__, names, (*enclosing, hint))
         origin, items = typing.get_origin(hint), typing.get_args(hint)
         if origin is typing.Annotated:
-            return resolved(items[0], names, around)
+            return resolved(items[0], names, enclosing)
         if origin is typing.Literal:
             return UNREAD if UNREAD in items else hint
         if origin is None:
             return type(None) if hint is None else hint
-        read = tuple(resolved(item, names, around) for item in items)
+        read = tuple(resolved(item, names, enclosing) for item in items)
         return hint if read == items else (UNIONS[0] if origin in UNIONS else origin)[read]
     except Exception:  # noqa: BLE001 (a hint can be any expression)
         return UNREAD
@@ -133,15 +133,16 @@ def class_of(hint: object) -> type | None:
     return kind if isinstance(kind, type) and kind not in (Any, object, *UNIONS) else None
 
 
-def layers_of(function: Any) -> list[Any]:
+def layers_of(function: object) -> list[Any]:
     """Returns something that can be called, and all that it wraps, from the outside in."""
     layers = [function]
-    while len(layers) < MOST_WRAPPERS and (inner := wrapped_by(layers[-1])) is not None:
+    while len(layers) < MAX_WRAPPERS and (inner := wrapped_by(layers[-1])) is not None:
         layers.append(inner)
     return layers
 
 
 def wrapped_by(function: Any) -> Any:
+    """Returns the callable to which a partial, a method, a decorator or an object passes its calls, or None."""
     if isinstance(function, functools.partial):
         return function.func
     if inspect.ismethod(function):
@@ -163,12 +164,12 @@ def wrapped_by(function: Any) -> Any:
     return None if body is function else types.MethodType(body, function)
 
 
-def innermost(function: Any) -> Any:
+def innermost(function: object) -> Any:
     return layers_of(function)[-1]
 
 
 def captured(function: types.FunctionType) -> Iterator[Any]:
-    """Yields the values that a function has from where it was made."""
+    """Yields the values in a function's closure, and the defaults of its parameters."""
     yield from gc.get_referents(*function.__closure__ or ())
     yield from function.__defaults__ or ()
     yield from (function.__kwdefaults__ or {}).values()

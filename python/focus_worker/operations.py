@@ -161,7 +161,8 @@ async def score(frame: Frame) -> ScoreAnswer | FormAnswer:
         scores = await reward.score(call, samples, environments, frame.get("step", 0))
     except EnvNeeded:
         return {"needs_env": True}
-    return {"scores": scores, **reward.guesses.news()}
+    answer: ScoreAnswer = {"scores": scores}
+    return {**answer, **reward.guesses.news()}
 
 
 async def tasks(frame: Frame) -> TasksAnswer:
@@ -181,9 +182,10 @@ async def probe(frame: Frame) -> ProbeAnswer:
     held = variables.held() if variables else []
     try:
         await session.watched(lambda: session.open(frame))
-        drawn = seed_watch.doubtful_generator(session.randomness)
+        drawn = seed_watch.shared_generator(session.randomness)
         if not frame.get("whole"):
-            answer = await session.copy_to(other, frame)
+            copied = await session.copy_to(other, frame)
+            answer = {"replay": copied["replay"]} if "replay" in copied else {}
         elif variables and (not variables.still_holds(held) or variables.changed()):
             answer = {"caches": True}
     except (Exception, Limit):

@@ -20,24 +20,25 @@ from .runtime.files import import_module, locate, read_tree
 if TYPE_CHECKING:
     from asyncio import Future
 
-Frame = dict[str, Any]
+    from .runtime.frames import Frame
+    from .runtime.messages import UsedAnswer
+
 
 LONGEST_OUTPUT = 1 << 20  # characters; focus hides secrets, and then cuts it to its own limit
 OFFERED = ("row", "base_url", "api_key", "model", "prompt", "messages")
 FUNCTIONS: dict[str, tuple[Callable[..., Any], Signature]] = {}  # by the name that the caller gave
-PLAYING: dict[
-    str, tuple[Future[Any], Callable[[], float]]
-] = {}  # by the name of the rollout: its task, and its seconds so far
+# Each running rollout has its task here, and a function that returns its seconds so far.
+PLAYING: dict[str, tuple[Future[Any], Callable[[], float]]] = {}
 
 
-async def load_program(call: Call, frame: Frame) -> Frame:
+async def load_program(call: Call, frame: Frame) -> dict[str, object]:
     switch_off_caches()
     if given := frame["object"]:
         name, function = given.name, given.value
     else:
         file = locate(frame["path"])
         tree = read_tree(file)
-        name = frame.get("name") or choose(tree)
+        name = frame.get("name") or default_name(tree)
         function = getattr(await import_module(call, file, tree), name, None)
     if function is None:
         raise Unsupported(f"it has no function {name}")
@@ -57,7 +58,7 @@ async def load_program(call: Call, frame: Frame) -> Frame:
     return {}
 
 
-def choose(tree: ast.Module) -> str:
+def default_name(tree: ast.Module) -> str:
     """Returns `play`, or the only async function of a file."""
     functions = [node for node in tree.body if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))]
     names = [f.name for f in functions if f.name == "play"] or [
@@ -69,7 +70,7 @@ def choose(tree: ast.Module) -> str:
 
 
 def allow_more_files() -> None:
-    """Each rollout has a connection, and the usual limit is 1,024."""
+    """Raises the limit of open files. Each rollout has a connection, and the usual limit is 1,024."""
     import resource
 
     with contextlib.suppress(ValueError, OSError):
@@ -77,7 +78,7 @@ def allow_more_files() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (65_536 if most == resource.RLIM_INFINITY else most, most))
 
 
-async def play(frame: Frame) -> Frame:
+async def play(frame: Frame) -> dict[str, object]:
     import asyncio
 
     function, signature = FUNCTIONS[frame["fn"]]
@@ -105,7 +106,7 @@ async def play(frame: Frame) -> Frame:
     return result_of(function, value)
 
 
-def check_pictures(function: Callable[..., Any], signature: Signature, arguments: dict[str, Any]) -> None:
+def check_pictures(function: Callable[..., object], signature: Signature, arguments: dict[str, Any]) -> None:
     """Refuses a task with pictures if the function takes no argument that has them."""
     has_pictures = any(isinstance(message["content"], list) for message in arguments.get("messages") or ())
     if has_pictures and not {"messages", "row"} & signature.accepted(arguments).keys():
@@ -114,23 +115,25 @@ def check_pictures(function: Callable[..., Any], signature: Signature, arguments
         )
 
 
-def result_of(function: object, value: object) -> Frame:
-    """Returns what a function has returned as its output, and as its reward unless `no_reward` says why it is none."""
+def result_of(function: object, value: object) -> dict[str, object]:
+    """Turns a program's result into its `output` and its `reward`. If the result is no score, `no_reward` says why."""
     output = as_output(
         value["output"]
         if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"}
         else value
     )
-    # "0.5" can be a reward or an answer, so it has both keys, and the job decides.
-    doubt = {"no_reward": f"the function returned the text {output[:80]!r}"} if isinstance(value, (str, bytes)) else {}
+    # "0.5" can be a reward or an answer, so a text gets both `reward` and `no_reward`, and the job decides.
+    ambiguity = (
+        {"no_reward": f"the function returned the text {output[:80]!r}"} if isinstance(value, (str, bytes)) else {}
+    )
     try:
         value, agents = split_agents(function, value)
         score, rest = split_result(function, value, "score")
         if isinstance(value, dict):
             rest.pop("output", None)  # an answer such as 42 is no metric
-        return {"output": output, **doubt, **agents, **as_score(function, "reward", score, rest)}
+        return {"output": output, **ambiguity, **agents, **as_score(function, "reward", score, rest)}
     except (NoScore, OverflowError) as error:
-        return {"output": output, "no_reward": str(error), **doubt}
+        return {"output": output, "no_reward": str(error), **ambiguity}
 
 
 def as_output(value: object) -> str:
@@ -166,11 +169,12 @@ def as_plain(value: Any) -> Any:
     return value.tolist() if hasattr(value, "tolist") else str(value)
 
 
-async def used(frame: Frame) -> Frame:
+async def used(frame: Frame) -> UsedAnswer:
+    """Returns the seconds that a rollout has spent so far, without the time in which other rollouts held the thread."""
     return {"seconds": PLAYING[frame["s"]][1]() if frame["s"] in PLAYING else 0}
 
 
-async def cancel(frame: Frame) -> Frame:
+async def cancel(frame: Frame) -> dict[str, object]:
     if frame["s"] in PLAYING:
         PLAYING[frame["s"]][0].cancel()
     return {}

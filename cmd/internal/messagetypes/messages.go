@@ -43,6 +43,11 @@ func workerStub() stub {
 			host + "frame.Parts":   "dict[str, list[ContentPart]]",
 			// focus sends the hashes of the images, and operations.score puts the images in their place.
 			host + "sample.Pictures": "list[Any]",
+			// null leaves these fields at their zero values.
+			host + "loadedReward.Reply":      "str | None",
+			host + "loadedEnvironment.Count": "int | None",
+			// Each agent has at least one message.
+			host + "sample.Agents": "dict[str, list[Message]]",
 		},
 		neverNil: []string{host + "sample.Prompt", host + "sample.Completion", host + "sample.Notes"},
 	}

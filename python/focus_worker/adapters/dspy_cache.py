@@ -17,22 +17,22 @@ DSPY_CACHE = "dspy.clients.cache"
 
 
 def switch_off_caches() -> None:
-    """Switches them off in this process, also in a framework that is imported later."""
+    """Switches off DSPy's cache of replies in this process, also if DSPy is imported later."""
     if DSPY_CACHE in sys.modules:
-        empty(sys.modules[DSPY_CACHE])
+        disable_cache(sys.modules[DSPY_CACHE])
     elif not any(isinstance(finder, CacheFinder) for finder in sys.meta_path):
         sys.meta_path.insert(0, CacheFinder())
 
 
-def empty(module: ModuleType) -> None:
-    """Changes the class, so that a later `dspy.configure_cache` makes no cache that works."""
+def disable_cache(module: ModuleType) -> None:
+    """Makes DSPy's class Cache store and find nothing, so that a later `dspy.configure_cache` has no effect."""
     cache = getattr(module, "Cache", None)
     if cache is not None:
         cache.get = cache.put = lambda *args, **keywords: None
 
 
 class CacheFinder:
-    """Calls `empty` when the module has been imported."""
+    """Disables DSPy's cache as soon as its module has been imported."""
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         spec = PathFinder.find_spec(name, path) if name == DSPY_CACHE else None
@@ -41,9 +41,9 @@ class CacheFinder:
         loader: Any = spec.loader
         execute = loader.exec_module
 
-        def execute_and_empty(module: ModuleType) -> None:
+        def execute_and_disable_cache(module: ModuleType) -> None:
             execute(module)
-            empty(module)
+            disable_cache(module)
 
-        loader.exec_module = execute_and_empty
+        loader.exec_module = execute_and_disable_cache
         return spec

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import base64
 import io
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..runtime.blame import JobError
 from ..runtime.calls import Unsupported
 from .pictures import EXIF_ORIENTATION
 
-# These are a data URL, and the first bytes of PNG, JPEG, GIF and WebP in base64.
+if TYPE_CHECKING:
+    from ..runtime.frames import Frame
+
+# A picture in a text starts as a data URL, or with the first bytes of PNG, JPEG, GIF or WebP in base64.
 STARTS = ("data:image", "iVBORw0KGg", "/9j/4", "/9j/2", "R0lGOD", "UklGR")
 SHORTEST = 32  # a shorter text only begins like a picture
 
@@ -32,13 +35,13 @@ def open_picture(text: str) -> Any:
     return image if image.mode == "RGB" else image.convert("RGB")
 
 
-def task_pictures(frame: dict[str, Any]) -> list[Any]:
+def task_pictures(frame: Frame) -> list[Any]:
     """Returns the pictures in the messages of a task, in order."""
     parts = frame.get("parts") or {}
     return [
         open_picture(part["image_url"]["url"])
         for index in sorted(parts, key=int)
-        for part in parts[index]
+        for part in parts[index] or ()
         if "image_url" in part
     ]
 
@@ -57,17 +60,21 @@ def with_images(name: str, value: Any, *, texts: bool) -> Any:
     try:
         return column_image(file_of(text))
     except (OSError, ValueError, SyntaxError) as error:
-        # Any other exception would be the user's, which `on_error: zero` scores.
+        # Any other exception would count as an error of the user's code, which `on_error: zero` turns into a score.
         raise Unsupported(f"the image in the column {name} cannot be read: {error}. Correct the row") from None
 
 
-def has_images(value: Any, *, texts: bool) -> bool:
+def has_images(value: object, *, texts: bool) -> bool:
     """Says whether with_images changes a value."""
     if isinstance(value, (list, tuple)):
         return any(has_images(item, texts=texts) for item in value)
-    is_struct = isinstance(value, dict) and value.keys() <= {"bytes", "path"}
-    text = value.get("bytes") if is_struct else value
-    return (is_struct or texts) and isinstance(text, str) and len(text) >= SHORTEST and text.startswith(STARTS)
+    if isinstance(value, dict):
+        return value.keys() <= {"bytes", "path"} and is_picture_text(value.get("bytes"))
+    return texts and is_picture_text(value)
+
+
+def is_picture_text(text: object) -> bool:
+    return isinstance(text, str) and len(text) >= SHORTEST and text.startswith(STARTS)
 
 
 def column_image(file: bytes) -> Any:

@@ -1,11 +1,19 @@
-"""Reads what a user has declared of a function, through the wrappers around it."""
+"""Collects the warnings about what a user's code leaves undeclared, and reads the keywords that a function has bound."""
 
 from __future__ import annotations
 
 import functools
-from typing import Any
+from typing import TYPE_CHECKING, TypedDict
 
 from .hints import layers_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    class NewGuesses(TypedDict, total=False):
+        """The part of an answer that has warnings."""
+
+        guesses: Sequence[str] | None
 
 
 class Guesses:
@@ -19,13 +27,13 @@ class Guesses:
         if text and text not in self.texts:
             self.texts.append(text)
 
-    def news(self) -> dict[str, list[str]]:
-        """Returns the part of an answer that has the new warnings."""
+    def news(self) -> NewGuesses:
+        """Returns the warnings that have not been sent yet, and counts them as sent."""
         new = self.texts[self.sent :]
         self.sent = len(self.texts)
         return {"guesses": new} if new else {}
 
 
-def bound_keywords(function: Any) -> set[str]:
+def bound_keywords(function: object) -> set[str]:
     """Returns the keywords that functools.partial has bound. No column takes their place."""
     return {name for one in layers_of(function) if isinstance(one, functools.partial) for name in one.keywords}

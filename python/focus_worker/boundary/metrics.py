@@ -5,15 +5,21 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 from itertools import islice
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-# These limits are also those of internal/scoring/metrics.go.
+if TYPE_CHECKING:
+    from ..runtime.messages import StepAnswer
+
+# internal/scoring/metrics.go has the same limits.
 MAX_METRICS = 128
 MAX_DEPTH = 4
 
 
-def metrics_of(*infos: object) -> dict[str, object]:
-    """Returns the numbers of some dicts as the wire has them. Of equal names, the last counts."""
+def metrics_of(*infos: object) -> StepAnswer:
+    """Returns the numbers in some dicts as the `metrics` of an answer.
+
+    A later dict replaces a number with the same name.
+    """
     found: dict[str, float] = {}
     for info in infos:
         if info is not None and isinstance(info, (dict, Mapping)) and info:
@@ -21,7 +27,7 @@ def metrics_of(*infos: object) -> dict[str, object]:
     return {"metrics": found} if found else {}
 
 
-def numbers_in(info: Mapping[Any, Any], prefix: str, depth: int) -> Iterator[tuple[str, float]]:
+def numbers_in(info: Mapping[object, object], prefix: str, depth: int) -> Iterator[tuple[str, float]]:
     """Yields each finite number with its name. {"a": {"b": True}} has the number 1 with the name a.b."""
     for key, value in info.items():
         name = f"{prefix}{key}"

@@ -11,14 +11,17 @@ import os
 import re
 import sys
 from collections.abc import Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..runtime import clock
 from ..runtime.calls import Call
 
+if TYPE_CHECKING:
+    from PIL.Image import Image
+
 Part = dict[str, str]
 
-# These are the limits and the formats of internal/picture. focus checks each picture again.
+# The Go package internal/picture has the same limits and formats. focus checks each picture again.
 MAX_BYTES = 32 << 20
 MAX_PIXELS = 50_000_000
 MAGIC = re.compile(
@@ -26,7 +29,7 @@ MAGIC = re.compile(
     re.DOTALL,
 )
 
-MAX_DEPTH = 8  # of lists and dicts; a list can contain itself
+MAX_DEPTH = 8  # the search in lists and dicts stops at this depth, because a list can contain itself
 TEXT_BLOCKS = ("text", "input_text", "output_text")
 PICTURE_BLOCKS = ("image", "image_url", "input_image", "image_pil")
 MEDIA_BLOCKS = ("audio", "audio_url", "input_audio", "video", "video_url")
@@ -56,11 +59,11 @@ def is_block(value: object, kinds: tuple[str, ...]) -> bool:
     return isinstance(value, dict) and isinstance(value.get("type"), str) and value["type"] in kinds
 
 
-def is_picture_block(value: Any) -> bool:
+def is_picture_block(value: object) -> bool:
     """Tells a part of a message from a record about a picture, such as {"type": "image", "path": "a.png", "size": 9}."""
-    return is_block(value, PICTURE_BLOCKS) and all(
-        item is None or key in SOURCES or key in OPTIONS for key, item in value.items()
-    )
+    if not isinstance(value, dict) or not is_block(value, PICTURE_BLOCKS):
+        return False
+    return all(item is None or key in SOURCES or key in OPTIONS for key, item in value.items())
 
 
 def has_picture(content: object) -> bool:
@@ -71,7 +74,10 @@ def has_picture(content: object) -> bool:
 
 
 def holds_picture(value: object, depth: int) -> bool:
-    """Looks only for the picture itself. Deep in the answer of a web API, {"type": "image", "url": …} is text."""
+    """Says whether a value holds the data of a picture.
+
+    An address does not count: deep in the answer of a web API, {"type": "image", "url": …} is text.
+    """
     if isinstance(value, (str, int, float)) or depth == 0:
         return False
     if isinstance(value, dict):
@@ -103,7 +109,7 @@ def parts_of(value: Any, depth: int = MAX_DEPTH) -> Iterator[Part]:
                 yield {"text": str(item)}
 
 
-def picture_part(source: Any) -> Part:
+def picture_part(source: object) -> Part:
     """Returns the part for a picture. It raises nothing: an exception would count as the answer to the model's action."""
     began = clock.now()
     try:
@@ -115,11 +121,14 @@ def picture_part(source: Any) -> Part:
     except Exception as error:  # noqa: BLE001 - Pillow has no common type, for example for a closed file
         return {"error": f"Pillow cannot write it: {type(error).__name__}: {error}"}
     finally:
-        Call.busy += clock.now() - began  # the async calls of other sessions get this time back
+        Call.busy += clock.now() - began  # this time does not count against the limits of other sessions
 
 
-def read_source(source: Any, key: str = "") -> Part:
-    """Reads an image, bytes, a path, a data URL, or a dict with one of them. key is the one that the source stood under."""
+def read_source(source: object, key: str = "") -> Part:
+    """Reads an image, bytes, a path, a data URL, or a dict with one of them.
+
+    key is the dict key under which the source was found.
+    """
     if isinstance(source, dict):
         for name in SOURCES:
             if source.get(name) is not None:
@@ -149,7 +158,7 @@ def file_part(data: bytes) -> Part:
     return {"data": base64.b64encode(data).decode()}
 
 
-def image_part(image: Any) -> Part:
+def image_part(image: Image) -> Part:
     width, height = image.size
     if not 0 < width * height <= MAX_PIXELS:
         return {"error": f"it has {width}×{height} pixels, and must have from 1 to {MAX_PIXELS}", "of": "size"}
@@ -163,7 +172,7 @@ def image_part(image: Any) -> Part:
     return file_part(file.getvalue())
 
 
-def in_png_mode(image: Any) -> Any:
+def in_png_mode(image: Image) -> Image:
     """Returns the image in a mode that PNG has. focus puts what is transparent on white."""
     if image.mode in ("1", "L", "LA", "P", "RGB", "RGBA", "I;16", "I;16B"):
         return image

@@ -15,14 +15,17 @@ from . import hints
 
 PACKAGE = "focus_rollouts"
 MODULES: dict[str, types.ModuleType] = {}  # by their names in the package
-OFFERED: list[Sent] = []  # at most one
+OFFERED: list[SentModules] = []  # it has at most one item
 
 
 def offer(texts: dict[str, str]) -> None:
-    """Makes the modules importable. They run only once something asks for the package."""
+    """Makes the modules of focus_rollouts importable from their sources.
+
+    They run only once something asks for the package.
+    """
     if OFFERED or not texts:
         return
-    OFFERED.append(Sent(texts))
+    OFFERED.append(SentModules(texts))
     sys.meta_path.insert(0, OFFERED[0])
     sys.meta_path.append(StandIn())  # last, so that an installed package is found first
 
@@ -40,7 +43,7 @@ def provide() -> None:
 
 
 def top_level_names() -> dict[str, object]:
-    """Returns what the package's own __init__.py imports from these modules."""
+    """Returns what the package's own __init__.py imports from the modules that focus has sent."""
     return {
         alias.asname or alias.name: getattr(MODULES[node.module], alias.name)
         for node in ast.parse(OFFERED[0].texts.get(PACKAGE, "")).body
@@ -49,8 +52,8 @@ def top_level_names() -> dict[str, object]:
     }
 
 
-class Sent:
-    """Finds and loads the texts. That of a package has a name which ends with `.__init__`."""
+class SentModules:
+    """Imports the modules of focus_rollouts whose sources focus has sent. The name of a package ends with `.__init__`."""
 
     def __init__(self, texts: dict[str, str]) -> None:
         self.texts = {name.removesuffix(".__init__"): text for name, text in texts.items()}
@@ -68,11 +71,11 @@ class Sent:
 
     def installed(self) -> ModuleSpec | None:
         """Returns the package that another finder has, if there is one."""
-        others = (finder for finder in sys.meta_path if not isinstance(finder, (Sent, StandIn)))
+        others = (finder for finder in sys.meta_path if not isinstance(finder, (SentModules, StandIn)))
         specs = (finder.find_spec(PACKAGE, None) for finder in others if hasattr(finder, "find_spec"))
         spec = next((spec for spec in specs if spec), None)
         if spec and spec.loader:
-            loader: Any = Deferred(spec)
+            loader: Any = DeferredLoader(spec)
             spec.loader = loader
         return spec
 
@@ -84,7 +87,7 @@ class Sent:
         exec(code, vars(module))  # noqa: S102 (the text is part of the program)
 
 
-class Deferred:
+class DeferredLoader:
     """Loads an installed package only when a name is missing, because it imports pyarrow into each worker."""
 
     def __init__(self, spec: ModuleSpec) -> None:
@@ -111,7 +114,7 @@ class Deferred:
 
 
 class StandIn:
-    """Finds and loads a package that has only those modules."""
+    """Provides a package focus_rollouts with only the modules that focus has sent, if the real package is not installed."""
 
     is_loaded = False
 

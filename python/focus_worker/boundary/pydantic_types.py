@@ -19,9 +19,9 @@ class BadArgument(Exception):
 
 
 class Adapter:
-    """Stands for the type of one parameter. It needs pydantic 2."""
+    """Has the schema of one parameter, and converts its values to their type. It needs pydantic 2."""
 
-    def __init__(self, name: str, hint: Any) -> None:
+    def __init__(self, name: str, hint: object) -> None:
         from pydantic import TypeAdapter
 
         self.name = name
@@ -52,9 +52,12 @@ def with_other_keys(made: object, given: object) -> object:
 
 
 @contextmanager
-def readable_typed_dicts(hint: Any) -> Iterator[None]:
-    """Before Python 3.12, pydantic refuses typing.TypedDict. Each one gets a twin from typing_extensions meanwhile."""
-    refused = [
+def readable_typed_dicts(hint: object) -> Iterator[None]:
+    """Lets pydantic read the TypedDicts of a hint.
+
+    Before Python 3.12, it accepts only the TypedDict of typing_extensions.
+    """
+    refused: list[Any] = [
         kind
         for kind in classes_in(hint)
         if sys.version_info < (3, 12) and is_typed_dict(kind) and type(kind).__module__ == "typing"
@@ -70,6 +73,7 @@ def readable_typed_dicts(hint: Any) -> Iterator[None]:
 
 
 def twin_of(kind: Any) -> Any:
+    """Returns a TypedDict of typing_extensions with the same fields as one of typing."""
     import typing_extensions
 
     extensions: Any = typing_extensions
@@ -82,7 +86,7 @@ def twin_of(kind: Any) -> Any:
     return twin
 
 
-def flattened(schema: Any, definitions: Schema) -> Any:
+def flattened(schema: object, definitions: Schema) -> Any:
     """Returns a schema without references and titles. Many chat templates would show a reference as an empty type."""
     if isinstance(schema, list):
         return [flattened(one, definitions) for one in schema]
@@ -106,7 +110,7 @@ def flattened(schema: Any, definitions: Schema) -> Any:
 
 
 def union(options: list[Schema]) -> Schema:
-    """Writes an optional value with `nullable`, as tools.py does."""
+    """Returns the schema for a union. An option null becomes `nullable`, as in tools.py."""
     others = [one for one in options if one != {"type": "null"}]
     schema = others[0] if len(others) == 1 else {"anyOf": others}
     return schema if others == options else {**schema, "nullable": True}

@@ -1,4 +1,6 @@
-"""Turns what a reward returned into a number."""
+"""Turns the results and the errors of the user's code into the scores and errors that focus reads."""
+
+from __future__ import annotations
 
 import inspect
 import json
@@ -6,12 +8,16 @@ import math
 import os
 import sys
 import traceback
-from typing import Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from ..runtime.blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
 from ..runtime.calls import FRAME, Limit, Unsupported
 from ..runtime.files import FOLDERS, short
 from .metrics import MAX_DEPTH, metrics_of
+
+if TYPE_CHECKING:
+    from ..runtime.messages import Score, StepAnswer, WorkerError
+
 
 HERE = os.path.dirname(sys._getframe().f_code.co_filename)
 LONGEST_TEXT = 10_000  # characters of an error or of an extra value of a reward
@@ -29,7 +35,7 @@ class NoScore(Exception):
         self.line = f"{short(code.co_filename)}:{code.co_firstlineno}" if code else ""
 
 
-def as_list(function: object, result: object, count: int) -> "list[object]":
+def as_list(function: object, result: object, count: int) -> list[object]:
     """Returns the results of a batch function as a list with one value for each sample."""
     if isinstance(result, dict):
         result = result.get("rewards", result.get("scores", result))
@@ -56,8 +62,8 @@ def split_result(function: object, value: object, key: object) -> tuple[object, 
     return value, {}
 
 
-def split_agents(function: object, value: object) -> tuple[object, dict[str, object]]:
-    """Returns the result for a program's rollout without the scores of its agents, and those as the wire has them."""
+def split_agents(function: object, value: object) -> tuple[object, Score]:
+    """Splits the result for a program's rollout into the result without the key `agents`, and the scores of the agents."""
     if not isinstance(value, dict) or not isinstance(value.get("agents"), dict):
         return value, {}
     scores = {
@@ -67,7 +73,8 @@ def split_agents(function: object, value: object) -> tuple[object, dict[str, obj
     return rest if rest.keys() & {"score", "reward"} else {**rest, "score": None}, {"agents": scores}
 
 
-def as_number(function: object, value: Any) -> "float | None":
+def as_number(function: object, value: Any) -> float | None:
+    """Returns a score as a float, or None. It raises NoScore for anything but a finite number."""
     if value is None:
         return None
     try:
@@ -81,20 +88,29 @@ def as_number(function: object, value: Any) -> "float | None":
     return number
 
 
-def as_score(function: object, key: str, result: object, info: object = None) -> dict[str, object]:
-    """Returns the score of an environment under a key, the turn that it blames, and its metrics. result can be a dict with all."""
+def as_score(function: object, key: Literal["reward", "outcome"], result: object, info: object = None) -> StepAnswer:
+    """Returns an environment's score under a key, with its metrics and its `mistake_turn`.
+
+    result is a number, or a dict with all three.
+    """
+    answer: StepAnswer = {}
     if type(result) is float and (info is None or type(info) is dict and not info):  # most steps
-        return {key: as_number(function, result)}
+        answer[key] = as_number(function, result)
+        return answer
     score, rest = split_result(function, result, "score") if isinstance(result, dict) else (result, {})
-    answer: dict[str, object] = {key: as_number(function, score), **metrics_of(info, rest)}
+    answer[key] = as_number(function, score)
+    answer.update(metrics_of(info, rest))
     for keys in (rest, info):
         if isinstance(keys, dict) and keys.get("mistake_turn") is not None:
             return {**answer, "mistake_turn": as_json(keys["mistake_turn"])}
     return answer
 
 
-def split_mistake(result: object) -> tuple[object, dict[str, object]]:
-    """Returns what the model reads of a tool's result, and the turn that it blames. A text is never parsed: the model can write it."""
+def split_mistake(result: object) -> tuple[object, StepAnswer]:
+    """Splits a tool's result into what the model reads and its `mistake_turn`.
+
+    A text is never parsed, because the model can write it.
+    """
     if not isinstance(result, dict) or "mistake_turn" not in result:
         return result, {}
     rest = {key: value for key, value in result.items() if key != "mistake_turn"}
@@ -102,8 +118,8 @@ def split_mistake(result: object) -> tuple[object, dict[str, object]]:
     return shown, mistake_of(result["mistake_turn"])
 
 
-def mistake_of(turn: object) -> dict[str, object]:
-    """Returns the turn that a tool blames as the wire has it. False names none, as in `wrong and "this"`."""
+def mistake_of(turn: object) -> StepAnswer:
+    """Returns the part of an answer for a tool's `mistake_turn`. None and False name no turn, as in `wrong and "this"`."""
     turn = as_json(turn)
     return {} if turn is None or turn is False else {"mistake_turn": turn}
 
@@ -120,8 +136,8 @@ def as_json(value: object, depth: int = MAX_DEPTH) -> object:
     return text_of(value)
 
 
-def describe(error: BaseException) -> dict[str, object]:
-    """Returns the error as the wire has it. Its trace starts at the first line of the user."""
+def describe(error: BaseException) -> WorkerError:
+    """Describes an error for focus. The trace starts at the first line of the user's code."""
     report = traceback.TracebackException.from_exception(error)
     stack = report.stack
     while stack and (stack[0].filename.startswith(HERE) or "importlib" in stack[0].filename):
@@ -133,7 +149,7 @@ def describe(error: BaseException) -> dict[str, object]:
     line = f"{short(own[-1].filename)}:{own[-1].lineno}" if own else ""
     if isinstance(error, NoScore):
         line = error.line
-    # Otherwise it is a text of the model.
+    # A SyntaxError without a real file comes from running a text of the model, so its line says nothing.
     if isinstance(error, SyntaxError) and error.filename and os.path.isfile(error.filename):
         line = f"{short(error.filename)}:{error.lineno}"
     frame = FRAME.get()
@@ -150,6 +166,7 @@ def describe(error: BaseException) -> dict[str, object]:
 
 
 def text_of(value: object) -> str:
+    """Returns str(value), cut to LONGEST_TEXT. It raises no exception of the user's code."""
     try:
         text = str(value)
     except Exception:  # noqa: BLE001 (a value of the user can raise anything)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
-Sample = dict[str, Any]  # as wire.md describes it
+if TYPE_CHECKING:
+    from ..runtime.messages import Message, Sample
+
 Named = dict[str, object]  # values by their names, such as the keyword arguments of a call
 
 # A reward gets its completion in one of these two forms.
@@ -12,16 +15,23 @@ TEXT, MESSAGES = "text", "messages"
 
 
 def text_as(kind: str, sample: Sample) -> str:
-    """Returns the text that the job has chosen, or else the "answer", the "text" or the "rendered" text."""
+    """Returns the text that the key reward.text has chosen. Without that key, kind decides.
+
+    "answer" is the last reply without its reasoning, "text" is all that follows the prompt, and "rendered" has the
+    special tokens too.
+    """
     if kind == "text" or "chosen" in sample:
         return str(sample["text"])
     return last_answer(sample["completion"]) if kind == "answer" else rendered(sample)[1]
 
 
-def messages_of(sample: Sample, *, parsed: bool) -> list[Named]:
-    """Returns the messages after the prompt. A single reply that is not parsed has all its text, also the reasoning, as in TRL."""
+def messages_of(sample: Sample, *, parsed: bool) -> list[Mapping[str, object]]:
+    """Returns the messages after the prompt.
+
+    Unless parsed is set, a single reply keeps its reasoning in `content`, as in TRL.
+    """
     messages = sample["completion"]
-    # In one group, a rollout that answers at once must not have tags of its reasoning in `content` while the others do not.
+    # If a task can have several turns, a rollout with one reply must look like the longer rollouts of its group.
     parsed = parsed or bool(sample.get("multi_turn"))
     if "chosen" in sample or len(messages) == 1 and not messages[0].get("tool_calls") and not parsed:
         return [{"role": "assistant", "content": sample["text"]}]
@@ -33,7 +43,7 @@ def has_messages(row: Named) -> bool:
     return any(isinstance(v, (list, tuple)) and v and isinstance(v[0], dict) and "role" in v[0] for v in row.values())
 
 
-def as_openai(message: Named) -> Named:
+def as_openai(message: Message) -> Mapping[str, object]:
     """Returns the message with its tool calls in the form that chat templates and users know."""
     calls = [
         {"id": c.get("id", ""), "type": "function", "function": {"name": c["name"], "arguments": c["arguments"]}}
@@ -42,18 +52,18 @@ def as_openai(message: Named) -> Named:
     return {**message, "tool_calls": calls} if calls else message
 
 
-def last_answer(messages: list[Any]) -> str:
+def last_answer(messages: Sequence[Mapping[str, object]]) -> str:
     """Returns the last message of the model, without its reasoning."""
-    return next((m.get("content") or "" for m in reversed(messages) if m["role"] == "assistant"), "")
+    return next((str(m.get("content") or "") for m in reversed(messages) if m["role"] == "assistant"), "")
 
 
 def prompt_text(sample: Sample) -> str:
-    """Returns the text that the row asks, without the system message of the job; or all messages of the row."""
+    """Returns the prompt as a text: all messages if the row has messages, and otherwise only the row's question."""
     messages = sample["prompt"] if has_messages(sample["row"]) else sample["prompt"][-1:]
     return "\n".join(m.get("content") or "" for m in messages)
 
 
 def rendered(sample: Sample) -> tuple[str, str]:
-    """Returns the prompt and what follows as the model has them, with the chat template and special tokens."""
+    """Returns the prompt and the rest of the rollout as two texts, with the chat template and the special tokens."""
     prompt, text = sample.get("rendered") or (prompt_text(sample), sample["text"])
     return prompt, sample.get("chosen", text)

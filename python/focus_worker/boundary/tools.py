@@ -1,4 +1,4 @@
-"""Describes methods to the model."""
+"""Makes the JSON schema of a tool from its signature, its type hints and its docstring."""
 
 import inspect
 import re

@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 import inspect
 from collections.abc import Awaitable, Callable, Collection
-from typing import Any
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from ..runtime.behaviors import Legacy
 from ..runtime.calls import FRAME, Unsupported
@@ -15,9 +15,27 @@ from .records import classes_in, is_enum, is_typed_dict
 from .tools import parameter_hints, tool_schema
 from .values import native
 
+if TYPE_CHECKING:
+    from ..runtime.messages import ToolSchema
+
+
+class JsonUse(NamedTuple):
+    """A sign that the code of a tool may use a typed parameter as plain JSON."""
+
+    code: str  # the expression that does so; "" if the code shows neither a use as JSON nor a use as the type
+    fits_schema: bool  # False if the code may expect the name of an enum's member, where the schema has its value
+
+
+class JsonUseFinder(Protocol):
+    """Reads the body of a tool, and returns None if its parameter `name` needs the type. legacy.tools implements it."""
+
+    def __call__(
+        self, tool: object, owner: type, name: str, hint: object, *, rows_are_json: bool
+    ) -> JsonUse | None: ...
+
 
 class Choice:
-    """Stands for an enum of texts, which needs no pydantic."""
+    """Has the schema of a parameter that is an enum of texts, and converts its values. It needs no pydantic."""
 
     def __init__(self, name: str, kind: type[enum.Enum]) -> None:
         self.name = name
@@ -33,16 +51,28 @@ class Choice:
 class TypedTool:
     """A function that the model can call, with its schema. The model does not fill the parameters that are hidden."""
 
-    def __init__(self, name: str, function: Any, owner: type = object, hidden: Collection[str] = ()) -> None:
+    def __init__(
+        self,
+        name: str,
+        function: Callable[..., object],
+        owner: type = object,
+        hidden: Collection[str] = (),
+        *,
+        json_use: JsonUseFinder,
+    ) -> None:
+        """owner is the class that has the function as a method."""
+        self.json_use = json_use
         self.method = function
         self.hidden = hidden
-        self.schema: Schema = tool_schema(name, function, hidden)
+        described: Schema = tool_schema(name, function, hidden)
+        self.parameters: Schema = described["parameters"]
+        self.schema: ToolSchema = {"name": name, "description": described["description"], "parameters": self.parameters}
         self.converters: dict[str, Callable[[object], object]] = {}
         hints = {} if Legacy.untyped_tool_arguments else parameter_hints(function)
         self.typed = [parameter for parameter in hints if parameter not in hidden and classes_in(hints[parameter])]
         for parameter, hint in hints.items():
             if parameter in self.typed:
-                self.add(function, owner, parameter, hint)
+                self.add_parameter(function, owner, parameter, hint)
             elif parameter not in hidden and UNREAD in options_of(hint):
                 why = f"focus cannot read {written_hints(function)[parameter]!r}"
                 self.warn(parameter, f"because {why}. Import or define its names at the top level of the module")
@@ -68,7 +98,10 @@ class TypedTool:
         return later(typed) if inspect.isawaitable(typed) else run(method, **typed)
 
     def check(self, method: object, arguments: dict[str, object]) -> None:
-        """Refuses the names that Python would refuse. An object can have replaced its method."""
+        """Raises BadArgument if the method cannot take these arguments.
+
+        It reads the method itself, because an object can replace it.
+        """
         function = getattr(method, "__func__", method)
         try:
             if function is not self.last_function:
@@ -80,20 +113,19 @@ class TypedTool:
         except TypeError as error:
             raise BadArgument(str(error)) from None
 
-    def add(self, function: Any, owner: type, name: str, hint: Any) -> None:
-        from ..legacy.json_uses import json_use  # most jobs have no such parameter
-
+    def add_parameter(self, function: object, owner: type, name: str, hint: object) -> None:
+        """Gives a typed parameter its schema, and its converter unless the tool is to get plain JSON."""
         adapter = self.adapter_of(name, hint)
         if not adapter:
             return
         declared = native(getattr(function, "typed_arguments", getattr(owner, "typed_arguments", None)))
         if declared is not None and not isinstance(declared, bool):
             raise Unsupported(f"typed_arguments of {self.schema['name']} is {declared!r}; it must be True or False")
-        # JSON is a TypedDict already. A check would refuse or change values that the tool has accepted.
+        # A TypedDict needs no conversion from JSON. A check would refuse or change values that the tool has accepted.
         kinds = [kind.__name__ for kind in classes_in(hint) if not is_typed_dict(kind)]
         use = None
         if kinds and not declared:
-            use = json_use(function, owner, name, hint, rows_are_json=not FRAME.get().get("object"))
+            use = self.json_use(function, owner, name, hint, rows_are_json=not FRAME.get().get("object"))
         if declared or declared is None and kinds and not use:
             self.converters[name] = adapter.convert
         elif declared is None and use:
@@ -101,11 +133,11 @@ class TypedTool:
             advice = f"For {kinds[0]}, give the tool or its class the attribute `typed_arguments = True`"
             self.warn(name, f"{why}. {advice}. To keep JSON, set it to False")
         if not use or use.fits_schema:
-            properties = self.schema["parameters"]["properties"]
+            properties = self.parameters["properties"]
             about = properties[name].get("description")
             properties[name] = {**adapter.schema, "description": about} if about else adapter.schema
 
-    def adapter_of(self, name: str, hint: Any) -> Choice | Adapter | None:
+    def adapter_of(self, name: str, hint: object) -> Choice | Adapter | None:
         if is_enum(hint) and {type(member.value) for member in hint} == {str}:
             return Choice(name, hint)
         try:
@@ -121,7 +153,7 @@ class TypedTool:
         text = f"the parameter {name} of the tool {self.schema['name']} gets plain JSON, {why}"
         FRAME.get().setdefault("untyped", []).append(text)
 
-    def convert(self, arguments: dict[str, Any]) -> dict[str, Any]:
+    def convert(self, arguments: dict[str, object]) -> dict[str, Any]:
         """Returns the arguments with their types, or raises BadArgument. It runs the validators of the user."""
         typed = {name: convert(arguments[name]) for name, convert in self.converters.items() if name in arguments}
         for name, field in self.fields.items():
@@ -133,8 +165,8 @@ class TypedTool:
         return {**arguments, **typed}
 
 
-def fields_of(function: Any) -> dict[str, Any]:
-    """Returns the defaults that are a `Field` of pydantic 2. A call that leaves one out would get that object."""
+def fields_of(function: object) -> dict[str, Any]:
+    """Returns the defaults that are a `Field` of pydantic 2. Python would pass the Field itself for a missing argument."""
     defaults = {name: one.default for name, one in signature_of(function).parameters.items()}
     return {
         name: one for name, one in defaults.items() if type(one).__name__ == "FieldInfo" and hasattr(one, "is_required")

@@ -1,4 +1,4 @@
-"""Takes the flags and numbers of users' code, and carries its state from one call to the next."""
+"""Converts the flags and numbers of the user's code to Python's own, and stores its state from one call to the next."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def native(value: Any) -> Any:
     return value.item() if hasattr(type(value), "item") and getattr(value, "ndim", None) == 0 else value
 
 
-def plain(value: Any) -> Any:
+def plain(value: object) -> Any:
     """Turns arrays and numbers of NumPy and torch, tuples and generators into lists and numbers."""
     if hasattr(value, "tolist"):
         return value.tolist()
@@ -49,19 +49,19 @@ class StoredState:
         if type(value) in SCALARS:
             return value
         if isinstance(value, dict):
-            self.note(value, dict)
+            self.note_change(value, dict)
             return {self.as_key(key): self.as_json(inner) for key, inner in value.items()}
         # As a list, the position (1, 2) would equal no position in the next call.
         if isinstance(value, tuple) and not Legacy.tuples_as_lists:
-            self.note(value, tuple)
+            self.note_change(value, tuple)
             return {TUPLE: list(map(self.as_json, value))}
         if isinstance(value, (list, tuple)):
-            self.note(value, list)
+            self.note_change(value, list)
             return list(map(self.as_json, value))
         value = native(value)
         for kind in (bool, int, float, str):
             if isinstance(value, kind):
-                self.note(value, kind)
+                self.note_change(value, kind)
                 break
         return value
 
@@ -73,7 +73,8 @@ class StoredState:
             raise ValueError(f"focus itself uses the key {key!r}: choose another one")
         return self.as_json(key)
 
-    def note(self, value: object, becomes: type) -> None:
+    def note_change(self, value: object, becomes: type) -> None:
+        """Adds a warning if the next call gets a value as another type than it has."""
         kind = type(value)
         # The result of c.ask is meant to be kept as a text.
         if kind is not becomes and not kind.__module__.startswith("focus_rollouts."):

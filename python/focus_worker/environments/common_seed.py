@@ -3,27 +3,30 @@
 from __future__ import annotations
 
 import random
-from typing import Any
 
+from ..adapters.environments.base import Environment
 from ..runtime.calls import Randomness, numpy_random
 from ..runtime.objects import GIVEN
 from .shared import Globals
 
 WORDS = 624  # a generator makes its numbers in blocks of this size
-BLOCKS = 64  # that are searched
+BLOCKS = 64  # so many blocks after the seed are compared with a generator's state
 
 
 class SeedWatch:
-    """Is made before a session is opened."""
+    """Finds out whether an environment draws from a global random generator. It must be made before a session opens."""
 
-    def __init__(self, environment: Any) -> None:
+    def __init__(self, environment: Environment) -> None:
         self.environment = environment
-        # The variables of a caller also change for other reasons.
+        # In the caller's process, global variables also change for other reasons, so they are not watched there.
         needs_own = environment.tasks == "seeds" and not environment.watch and not GIVEN
         self.globals = Globals(environment.kind) if needs_own and environment.convention == "gymnasium" else None
 
-    def doubtful_generator(self, randomness: Randomness) -> str:
-        """Returns the module that `reset` has drawn from, unless it may have just made up its task."""
+    def shared_generator(self, randomness: Randomness) -> str:
+        """Returns the module whose random numbers `reset` has used.
+
+        It is "" if they may only have made the task from its seed.
+        """
         drawn = generator_used(randomness)
         return drawn if drawn and (self.environment.tasks == "rows" or self.has_outside_state()) else ""
 
@@ -34,7 +37,10 @@ class SeedWatch:
 
 
 def generator_used(randomness: Randomness) -> str:
-    """Returns the module that has given numbers of focus's seed. Code that sets a seed itself knows what it gets."""
+    """Returns "random" or "numpy.random" if code has drawn from focus's seed there.
+
+    It is "" if the code has set its own seed.
+    """
     if randomness.python is not None:
         own = random.Random(randomness.seed)
         for _ in range(BLOCKS):

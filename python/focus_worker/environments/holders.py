@@ -1,4 +1,4 @@
-"""Says what modules and objects hold where no attribute shows it."""
+"""Finds the values that objects and caches hold outside of their attributes, and the modules that are the user's."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import os
 import types
 from typing import Any
 
-CACHE = type(functools.cache(len))
 from .. import PACKAGE
 
+CACHE = type(functools.cache(len))
 STANDARD = os.path.dirname(os.__file__) + os.sep
-# These lead into the interpreter.
+# Objects of these types refer to the whole interpreter, so the search does not enter them.
 OPAQUE = (
     types.ModuleType,
     types.FrameType,
@@ -36,7 +36,7 @@ def is_source(name: str, module: object) -> bool:
     )
 
 
-def hidden_parts(value: Any) -> list[Any]:
+def hidden_parts(value: object) -> list[Any]:
     """Returns what an object holds beside its __dict__: its slots, the object of a method, the arguments of a partial."""
     if issubclass(type(value), OPAQUE):
         return []
@@ -44,7 +44,7 @@ def hidden_parts(value: Any) -> list[Any]:
     return [part for part in gc.get_referents(value) if part is not space and not issubclass(type(part), type)]
 
 
-def cached_state(cache: Any) -> list[Any]:
+def cached_state(cache: functools._lru_cache_wrapper[object]) -> list[Any]:
     """Returns the results in a functools cache that a caller could change."""
     parts = gc.get_referents(cache)
     at = max(i for i, part in enumerate(parts) if type(part) is dict and part is not vars(cache))
@@ -56,7 +56,7 @@ def cached_state(cache: Any) -> list[Any]:
 
 
 def can_change(value: Any) -> bool:
-    """Says whether a value can hold state. One with a hash of its content must not change."""
+    """Says whether a value can hold state. A value that is hashed by its content counts as immutable."""
     if issubclass(type(value), tuple):
         return any(map(can_change, value))
     hashing: object = type(value).__hash__

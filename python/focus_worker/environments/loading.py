@@ -3,40 +3,56 @@
 from __future__ import annotations
 
 import functools
+import importlib
 from contextlib import suppress
-from typing import Any
+from types import ModuleType
+from typing import TYPE_CHECKING, Any
 
-from ..adapters.environments.arena_games import named_game
-from ..adapters.environments.base import Environment, Trl, WithTools, packages_of, sample
+from .. import PACKAGE
+from ..adapters.environments.base import Environment, packages_of, sample
 from ..adapters.environments.games import GAME, gem_bases, role_of_step
-from ..adapters.environments.gymnasium import Gymnasium
-from ..adapters.environments.packages import ReasoningGym, SkyRL, TextArena, Verifiers
+from ..adapters.environments.tools import WithTools
 from ..runtime.behaviors import Legacy
 from ..runtime.calls import Call, Limit, Unsupported
 from ..runtime.files import import_module, locate, read_tree, short
-from .object_environments import complete, parts_of_object
+from .object_environments import finish_object, parts_of_object
 
-KINDS = {
-    "reasoning_gym": ReasoningGym,
-    "textarena": TextArena,
-    "gymnasium": Gymnasium,
-    "skyrl_gym": SkyRL,
-    "verifiers": Verifiers,
-    "trl": Trl,
+if TYPE_CHECKING:
+    from ..runtime.frames import Frame
+
+# Each package of environments has a module in adapters/environments, and a class there.
+ADAPTERS = {
+    "reasoning_gym": "reasoning_gym.ReasoningGym",
+    "textarena": "textarena.TextArena",
+    "gymnasium": "gymnasium.Gymnasium",
+    "skyrl_gym": "skyrl.SkyRL",
+    "verifiers": "verifiers.Verifiers",
+    "trl": "trl.Trl",
 }
 
 
-def kind_of(made: Any) -> str | None:
-    """Returns the kind of environment that a class is: the package of its base class, else "trl"; None if it is none."""
+def adapter_of(package: str) -> type[Environment]:
+    """Imports the adapter for a package. A worker starts faster without the adapters that it does not use."""
+    module, _, name = ADAPTERS[package].partition(".")
+    adapter: type[Environment] = getattr(importlib.import_module(f"{PACKAGE}.adapters.environments.{module}"), name)
+    return adapter
+
+
+def kind_of(made: type) -> str | None:
+    """Returns the key of ADAPTERS for a class, by its base classes or its methods.
+
+    It is None if the class is no environment.
+    """
     if not any(callable(getattr(made, method, None)) for method in ("reset", "init", "load")):
         return None
     bases = packages_of(made)
     other = "gymnasium" if role_of_step(made)[0] == GAME else "trl"
-    return next((name for name in KINDS if name in bases), other if hasattr(made, "reset") else None)
+    return next((name for name in ADAPTERS if name in bases), other if hasattr(made, "reset") else None)
 
 
-def choose_environment(module: Any, file: str) -> str:
-    exported = getattr(module, "__all__", None)  # else the classes that the file defines
+def choose_environment(module: ModuleType, file: str) -> str:
+    """Returns the name of the only environment in a module, for a job that names none."""
+    exported = getattr(module, "__all__", None)  # without it, the classes that the file defines count
     classes: dict[str, type] = {
         name: made for name, made in vars(module).items() if isinstance(made, type) and kind_of(made)
     }
@@ -56,17 +72,18 @@ def text_for(environment: Environment, chosen: str) -> str:
         raise Unsupported(f"env.text: {environment.kind.__name__} has no `step` that gets the replies; remove the key")
     # The trainers of SkyRL and GEM pass all that was sampled, and text2sql gives -1 without <think>. The other
     # packages pass the `content` of a chat API. In TextArena, the first [move] of the reasoning would count.
-    reads_all = isinstance(environment, SkyRL) or gem_bases(environment.kind)
+    reads_all = environment.convention == "skyrl-gym" or gem_bases(environment.kind)
     return chosen or ("reply" if reads_all and not Legacy.env_reads_answer_only else "answer")
 
 
-async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]:
+async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
+    """Returns the name of the environment that the frame `load` asks for, and its adapter."""
     name: Any = frame.get("name")
     options = frame.get("args") or {}
-    package = frame["path"].replace("-", "_")
+    package: str | None = frame["path"].replace("-", "_")
     given = frame["object"]
     if not given:
-        file = locate(package if package in KINDS else frame["path"])
+        file = locate(package if package in ADAPTERS else frame["path"])
         module: Any = await import_module(call, file, read_tree(file))
     if given:
         name = given.name
@@ -78,11 +95,15 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
         make, options = module.make, {**options, "env_class": name}  # without a name, the row names it
     elif package == "gem" and name and not hasattr(module, name) and hasattr(module, "make"):
         make, package = functools.partial(module.make, name), "gymnasium"
-    elif package in KINDS:
+    elif package in ADAPTERS:
         if not name:
             raise Unsupported(f"set `name` to an environment of {package}")
         create = module.create_dataset if package == "reasoning_gym" else module.make
-        make = functools.partial(named_game if package == "textarena" else create, name)
+        if package == "textarena":
+            from ..adapters.environments.textarena import named_game
+
+            create = named_game
+        make = functools.partial(create, name)
         if package == "reasoning_gym":
             options = {"seed": frame["seed"], **options}  # all workers must make the same data set
     else:
@@ -93,9 +114,9 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
         package = frame.get("convention") or kind_of(
             make if isinstance(make, type) else type(await call.run(sample, make, options))
         )
-    environment = await call.run(KINDS[package or "trl"], make, options)
+    environment = await call.run(adapter_of(package or "trl"), make, options)
     if given:
-        complete(environment, functions, frame.get("convention"))
+        finish_object(environment, functions, frame.get("convention"))
     if (
         isinstance(environment, WithTools)
         and not frame.get("convention")
@@ -104,8 +125,8 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
         environment.guesses.add(role_of_step(environment.kind)[1])
     if environment.kind is object and isinstance(make, type):
         environment.kind = make
-    for made in frame.get("samples", []):
-        with suppress(Exception, Limit):  # it may miss what `reset` makes
+    for made in frame.get("inspected", []):
+        with suppress(Exception, Limit):  # `close` can fail, because `reset` has not run
             await environment.release(Call(call.limit, call.randomness), made)
     environment.text = text_for(environment, frame.get("text") or "")
     return name, environment

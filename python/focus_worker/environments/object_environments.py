@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 import inspect
+from collections.abc import Callable
 from typing import Any
 
+from ..adapters.environments.base import Environment
 from ..adapters.environments.games import TOOL, hinted_role
+from ..adapters.environments.tools import WithTools
 from ..boundary.signatures import is_async
 from ..boundary.typed_tools import TypedTool
+from ..legacy.tools import json_use
 from ..runtime.calls import Unsupported
 
 
 class OnlyFunctions:
-    """The state of an environment that has only plain functions. A replay would call them again, for nothing."""
+    """The empty state of an environment that has only plain functions.
+
+    A branch copies it, because a replay would repeat their calls.
+    """
 
     branching = "copy"
 
@@ -31,8 +38,10 @@ def parts_of_object(value: Any) -> tuple[Any, tuple[Any, ...]]:
     return make, functions
 
 
-def complete(environment: Any, functions: tuple[Any, ...], convention: str | None) -> None:
-    """Checks a loaded environment, and gives it the functions. convention is the one that the job names."""
+def finish_object(
+    environment: Environment, functions: tuple[Callable[..., object], ...], convention: str | None
+) -> None:
+    """Checks an environment that was given as an object, and adds its plain functions. convention is env.convention."""
     if environment.convention == "trl" and not convention:
         check_step(environment.kind)
     if environment.kind is OnlyFunctions:
@@ -52,9 +61,9 @@ def check_step(kind: type) -> None:
             ) from None
 
 
-def add_functions(environment: Any, functions: tuple[Any, ...]) -> None:
-    """Offers plain functions before the methods, as TRL does."""
-    if not hasattr(environment, "functions"):
+def add_functions(environment: Environment, functions: tuple[Callable[..., object], ...]) -> None:
+    """Adds plain functions as tools. The model is shown them before the methods, as in TRL."""
+    if not isinstance(environment, WithTools):
         raise Unsupported(f"an environment of {environment.convention} takes no further tools: remove `tools`")
     names = [getattr(function, "__name__", "") for function in functions]
     for name, function in zip(names, functions):
@@ -63,6 +72,7 @@ def add_functions(environment: Any, functions: tuple[Any, ...]) -> None:
         if [*names, *environment.methods].count(name) > 1:
             raise Unsupported(f"two tools have the name {name}: rename one")
     environment.functions = dict(zip(names, functions))
-    environment.typed.update(zip(names, map(TypedTool, names, functions)))
+    for name, function in zip(names, functions):
+        environment.typed[name] = TypedTool(name, function, json_use=json_use)
     environment.tools = [*(environment.typed[name].schema for name in names), *environment.tools]
     environment.waits = environment.waits or any(map(is_async, functions))

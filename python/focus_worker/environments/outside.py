@@ -43,18 +43,18 @@ EVENTS = {**LASTING, **CHANGES, **READS}
 # These databases open their files in C, without an audit event. shelve uses the first two.
 SILENT = ("_dbm", "_gdbm", "duckdb", "lmdb")
 MAX_LOGS = 10_000
-ACCESS_READ = 1  # of mmap
+ACCESS_READ = 1  # the value of mmap.ACCESS_READ
 
 WATCHES: list[Watch] = []
 
 
 class Watch:
-    """What is known of one environment."""
+    """Records whether one environment has touched state that copies of its objects would share."""
 
     logs_are_read = False  # a reward gets the objects, and so can read their files
 
     def __init__(self) -> None:
-        self.why = ""  # its objects must not be copied; empty while it has touched nothing
+        self.why = ""  # the reason why its objects must not be copied; empty while it has touched nothing
         self.logs: set[str] = set()  # the files that it has appended to
         self.globals: Globals | None = None
         self.busy = 0
@@ -63,9 +63,9 @@ class Watch:
         WATCHES.append(self)
 
     def __enter__(self) -> None:
-        """Takes what happens until the exit for the work of the environment."""
+        """Counts all that happens until __exit__ as the work of the environment."""
         if self.globals and not self.busy and not self.why:
-            self.globals.changed()  # by a reward, for example
+            self.globals.changed()  # forget changes that other code has made, such as a reward
         self.busy += 1
         FRAME.get()["watcher"] = self
 
@@ -76,7 +76,8 @@ class Watch:
         if not self.why and (name := next(filter(sys.modules.__contains__, SILENT), "")):
             self.why = f"it can open a database with {name.lstrip('_')}"
 
-    def see(self, event: str, args: tuple[Any, ...], at: FrameType | None) -> None:
+    def note_event(self, event: str, args: tuple[Any, ...], at: FrameType | None) -> None:
+        """Sets `why` if an audit event shows state outside of the objects. at is the Python frame that caused it."""
         appends = False
         if event == "open" and args[2] & (os.O_WRONLY | os.O_RDWR | os.O_CREAT):
             if args[0] in (1, 2, os.devnull, "/dev/stdout", "/dev/stderr"):
@@ -98,7 +99,7 @@ class Watch:
             self.why = f"{line or 'it'} {EVENTS[event]}"
 
 
-def absolute(path: Any) -> str:
+def absolute(path: str | bytes | os.PathLike[str]) -> str:
     return os.path.abspath(os.fsdecode(path))
 
 
@@ -121,28 +122,29 @@ def line_of(event: str, at: FrameType | None) -> str | None:
     return line
 
 
-def audit(event: str, args: tuple[Any, ...]) -> None:
+def audit(event: str, args: tuple[object, ...]) -> None:
     if event in EVENTS:
         frame = FRAME.get(None)
         # A thread that the user's code has started belongs to no frame.
         for watch in [frame.get("watcher")] if frame else [w for w in WATCHES if w.busy]:
             if watch and not watch.why:
-                watch.see(event, args, sys._getframe().f_back)
+                watch.note_event(event, args, sys._getframe().f_back)
 
 
 class Audited:
-    """A function that looks at a file, with the audit event that Python does not give it."""
+    """Wraps a function such as os.stat, and raises the audit event "focus.stat" at each call. Python raises none."""
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., object]) -> None:
         self.function, self.__name__ = function, function.__name__
 
-    def __call__(self, path: Any, *args: Any, **kwargs: Any) -> Any:
+    def __call__(self, path: object, *args: object, **kwargs: object) -> Any:
         if isinstance(path, (str, bytes, os.PathLike)):
             sys.audit("focus.stat", path)
         return self.function(path, *args, **kwargs)
 
 
 def install() -> None:
+    """Adds the audit hook, and gives os.stat and similar functions an audit event."""
     sys.addaudithook(audit)
     for name in ("stat", "lstat", "access"):
         audited = Audited(getattr(os, name))

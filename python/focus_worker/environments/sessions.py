@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext, suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from ..adapters.environments.base import OpenAgain
+from ..adapters.environments.base import Environment, OpenAgain
 from ..boundary.messages import for_wire
 from ..boundary.results import text_of
 from ..runtime.behaviors import Legacy
@@ -15,25 +15,30 @@ from ..runtime.calls import Call, Limit, Randomness, Scope
 from .shared import separate_copy
 from .tables import deep_copy
 
-Frame = dict[str, Any]
+if TYPE_CHECKING:
+    from ..runtime.frames import Frame
+    from ..runtime.messages import StepAnswer
 
 
 class Session:
     """One episode of an environment, with its own random numbers."""
 
-    def __init__(self, environment: Any, randomness: Randomness) -> None:
+    def __init__(self, environment: Environment, randomness: Randomness) -> None:
         self.environment, self.randomness = environment, randomness
         self.state: Any = None
         self.scope = None if Legacy.no_session_scope else Scope()
-        self.copied = False  # it is a copy, or has one
+        self.copied = False  # the session is a copy, or has been copied
         self.opening = self.closed = False
-        self.settings: Frame = {}  # for a `close` that focus has sent no frame for
+        self.settings: Mapping[str, object] = {}  # the keys of a frame, for a `close` that focus has not asked for
 
     def call(self, frame: Frame) -> Call:
         return Call(frame["limit"], self.randomness, self.scope)
 
-    async def watched(self, work: Callable[[], Awaitable[Frame]]) -> Frame:
-        """Returns what work answers, unless a copy may have changed the answer. Then focus must replay the session."""
+    async def watched(self, work: Callable[[], Awaitable[StepAnswer]]) -> StepAnswer:
+        """Runs work and returns its answer.
+
+        If the session may share state with a copy, it asks focus for a replay instead.
+        """
         watch = self.environment.watch
         if not watch:
             return await work()
@@ -59,8 +64,10 @@ class Session:
     def why_not_copied(self) -> str:
         return str(self.environment.watch.why) if self.environment.watch else ""
 
-    async def open(self, frame: Frame) -> Frame:
-        call, self.opening = self.call(frame), True
+    async def open(self, frame: Frame) -> StepAnswer:
+        """Makes the state, and returns the first messages."""
+        call = self.call(frame)
+        self.opening = True
         try:
             while True:
                 with suppress(OpenAgain):
@@ -74,19 +81,20 @@ class Session:
         finally:
             self.opening = False
             if self.closed:
-                with suppress(Exception, Limit):  # it may miss what `reset` was to make
+                with suppress(Exception, Limit):  # `close` can fail, because `reset` has not ended
                     await self.close(frame)
         return {"messages": messages}
 
-    async def start_anew(self, spoilt: Call, frame: Frame) -> Call:
-        """Releases the state of a failed try. Later sessions need only one, and must draw the same numbers."""
-        state, spoilt.made = spoilt.made, None
-        with suppress(Exception, Limit):  # it may miss what `reset` was to make
+    async def start_anew(self, failed: Call, frame: Frame) -> Call:
+        """Releases the state of a failed try, and resets the random numbers, because later sessions open at the first try."""
+        state, failed.made = failed.made, None
+        with suppress(Exception, Limit):  # `close` can fail, because `reset` has not ended
             await self.environment.release(self.call(frame), state)
         self.randomness = Randomness(frame["seed"])
         return self.call(frame)
 
-    async def copy_to(self, other: Session, frame: Frame) -> Frame:
+    async def copy_to(self, other: Session, frame: Frame) -> StepAnswer:
+        """Gives another session a deep copy of the state. If that cannot be done, it asks focus for a replay."""
         if why := self.why_not_copied():
             return {"replay": why}
         variables = self.scope.variables() if self.scope else {}

@@ -16,7 +16,7 @@ import stat
 import sys
 import types
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from ..boundary.hints import captured
@@ -27,16 +27,16 @@ from .tables import copies_of_tables
 CONTAINERS = (dict, list, set, bytearray, collections.deque, weakref.WeakValueDictionary, weakref.WeakKeyDictionary)
 CONSTANTS = (type(None), bool, int, float, complex, str, bytes, range, frozenset, type, types.ModuleType)
 HANDLES = {"sqlite3.Connection": "a database", "_socket.socket": "a socket", "subprocess.Popen": "a process"}
-MOST_ITEMS = 64  # the items of a larger container are watched last, and only the first MOST_DATA of all of them
-MOST_DATA = 2000
-MOST_WATCHED = 5000
+MAX_ITEMS = 64  # the items of a larger container are watched last, and only the first MAX_DATA of all of them
+MAX_DATA = 2000
+MAX_WATCHED = 5000
 
 
 class Globals:
     """The global variables and class attributes of the user's modules and of the environment's classes.
 
-    State that belongs to one object needs a new entry, a new name or a new container there, so sizes show it. A counter
-    is no such state: rollouts share it with or without copies.
+    An object that keeps its own state in them must add an entry, a name or a container, so their sizes show such state.
+    A number that only changes does not count, because rollouts share a counter with or without copies.
     """
 
     def __init__(self, kind: type) -> None:
@@ -46,6 +46,7 @@ class Globals:
         self.collect()
 
     def collect(self) -> None:
+        """Finds all containers and namespaces that the variables lead to, and notes their sizes and values."""
         if self.imported != len(sys.modules):
             self.imported = len(sys.modules)
             self.files = [m for name, m in list(sys.modules.items()) if name in self.own or home_of(m)] + MODULES
@@ -60,7 +61,7 @@ class Globals:
         seen: set[int] = set()
         todo = collections.deque(item for m in self.files for item in self.variables("", m))
         sources = self.sources.copy()  # after the job's files, because a large package fills the limit
-        while todo and len(self.containers) + len(self.spaces) < MOST_WATCHED:
+        while todo and len(self.containers) + len(self.spaces) < MAX_WATCHED:
             name, value = todo.popleft()
             if id(value) not in seen:
                 seen.add(id(value))
@@ -70,24 +71,25 @@ class Globals:
             if not todo:
                 todo += (item for item in self.data if id(item[1]) not in seen)
         self.sizes = list(map(len, self.containers))
-        self.values = self.bound()
+        self.values = self.bound_values()
         self.missed = self.misses()
 
-    def attributes(self, prefix: str, space: Mapping[str, Any]) -> list[tuple[str, Any]]:
+    def attributes(self, prefix: str, space: Mapping[str, object]) -> list[tuple[str, Any]]:
+        """Returns the entries of a namespace with their full names, and watches their values."""
         self.spaces.append(space)
         return [(prefix + name, value) for name, value in list(space.items()) if not name.startswith("__")]
 
-    def variables(self, prefix: str, owner: Any) -> list[tuple[str, Any]]:
+    def variables(self, prefix: str, owner: type | types.ModuleType) -> list[tuple[str, Any]]:
         """Returns the attributes of a module or a class of the user, and watches their number."""
         found = self.attributes(prefix, vars(owner))
-        self.count(
+        self.watch_count(
             f"the variables of {owner.__name__}",
             owner,
             [name for name, value in found if type(value) is not types.ModuleType],
         )
         return found
 
-    def count(self, name: str, owner: Any, items: list[Any]) -> None:
+    def watch_count(self, name: str, owner: object, items: Sequence[object]) -> None:
         """Watches the number of items that an owner has, as if it were a container."""
         kept = self.lists.setdefault(id(owner), [])
         kept[:] = items
@@ -95,17 +97,18 @@ class Globals:
         self.containers.append(kept)
 
     def parts(self, name: str, value: Any) -> Iterable[tuple[str, Any]]:
+        """Returns the values that a value holds, and watches it if it is a container or a cache."""
         kind = type(value)  # isinstance would wake lazy objects
         if issubclass(kind, CONTAINERS):
             self.names.append(name)
             self.containers.append(value)
         if issubclass(kind, (dict, list, tuple, collections.deque)):
             items = dict.values(value) if issubclass(kind, dict) else value
-            if len(value) <= MOST_ITEMS:
+            if len(value) <= MAX_ITEMS:
                 return [(name, item) for item in items]
             self.data += [
                 (name, item)
-                for item in itertools.islice(items, MOST_DATA - len(self.data))
+                for item in itertools.islice(items, MAX_DATA - len(self.data))
                 if not issubclass(type(item), CONSTANTS)
             ]
             return []
@@ -114,8 +117,8 @@ class Globals:
                 return []
             self.caches.append(value)
             results = cached_state(value)
-            self.count(f"the results of {name}", value, results)
-            return [(name, item) for item in (value.__wrapped__, *results[:MOST_DATA])]
+            self.watch_count(f"the results of {name}", value, results)
+            return [(name, item) for item in (value.__wrapped__, *results[:MAX_DATA])]
         if kind in (staticmethod, classmethod):
             return [(name, value.__func__)]
         if kind is types.FunctionType:
@@ -136,13 +139,13 @@ class Globals:
     def handle(self) -> str:
         """Says which connection, process or file the modules of the environment hold open, or nothing.
 
-        No audit event shows one that was opened for another source of a mixture, or by the import of a library.
+        No audit event shows a handle that was opened for another source of a mixture, or by the import of a library.
         """
         seen: set[int] = set()
         todo: collections.deque[tuple[str, Any]] = collections.deque(
             ("", m) for m in self.files if m.__name__ in self.own
         )
-        while todo and len(seen) < 10 * MOST_WATCHED:
+        while todo and len(seen) < 10 * MAX_WATCHED:
             name, value = todo.popleft()
             if id(value) in seen:
                 continue
@@ -157,7 +160,8 @@ class Globals:
         self.collect()  # parts has added to the lists
         return ""
 
-    def bound(self) -> list[Any]:
+    def bound_values(self) -> list[Any]:
+        """Returns the present value of each watched variable and slot."""
         values: list[Any] = []
         for space in self.spaces:
             values += space.values()
@@ -165,15 +169,18 @@ class Globals:
 
     def held(self) -> list[Any]:
         """Returns the value of each variable and each item of each container."""
-        values = self.bound()
+        values = self.bound_values()
         for container in self.containers:
             values += container
             if isinstance(container, Mapping):
                 values += container.values()
         return values
 
-    def still_holds(self, held: list[Any]) -> bool:
-        """Says whether nothing was assigned since `held`. Unlike `changed`, it also sees a new number or text."""
+    def still_holds(self, held: list[object]) -> bool:
+        """Says whether all values are still the ones that `held` has returned.
+
+        Unlike `changed`, it also sees a new number or text.
+        """
         now = self.held()
         return len(now) == len(held) and all(map(operator.is_, now, held))
 
@@ -182,7 +189,7 @@ class Globals:
 
     def changed(self) -> str:
         """Returns the name of a container that is new or has another size since the last call, or nothing."""
-        now = self.bound()
+        now = self.bound_values()
         same = len(now) == len(self.values) and self.missed == self.misses()
         if same and not all(map(operator.is_, now, self.values)):
             same = all(issubclass(type(new), (int, float, str)) for new, old in zip(now, self.values) if new is not old)
@@ -209,7 +216,7 @@ def held_by(value: Any) -> str:
     return next((what for base in kind.__mro__ if (what := HANDLES.get(f"{base.__module__}.{base.__name__}"))), "")
 
 
-def separate_copy(state: Any) -> Any:
+def separate_copy(state: object) -> Any:
     """Returns a deep copy. It raises an error if a function in the copy would still work on the original."""
     memo = copies_of_tables(state)
     other = copy.deepcopy(state, memo)
@@ -245,11 +252,12 @@ def overlap(values: Iterable[Any]) -> bool:
     return any(
         numpy.may_share_memory(a, b)
         for arrays in by_owner.values()
-        for a, b in itertools.combinations(arrays[:MOST_ITEMS], 2)
+        for a, b in itertools.combinations(arrays[:MAX_ITEMS], 2)
     )
 
 
-def is_constant(value: Any, depth: int = 4) -> bool:
+def is_constant(value: object, depth: int = 4) -> bool:
+    """Says whether an object and its copy can share a value, because it holds no state of one rollout."""
     if isinstance(value, types.BuiltinMethodType):
         return is_constant(value.__self__) or value.__self__ is getattr(sys.modules["random"], "_inst", None)
     if isinstance(value, types.FunctionType):

@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import copy
 import gc
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import compress
 from typing import Any
 
 SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
 MUTABLE = frozenset({dict, list, set})
 PLAIN = SCALARS | MUTABLE | {tuple}
-OWN_WAYS = ("__deepcopy__", "__getstate__", "__reduce__", "__reduce_ex__")  # with which a class can leave a table out
-LEAST_ITEMS = 64  # of a container that is worth the attempt
-MOST_VISITS = 256  # in the search for such containers
+COPY_HOOKS = (
+    "__deepcopy__",
+    "__getstate__",
+    "__reduce__",
+    "__reduce_ex__",
+)  # with these, a class can leave a container out
+MIN_ITEMS = 64  # a smaller container is left to copy.deepcopy
+MAX_VISITS = 256  # the search for large containers looks at no more values
 
 
 def deep_copy(state: object) -> Any:
@@ -30,14 +35,14 @@ def copies_of_tables(state: object) -> dict[int, Any]:
 
 
 def tables_in(state: object) -> Iterator[Any]:
-    """Yields the large containers near the top of a state. copy.deepcopy takes care of those that it misses."""
+    """Yields the large containers near the top of a state. copy.deepcopy copies the containers that this search misses."""
     todo: list[Any] = [state]
     for visits, value in enumerate(todo):
         kind = type(value)
-        if visits == MOST_VISITS:
+        if visits == MAX_VISITS:
             return
         if kind in PLAIN and kind not in SCALARS:
-            if len(value) >= LEAST_ITEMS:
+            if len(value) >= MIN_ITEMS:
                 yield value
             else:
                 todo += containers_and_objects(value.values() if kind is dict else value)
@@ -45,21 +50,21 @@ def tables_in(state: object) -> Iterator[Any]:
             todo += containers_and_objects(object.__getattribute__(value, "__dict__").values())
 
 
-def containers_and_objects(values: Any) -> list[Any]:
+def containers_and_objects(values: Iterable[object]) -> list[Any]:
     return [value for value in values if type(value) not in SCALARS]
 
 
 def has_usual_copy(kind: type) -> bool:
-    """Says whether copy.deepcopy copies all attributes of such an object."""
+    """Says whether copy.deepcopy copies all attributes of an object of this class."""
     is_of_python = bool(kind.__dictoffset__) and kind.__module__ != "builtins" and not issubclass(kind, type)
-    return is_of_python and all(getattr(kind, name, None) is getattr(object, name, None) for name in OWN_WAYS)
+    return is_of_python and all(getattr(kind, name, None) is getattr(object, name, None) for name in COPY_HOOKS)
 
 
-def copy_table(table: Any, memo: dict[int, Any]) -> None:
-    """Adds the copies of a container and of those within it to the memo, unless it holds something that is not plain."""
+def copy_table(table: object, memo: dict[int, Any]) -> None:
+    """Adds the copies of a container and of its inner containers to the memo, unless they hold other than built-in values."""
     found: dict[int, Any] = {}
-    outer: list[Any] = []  # those that may hold mutable containers
-    level = [table]
+    outer: list[Any] = []  # the containers that may hold mutable containers
+    level: list[object] = [table]
     while level:
         found.update(zip(map(id, level), level))
         # For a dict, these are its values, and also its keys unless all of them are plain texts.

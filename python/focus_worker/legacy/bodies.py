@@ -17,9 +17,10 @@ from ..boundary.reward_texts import MESSAGES, TEXT
 from ..runtime.blame import is_library
 from ..runtime.reach import Reach, attributes
 
-# The depth of a value. An item of a list is one less.
+# The depth of a value says what it holds: a batch is a list of completions, and a completion can be a list of messages.
+# So an item of a list has a depth that is one less.
 OTHER, MESSAGE, COMPLETION, BATCH = range(4)
-MOST_CALLS = 200
+MAX_CALLS = 200
 TEXT_METHODS = set(dir(str)) - set(dir(list))
 PARSERS = {"loads", "safe_load", "literal_eval", "model_validate_json"}
 TEXT_FUNCTIONS = {*PARSERS, "int", "float"}
@@ -38,16 +39,16 @@ def definition_of(function: Any) -> Any:
     return None
 
 
-def forms_used(function: Any, parameter: str, depth: int) -> set[str]:
-    """Returns TEXT, MESSAGES, both or neither."""
-    trail = Trail(function)
+def forms_used(function: object, parameter: str, depth: int) -> set[str]:
+    """Returns the forms in which a function reads a parameter: TEXT, MESSAGES, both or neither."""
+    findings = Findings(function)
     with suppress(RecursionError):
-        trail.enter(function, [], {parameter: depth})
-    return trail.forms
+        findings.enter(function, [], {parameter: depth})
+    return findings.forms
 
 
-def ignores(function: Any, parameter: str) -> bool:
-    """Says whether the source of a function shows that it reads no completion. It may count them."""
+def ignores(function: object, parameter: str) -> bool:
+    """Says whether the source of a function shows that it never reads a parameter. `len(completions)` does not count."""
     node = definition_of(function) if inspect.isfunction(function) and innermost(function) is function else None
     if node is None:
         return False
@@ -55,15 +56,15 @@ def ignores(function: Any, parameter: str) -> bool:
     return not any(name_of(one) == parameter for one in ast.walk(tree))
 
 
-class Trail:
-    """What has been seen of one parameter, in all functions that get it."""
+class Findings:
+    """The forms in which one parameter is read, in all functions that it is passed to."""
 
-    def __init__(self, root: Any) -> None:
+    def __init__(self, root: object) -> None:
         self.home = str(getattr(innermost(root), "__module__", "")).partition(".")[0]
         self.forms: set[str] = set()
         self.calls = 0
 
-    def enter(self, called: Any, positional: list[int], named: dict[str, int]) -> int:
+    def enter(self, called: object, positional: list[int], named: dict[str, int]) -> int:
         """Follows a call with arguments of these depths, and returns the depth of its result."""
         layers = layers_of(called)
         function = layers[-1]
@@ -85,21 +86,23 @@ class Trail:
                 values[name] = cell.cell_contents
         owners = [one.__self__ for one in layers if inspect.ismethod(one)]
         values.update(zip(function.__code__.co_varnames, owners))
-        return Body(self, values, {}).run(node, [OTHER] * len(owners) + positional, named)
+        return BodyReader(self, values, {}).run(node, [OTHER] * len(owners) + positional, named)
 
 
-class Body(ast.NodeVisitor):
-    """Visits one function. Each visit returns the depth of the expression."""
+class BodyReader(ast.NodeVisitor):
+    """Follows the completion through one function. Each method visit_* returns the depth of its expression."""
 
-    def __init__(self, trail: Trail, values: dict[str, Any], depths: dict[str, int]) -> None:
-        self.trail = trail
+    def __init__(self, findings: Findings, values: dict[str, object], depths: dict[str, int]) -> None:
+        self.findings = findings
         self.values = values
         self.depths = depths
         self.returned = OTHER
 
-    def run(self, node: Any, positional: list[int], named: dict[str, int]) -> int:
-        self.trail.calls += 1
-        if self.trail.calls > MOST_CALLS:
+    def run(
+        self, node: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda, positional: list[int], named: dict[str, int]
+    ) -> int:
+        self.findings.calls += 1
+        if self.findings.calls > MAX_CALLS:
             return OTHER
         names = [one.arg for one in node.args.posonlyargs + node.args.args]
         self.depths.update({**dict.fromkeys(names, OTHER), **dict(zip(names, positional)), **named})
@@ -131,9 +134,9 @@ class Body(ast.NodeVisitor):
     def visit_Name(self, node: ast.Name) -> int:
         return self.depths.get(node.id, OTHER)
 
-    def visit_Assign(self, node: Any) -> int:
+    def visit_Assign(self, node: ast.Assign | ast.AnnAssign | ast.NamedExpr) -> int:
         depth = self.depth(node.value)
-        for target in getattr(node, "targets", None) or [node.target]:
+        for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
             self.bind(target, depth)
         return depth
 
@@ -142,9 +145,9 @@ class Body(ast.NodeVisitor):
     def visit_Return(self, node: ast.Return) -> None:
         self.returned = max(self.returned, self.depth(node.value))
 
-    def visit_FunctionDef(self, node: Any) -> None:
+    def visit_FunctionDef(self, node: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
         self.values[node.name] = node
-        self.follow(node, [], {})  # it can read the variables around it
+        self.follow(node, [], {})  # an inner function can read the variables around it
 
     visit_AsyncFunctionDef = visit_FunctionDef
 
@@ -164,8 +167,8 @@ class Body(ast.NodeVisitor):
         for statement in node.body + node.orelse:
             self.visit(statement)
 
-    def visit_ListComp(self, node: Any) -> int:
-        inner = Body(self.trail, self.values, dict(self.depths))
+    def visit_ListComp(self, node: ast.ListComp | ast.GeneratorExp | ast.SetComp | ast.DictComp) -> int:
+        inner = BodyReader(self.findings, self.values, dict(self.depths))
         for loop in node.generators:
             inner.bind_items(loop.target, loop.iter)
             for condition in loop.ifs:
@@ -192,15 +195,15 @@ class Body(ast.NodeVisitor):
         if isinstance(node.slice, ast.Slice):
             return depth
         if depth == MESSAGE:
-            self.trail.forms.add(MESSAGES)
+            self.findings.forms.add(MESSAGES)
         return depth - 1
 
     def visit_Attribute(self, node: ast.Attribute) -> None:
         depth = self.depth(node.value)
         if depth == MESSAGE and node.attr in ("get", "items", "values"):
-            self.trail.forms.add(MESSAGES)
+            self.findings.forms.add(MESSAGES)
         if depth == COMPLETION and node.attr in TEXT_METHODS:
-            self.trail.forms.add(TEXT)
+            self.findings.forms.add(TEXT)
 
     def visit_Compare(self, node: ast.Compare) -> None:
         sides = [node.left, *node.comparators]
@@ -208,10 +211,10 @@ class Body(ast.NodeVisitor):
         # Printed messages can contain an answer, but they never equal one.
         depths = [self.depth(printed_by(side) if is_equation else side) for side in sides]
         if isinstance(node.ops[0], (ast.In, ast.NotIn)) and depths[:2] == [OTHER, COMPLETION]:
-            self.trail.forms.add(TEXT)
+            self.findings.forms.add(TEXT)
         fits_messages = any(isinstance(side, ast.List) or ast.unparse(side) in ("None", "''") for side in sides)
         if is_equation and sorted(depths) == [OTHER, COMPLETION] and not fits_messages:
-            self.trail.forms.add(TEXT)
+            self.findings.forms.add(TEXT)
 
     def visit_Call(self, node: ast.Call) -> int:
         self.visit(node.func)
@@ -234,16 +237,16 @@ class Body(ast.NodeVisitor):
         owner = self.value_of(node.func.value) if isinstance(node.func, ast.Attribute) else None
         is_pattern = type(owner).__module__ == "re" or attributes(owner).get("__name__") == "re"
         if name in TEXT_FUNCTIONS or name in PATTERN_FUNCTIONS and is_pattern:
-            self.trail.forms.add(TEXT)
+            self.findings.forms.add(TEXT)
         if name == "apply_chat_template":
-            self.trail.forms.add(MESSAGES)
+            self.findings.forms.add(MESSAGES)
         if name in ("isinstance", "hasattr", "type"):
-            self.trail.forms.update((TEXT, MESSAGES))
+            self.findings.forms.update((TEXT, MESSAGES))
 
-    def follow(self, called: Any, positional: list[int], named: dict[str, int]) -> int:
-        if isinstance(called, ast.AST):
-            return Body(self.trail, self.values, dict(self.depths)).run(called, positional, named)
-        return self.trail.enter(called, positional, named)
+    def follow(self, called: object, positional: list[int], named: dict[str, int]) -> int:
+        if isinstance(called, (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)):
+            return BodyReader(self.findings, self.values, dict(self.depths)).run(called, positional, named)
+        return self.findings.enter(called, positional, named)
 
     def value_of(self, node: ast.AST) -> Any:
         """Returns what a name or an attribute stands for, or None. It runs no property."""

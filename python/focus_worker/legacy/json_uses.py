@@ -12,31 +12,29 @@ import inspect
 import typing
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any, NamedTuple
+from enum import Enum
+from types import FunctionType
+from typing import Any
 
 from ..boundary.hints import options_of, signature_of
 from ..boundary.records import classes_in, fields_of, is_enum, is_record, is_typed_dict
+from ..boundary.typed_tools import JsonUse
 from ..runtime.blame import is_library
 from .bodies import definition_of, name_of
 
-PASSES = 4  # each one follows the value at least one step further
+PASSES = 4  # each pass over the code follows the value at least one step further
 CONTAINERS = (list, tuple, set, frozenset, dict)
 
 Position = tuple[int, int]  # a line and a column
 
 
-class Use(NamedTuple):
-    code: str  # "" if the code shows neither a use as JSON nor one as the type
-    fits_schema: bool  # not if the code may expect the name of an enum's member, where the schema has its value
-
-
-def nodes_of(function: Any) -> list[ast.AST]:
+def nodes_of(function: object) -> list[ast.AST]:
     """Returns the nodes of a function. There are none without a source."""
     definition = definition_of(function)
     return list(ast.walk(definition)) if definition else []
 
 
-def item_of(hint: Any, key: object = None) -> Any:
+def item_of(hint: object, key: object = None) -> Any:
     """Returns the hint of what a container holds, or None."""
     for one in options_of(hint):
         if is_typed_dict(one):
@@ -49,10 +47,10 @@ def item_of(hint: Any, key: object = None) -> Any:
     return None
 
 
-class Flow:
+class ParameterFlow:
     """Knows which expressions hold a parameter of a tool, or a part of it."""
 
-    def __init__(self, tool: Any, owner: type, name: str, hint: Any) -> None:
+    def __init__(self, tool: object, owner: type, name: str, hint: object) -> None:
         self.owner = owner
         self.bodies: dict[Any, list[ast.AST]] = {}
         self.ends: dict[tuple[Any, str], Position] = {}  # where a variable gets another value, as in `x = x.value`
@@ -69,6 +67,7 @@ class Flow:
                 self.typed_attributes.update(ast.unparse(one) for one in node.targets if isinstance(one, ast.Attribute))
 
     def read(self, function: Any) -> Any:
+        """Adds the body of a function to the search, and returns the function without its wrappers, or None."""
         function = inspect.unwrap(getattr(function, "func", function))
         function = getattr(function, "__func__", function)
         if not inspect.isfunction(function):
@@ -80,7 +79,8 @@ class Flow:
     def nodes(self) -> list[tuple[Any, ast.AST]]:
         return [(function, node) for function, nodes in self.bodies.items() for node in nodes]
 
-    def hint_of(self, function: Any, node: ast.AST | None) -> Any:
+    def hint_of(self, function: FunctionType, node: ast.AST | None) -> Any:
+        """Returns the type that an expression has if it holds the parameter or a part of it, and otherwise None."""
         if isinstance(node, ast.Name):
             at = (node.lineno, node.col_offset)
             return self.hints.get((function, node.id)) if at <= self.ends.get((function, node.id), at) else None
@@ -95,7 +95,7 @@ class Flow:
             return self.hint_of(function, node.values[0])
         return None
 
-    def assign(self, function: Any, target: ast.AST, hint: Any) -> None:
+    def assign(self, function: FunctionType, target: ast.AST, hint: Any) -> None:
         if hint is None:
             return
         if isinstance(target, ast.Name):
@@ -107,7 +107,7 @@ class Flow:
             for _, method in inspect.getmembers(self.owner, inspect.isfunction):
                 self.read(method)
 
-    def follow(self, function: Any, node: ast.AST) -> None:
+    def follow(self, function: FunctionType, node: ast.AST) -> None:
         if isinstance(node, ast.Assign):
             self.follow_assignment(function, node)
         elif isinstance(node, (ast.AnnAssign, ast.AugAssign)):
@@ -120,7 +120,7 @@ class Flow:
         elif isinstance(node, ast.Call):
             self.follow_call(function, node)
 
-    def follow_assignment(self, function: Any, node: ast.Assign) -> None:
+    def follow_assignment(self, function: FunctionType, node: ast.Assign) -> None:
         target, value = node.targets[0], node.value
         if isinstance(target, ast.Tuple) and isinstance(value, ast.Tuple):
             for left, right in zip(target.elts, value.elts):
@@ -130,7 +130,7 @@ class Flow:
         elif isinstance(target, ast.Name) and target.id in (getattr(one, "id", "") for one in ast.walk(value)):
             self.ends.setdefault((function, target.id), (node.end_lineno or 0, node.end_col_offset or 0))
 
-    def follow_call(self, function: Any, call: ast.Call) -> None:
+    def follow_call(self, function: FunctionType, call: ast.Call) -> None:
         hints = [self.hint_of(function, one) for one in call.args]
         named = {one.arg: self.hint_of(function, one.value) for one in call.keywords if one.arg}
         if not any([*hints, *named.values()]):
@@ -144,7 +144,7 @@ class Flow:
             for name, hint in [*zip(names, hints), *named.items()]:
                 self.assign(self.read(called), ast.Name(name, ast.Store()), hint)
 
-    def value_of(self, function: Any, node: ast.AST) -> Any:
+    def value_of(self, function: FunctionType, node: ast.AST) -> Any:
         """Returns a literal, a global variable or an attribute of the class. None means that it is not known."""
         if isinstance(node, ast.Name):
             return self.owner if node.id == "self" else function.__globals__.get(node.id)
@@ -156,18 +156,18 @@ class Flow:
             return ast.literal_eval(node)
         return [self.value_of(function, key) for key in node.keys if key] if isinstance(node, ast.Dict) else None
 
-    def class_of(self, function: Any, node: ast.AST | None) -> Any:
+    def class_of(self, function: FunctionType, node: ast.AST | None) -> Any:
         """Returns the enum or record that an expression is. With `Order | dict`, the code is right to expect both."""
         options = [one for one in options_of(self.hint_of(function, node)) if one is not type(None)]
         return options[0] if options and all(is_enum(one) or is_record(one) for one in options) else None
 
-    def classes_in(self, function: Any, node: ast.AST) -> list[Any]:
+    def classes_in(self, function: FunctionType, node: ast.AST) -> list[Any]:
         """Returns the enums and records that an expression is or holds, if they do not equal their JSON."""
         parts = node.values if isinstance(node, ast.Dict) else [node]
         found = [kind for part in parts for kind in classes_in(self.hint_of(function, part))]
         return [kind for kind in found if not issubclass(kind, (dict, str, int, float))]
 
-    def needs_json(self, function: Any, node: ast.AST) -> bool:
+    def needs_json(self, function: FunctionType, node: ast.AST) -> bool:
         """Says whether an operation works only with JSON."""
         if isinstance(node, ast.Attribute) and (kind := self.class_of(function, node.value)):
             has_it = hasattr(kind, node.attr) or node.attr in fields_of(kind)
@@ -187,8 +187,8 @@ class Flow:
             return called in ("json.dumps", "json.dump") and not {one.arg for one in node.keywords} & {"default", "cls"}
         return False
 
-    def meetings(self, function: Any, node: ast.AST) -> Iterator[ast.AST]:
-        """Yields what the value is compared with, added to, or looked up in."""
+    def operands_beside(self, function: FunctionType, node: ast.AST) -> Iterator[ast.AST]:
+        """Yields the expressions that the parameter is compared with, added to, or looked up in."""
         pairs: list[tuple[ast.AST, ast.AST]] = []
         if isinstance(node, ast.Compare) and not isinstance(node.ops[0], (ast.Is, ast.IsNot)):
             left, right = node.left, node.comparators[0]
@@ -211,7 +211,7 @@ class Flow:
             if self.classes_in(function, own) and self.hint_of(function, other) is None:
                 yield other
 
-    def needs_type(self, function: Any, node: ast.AST) -> bool:
+    def needs_type(self, function: FunctionType, node: ast.AST) -> bool:
         """Says whether an operation cannot work with JSON."""
         if isinstance(node, ast.Attribute) and (kind := self.class_of(function, node.value)):
             return node.attr in fields_of(kind) or not hasattr(str if is_enum(kind) else dict, node.attr)
@@ -219,9 +219,9 @@ class Flow:
             return bool(self.class_of(function, node.args[0]))
         if isinstance(node, ast.Compare) and isinstance(node.ops[0], (ast.Is, ast.IsNot)):
             return bool(self.class_of(function, node.left)) and self.is_typed(function, node.comparators[0])
-        return any(self.is_typed(function, other) for other in self.meetings(function, node))
+        return any(self.is_typed(function, other) for other in self.operands_beside(function, node))
 
-    def is_typed(self, function: Any, node: ast.AST) -> bool:
+    def is_typed(self, function: FunctionType, node: ast.AST) -> bool:
         """Says whether an expression is like Size.BIG, Size(answer) or a table with such keys."""
         if isinstance(node, (ast.Tuple, ast.List, ast.Set, ast.Dict)):
             items = node.keys if isinstance(node, ast.Dict) else node.elts
@@ -255,24 +255,27 @@ def is_json(value: Any) -> bool:
     return type(value) in (str, int, float)
 
 
-def json_use(tool: Any, owner: type, name: str, hint: Any, *, rows_are_json: bool) -> Use | None:
-    """Returns None if the code needs the type of a parameter. owner is the class of the tool, or `object`."""
-    flow = Flow(tool, owner, name, hint)
+def find_json_use(tool: object, owner: type, name: str, hint: object, *, rows_are_json: bool) -> JsonUse | None:
+    """Says how a tool may use a parameter as JSON, or returns None if it needs the type.
+
+    owner is its class, or `object`.
+    """
+    flow = ParameterFlow(tool, owner, name, hint)
     columns = flow.columns() if rows_are_json else set()
     uses = []
     for function, node in flow.nodes():
-        others = flow.meetings(function, node)
-        meets_json = any(is_json(flow.value_of(function, one)) or ast.unparse(one) in columns for one in others)
-        if meets_json or flow.needs_json(function, node):
+        others = flow.operands_beside(function, node)
+        is_beside_json = any(is_json(flow.value_of(function, one)) or ast.unparse(one) in columns for one in others)
+        if is_beside_json or flow.needs_json(function, node):
             uses.append(node)
     if not uses and any(flow.needs_type(function, node) for function, node in flow.nodes()):
         return None
     suspects = uses or [nodes[0] for nodes in flow.bodies.values() if nodes]
     by_name = any(reads_names(kind, node) for kind in flow.classes if is_enum(kind) for node in suspects)
-    return Use(ast.unparse(uses[0]).splitlines()[0] if uses else "", not by_name)
+    return JsonUse(ast.unparse(uses[0]).splitlines()[0] if uses else "", not by_name)
 
 
-def reads_names(kind: Any, use: ast.AST) -> bool:
+def reads_names(kind: type[Enum], use: ast.AST) -> bool:
     """Says whether a use may expect the names of an enum's members, and the values differ from them."""
     names = [member.name for member in kind if member.name != member.value]
     code = ast.unparse(use)

@@ -18,6 +18,7 @@ from ..boundary.records import classes_in
 from ..boundary.signatures import Signature
 from ..boundary.tools import SIMPLE_TYPES, type_schema
 from ..boundary.typed_tools import TypedTool
+from ..legacy.tools import json_use
 from ..runtime.behaviors import Legacy
 
 COLLECTIONS = (set, Iterable, Mapping, Sequence)  # the model can write values of these types, which get no schema
@@ -37,11 +38,13 @@ def checked_arguments(text: str, mistake_in: Callable[[object], str]) -> Any:
     return arguments
 
 
-def tool_of(name: str, method: object) -> TypedTool:
+def tool_of(name: str, method: Callable[..., object]) -> TypedTool:
     """Describes a method of a manager, or a function of a sub-agent."""
     if name.endswith("_") and keyword.iskeyword(name[:-1]):
         name = name[:-1]
-    return TypedTool(name, method, type(getattr(method, "__self__", None)), hidden=own_parameters(method))
+    return TypedTool(
+        name, method, type(getattr(method, "__self__", None)), hidden=own_parameters(method), json_use=json_use
+    )
 
 
 def own_parameters(method: object) -> list[str]:
@@ -83,7 +86,7 @@ def mistake_in(tool: TypedTool, arguments: object) -> str:
     """
     if not isinstance(arguments, dict):
         return "the arguments must be an object"
-    parameters = tool.schema["parameters"]
+    parameters = tool.parameters
     for name in parameters.get("required", ()):
         if name not in arguments:
             return f"the argument {name} is missing"

@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from ..adapters.rewards.base import ByPosition, Convention
 from ..adapters.rewards.names import ON_REQUEST, words
-from ..boundary.reward_texts import TEXT, Named, Sample, messages_of, text_as
+from ..boundary.reward_texts import TEXT, Named, messages_of, text_as
 from .forms import Form
 from .keys import Keys
 from .logs import Logs
 from .parts import parts_of
 from .trainer_state import trainer_state
 from .truths import Truths
+
+if TYPE_CHECKING:
+    from ..runtime.messages import Sample
 
 SINGULAR = words("prompt completion answer info state task label data_source solution_str ground_truth extra_info")
 PLURALS = {**{name: name + "s" for name in SINGULAR}, "query": "queries"}
@@ -90,8 +94,8 @@ class Arguments:
             values[answer] = truth
         if self.form.keeps_prompt and convention.has_forms:
             values["prompt"] = sample["prompt"]
-        if "form" in sample:  # Reward.try_form tries the other form
-            is_text = sample["form"] == TEXT
+        if form := sample.get("form"):  # Reward.try_form tries the other form
+            is_text = form == TEXT
             values["completion"] = text_as("answer", sample) if is_text else messages_of(sample, parsed=False)
         if convention.reply == "output" or "output" not in sample["row"]:
             values.update(self.keys.output_of(sample))

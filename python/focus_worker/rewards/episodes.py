@@ -1,27 +1,34 @@
-"""Calls a reward that takes an `Episode`, or those of a group."""
+"""Calls a reward that takes an `Episode`, or a list with the episodes of a group."""
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from importlib import import_module
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from ..boundary.declarations import Guesses
 from ..boundary.hints import layers_of, written_hints
 from ..boundary.provided import provide
 from ..boundary.results import as_list
-from ..boundary.reward_texts import Named, Sample
+from ..boundary.reward_texts import Named
 from ..boundary.signatures import Signature, is_async
 from ..runtime.blame import fatal
 from ..runtime.calls import Call, Unsupported
 from .function import result_of
 
+if TYPE_CHECKING:
+    from ..runtime.messages import LoadedReward, Sample, Score
+
 READER = "focus_rollouts._episodes"
 STAND_IN = "focus_rollouts._absent_env"
 
 
-def episodes_asked(function: Any, *, by_name: bool) -> tuple[str, Signature]:
-    """Returns "one", "group" or "", and the parameters behind any decorator that hides them."""
+def episodes_asked(function: object, *, by_name: bool) -> tuple[str, Signature]:
+    """Says whether a function takes "one" episode, a "group" or none ("").
+
+    It also returns the parameters inside of any decorator.
+    """
     visible = next((one for one in layers_of(function) if Signature.of(one).names), function)
     signature = Signature.of(visible)
     if READER not in sys.modules and mentions_episode(function, signature):  # other rewards save the import
@@ -33,17 +40,20 @@ def episodes_asked(function: Any, *, by_name: bool) -> tuple[str, Signature]:
         raise Unsupported(str(error)) from None
 
 
-def mentions_episode(function: Any, signature: Signature) -> bool:
+def mentions_episode(function: object, signature: Signature) -> bool:
     hints = written_hints(function)
     return "episode" in f"{signature}{hints}".lower() or "Rollout" in str(hints)
 
 
 class EnvNeeded(BaseException):
-    """Ends a call that cannot give a right score. It is no Exception, so `except Exception` does not catch it."""
+    """Ends a call of a reward that reads an environment which focus has not kept.
+
+    It is no Exception, so `except Exception` does not catch it.
+    """
 
 
-class Released:
-    """The absence of objects that were not kept. If the reward reads one, focus plays its group again."""
+class ClosedEnv:
+    """Stands for `episode.env` after the environment was closed. If the reward reads it, focus plays the group again."""
 
     why = "the environment, which focus keeps once the code of the reward reads `episode.env`"
     is_needed = False
@@ -55,8 +65,8 @@ class Released:
     read = use
 
 
-class Elsewhere:
-    """The absence of objects that are in another process."""
+class RemoteEnv:
+    """Stands for `episode.env` if the environment is in another process. A reward that reads it stops the job."""
 
     why = "the environment, which is in another process"
 
@@ -73,10 +83,16 @@ class Elsewhere:
 
 
 class EpisodeReward:
-    """Such a function, and the way to call it."""
+    """A reward function whose first parameter gets an Episode, or the episodes of a group."""
 
     def __init__(
-        self, function: Any, name: str, asked: str, signature: Signature, options: Named, names: set[str]
+        self,
+        function: Callable[..., object],
+        name: str,
+        asked: str,
+        signature: Signature,
+        options: Named,
+        names: set[str],
     ) -> None:
         self.function, self.name, self.signature, self.options = function, name, signature, options
         self.batch = asked == "group"
@@ -89,11 +105,11 @@ class EpisodeReward:
             )
         if not signature.keywords and (unknown := sorted(options.keys() - signature.names[1:])):
             raise Unsupported(f"{name}{signature} has no parameter {', '.join(unknown)}: remove it from reward.args")
-        # A kept object closes late, and a resumed run repeats its calls. So objects are kept from the start only if
-        # the code has the name, and else from the first time that it reads one.
+        # An environment that is kept for the reward closes late, and a resumed run repeats its calls. So focus keeps
+        # environments from the start only if the code has the name `env`, and otherwise once the code reads one.
         self.reads_env = "env" in names
 
-    def about(self) -> Named:
+    def about(self) -> LoadedReward:
         """Returns the answer to the frame `load`."""
         return {
             "convention": "episode",
@@ -109,22 +125,22 @@ class EpisodeReward:
             "async": is_async(self.function),
         }
 
-    async def score(self, call: Call, samples: list[Sample], environments: list[Any], step: int) -> list[Named]:
+    async def score(self, call: Call, samples: list[Sample], environments: list[object], step: int) -> list[Score]:
         reader = sys.modules[READER]
         episodes = list(map(reader.from_sample, samples, environments or [None] * len(samples)))
-        released = Released()
+        closed = ClosedEnv()
         sent = samples[0]["episode"]
         if not environments and sent.get("has_env"):
-            absence = Elsewhere(self.name) if sent.get("env_is_elsewhere") else released
+            absence = RemoteEnv(self.name) if sent.get("env_is_elsewhere") else closed
             for episode in episodes:
                 import_module(STAND_IN).withhold_env(episode, absence)
         try:
             return await self.scores_of(call, episodes, samples)
         finally:
-            if released.is_needed:  # also if the reward has caught the error, or has raised another one
+            if closed.is_needed:  # also if the reward has caught the error, or has raised another one
                 raise EnvNeeded
 
-    async def scores_of(self, call: Call, episodes: list[object], samples: list[Sample]) -> list[Named]:
+    async def scores_of(self, call: Call, episodes: list[object], samples: list[Sample]) -> list[Score]:
         named = dict(self.options)
         if self.reads_pictures:
             pictures = [sample.get("pictures", sample["row"].get("pictures")) for sample in samples]

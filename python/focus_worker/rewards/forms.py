@@ -49,7 +49,10 @@ class Form:
     def __init__(
         self, function: object, names: list[str], source: str, *, key: str, declared: str, plug_in: bool
     ) -> None:
-        """key is reward.convention. declared is the attribute completion_form. plug_in says that TRL runs a function for TRL."""
+        """key is reward.convention.
+
+        declared is the attribute completion_form. plug_in says that TRL runs a function for TRL.
+        """
         self.parameter = next((name for name in ("completions", "completion") if name in names), "")
         self.is_plural = self.parameter != "completion" and bool({"completions", "prompts", "states"} & set(names))
         self.key = key
@@ -68,7 +71,10 @@ class Form:
         return f"the type hint `completion: {HINTS[form]}`"
 
     def warning(self, given: str, usual: str) -> str:
-        """Returns a warning if the function may not want the given form, or "". usual is the form that its trainer passes."""
+        """Returns a warning if the function may not want the given form, or "".
+
+        usual is the form that its trainer passes.
+        """
         other = OPPOSITE[given]
         gets = f"gets {WORDS[given]}"
         if self.hint == other:

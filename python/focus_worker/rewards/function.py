@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from ..adapters.rewards.base import ByPosition, Convention
 from ..boundary.columns import has_images, with_images
 from ..boundary.declarations import Guesses, bound_keywords
 from ..boundary.results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
-from ..boundary.reward_texts import MESSAGES, TEXT, Named, Sample
+from ..boundary.reward_texts import MESSAGES, TEXT, Named
 from ..boundary.signatures import is_async
 from ..runtime.behaviors import Legacy
 from ..runtime.calls import Call, Unsupported
@@ -18,6 +20,15 @@ from .logs import Logs
 from .parts import input_of, what_it_gets
 from .trainer_state import unknown_state
 from .truths import Truths
+
+if TYPE_CHECKING:
+    from ..runtime.messages import FormAnswer, LoadedReward, Sample, Score
+
+    class TrialSample(Sample):
+        """A sample that is scored with its completion in the given form."""
+
+        form: str
+
 
 # The values of these parameters are texts in one form, and messages in the other.
 FORMED_NAMES = {"completion", "completions", "prompt", "prompts", "state", "states"}
@@ -40,7 +51,7 @@ class Reward:
         self.arguments = Arguments(convention, form, self.keys, self.truths)
         self.check_constant_form()
 
-    def about(self) -> Named:
+    def about(self) -> LoadedReward:
         """Returns the answer to the frame `load`."""
         code, convention = self.code, self.convention
         parts = self.arguments.parts
@@ -73,7 +84,7 @@ class Reward:
             "async": is_async(code.function),
         }
 
-    async def score(self, call: Call, samples: list[Sample], environments: list[object], step: int) -> list[Named]:
+    async def score(self, call: Call, samples: list[Sample], environments: list[object], step: int) -> list[Score]:
         """Calls the function once, and returns a score for each sample. step is the trainer's step."""
         function, is_batch = self.code.function, self.convention.is_batch
         if not is_batch and len(samples) != 1:
@@ -98,20 +109,24 @@ class Reward:
             for value, extra, sample in zip(results, logs.extras, samples)
         ]
 
-    async def try_form(self, call: Call, samples: list[Sample], which: str, step: int) -> Named:
+    async def try_form(self, call: Call, samples: list[Sample], which: str, step: int) -> FormAnswer:
         """Scores samples again, in the "same" or the "other" form. It calls nothing if the form is settled."""
         given = self.convention.form_for(samples[0])
         if not self.convention.has_forms or not self.form.is_open(given):
             return {}
         form = OPPOSITE[given] if which == "other" else given
         if form != given:
-            samples = [{**sample, "form": form} for sample in samples]
+            trials: list[TrialSample] = [{**sample, "form": form} for sample in samples]
+            samples = list(trials)
         calls = [samples] if self.convention.is_batch else [[sample] for sample in samples]
         scores = [score for some in calls for score in await self.score(call, some, [], step)]
         return {"scores": scores, "form": WORDS[form], "declaration": self.form.advice(form)}
 
     def accepted(self, offered: Named, sample: Sample) -> Named:
-        """Returns the offered values that the function takes. A keyword that functools.partial has bound keeps its value."""
+        """Returns the offered values that the function takes.
+
+        A keyword that functools.partial has bound keeps its value.
+        """
         for name in self.bound.difference(self.code.options):
             if name in offered and name in sample["row"]:
                 self.warn(
@@ -167,13 +182,13 @@ class Reward:
                 self.warn(f"gets `{name}` only because its code has that word. Give it a parameter `{name}`")
 
 
-def result_of(function: object, value: object, key: object, logged: Named, sample: Sample) -> Named:
+def result_of(function: object, value: object, key: object, logged: Named, sample: Sample) -> Score:
     """Turns what a function has returned for one sample into a score for focus. key names the score in a dict."""
     try:
         # Only a program has agents. For other players, that key explains the score like any other.
         value, agents = split_agents(function, value) if "agents" in sample else (value, {})
         score, extra = split_result(function, value, key)
-        answer = {"score": as_number(function, score), **agents}
+        answer: Score = {"score": as_number(function, score), **agents}
     except NoScore as error:
         return {"err": describe(error)}
     extra = {**logged, **extra}

@@ -5,11 +5,15 @@ from __future__ import annotations
 import dis
 import inspect
 import re
+from typing import TYPE_CHECKING
 
 from ..adapters.rewards.base import Convention
-from ..boundary.reward_texts import Named, Sample, as_openai
+from ..boundary.reward_texts import Named, as_openai
 from ..runtime.behaviors import Legacy
 from ..runtime.reach import Reach
+
+if TYPE_CHECKING:
+    from ..runtime.messages import Sample
 
 # Code with one of these names can read its variables without naming them.
 INTROSPECTION = {"locals", "vars", "eval", "exec", "f_locals", "_getframe", "currentframe", "stack"}

@@ -6,7 +6,7 @@ import ast
 import importlib
 import inspect
 import re
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .. import PACKAGE
 from ..adapters.rewards.base import RewardCode
@@ -22,6 +22,9 @@ from .conventions import ADAPTERS, adapter_of, convention_of, is_swift_orm
 from .episodes import EpisodeReward, episodes_asked
 from .forms import Form, declared_form
 from .function import Reward
+
+if TYPE_CHECKING:
+    from ..runtime.frames import Frame
 
 
 class Definitions:
@@ -44,7 +47,7 @@ class Definitions:
                 nodes += [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.stmt)]
 
     def called(self, name: str) -> Any:
-        """Returns the function that runs when the thing is called: for a class, its __call__."""
+        """Returns the syntax tree of the function with this name. For a class, it returns the tree of its __call__."""
         node = self.nodes.get(name)
         if isinstance(node, ast.ClassDef):
             return next((child for child in node.body if getattr(child, "name", "") == "__call__"), None)
@@ -59,11 +62,14 @@ class Definitions:
         return names
 
     def source(self, name: str) -> str:
-        """Returns the text of a function and of those that it uses."""
+        """Returns the text of a function, and the text of each function of the file that it uses."""
         return "\n".join(ast.unparse(self.nodes[n]) for n in self.used(name)) if name in self.nodes else ""
 
     def takes_episode(self, name: str) -> bool:
-        """Says whether the first parameter has that type. A file of another trainer can have a class of this name."""
+        """Says whether the first parameter is focus's Episode.
+
+        A file for another trainer can have its own class Episode.
+        """
         arguments = self.called(name).args
         hints = [one.annotation for one in arguments.posonlyargs + arguments.args if one.arg != "self"]
         return bool(self.imports_focus and hints and hints[0] and re.search(r"\bEpisode\b", ast.unparse(hints[0])))
@@ -84,8 +90,8 @@ class Definitions:
         conventions.update({name: "episode" for name in signatures if self.takes_episode(name)})
         known = [name for name in signatures if conventions[name]]
         trainers = [name for name in known if conventions[name] != "plain"]
-        # What another function uses is a helper. A function for a trainer is one only if another reward uses it:
-        # functions such as main(args) use it too.
+        # A function that another function uses is a helper. A reward for a trainer is a helper only if another reward
+        # uses it, because functions such as main(args) use it too.
         left = [
             n for n in signatures if not any(n in used[other] for other in (known if n in trainers else signatures))
         ]
@@ -103,18 +109,17 @@ class Definitions:
         )
 
 
-async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any, ...]:
+async def find_in_file(call: Call, frame: Frame) -> tuple[Any, ...]:
     """Returns the file, the name and the module of the reward, the reward itself, its syntax tree, and the text that it uses."""
-    built_in = frame["path"].startswith(PACKAGE + ".")  # it has no file
+    built_in = frame["path"].startswith(PACKAGE + ".")  # a built-in reward has no file
     file = frame["path"] if built_in else locate(frame["path"])
     tree = ast.parse("") if built_in else read_tree(file)
     defined = Definitions(file, tree)
-    name = name or defined.choose()
+    name = frame.get("name") or defined.choose()
     module: Any = await (call.run(importlib.import_module, file) if built_in else import_module(call, file, tree))
     function, own_name = getattr(module, name, None), name
-    if function is None and name in getattr(
-        module, "orms", ()
-    ):  # ms-swift's registry, with the names of --reward_funcs
+    # `orms` is ms-swift's registry, which has the names for --reward_funcs.
+    if function is None and name in getattr(module, "orms", ()):
         function = module.orms[name]
         own_name = getattr(function, "__name__", name)
     node, source = defined.called(own_name), defined.source(own_name)
@@ -123,8 +128,9 @@ async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any
     return file, name, module, function, node, source
 
 
-async def load_reward(call: Call, frame: dict[str, Any]) -> Reward | EpisodeReward:
-    name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
+async def load_reward(call: Call, frame: Frame) -> Reward | EpisodeReward:
+    """Imports the reward that the frame `load` names, and decides how it is called."""
+    options, wanted = frame.get("args") or {}, frame.get("convention")
     if wanted and wanted not in ADAPTERS:
         raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(ADAPTERS)}")
     if given := frame["object"]:
@@ -133,7 +139,7 @@ async def load_reward(call: Call, frame: dict[str, Any]) -> Reward | EpisodeRewa
         if not callable(function):
             raise Unsupported(f"a reward must be a function, and this {type(function).__name__} cannot be called")
     else:
-        file, name, module, function, node, source = await find_in_file(call, frame, name)
+        file, name, module, function, node, source = await find_in_file(call, frame)
     signature = Signature.of(function)
     if not signature.names and node:  # a decorator hides the parameters
         signature = Signature.of_node(node)
@@ -199,6 +205,7 @@ async def load_reward(call: Call, frame: dict[str, Any]) -> Reward | EpisodeRewa
 
 
 def check_returns(file: str, name: str, node: ast.AST | None) -> None:
+    """Refuses a function whose source has no `return` with a value."""
     if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not any(
         isinstance(n, ast.Return) and n.value for n in ast.walk(node)
     ):

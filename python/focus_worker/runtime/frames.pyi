@@ -26,6 +26,7 @@ class Frame(SentFrame, total=False):
     starved: bool  # its code has run out of memory, file descriptors or threads
     short: OSError  # the host has run out of something for a sandbox
     elsewhere: bool  # its code needs a sandbox, which this process may not make
+    inspected: list[object]  # for `load`: the objects of an environment that are released at its end
     untyped: list[str]  # the warnings about tool parameters that get plain JSON against their hints
     watcher: Any  # the environments.outside.Watch that observes its code
     object: GivenObject | None  # for `load`: the caller's object, or None for a file

@@ -158,7 +158,7 @@ LoadedEnvironment = TypedDict(
         "tools": NotRequired[Sequence[ToolSchema] | None],
         "relays": NotRequired[Sequence[ToolSchema] | None],
         "tasks": NotRequired[str],
-        "count": NotRequired[int],
+        "count": NotRequired[int | None],
         "either": NotRequired[bool],
         "observes": NotRequired[bool],
         "scored": NotRequired[bool],
@@ -205,7 +205,7 @@ LoadedReward = TypedDict(
         "truths": NotRequired[Sequence[str] | None],
         "names": NotRequired[Sequence[str] | None],
         "answer": NotRequired[str],
-        "reply": NotRequired[str],
+        "reply": NotRequired[str | None],
         "rendered": NotRequired[bool],
         "trainer": NotRequired[bool],
         "unknown_state": NotRequired[str],
@@ -309,7 +309,7 @@ class Sample(TypedDict):
     turn_agents: NotRequired[list[str]]
     tools: NotRequired[bool]
     output: NotRequired[str]
-    agents: NotRequired[dict[str, list[Message] | None]]
+    agents: NotRequired[dict[str, list[Message]]]
     pictures: NotRequired[list[Any]]
     row_pictures: NotRequired[str]
     single: NotRequired[bool]

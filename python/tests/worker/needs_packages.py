@@ -8,6 +8,7 @@ import test_common_seed
 import test_randomness
 from focus_worker.boundary.pydantic_types import BadArgument
 from focus_worker.boundary.typed_tools import TypedTool
+from focus_worker.legacy.tools import json_use
 from test_typed_tools import ABOUT, BOOK, Case
 
 GUEST = """
@@ -53,7 +54,7 @@ class WithPydantic(Case):
         def book(name: str = pydantic.Field(), bags: int = pydantic.Field(2)):
             return name, bags
 
-        convert = TypedTool("book", book).convert
+        convert = TypedTool("book", book, json_use=json_use).convert
         for given in ({"name": "A"}, {"name": "A", "bags": 1}):
             self.assertEqual(book(**convert(given)), pydantic.validate_call(book)(**given))
         self.assertRaisesRegex(BadArgument, "name", convert, {})

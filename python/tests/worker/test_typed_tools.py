@@ -13,7 +13,7 @@ from focus_worker.boundary.declarations import Guesses
 from focus_worker.boundary.pydantic_types import BadArgument
 from focus_worker.boundary.tools import parameter_hints
 from focus_worker.boundary.typed_tools import TypedTool
-from focus_worker.legacy.json_uses import json_use
+from focus_worker.legacy.tools import json_use
 from focus_worker.runtime.behaviors import Legacy
 from focus_worker.runtime.calls import FRAME, Unsupported
 
@@ -77,7 +77,7 @@ class Case(unittest.TestCase):
         self.addCleanup(FRAME.reset, FRAME.set({"untyped": self.warnings}))
         kind = self.shop(*code, **more)
         kind.typed_arguments = declared
-        tool = TypedTool("buy", kind.buy, kind)
+        tool = TypedTool("buy", kind.buy, kind, json_use=json_use)
         return tool.schema["parameters"]["properties"]["x"], lambda value: tool.convert({"x": value})["x"]
 
 

@@ -1,1 +1,5 @@
-"""One module for each convention of environments. `base` has what they share."""
+"""Has one module for each convention of environments. base.py has their base class.
+
+To add a convention, write its module here and give it a line in ADAPTERS of environments/loading.py.
+games.py, resets.py and tools.py have what several conventions share.
+"""

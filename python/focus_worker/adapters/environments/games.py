@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-import ast
 import inspect
-import textwrap
-import types
 import typing
 from collections.abc import Awaitable
-from typing import Any
 
 from ...boundary.declarations import Guesses
 from ...boundary.hints import class_of, hint_of, innermost
 from ...boundary.signatures import Signature
 from ...boundary.tools import is_method, self_names
 from ...boundary.values import native
-from ...legacy.bodies import definition_of
+from ...legacy.games import returns_game_step, returns_one_value, used_by
 from ...runtime.behaviors import Legacy
 from ...runtime.calls import Unsupported
 
@@ -30,14 +26,14 @@ def role_of_step(kind: type) -> tuple[str, str]:
         return TOOL, ""
     name = f"{kind.__name__}.step"
     hinted = hinted_role(step)
-    # Release 0.5.0 went by the body alone. What it has played as a game stays one.
-    if answers_text(kind):
+    # Release 0.5.0 read only the body of `step`. A class that it has played as a game stays a game.
+    if returns_game_step(kind):
         if hinted == TOOL:
             return GAME, f"{name} gets the replies against its type hint, because it returns a tuple. Write {GAME_HINT}"
         return GAME, ""
     if hinted == TOOL or not takes_one_text(step, self_names(kind, "step")):
         return TOOL, ""
-    # A tool such as step(direction) takes one text too, so only the name from focus's own interface counts. If that
+    # A tool such as step(direction) takes one text too, so only a parameter named `reply` shows a game. If that
     # method returns no step of a game, its first call fails with a message.
     names_reply = "reply" in Signature.of(step).names and "Args:" not in (step.__doc__ or "")
     if (hinted == GAME or names_reply) and not returns_one_value(step) and not Legacy.undeclared_games:
@@ -48,8 +44,8 @@ def role_of_step(kind: type) -> tuple[str, str]:
     )
 
 
-def hinted_role(step: Any) -> str:
-    """Returns what the type hint of its result says of `step`, or ""."""
+def hinted_role(step: object) -> str:
+    """Returns GAME or TOOL if the return type of a method `step` shows its role, and otherwise ""."""
     hint = hint_of(step, "return")
     kind = class_of(hint)
     if kind is None or issubclass(kind, Awaitable):
@@ -62,59 +58,14 @@ def hinted_role(step: Any) -> str:
     return GAME if len(values) > 2 else TOOL
 
 
-def takes_one_text(step: Any, filled: set[str]) -> bool:
+def takes_one_text(step: object, filled: set[str]) -> bool:
+    """Says whether a method can be called with one text. filled has the parameters that Python fills, such as `self`."""
     signature = Signature.of(step)
     names = [name for name in signature.names if name not in filled]
     if not names:
         return bool(signature.keywords)
     takes_text = class_of(hint_of(step, names[0])) in (None, str)
     return takes_text and not signature.missing({*filled, names[0]})
-
-
-def returns_one_value(step: Any) -> bool:
-    """Says whether the source of a method shows that it returns a text or a dict, as a tool does."""
-    nodes = list(getattr(definition_of(step), "body", [])) if getattr(step, "__name__", "") != "<lambda>" else []
-    for node in nodes:
-        if isinstance(node, ast.Return):
-            values = [node.value.body, node.value.orelse] if isinstance(node.value, ast.IfExp) else [node.value]
-            if any(isinstance(value, (ast.Constant, ast.JoinedStr, ast.Dict)) for value in values):
-                return True
-        elif not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
-            nodes += ast.iter_child_nodes(node)
-    return False
-
-
-def answers_text(kind: type, method: str = "step", depth: int = 3) -> bool:
-    """Says whether a method returns an observation, a reward and more, as `step` does in Gymnasium. A tool returns one value."""
-    try:
-        function: Any = ast.parse(textwrap.dedent(inspect.getsource(getattr(kind, method)))).body[0]
-    except (AttributeError, OSError, TypeError, SyntaxError):
-        return False
-    nodes = list(ast.walk(function))
-
-    def is_step(value: ast.AST | None, depth: int) -> bool:
-        if isinstance(value, ast.Tuple):
-            return len(value.elts) > 2
-        if value is None or depth == 0:
-            return False
-        if isinstance(value, ast.Await):
-            return is_step(value.value, depth)
-        if isinstance(value, ast.IfExp):
-            return is_step(value.body, depth) or is_step(value.orelse, depth)
-        if isinstance(value, ast.Call):
-            owner, _, name = ast.unparse(value.func).partition(".")
-            return owner in ("self", "super()") and answers_text(
-                kind if owner == "self" else kind.__mro__[1], name, depth - 1
-            )
-        assigned = [
-            n.value for n in nodes if isinstance(n, ast.Assign) and ast.unparse(value) in map(ast.unparse, n.targets)
-        ]
-        return any(is_step(one, depth - 1) for one in assigned)
-
-    hint = getattr(function, "returns", None)
-    if isinstance(hint, ast.Subscript) and ast.unparse(hint.value).lower().endswith("tuple") and is_step(hint.slice, 0):
-        return True
-    return any(isinstance(node, ast.Return) and is_step(node.value, depth) for node in nodes)
 
 
 NO_TOOLS = ("reset", "step", "get_reward", "close", "render", "seed")
@@ -155,8 +106,8 @@ def gem_bases(kind: type) -> list[type]:
     return [] if Legacy.undeclared_games else [base for base in kind.__mro__ if base.__module__.startswith("gem.")]
 
 
-def with_suffix(kind: type, observation: Any, info: Any, guesses: Guesses) -> Any:
-    """Returns an observation with info["suffix"], where GEM has the board. GEM's own wrappers have added it already."""
+def with_suffix(kind: type, observation: object, info: object, guesses: Guesses) -> object:
+    """Appends info["suffix"] to an observation of GEM, which has its board there, unless a wrapper has done that."""
     suffix = info.get("suffix") if isinstance(info, dict) else None
     if not isinstance(suffix, str) or not isinstance(observation, str) or suffix in observation:
         return observation
@@ -166,7 +117,7 @@ def with_suffix(kind: type, observation: Any, info: Any, guesses: Guesses) -> An
     return observation + suffix if observation[-1:] in ("", "\n") else f"{observation}\n{suffix}"
 
 
-def declared_adding(game: Any) -> bool | None:
+def declared_adding(game: object) -> bool | None:
     """Returns the attribute that says whether get_reward is added to the rewards of `step`, or None."""
     declared = native(getattr(game, "add_get_reward", None))
     if declared is not None and not isinstance(declared, bool):
@@ -174,7 +125,7 @@ def declared_adding(game: Any) -> bool | None:
     return declared
 
 
-def adds_get_reward(game: Any, guesses: Guesses) -> bool:
+def adds_get_reward(game: object, guesses: Guesses) -> bool:
     """Says whether get_reward scores the episode of a game, beside the rewards of its steps."""
     if not hasattr(game, "get_reward"):
         return False
@@ -189,21 +140,3 @@ def adds_get_reward(game: Any, guesses: Guesses) -> bool:
         "If step returns that reward itself, write `add_get_reward = False` in the class. If not, write True"
     )
     return False
-
-
-def used_by(kind: type, methods: list[str]) -> list[str]:
-    """Returns some methods of a class and all names that they mention, also through other methods."""
-    used = list(methods)
-    for name in used:
-        for base in kind.__mro__:
-            body = vars(base).get(name)
-            body = getattr(body, "__func__", None) or getattr(body, "fget", body)
-            if inspect.isfunction(body):
-                used += sorted(names_in(getattr(inspect.unwrap(body), "__code__", None)) - set(used))
-    return used
-
-
-def names_in(code: object) -> set[str]:
-    if not isinstance(code, types.CodeType):
-        return set()
-    return set(code.co_names).union(*map(names_in, code.co_consts))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ...boundary.declarations import Guesses
 from ...boundary.messages import add_observation, observation_for_wire, prompt_of
@@ -15,26 +16,35 @@ from ...boundary.results import as_score, text_of
 from ...boundary.signatures import Signature, is_async
 from ...runtime.behaviors import Legacy
 from ...runtime.calls import FRAME, Call, Unsupported
-from .base import Frame, WithTools, as_written, packages_of, sample
+from .base import Options, as_written, packages_of, sample
 from .games import adds_get_reward, declared_adding, gem_bases, methods_beside_step, with_suffix
 from .resets import Reset
+from .tools import WithTools
+
+if TYPE_CHECKING:
+    from ...runtime.frames import Frame
+    from ...runtime.messages import StepAnswer, StepCall
 
 INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
 
 
 class Gymnasium(WithTools):
-    """An environment whose actions are text, with the methods of Gymnasium. It needs no base class, and can have tools too."""
+    """An environment whose actions are text, with the methods of Gymnasium.
 
-    convention, tasks = "gymnasium", "seeds"
+    It needs no base class, and can have tools too.
+    """
 
-    def __init__(self, make: Any, options: Frame) -> None:
+    convention = "gymnasium"
+    tasks = "seeds"
+
+    def __init__(self, make: Callable[..., object], options: Options) -> None:
         super().__init__(make, options)
         made = sample(make, options)
         self.kind = type(made)
         self.reset = Reset(made, self.guesses)
         reset = self.reset.signature
         if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
-            self.tasks = "rows"  # it asks for columns
+            self.tasks = "rows"  # `reset` asks for columns
         takes_columns = reset.keywords or bool(set(reset.names) - {"seed"})
         self.either = takes_columns and not reset.missing({"seed", "options"}) and not Legacy.reset_gets_all_columns
         only_named = as_written() or "gymnasium" in packages_of(self.kind)
@@ -44,7 +54,7 @@ class Gymnasium(WithTools):
             tools, self.unused = [], tools + self.unused
         self.offer(tools)
         self.waits = self.waits or is_async(made.step)
-        # If get_reward cannot count anyway, nothing is guessed.
+        # If get_reward cannot count anyway, the user gets no warning about it.
         cannot_count = hasattr(made, "get_reward") and not tools and why_not_scored(made)
         own_reward = adds_get_reward(made, Guesses() if cannot_count else self.guesses)
         if own_reward and not tools:
@@ -68,12 +78,12 @@ class Gymnasium(WithTools):
             first = with_suffix(self.kind, first[0], first[-1], self.guesses)
         return state, add_observation(prompt_of(frame), first)
 
-    def columns_of(self, frame: Frame) -> Frame:
+    def columns_of(self, frame: Frame) -> dict[str, object]:
         """Returns the columns that `reset` is offered."""
         row = dict(frame.get("row") or {})
         if Legacy.reset_gets_all_columns:
             return row if self.tasks == "rows" else {}
-        # The frame has this seed too, which is cut to what NumPy takes. It is GEM that refuses `options`.
+        # `open` passes the task's seed, cut to the range of NumPy. A game that refuses `options` is one of GEM.
         if self.tasks == "seeds" or "options" in self.reset.refused:
             row.pop("seed", None)
         passes_on = bool(self.reset.refused)
@@ -89,11 +99,11 @@ class Gymnasium(WithTools):
             row.pop("options", None)  # these are the options of a multiple-choice question
         return row
 
-    async def step(self, call: Call, state: Any, text: str, tool: Any) -> Frame:
+    async def step(self, call: Call, state: Any, text: str, tool: StepCall | None) -> StepAnswer:
         if tool is not None:
             return await self.use(call, state, tool)
-        # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
-        # But the indentation of a function's body stays, as in Tidy of internal/content.
+        # The action is not checked against the Text space, because the default characters of that space have no blank.
+        # Blanks around a reply are removed, unless it is indented code. Tidy in internal/content has the same rule.
         keeps_blanks = self.text != "answer" or INDENTED.match(text)
         result = await call.run(state.step, text if keeps_blanks else text.strip())
         if not isinstance(result, tuple) or len(result) < 3:
@@ -103,25 +113,26 @@ class Gymnasium(WithTools):
         observation, reward, *ended = result
         info = ended.pop() if len(ended) > 1 else {}
         observation = with_suffix(self.kind, observation, info, self.guesses)
-        answer = {"messages": observation_for_wire(observation), "done": any(ended)}
+        answer: StepAnswer = {"messages": observation_for_wire(observation), "done": any(ended)}
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
         scored = as_score(state.step, "reward", reward, info)
-        if "metrics" in answer:  # those of get_reward, which ran later
+        if "metrics" in answer:  # get_reward ran after `step`, so its metrics replace equal names
             scored.update(metrics_of(scored.get("metrics"), answer["metrics"]))
         return {**answer, **scored, **self.guesses.news()}
 
-    async def outcome(self, call: Call, state: Any) -> Frame:
+    async def outcome(self, call: Call, state: object) -> StepAnswer:
         return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
 
 
-def why_not_scored(game: Any) -> str:
+def why_not_scored(game: object) -> str:
     """Says why get_reward is not called in a class with `step` and no tools. Returns "" if it is called."""
     frame = FRAME.get()
     if frame.get("convention"):
         return "env.convention is gymnasium, and the class has no tools"
     if frame.get("earlier") or frame.get("step_rewards_only"):
         return "this run was started by a release that did not call it. A new run calls it"
-    if not callable(game.get_reward) or Signature.of(game.get_reward).missing({}):
+    get_reward = getattr(game, "get_reward", None)
+    if not callable(get_reward) or Signature.of(get_reward).missing({}):
         return "it is no method without parameters"
     return ""

@@ -1,39 +1,54 @@
-"""Calls the `reset` of a game with the columns that it takes."""
+"""Calls the `reset` of an environment with the columns that it takes."""
 
 from __future__ import annotations
 
 import re
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any, Protocol
 
-from ...boundary.declarations import Guesses
-from ...boundary.hints import MOST_WRAPPERS
+from ...boundary.columns import task_pictures, with_images
+from ...boundary.declarations import Guesses, bound_keywords
+from ...boundary.hints import MAX_WRAPPERS
 from ...boundary.signatures import Signature
 from ...runtime.behaviors import Legacy
-from ...runtime.calls import Call
-from .base import Frame, OpenAgain, columns_for, packages_of
+from ...runtime.calls import Call, Unsupported
+from .base import OpenAgain, packages_of
+
+if TYPE_CHECKING:
+    from ...runtime.frames import Frame
 
 REFUSED_KEYWORD = re.compile(
     r"(?:(\w+)\(\) )?got (?:an unexpected keyword|multiple values for(?: keyword)?) argument '(.*?)'(?:$|\. )"
 )
 
 
-class Reset:
-    """The `reset` of a class. Only a call shows whether its **kwargs go on to a package, which takes no columns."""
+class Game(Protocol):
+    """An object of the user that has a method `reset`, with whatever parameters."""
 
-    def __init__(self, game: Any, guesses: Guesses) -> None:
+    @property
+    def reset(self) -> Callable[..., object]: ...
+
+
+class Reset:
+    """Calls the method `reset` of one class, and learns which keywords that method passes on to code which refuses them."""
+
+    def __init__(self, game: Game, guesses: Guesses) -> None:
         self.kind, self.guesses = type(game), guesses
         self.signature = Signature.of(game.reset)
         self.wrapped = wrapped_resets(game)
         self.refused: set[str] = set()  # the keywords that `reset` hands to a function which refuses them
 
-    async def run(self, call: Call, state: Any, frame: Frame, row: Frame, **usual: object) -> Any:
-        """usual has the arguments of the package's own loop. A column of the same name replaces one."""
+    async def run(self, call: Call, state: Game, frame: Frame, row: Mapping[str, object], **usual: object) -> Any:
+        """Returns what `reset` returns.
+
+        usual has the arguments that its package would pass, unless columns replace them.
+        """
         offered = columns_for(state, frame, row, **usual)
         given = {name: value for name, value in offered.items() if name not in self.refused}
         try:
             first = await call.run(state.reset, **given)
         except TypeError as error:
-            name = self.passed_on(error)
+            name = self.refused_keyword(error)
             # Without its seed, the rollouts of a task would play different games.
             if name not in given or name in ("seed", *self.signature.names):
                 raise
@@ -42,16 +57,16 @@ class Reset:
         self.warn_of(row.keys() - given.keys() - {"prompt", "id", "seed"})
         return first
 
-    def passed_on(self, error: TypeError) -> str:
+    def refused_keyword(self, error: TypeError) -> str:
         """Returns the keyword that another function has refused, or "" if the error is a fault of the class."""
         found = REFUSED_KEYWORD.search(str(error))
         if not found or Legacy.reset_gets_all_columns:
             return ""
-        # In a class without these bases, **row asks for columns. So Config(**row) must fail on a misspelt one.
+        # Outside of Gymnasium and TextArena, **row asks for columns. So Config(**row) must fail on a misspelt column.
         return found[2] if found[1] == "reset" or packages_of(self.kind) & {"gymnasium", "textarena"} else ""
 
     def warn_of(self, left_out: set[str]) -> None:
-        """Names the columns that the game may have wanted."""
+        """Warns of the columns that `reset` has not got, although the game may read them."""
         if lost := sorted(left_out & self.refused):
             self.guesses.add(
                 f"{self.kind.__name__}.reset does not get the columns {', '.join(lost)}, because it passes its "
@@ -67,10 +82,35 @@ class Reset:
 
 
 def wrapped_resets(game: Any) -> dict[str, Signature]:
-    """Returns the signatures inside a wrapper, by class. Gymnasium, GEM and TextArena all keep the game in `env`."""
+    """Returns the signature of each `reset` inside of a wrapper, by class.
+
+    Wrappers keep their game in the attribute `env`.
+    """
     resets = {}
-    for _ in range(MOST_WRAPPERS):
+    for _ in range(MAX_WRAPPERS):
         game = getattr(game, "__dict__", {}).get("env")
         if hasattr(type(game), "reset"):
             resets[type(game).__name__] = Signature.of(game.reset)
     return resets
+
+
+def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: object) -> dict[str, object]:
+    """Returns the arguments that `reset` accepts: the columns of a row, and the values in `more` that no column replaces."""
+    signature, offered = Signature.of(state.reset), {**more, **row}
+    if (
+        "pictures" in signature.names
+        and "pictures" not in row
+        and (frame.get("parts") or "pictures" not in signature.optional)
+    ):
+        offered["pictures"] = task_pictures(frame)
+    for name in () if Legacy.columns_replace_bound else bound_keywords(state.reset):
+        offered.pop(name, None)
+    missing = signature.missing(offered)
+    if missing and frame["op"] == "probe":  # with the first row of the job
+        raise Unsupported(
+            f"{type(state).__name__}.reset asks for {' and '.join(missing)}, but the row has only {', '.join(row) or 'no columns'}. "
+            f"Rename the parameter. If only some rows have the column, give it a default value, such as {missing[0]}=None"
+        )
+    return {
+        name: with_images(name, value, texts="parts" in frame) for name, value in signature.accepted(offered).items()
+    }

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ...boundary.reward_texts import (
     MESSAGES,
     TEXT,
     Named,
-    Sample,
     has_messages,
     last_answer,
     messages_of,
@@ -17,6 +16,9 @@ from ...boundary.reward_texts import (
 )
 from ...boundary.signatures import Signature
 from .names import STAND_INS, TRUTH_NAMES
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 # These parts of a rollout hold its prompt and its replies, in each form.
 TEXT_PARTS = ("prompt", "messages", "single_text", "text")
@@ -65,7 +67,10 @@ class Convention:
     state_is_column = False  # a column `state` replaces the state that verifiers would pass
 
     def __init__(self, code: RewardCode, *, fixed_form: str, is_guessed: bool) -> None:
-        """fixed_form is the form that the function gets for all samples, or "". is_guessed says that the job names no convention."""
+        """fixed_form is the form that the function gets for all samples, or "".
+
+        is_guessed says that the job names no convention.
+        """
         self.code = code
         self.names: list[str] = code.signature.names
         self.fixed_form = fixed_form
@@ -133,7 +138,7 @@ class Convention:
         """Returns the columns of a row that the trainer passes. needed has those that the function cannot do without."""
         return row
 
-    def messages(self, sample: Sample) -> list[Named]:
+    def messages(self, sample: Sample) -> list[Mapping[str, object]]:
         """Returns the messages that follow the prompt."""
         return messages_of(sample, parsed=False)
 

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
-from ...boundary.reward_texts import Named, Sample
+from ...boundary.reward_texts import Named
 from ...runtime.calls import Unsupported
 from .base import ByPosition
 from .names import ON_REQUEST
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class EasyR1(ByPosition):

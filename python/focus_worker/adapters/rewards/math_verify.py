@@ -49,5 +49,5 @@ def _parsed(text: str) -> list[Any]:
     return list(parse(text, parsing_timeout=None))
 
 
-def _text(parsed: list[Any]) -> str | None:
+def _text(parsed: list[object]) -> str | None:
     return next((form for form in parsed if isinstance(form, str)), None)

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
-from ...boundary.reward_texts import Named, Sample, rendered
+from typing import TYPE_CHECKING
+
+from ...boundary.reward_texts import Named, rendered
 from .base import TEXT_PARTS, Convention
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class OpenRLHF(Convention):

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
-from ...boundary.reward_texts import TEXT, Named, Sample, prompt_text, text_as
+from typing import TYPE_CHECKING
+
+from ...boundary.reward_texts import TEXT, Named, prompt_text, text_as
 from .base import Convention
 from .names import STAND_INS, TEXT_NAMES, asks_for_episode, replies_of
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class Plain(Convention):

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
-from ...boundary.reward_texts import Named, Sample
+from ...boundary.reward_texts import Named
 from .base import ByPosition
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class RLLM(ByPosition):

@@ -7,10 +7,13 @@ import re
 import sys
 from collections.abc import Callable
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from ...boundary.reward_texts import Named, Sample, rendered, text_as
+from ...boundary.reward_texts import Named, rendered, text_as
 from .base import ByPosition
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class SlimeSample(SimpleNamespace):

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import re
 from types import SimpleNamespace
-from typing import NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
-from ...boundary.reward_texts import Named, Sample
+from ...boundary.reward_texts import Named
 from ...boundary.signatures import Signature
 from .base import TEXT_PARTS, Convention
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 # ms-swift puts this end of a prompt before each reply, so that its format rewards find the opening tag.
 RESPONSE_PREFIX = re.compile(r"<think>\s*(</think>\s*)?\Z")
@@ -49,7 +52,10 @@ class Swift(Convention):
 
 
 def columns_of(sample: Sample) -> Named:
-    """Returns the columns that ms-swift adds to a row. In `messages`, each reply is one text with its reasoning and calls."""
+    """Returns the columns that ms-swift adds to a row.
+
+    In `messages`, each reply is one text with its reasoning and calls.
+    """
     prefix = RESPONSE_PREFIX.search(sample.get("rendered", [""])[0])
     replies = sample.get("replies", [])
     texts = [(prefix[0] if prefix else "") + reply["text"] for reply in replies]

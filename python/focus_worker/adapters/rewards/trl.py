@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
-from ...boundary.reward_texts import Named, Sample, messages_of
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from ...boundary.reward_texts import messages_of
 from .base import Convention
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class Trl(Convention):
@@ -16,6 +22,6 @@ class Trl(Convention):
     def column_parameters(self) -> set[str]:
         return self.unfilled_defaults()
 
-    def messages(self, sample: Sample) -> list[Named]:
+    def messages(self, sample: Sample) -> list[Mapping[str, object]]:
         # TRL takes the reasoning out of a single reply if the task has tools, or if the tokenizer brings a parser.
         return messages_of(sample, parsed=bool(sample.get("tools") or self.code.trainer.get("parses_replies")))

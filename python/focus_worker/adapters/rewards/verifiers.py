@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import json
+from typing import TYPE_CHECKING
 
-from ...boundary.reward_texts import MESSAGES, TEXT, Named, Sample, prompt_text, text_as
+from ...boundary.reward_texts import MESSAGES, TEXT, Named, prompt_text, text_as
 from .base import Convention
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class Verifiers(Convention):

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Collection
+from typing import TYPE_CHECKING
 
-from ...boundary.reward_texts import Named, Sample
+from ...boundary.reward_texts import Named
 from .base import Convention
+
+if TYPE_CHECKING:
+    from ...runtime.messages import Sample
 
 
 class Verl(Convention):
