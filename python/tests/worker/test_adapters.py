@@ -1,0 +1,38 @@
+"""The tables of adapters. Their modules are imported by name, so no other check sees a wrong line."""
+
+import pathlib
+import subprocess
+import sys
+import unittest
+
+from focus_worker.adapters.environments.base import Environment
+from focus_worker.adapters.rewards.base import Convention
+from focus_worker.environments import loading
+from focus_worker.rewards import conventions
+
+IMPORTED = """
+import sys
+import focus_worker.operations
+focus_worker.rewards.conventions.adapter_of("verl")
+print(*sys.modules)
+"""
+
+
+class Tables(unittest.TestCase):
+    def test_each_line_names_an_adapter(self):
+        for table, base in ((conventions, Convention), (loading, Environment)):
+            for name in table.ADAPTERS:
+                self.assertTrue(issubclass(table.adapter_of(name), base), name)
+
+    def test_each_recognized_convention_has_an_adapter(self):
+        self.assertLessEqual(set(conventions.SIGNATURES.values()), conventions.ADAPTERS.keys())
+
+    def test_a_worker_imports_only_the_adapter_that_it_uses(self):
+        modules = {
+            f"focus_worker.adapters.{folder}.{adapter.partition('.')[0]}"
+            for folder, table in (("rewards", conventions), ("environments", loading))
+            for adapter in table.ADAPTERS.values()
+        }
+        root = pathlib.Path(__file__).parents[2]
+        imported = subprocess.check_output([sys.executable, "-B", "-c", IMPORTED], cwd=root, text=True).split()
+        self.assertEqual(modules.intersection(imported), {"focus_worker.adapters.rewards.verl"})
