@@ -19,7 +19,9 @@ if TYPE_CHECKING:
     from ..runtime.messages import Score, StepAnswer, WorkerError
 
 
-HERE = os.path.dirname(sys._getframe().f_code.co_filename)
+# The file names of all of the worker's code begin with this text. This file is boundary/results.py on a disk, and
+# boundary.results.py when focus sends it.
+WORKER_FOLDER = sys._getframe().f_code.co_filename.rpartition("boundary")[0]
 LONGEST_TEXT = 10_000  # characters of an error or of an extra value of a reward
 to_json = json.JSONEncoder(allow_nan=False).encode
 
@@ -140,9 +142,9 @@ def describe(error: BaseException) -> WorkerError:
     """Describes an error for focus. The trace starts at the first line of the user's code."""
     report = traceback.TracebackException.from_exception(error)
     stack = report.stack
-    while stack and (stack[0].filename.startswith(HERE) or "importlib" in stack[0].filename):
+    while stack and (stack[0].filename.startswith(WORKER_FOLDER) or "importlib" in stack[0].filename):
         del stack[0]
-    while stack and stack[-1].filename.startswith(HERE):
+    while stack and stack[-1].filename.startswith(WORKER_FOLDER):
         del stack[-1]
     cells = {code.co_filename for code in OBJECT_CODE}
     own = [f for f in stack if os.path.dirname(f.filename) in FOLDERS or f.filename in cells] or stack
