@@ -13,20 +13,21 @@ type advisor struct {
 	plan      *Plan
 	sources   Sources
 	algorithm *Algorithm
-	// hasHindsight is the result of [advisor.choosesWithHindsight] before the run. A trainer can open sources during
-	// the run, so the question is not asked again.
+	// hasHindsight says that the search chooses its forks by what was sampled after them. It is set once before the
+	// run, because a trainer can open sources while the run reports its warnings.
 	hasHindsight bool
 }
 
-// firstBiasWarning is [advisor.biasWarning] before the first group. Call it before the run begins.
+// firstBiasWarning returns the warning about a biased gradient that follows from the job's settings alone. It must be
+// called before the run begins.
 func (a *advisor) firstBiasWarning() string {
 	a.hasHindsight = a.choosesWithHindsight()
 	return a.biasWarning(nil)
 }
 
-// cannotTeach says why a trainer cannot learn anything from this job. It is empty if a trainer
-// can.
-func (a *advisor) cannotTeach() string {
+// noAdvantageWarning returns a warning if every advantage of the job will be 0, so that a trainer learns nothing.
+// Otherwise the result is empty.
+func (a *advisor) noAdvantageWarning() string {
 	if a.algorithm.Estimate.distill.Weight != 0 || method.HasCredit(a.algorithm.Estimate.Method) {
 		return ""
 	}
@@ -60,7 +61,8 @@ func (a *advisor) comparesRollouts() bool {
 	return advantage == nil || *advantage == 0
 }
 
-// unusedValues warns of a search that could choose by the value model, and does not. It is empty for any other.
+// unusedValues returns a warning if the job has a value model by which its search could rank nodes, and the search does
+// not. Otherwise the result is empty.
 func (a *advisor) unusedValues() string {
 	key := map[string]string{"beam": "rank: estimate", "best-first": "rank: estimate", "puct": "step: 1"}[a.algorithm.Strategy.Name]
 	if key == "" || !a.algorithm.Values.valuesEveryNode() || a.algorithm.Strategy.Values() {

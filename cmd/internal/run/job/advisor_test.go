@@ -29,9 +29,9 @@ func TestTheAdvisorNamesTheFirstCauseOfABias(t *testing.T) {
 
 func TestTheAdvisorLetsATeacherTeachWithOneRollout(t *testing.T) {
 	a := advisorOf(t, "search.size=1")
-	require.Contains(t, a.cannotTeach(), "each task has one rollout")
+	require.Contains(t, a.noAdvantageWarning(), "each task has one rollout")
 	a.algorithm.Estimate.distill.Weight = 1
-	require.Empty(t, a.cannotTeach())
+	require.Empty(t, a.noAdvantageWarning())
 }
 
 func TestTheAdvisorWaitsForEnoughTreesBeforeItCallsThemWasteful(t *testing.T) {

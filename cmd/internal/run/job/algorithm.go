@@ -43,7 +43,8 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 	return []error{errSearch, errCredit, errValue}
 }
 
-// values returns the value model, or nil.
+// values returns the value model in the form that the engine calls, or nil if the job has none. The values of a model
+// that is not a user's function go through the log of replies.
 func (a *Algorithm) values(log *replies.Log, sources Sources) *engine.Values {
 	switch {
 	case !a.Values.exists():
@@ -66,7 +67,8 @@ func (a *Algorithm) values(log *replies.Log, sources Sources) *engine.Values {
 	return &engine.Values{Ask: ask, ReadsPictures: a.Values.ReadsPictures}
 }
 
-// credit returns the estimator. One in Python also gets the texts of its group.
+// credit returns the advantage estimator in the form that the engine calls. An estimator in Python also gets the texts
+// of its group.
 func (a *Algorithm) credit(sources Sources) engine.Credit {
 	if !method.HasCredit(a.Estimate.Method) {
 		return engine.CreditOf(a.Estimate.Estimate)
@@ -77,10 +79,10 @@ func (a *Algorithm) credit(sources Sources) engine.Credit {
 	}
 }
 
-// CreditKeepsState reports whether the credit of a group depends on the earlier groups of its task.
+// CreditKeepsState reports whether the advantages of a group depend on the earlier groups of its task.
 func (a *Algorithm) CreditKeepsState() bool { return method.KeepsState(a.Estimate.Method) }
 
-// madeUpStart returns the checkpoint from which the check at the start grows its trees.
+// madeUpStart returns the root of the made-up trees on which a search is tried before the job starts.
 func (a *Algorithm) madeUpStart(from *Source) search.Checkpoint {
 	start := search.Checkpoint{State: rollout.NewState(from.first, []rollout.Message{rollout.User("This is a made-up task.")}, nil, nil)}
 	if a.Values.exists() {

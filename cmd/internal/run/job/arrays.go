@@ -8,8 +8,9 @@ import (
 	"focus/rollout"
 )
 
-// arrays returns the names that requests ask for. A run without truncation has no sampling mask, also
-// where a proposal truncates: its trainer must normalise over all tokens.
+// arrays returns the names of the per-token arrays that each request to the policy asks for. A job whose sampling
+// leaves out no tokens has no sampling mask, even if search.proposal leaves some out, because its trainer must
+// normalise over all tokens.
 func (c *Config) arrays() []string {
 	sp := c.Sampling.params()
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(c.Arrays))), func(name string) bool {
@@ -17,7 +18,7 @@ func (c *Config) arrays() []string {
 	})
 }
 
-// checkArrays refuses a policy that cannot give the arrays of the job.
+// checkArrays refuses a policy that cannot return the per-token arrays that the job's key `arrays` lists.
 func (m *OpenModel) checkArrays(ctx context.Context, c *Config) error {
 	sp := c.Sampling.params()
 	sp.Arrays = c.arrays()
@@ -25,7 +26,7 @@ func (m *OpenModel) checkArrays(ctx context.Context, c *Config) error {
 	case len(sp.Arrays) == 0 && m.Can.CheckArrays == nil:
 		return nil
 	case len(sp.Arrays) == 0:
-		return c.Policy.Under(m.Can.CheckArrays(ctx, sp)) // a server that returns arrays may not take all parameters
+		return c.Policy.Under(m.Can.CheckArrays(ctx, sp)) // a server that returns arrays may refuse some sampling parameters
 	case m.Can.CheckArrays == nil:
 		return fmt.Errorf("arrays: the policy %s gives none: remove the key, or use policy: {kind: server}", m.Can.Description.Kind)
 	}

@@ -17,8 +17,8 @@ import (
 	"focus/internal/secret"
 )
 
-// begin starts a run in the locked folder, or continues the one that is there. The process may have
-// died between any two of these steps.
+// begin starts a run in the locked output folder, or resumes the run that is there. An earlier process may have died
+// between any two of the steps of this function.
 func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	if err := prepareFolder(o); err != nil {
 		return nil, err
@@ -69,12 +69,13 @@ func prepareFolder(o Options) error {
 	return rundir.CheckOut(o.Out)
 }
 
-// describeRun writes run.json, or compares the job with the one that is there.
+// describeRun writes run.json for a new run. If the folder has a run already, describeRun refuses a job that cannot
+// resume it.
 func (l *Live) describeRun(ctx context.Context, dir string) error {
 	old, err := rundir.Read(dir)
 	if err == nil {
 		err = l.kept.read(dir, old)
-		return cmp.Or(l.continues(dir, old), err)
+		return cmp.Or(l.checkResume(dir, old), err)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err

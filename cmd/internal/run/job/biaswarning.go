@@ -8,8 +8,9 @@ import (
 	"focus/search/credit"
 )
 
-// biasWarning names the first reason why the advantages of the job can reverse the sign of a gradient, and the unbiased
-// way. risks are those of the groups so far. It is empty if there is no reason.
+// biasWarning names the first reason why the advantages of the job can reverse the sign of a gradient, and says how to
+// get an unbiased gradient. risks counts the causes of bias in the groups so far. The result is empty if there is no
+// such reason.
 func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 	var cause, cure string
 	switch s := a.algorithm.Strategy; {
@@ -48,13 +49,14 @@ func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 	return fmt.Sprintf("%s. A training can then make a better move rarer. For an unbiased gradient, %s; see `focus help reference/gradients`", cause, cure)
 }
 
-// choosesWithHindsight reports whether that trait of the strategy matters. With one reply in a rollout, a tree of a
-// fixed size is a plain group.
+// choosesWithHindsight reports whether the search chooses its forks by what was sampled after them, in a way that can
+// bias the gradient. A tree of a fixed size that forks only at its root is a plain group, and has no such bias.
 func (a *advisor) choosesWithHindsight() bool {
 	return a.algorithm.Strategy.Hindsight() && (a.algorithm.Strategy.Rollouts == 0 || !a.algorithm.allForkOnlyAtRoot(a.sources))
 }
 
-// countsRollouts reports whether an edge is known to count more, in a weight or a baseline, if more rollouts follow it.
+// countsRollouts reports whether the estimator is known to give an edge of a tree more weight, in the loss or in a
+// baseline, if more rollouts follow that edge.
 func (e Estimator) countsRollouts() bool {
 	if e.Options != nil && e.Options.Weighting == credit.LeafMean {
 		return true
@@ -69,8 +71,8 @@ func (e Estimator) countsRollouts() bool {
 	})
 }
 
-// unusedGamma says why credit.gamma discounts no turn. It is empty if it does, or is not set.
-// trees are those so far, if they are enough to tell.
+// unusedGamma returns a warning if the job sets credit.gamma and that key discounts no turn. Otherwise the result is
+// empty. trees describes the trees that have ended, and is zero before the run.
 func (a *advisor) unusedGamma(trees tally.Shapes) string {
 	if a.algorithm.Estimate.Options == nil || a.algorithm.Estimate.Options.Gamma == 1 {
 		return ""
@@ -93,7 +95,8 @@ func (a *advisor) unusedGamma(trees tally.Shapes) string {
 	return ""
 }
 
-// hasTerm reports whether a method matches, or one of the terms that it combines.
+// hasTerm reports whether the function matches accepts an advantage estimator. For an estimator that adds up others,
+// one accepted term is enough.
 func hasTerm(m credit.Method, matches func(credit.Method) bool) bool {
 	if sum, ok := m.(credit.Combine); ok {
 		return slices.ContainsFunc(sum.Terms, func(t credit.Term) bool { return hasTerm(t.Method, matches) })

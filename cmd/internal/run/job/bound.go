@@ -20,28 +20,29 @@ func starved() bool {
 	return s[0].Value.Uint64()+s[1].Value.Uint64() > s[2].Value.Uint64()
 }
 
-// load adds up what a run does since this process has started it. It is safe for concurrent use.
-type load struct {
-	// earlier is the account at that start.
+// timeAccount adds up where the time of a run has gone since this process started it, to name the slowest part. It is
+// safe for concurrent use.
+type timeAccount struct {
+	// earlier has the seconds that the run had spent before this process started.
 	earlier tally.Account
 
 	mu    sync.Mutex
 	spent tally.Spent
 }
 
-func (l *load) add(m tally.Moment, d time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.spent.Add(m, d)
+func (t *timeAccount) add(m tally.Moment, d time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.spent.Add(m, d)
 }
 
-func (l *load) bound(p tally.Parts, now tally.Account) tally.Bound {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.spent.Bound(p, now.Since(l.earlier))
+func (t *timeAccount) bound(p tally.Parts, now tally.Account) tally.Bound {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.spent.Bound(p, now.Since(t.earlier))
 }
 
-// Parts says how each part of the job gets faster.
+// Parts returns, for each part of the job, the advice to give if that part is the slowest.
 func (l *Live) Parts(servers []policy.Server) tally.Parts {
 	r := l.Plan.registry
 	var envs, rewards []config.Section
@@ -60,7 +61,8 @@ func (l *Live) Parts(servers []policy.Server) tally.Parts {
 		methods.Advice += "; for a value model in a file, raise `value.workers` or `value.batch`"
 	}
 	onServers := cmp.Or(model.Faster, general)
-	// FocusTrainer serves its own model, and gives the job the key of that server in such a variable.
+	// FocusTrainer serves its own model, and passes the API key of that server in a variable whose name begins with
+	// FOCUS_SAMPLER_.
 	if strings.HasPrefix(l.Plan.Config.Policy.Text("api_key_env"), "FOCUS_SAMPLER_") {
 		onServers = tally.Change("the trainer's own model samples, so add ranks, or set", "use_vllm", " in its config; on a CPU, try the local engine")
 	}
@@ -78,7 +80,8 @@ func (l *Live) Parts(servers []policy.Server) tally.Parts {
 	}
 }
 
-// remedyOf says how to raise the limits that these sections have of their own. The key is that of the first.
+// remedyOf joins the advice on how to make the kinds of these sections faster. The result names the job key of the
+// first section that has one.
 func remedyOf(kinds config.Kinds, sections []config.Section) (all tally.Remedy) {
 	for _, s := range sections {
 		one := KindOf(kinds, s).Faster

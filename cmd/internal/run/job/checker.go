@@ -21,15 +21,15 @@ type sourceChecker struct {
 	model     *OpenModel
 }
 
-// checkStrategy refuses a strategy that does not work with a source. Some environments know how they can branch
-// only after they have seen a task.
+// checkStrategy refuses a search strategy that does not work with the environment or the context manager of a source,
+// or that lacks a value model. Some environments know how they can branch only after they have seen a task.
 func (ck sourceChecker) checkStrategy(s *Source) error {
 	return s.Plan.Config.Search.Under(fits(ck.algorithm.Strategy, s.Env, s.agent.Context, ck.algorithm.Values.exists()))
 }
 
-// rehearse renders the first prompt and the prompt of a fold, and asks the value model for one
-// value. This finds a chat template or a server that does not work before the job starts. If the
-// environment fails here, that is no error, because the job tries again.
+// rehearse renders the first prompt and the prompt of a fold, and asks the value model for one value. So a chat
+// template or a server that does not work is found before the job starts. A failure of the environment is no error
+// here, because the job retries such failures.
 func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 	c := from.Plan.Config
 	can := from.Player.Abilities()
@@ -42,8 +42,8 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 		}
 		return nil
 	}
-	if from.oversized(from.first, ck.model.Can.Window) {
-		return nil // its rollouts say so, without tokenizing all of it
+	if from.isFarTooLong(from.first, ck.model.Can.Window) {
+		return nil // the rollouts report that the prompt is too long, without tokenizing all of it
 	}
 	s, err := can.Start(ctx, from.first, "rehearsal")
 	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
@@ -76,7 +76,8 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 	return nil
 }
 
-// rehearseCredit calls an estimator in Python on made-up groups that look like those of a source.
+// rehearseCredit tries an advantage estimator in Python on made-up groups that have the shape and the rewards of a
+// source's groups.
 func (ck sourceChecker) rehearseCredit(ctx context.Context, from *Source) error {
 	r := method.Rehearsal{Task: from.first, Rollouts: cmp.Or(ck.algorithm.Strategy.Rollouts, 8), Turns: 3, Valued: ck.algorithm.Values.valuesEveryNode()}
 	if from.Single {

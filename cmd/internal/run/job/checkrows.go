@@ -13,16 +13,16 @@ import (
 	"focus/rollout"
 )
 
-// BadRow is a row that [Plan.CheckRows] refuses.
+// BadRow is a row of the dataset that [Plan.CheckRows] refuses.
 type BadRow struct {
 	Err error
-	// Cause is the same text for rows that have the same fault.
+	// Cause is the error without the details of the row, so that rows with the same fault have the same Cause.
 	Cause string
 }
 
-// particulars are the parts of a message that differ from row to row: quoted texts, paths, hashes, and numbers
-// other than the rewards 0 and 1.
-var particulars = regexp.MustCompile(`"[^"]*"|\S*/\S*[^\s:,]|\b[0-9a-f]{12,}\b|\b(?:line|test|row) \d+|\b(?:\d[\d.]*\d|[2-9])\b`)
+// rowDetails matches the parts of an error message that differ from row to row: quoted texts, paths, hashes, and
+// numbers other than the rewards 0 and 1.
+var rowDetails = regexp.MustCompile(`"[^"]*"|\S*/\S*[^\s:,]|\b[0-9a-f]{12,}\b|\b(?:line|test|row) \d+|\b(?:\d[\d.]*\d|[2-9])\b`)
 
 // causeOf returns the first line of an error, without what names the row.
 func causeOf(err error, t rollout.Task) string {
@@ -38,17 +38,18 @@ func causeOf(err error, t rollout.Task) string {
 	text, _, _ = strings.Cut(text, "\n")
 	text = strings.TrimSuffix(text, ":")
 	// What follows a third colon is a detail, such as the message of an exception.
-	parts := strings.SplitN(particulars.ReplaceAllString(text, "…"), ": ", 4)
+	parts := strings.SplitN(rowDetails.ReplaceAllString(text, "…"), ": ", 4)
 	return strings.Join(parts[:min(len(parts), 3)], ": ")
 }
 
 // ErrUnchecked says that [Plan.CheckRows] has reached the last row, but an outage has kept it from checking some.
 var ErrUnchecked = errors.New("neither good nor bad, because of an outage")
 
-// maxOutagesInARow ends a check. Fewer can be tasks that download from a site which is gone.
+// maxOutagesInARow is the number of consecutive rows with an outage after which [Plan.CheckRows] gives up. A shorter
+// series can come from tasks that download from a site which is gone.
 const maxOutagesInARow = 5
 
-// RowChecks chooses what [Plan.CheckRows] does beyond its usual checks.
+// RowChecks chooses the optional checks of [Plan.CheckRows].
 type RowChecks struct {
 	// Hacks makes a row bad if a known reward hack gets a reward.
 	Hacks bool
@@ -62,7 +63,7 @@ func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow)
 	l, d := p.newLive(ctx)
 	defer func() {
 		l.Gather()
-		err = p.named(errors.Join(err, l.Close()))
+		err = p.withSourceName(errors.Join(err, l.Close()))
 	}()
 	if err := l.addSource(p, d); err != nil {
 		return 0, err
@@ -90,7 +91,7 @@ func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow)
 					withoutHacks++
 				}
 			}
-			if err != nil && !outage(err) {
+			if err != nil && !isOutage(err) {
 				wrongSolution++
 			}
 		}
@@ -98,19 +99,19 @@ func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow)
 			withoutSolution++
 		}
 		inARow++
-		if !outage(err) {
+		if !isOutage(err) {
 			inARow = 0
 		}
 		switch {
 		case ctx.Err() != nil:
 			return 0, ctx.Err()
 		case err == nil:
-			if err := p.withRow(s.Tasks, row, t.OriginalRow(), good); err != nil {
+			if err := p.useRow(s.Tasks, row, t.OriginalRow(), good); err != nil {
 				return 0, err
 			}
 		case inARow == maxOutagesInARow:
 			return 0, err
-		case outage(err):
+		case isOutage(err):
 			outages = append(outages, err)
 			p.Warnings.WarnEach(notice.TaskUnchecked, "not checked: "+err.Error())
 		default:

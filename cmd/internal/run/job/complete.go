@@ -14,8 +14,8 @@ import (
 	"focus/policy"
 )
 
-// checkComplete refuses the complete run in dir if it has another model or other code. Otherwise it warns that the run
-// is old, because a change in a data file or in a library's object cannot be seen.
+// checkComplete refuses the complete run in dir if it was made with another model or other code. Otherwise it warns
+// that the user gets old rollouts, because focus cannot see a change in a data file or in an object of a library.
 func (p *Plan) checkComplete(ctx context.Context, dir string, stop <-chan struct{}) error {
 	obstacle, err := p.compareModel(p.Hiding(ctx), dir)
 	if err != nil {
@@ -32,8 +32,8 @@ func (p *Plan) checkComplete(ctx context.Context, dir string, stop <-chan struct
 	return nil
 }
 
-// compareModel opens only the policy, to refuse another model than that of the run in dir. A complete run needs no
-// model, so one that is gone is only an obstacle.
+// compareModel opens only the policy, and refuses it if the run in dir was made with another model. A complete run
+// needs no model, so a policy that cannot be reached is no error: obstacle then says why nothing was compared.
 func (p *Plan) compareModel(ctx context.Context, dir string) (obstacle string, err error) {
 	old, err := rundir.Read(dir)
 	if err != nil {
@@ -59,16 +59,17 @@ func (p *Plan) compareModel(ctx context.Context, dir string) (obstacle string, e
 		return "no server answers", nil
 	}
 	if err != nil {
-		return "", &RefusedError{p.Config.Policy.Under(err)} // as from a server that now has a model of another name
+		return "", &RefusedError{p.Config.Policy.Under(err)} // for example, the server has a model of another name
 	}
 	differences := header.Differences(engine.HeaderOf(l.Model.Policy))
 	otherWeights := old.Policy.Weights.Changed(l.Model.Policy.Abilities().Description.Weights)
 	if l.Model.hasLastWeights(dir) {
-		// Both describe the start of the run, and `focus weights` has given it the present weights since.
+		// The log of replies and run.json describe the weights with which the run began. `focus weights` has given the
+		// run the present weights since then.
 		differences = slices.DeleteFunc(differences, func(d replies.Difference) bool { return d.Part == "weights" })
 		otherWeights = ""
 	}
-	if changed := cmp.Or(describe(differences), otherWeights); changed != "" {
+	if changed := cmp.Or(describeDifferences(differences), otherWeights); changed != "" {
 		return "", &OutputError{otherModel(dir, changed)}
 	}
 	return "", nil

@@ -7,7 +7,8 @@ import (
 	"focus/cmd/internal/run/tally"
 )
 
-// fixedBy returns why the concurrency does not grow with the servers, or "".
+// fixedBy returns the reason why the number of concurrent rollouts stays fixed. The result is empty if that number may
+// grow with the capacity of the servers.
 func (ss Sources) fixedBy(p *Plan) tally.Fixed {
 	timed := func(s *Source) bool { return !s.Plan.singleReply() && s.Plan.Config.Agent.GenerateTimeout > 0 }
 	switch {
@@ -16,7 +17,8 @@ func (ss Sources) fixedBy(p *Plan) tally.Fixed {
 	case slices.ContainsFunc(ss, (*Source).usesService):
 		return tally.FixedByService
 	case slices.ContainsFunc(ss, timed):
-		// That time includes the wait for room in a cache, which gets longer with more rollouts.
+		// agent.generate_timeout includes the wait for room in the server's cache, and that wait gets longer with more
+		// rollouts.
 		return tally.FixedByTimeout
 	}
 	return ""
@@ -35,7 +37,8 @@ func (s *Source) usesService() bool {
 
 func (s *Source) inPython() bool { return KindOf(&s.Plan.registry.Envs, s.Plan.Config.Env).InPython }
 
-// weight returns what a rollout of the source has on this machine.
+// weight returns what one rollout of the source occupies on this machine: processes of its own, a place in a Python
+// worker, or neither.
 func (s *Source) weight() engine.Weight {
 	program := s.Plan.program()
 	switch {
@@ -47,7 +50,8 @@ func (s *Source) weight() engine.Weight {
 	return engine.Light
 }
 
-// growth says how the concurrency grows. It is nil if the concurrency is fixed, or the policy reports on no servers.
+// growth returns the settings with which the engine raises the number of concurrent rollouts. The result is nil if that
+// number is fixed, or if the policy does not report the load of its servers.
 func (l *Live) growth() *engine.Growth {
 	if l.Model.Can.Servers == nil || l.Sources.fixedBy(l.Plan) != "" {
 		return nil

@@ -47,7 +47,7 @@ type sourceFacts struct {
 	Teacher map[string]any `json:"teacher"`
 }
 
-// sumKeys is the configuration of an estimator that adds up others.
+// sumKeys is implemented by the configuration of an advantage estimator that adds up other estimators.
 type sumKeys interface{ Methods() []config.Section }
 
 // Describe reads a job as [Load] does, but checks only its syntax: a trainer still adds and replaces keys.
@@ -61,11 +61,11 @@ func Describe(r *Registry, file string, set []string) (Description, error) {
 	if err != nil {
 		return Description{}, err
 	}
-	// The plug-ins pass this section back, and their releases read `enable_thinking: no` as false.
-	// To a chat template, the text "no" would be true.
+	// The trainer plug-ins pass the section `policy` back to focus, and their released versions read
+	// `enable_thinking: no` as false. A chat template would take the text "no" for true.
 	doc.ReadOldBooleans("policy")
 	p := &Plan{registry: r}
-	_ = doc.Decode(&p.Config) // it goes on after a wrong key, which the start of the job reports
+	_ = doc.Decode(&p.Config) // decoding goes on after a wrong key, which the start of the job reports
 	keys, err := p.writtenKeys(doc)
 	if err != nil {
 		return Description{}, err
@@ -86,7 +86,8 @@ func Describe(r *Registry, file string, set []string) (Description, error) {
 	return d, nil
 }
 
-// writtenKeys returns the keys of a plan that has no defaults yet, with its single sections in their long form.
+// writtenKeys returns the keys of the job as the user wrote them, without defaults. Each section that holds one kind is
+// in its long form, such as {kind: group}.
 func (p *Plan) writtenKeys(doc *config.Document) (map[string]any, error) {
 	keys, err := doc.Written()
 	if err != nil {
@@ -102,7 +103,8 @@ func (p *Plan) writtenKeys(doc *config.Document) (map[string]any, error) {
 	return keys, nil
 }
 
-// keepFloats replaces the numbers that JSON would change or refuse. A chat template prints 1.0 and 1 differently.
+// keepFloats replaces the floats that JSON would turn into integers, and the infinities that JSON would refuse. A chat
+// template prints 1.0 and 1 differently.
 func keepFloats(value any) any {
 	switch v := value.(type) {
 	case map[string]any:
@@ -135,7 +137,8 @@ func (r *Registry) creditFacts(s config.Section) creditFacts {
 	}
 }
 
-// anyTerm reports whether a condition holds for an estimator, or for one that it adds up.
+// anyTerm reports whether a condition holds for the kind of an advantage estimator. For an estimator that adds up
+// others, one such term is enough.
 func (r *Registry) anyTerm(s config.Section, holds func(Kind) bool) bool {
 	if sum, ok := config.Unchecked(&r.Estimators, s).(sumKeys); ok {
 		return slices.ContainsFunc(sum.Methods(), func(term config.Section) bool { return r.anyTerm(term, holds) })
@@ -155,7 +158,8 @@ func (p *Plan) sourceFacts() sourceFacts {
 		Teacher:          config.LongForm(&r.teachers, c.Teacher),
 	}
 	for _, s := range c.Context {
-		// A user's kind promises nothing, so it counts as one that compacts.
+		// A context manager that a user has registered has no description, so it counts as one that compacts the
+		// context.
 		kind := KindOf(&r.Managers, s)
 		sampling, _ := config.LongForm(&r.Managers, s)["sampling"].(map[string]any)
 		f.Splits = f.Splits || !kind.KeepsMessages || kind.CutsReplies
@@ -165,7 +169,8 @@ func (p *Plan) sourceFacts() sourceFacts {
 	return f
 }
 
-// segmentsAreSteps is [agent.SegmentsAreSteps] for a source whose segments have a size.
+// segmentsAreSteps reports whether the source samples replies in segments of a fixed size, and counts each segment as a
+// turn; see [agent.SegmentsAreSteps].
 func (p *Plan) segmentsAreSteps() bool {
 	d := Deps{Seed: p.Config.Seed}
 	manager, err := p.buildManager(d)

@@ -8,20 +8,21 @@ import (
 	"focus/rollout"
 )
 
-// downloadsAtOnce is how many tasks of a source fetch their pictures together.
+// downloadsAtOnce is the number of tasks of a source whose images are downloaded at the same time.
 const downloadsAtOnce = 8
 
-// pictureDownloads has what a source needs to fetch the pictures of its tasks.
+// pictureDownloads is the state with which a source downloads the images of its tasks.
 type pictureDownloads struct {
-	// end cancels them for good. After detach, the context that has opened the job no longer does.
+	// end cancels all downloads of the source. Until detach is called, the end of the context that opened the job
+	// cancels them too.
 	end    context.CancelFunc
 	detach func() bool
-	// ahead are the next tasks. Only the feed uses them.
-	ahead []downloaded
+	// ahead has the next tasks, whose images are downloaded already. Only the feed of the engine uses this field.
+	ahead []prefetchedTask
 }
 
-// begin returns the context with which the tasks are opened. They download with it while the job runs, which is
-// after ctx has ended.
+// begin returns the context with which the dataset is opened. The dataset downloads images with that context while the
+// job runs, so the context must be able to outlive ctx.
 func (d *pictureDownloads) begin(ctx context.Context) context.Context {
 	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
 	d.end = end
@@ -29,15 +30,15 @@ func (d *pictureDownloads) begin(ctx context.Context) context.Context {
 	return lasting
 }
 
-// downloaded is a task that was read before its turn.
-type downloaded struct {
+// prefetchedTask is a task that was read, with its images, before its turn came.
+type prefetchedTask struct {
 	pick order.Pick
 	task rollout.Task
 	err  error
 }
 
-// read returns the task of a pick. A source that downloads pictures reads its next tasks at the same time,
-// because each of them mostly waits.
+// read returns the task that the order of tasks has picked. A source that downloads images reads its next tasks at the
+// same time, because each download mostly waits for the network.
 func (f *feed) read(ctx context.Context, p order.Pick) (rollout.Task, error) {
 	s := f.sources[p.Source]
 	if !s.Plan.Config.Tasks.DownloadPictures {
@@ -51,12 +52,12 @@ func (f *feed) read(ctx context.Context, p order.Pick) (rollout.Task, error) {
 	}
 	defer context.AfterFunc(ctx, s.downloads.end)()
 	picks := f.schedule.Order().From(p, downloadsAtOnce)
-	all := make([]downloaded, len(picks))
+	all := make([]prefetchedTask, len(picks))
 	var group sync.WaitGroup
 	for i, pick := range picks {
 		group.Go(func() {
 			t, err := s.task(pick.Row, pick.Epoch)
-			all[i] = downloaded{pick, t, err}
+			all[i] = prefetchedTask{pick, t, err}
 		})
 	}
 	group.Wait()

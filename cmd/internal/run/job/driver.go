@@ -31,21 +31,21 @@ type Driver interface {
 	// Begin is called when the files of the run are open, and may change how the engine plays. If the
 	// job has no tasks of its own, it must wait until [Driven.TasksOf] has returned some.
 	Begin(context.Context, Driven, *engine.Config) error
-	// Took gets each group after the run has taken it.
+	// Took is called with each group after the run has written it.
 	Took(engine.Group) error
 }
 
 var errNoReplies = errors.New("the run of a trainer keeps no log of replies to reuse, because its weights change")
 
-// Driven is a running job as its driver sees it.
+// Driven is a running job that serves a trainer, with the functions that the job's [Driver] needs.
 type Driven struct {
 	*Live
 	Dir      string
 	Metadata dataset.Metadata
-	// TasksHash changes with the tasks and their order, but not with their number of epochs.
+	// TasksHash is a hash of the tasks and their order. The number of epochs does not change it.
 	TasksHash string
 
-	// CountRest counts a task that is left out of an epoch.
+	// CountRest counts a task that tasks.max_rest leaves out of an epoch.
 	CountRest func()
 
 	feed *feed
@@ -63,9 +63,10 @@ func (p *Plan) Driven() bool {
 	return driven
 }
 
-func (Trainer) frees(key string) bool { return freeWhenDriven.MatchString(key) }
+func (Trainer) mayChangeOnResume(key string) bool { return freeWhenDriven.MatchString(key) }
 
-// tasks returns none if all will come from the driver.
+// tasks returns the tasks of a source. The list is empty if the job names no tasks, because the trainer then brings all
+// rows.
 func (Trainer) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) {
 	if t := p.Config.Tasks; p.Source == "" && t.Path == nil && t.Count == 0 && e.Abilities().List == nil {
 		return taskList{}, nil
@@ -94,7 +95,7 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 	return true, r.runEngine(ctx, c, t.Driver, driverSink{r, t.Driver})
 }
 
-// driverSink gives each group to the driver after the run has taken it.
+// driverSink writes each group to the run, and then passes it to the [Driver].
 type driverSink struct {
 	engine.Sink
 	driver Driver
@@ -107,16 +108,16 @@ func (t driverSink) Write(g engine.Group) error {
 	return t.driver.Took(g)
 }
 
-// Task returns a task of the job. It is not playable if the job skips it.
+// Task returns the task that the order of tasks has picked. playable is false if the job skips that task.
 func (d Driven) Task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
 	return d.feed.task(ctx, p)
 }
 
-// Forget drops the replies of a task that is not played again under this key.
+// Forget drops the logged replies of a task that will not be played again under this key.
 func (d Driven) Forget(key rollout.TaskID) { d.feed.log.Forget(key) }
 
-// LoadWeights loads a checkpoint into the policy. It does not end with ctx, because that would leave
-// some servers updated and others paused.
+// LoadWeights loads a checkpoint into the policy. The end of ctx does not interrupt the loading, because that would
+// leave some servers updated and others paused.
 func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.PolicyVersion) error {
 	load := func() error { return d.Model.Can.LoadWeights(context.WithoutCancel(ctx), path, version) }
 	if d.Model.Can.Servers == nil {
@@ -125,8 +126,9 @@ func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.Po
 	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Dir, load)
 }
 
-// rowsFile names the file with the rows of a trainer's call. The Python package numbers a call if it must
-// recognise the origins of its rows, to give objects the values that JSON cannot carry.
+// rowsFile returns the name of the temporary file with the rows that a trainer has passed in one call. The Python
+// package numbers its calls if it must recognise a row by this name later, to give the user's objects the values of the
+// row that JSON cannot carry.
 func rowsFile(call uint) string {
 	if call == 0 {
 		return "rows.jsonl"
@@ -134,7 +136,7 @@ func rowsFile(call uint) string {
 	return fmt.Sprintf("call-%d/rows.jsonl", call)
 }
 
-// WithRows calls a function with a file of the rows of a call.
+// WithRows writes the rows that a trainer has passed in one call to a temporary file, and calls use with its path.
 func WithRows(rows []json.RawMessage, call uint, use func(path string) error) (err error) {
 	var text bytes.Buffer
 	for _, row := range rows {
@@ -158,8 +160,8 @@ func WithRows(rows []json.RawMessage, call uint, use func(path string) error) (e
 	return use(path)
 }
 
-// TasksOf reads rows as those of a source's file, and refuses them if one is bad. Call it from one
-// goroutine at a time.
+// TasksOf turns rows from a trainer into tasks, with the settings for the dataset of the named source. It refuses all
+// rows if one is bad. Call it from one goroutine at a time.
 func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessage, call uint) (tasks []rollout.Task, err error) {
 	i := slices.IndexFunc(d.Sources, func(s *Source) bool { return s.Plan.Source == source })
 	if i < 0 {
@@ -167,7 +169,7 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 	}
 	distinct, place := distinctRows(rows)
 	s := d.Sources[i]
-	if s.fed == 0 && s.Plan.Config.Tasks.MaxRest > 0 {
+	if s.rowsFromTrainer == 0 && s.Plan.Config.Tasks.MaxRest > 0 {
 		s.Plan.Warnings.WarnEach(notice.KeyUnused, "tasks.max_rest does not apply to rows that the trainer brings: all of them are run")
 	}
 	var read taskList
@@ -177,35 +179,36 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 		origins[place[string(row)]] = origin(at)
 	}
 	err = WithRows(distinct, call, func(path string) error {
-		read, err = s.read(ctx, path, origins)
+		read, err = s.readRows(ctx, path, origins)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	anySolved := slices.ContainsFunc(read, func(t rollout.Task) bool { return t.Solved != nil })
-	if c := s.Plan.Config.Tasks.Start; s.fed == 0 && c.On() && !c.Own && !anySolved {
+	if c := s.Plan.Config.Tasks.Start; s.rowsFromTrainer == 0 && c.On() && !c.Own && !anySolved {
 		s.Plan.Warnings.WarnEach(notice.StartAtRoot, "tasks.start: none of the first rows of the trainer has a solved conversation in "+c.Column+c.From+", so they start at the root")
 	}
 	for at, row := range rows {
 		t := read[place[string(row)]]
 		t.Origin = origin(at)
-		t.Index = s.fed // Python workers are chosen by it
+		t.Index = s.rowsFromTrainer // the index chooses the Python worker of the task
 		tasks = append(tasks, t)
-		s.fed++
+		s.rowsFromTrainer++
 	}
 	if s.Player == nil {
 		return tasks, d.openForRows(ctx, s, read)
 	}
-	// The player was built for rows without tools, and would not show the model those of these rows.
+	// The agent loop was built for rows without tools, so it would not show the model the tools that these rows
+	// declare.
 	if read.HasTools() && s.Env.Abilities().RowTools && !s.agent.RowTools {
 		return nil, errors.New("these rows declare tools, and the first rows of the job did not: begin with rows that do")
 	}
 	return tasks, nil
 }
 
-// distinctRows returns each row once, and its place in that list by its text. A file must not have an id
-// twice, but a trainer may ask for a row twice.
+// distinctRows returns the rows without repeats, and a map from the text of each row to its index in that list. A
+// dataset must not have an id twice, but a trainer may ask for a row twice.
 func distinctRows(rows []json.RawMessage) (distinct []json.RawMessage, place map[string]int) {
 	place = map[string]int{}
 	for _, row := range rows {
@@ -217,7 +220,7 @@ func distinctRows(rows []json.RawMessage) (distinct []json.RawMessage, place map
 	return distinct, place
 }
 
-// openForRows opens the player of a source that has no tasks of its own, with the first rows of the driver.
+// openForRows opens the player of a source that has no tasks of its own, once the trainer has passed the first rows.
 func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error {
 	s.Tasks = rows
 	s.first = rows[0]
@@ -231,8 +234,9 @@ func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error
 	return err
 }
 
-// read returns all tasks of another file than the source's own, with one of the origins each.
-func (s *Source) read(ctx context.Context, path string, origins []string) (tasks taskList, err error) {
+// readRows reads and checks all tasks of a file of rows from a trainer, with the settings of this source. origins has
+// the name of each row for messages.
+func (s *Source) readRows(ctx context.Context, path string, origins []string) (tasks taskList, err error) {
 	other := &Source{Source: s.Source, Env: s.Env, Plan: new(*s.Plan)}
 	t := &other.Plan.Config.Tasks
 	t.Path = config.Paths{path}
@@ -243,7 +247,7 @@ func (s *Source) read(ctx context.Context, path string, origins []string) (tasks
 	t.JSONColumns = nil
 	t.SkipBadRows = false
 	other.Plan.PictureFolder = "." // the file is only a temporary copy of the rows
-	if s.fed > 0 {
+	if s.rowsFromTrainer > 0 {
 		other.Plan.Warnings = nil // each copy has another name, so the same warnings would look new
 	}
 	err = other.Plan.eachRow(ctx, func(task rollout.Task, _ taskfile.Columns) error {
@@ -251,7 +255,7 @@ func (s *Source) read(ctx context.Context, path string, origins []string) (tasks
 			return errors.New("rows: each must be one task")
 		}
 		task.Origin = origins[len(tasks)]
-		task, err := s.complete(task)
+		task, err := s.withSettings(task)
 		if err != nil {
 			return err
 		}
@@ -263,11 +267,11 @@ func (s *Source) read(ctx context.Context, path string, origins []string) (tasks
 	}
 	err = s.scorable(tasks...)
 	if errors.Is(err, sandbox.ErrElsewhere) {
-		return tasks, nil // [Driven.CheckOnWorkers] does the rest
+		return tasks, nil // [Driven.CheckOnWorkers] makes the checks that need a sandbox
 	}
 	return tasks, err
 }
 
-// freeWhenDriven matches the keys that a driven job may change when it is started again: where its weights
-// come from, and how long it goes on.
+// freeWhenDriven matches the keys that the job of a trainer may change when it is resumed: where its weights come from,
+// and how many epochs it has.
 var freeWhenDriven = regexp.MustCompile(`^policy\.(model|version|tokenizer)$|\btasks\.epochs$`)

@@ -6,13 +6,15 @@ import (
 	contexts "focus/context"
 )
 
-// traceOf says what a context manager leaves in prompts, so that rewards get their ids without it.
+// traceOf describes what a context manager adds to prompts or changes in them, so that rewards can get the token ids
+// without these changes.
 func traceOf(m contexts.Manager) (trace engine.ManagerTrace) {
 	for _, each := range contexts.Members(m) {
 		switch each.Manager.(type) {
 		case nil, contexts.AppendOnly, contexts.Segments, contexts.KeepRecent, *contexts.MaskObservations, *contexts.Summarize, *contexts.PrefixSummary,
 			*contexts.AppendOnly, *contexts.Segments, *contexts.KeepRecent:
-			// Between two rewrites, these only append. A manager of a user may add a reminder, or shorten a result.
+			// Between two folds, these built-in managers only append to the conversation. A user's manager may add a
+			// reminder, or shorten a tool result.
 		default:
 			trace.Edits = trace.Edits || !method.OnlyRewrites(each.Manager)
 		}

@@ -2,7 +2,7 @@ package job
 
 import "errors"
 
-// Errors for which a caller has advice in its own terms, such as flags.
+// Callers recognise these errors to add advice in their own terms, such as the name of a flag.
 var (
 	ErrStopped   = errors.New("stopped before anything started")
 	ErrOtherCode = errors.New("has changed since the run was started")

@@ -19,7 +19,7 @@ type feed struct {
 	schedule *Schedule
 	order    *order.Order
 	left     int
-	// written are the trees from before the run was resumed.
+	// written has the ids of the trees that were written before the run was resumed.
 	written map[rollout.TreeID]bool
 	log     *replies.Log
 	skipped *rundir.Skipped
@@ -27,7 +27,7 @@ type feed struct {
 	dir string
 }
 
-// Done does nothing: the manifest says what a resumed run plays again.
+// Done does nothing, because the manifest of the run says which tasks a resumed run plays again.
 func (f *feed) Done(rollout.TaskID, error) {}
 
 func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
@@ -40,7 +40,7 @@ func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
 	return rollout.Task{}, f.end()
 }
 
-// end returns the error after the last task.
+// end returns the error with which the feed ends after its last task: io.EOF, unless every task was skipped.
 func (f *feed) end() error {
 	if n, first := f.skipped.Count(); n == f.schedule.Planned {
 		return fmt.Errorf("every task was skipped; the first: %s", first)
@@ -48,7 +48,8 @@ func (f *feed) end() error {
 	return io.EOF
 }
 
-// task returns a task after its checks. It is not playable if it is written or skipped.
+// task reads and checks the task that the order of tasks has picked. playable is false if the group of that task is
+// written already, or if the task is skipped.
 func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
 	s := f.sources[p.Source]
 	t, written := f.writtenWithPictures(p)
@@ -57,24 +58,25 @@ func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable
 		written = err == nil && f.written[s.Plan.seed().Tree(t)]
 	}
 	if written {
-		// Its group is in the manifest. Playing it again would write its rows twice.
+		// The group of this task is in the manifest of the run. Playing the task again would write its rows twice.
 		f.log.Forget(t.Key())
 		return t, false, ctx.Err()
 	}
 	if err == nil {
-		if err := f.keepsPictures(p, t); err != nil {
-			return t, false, s.Plan.named(err)
+		if err := f.checkSamePictures(p, t); err != nil {
+			return t, false, s.Plan.withSourceName(err)
 		}
-		err = s.check(ctx, p.Row, t)
+		err = s.checkBeforePlay(ctx, p.Row, t)
 	}
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return t, err == nil, ctx.Err()
-	case outage(err):
-		// The row may be good, for example while the server of a reward is down. Skipping would lose it for ever.
-		return t, false, s.Plan.named(err)
+	case isOutage(err):
+		// The row may be good although its check has failed, for example while the server of a reward is down. Skipping
+		// the row would lose it for ever.
+		return t, false, s.Plan.withSourceName(err)
 	case s.skips(err):
 		return t, false, f.skipped.Add(t, errors.New(secret.Of(ctx).Scrub(err.Error())))
 	}
-	return t, false, fmt.Errorf("%w; %w", s.Plan.named(err), ErrBadRow)
+	return t, false, fmt.Errorf("%w; %w", s.Plan.withSourceName(err), ErrBadRow)
 }

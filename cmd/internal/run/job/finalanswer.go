@@ -7,22 +7,24 @@ import (
 	"focus/internal/config"
 )
 
-// dropUnreadFinalTurn asks for no final answer if nothing can read it. A right answer there would earn nothing, and
-// be trained with the advantage of a failure.
+// dropUnreadFinalTurn switches off the extra turn for a final answer if no part of the job can read that answer. A
+// right answer in that turn would earn nothing, and would be trained with the advantage of a failure.
 func (s *Source) dropUnreadFinalTurn() {
 	if s.ignoresFinalTurn() && !s.Plan.wantsFinalTurn() {
 		s.agent.FinalAnswer = new(false)
 	}
 }
 
-// ignoresFinalTurn reports whether the environment has no use for a final turn. No tool of a Python class runs in
-// that turn, and get_reward gets no text. Other environments may read it. A manager, a search, an estimator and
-// a reward of weight 0 add nothing to the reward, so they are no reason for the turn.
+// ignoresFinalTurn reports whether the environment has no use for the extra turn that asks for a final answer. That
+// holds for a Python class with tools: no tool runs in that turn, and get_reward gets no text. Other environments may
+// read the answer. A context manager, a search, an estimator and a reward of weight 0 add nothing to the reward, so
+// they are no reason for the turn.
 func (s *Source) ignoresFinalTurn() bool {
 	return s.inPython() && !s.Env.Abilities().Moves
 }
 
-// wantsFinalTurn reports whether the keys of a source decide on the final turn, or name a part that may read it.
+// wantsFinalTurn reports whether the job's keys decide on the extra turn for a final answer, or name a part that may
+// read that answer.
 func (p *Plan) wantsFinalTurn() bool {
 	c := p.Config
 	switch {
@@ -36,11 +38,12 @@ func (p *Plan) wantsFinalTurn() bool {
 	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !p.isOutcome(s) && p.shapesRollouts(s) })
 }
 
-// addsFinalTurns reports whether the job asks for final answers where an older run has dropped them.
+// addsFinalTurns reports whether a source of the job asks for a final answer, although the same source of a reused run
+// did not.
 func (ss Sources) addsFinalTurns(r *Registry, run rundir.File) bool {
 	old, err := Parse(r, rundir.RunName, AsYAML(run.Config), nil)
 	if err != nil {
-		return false // then it differs in other keys too
+		return false // a stored job that cannot be parsed differs in other keys too
 	}
 	old.Rules = run.Rules
 	return slices.ContainsFunc(ss, func(s *Source) bool {

@@ -9,11 +9,12 @@ import (
 	"focus/rollout"
 )
 
-// The run warns if more than one in badFoldShare of its folds has bad notes, or has ended as many of its rollouts.
+// The run warns if more than one in badFoldShare of its folds has unusable notes, or if such notes have ended more than
+// one in badFoldShare of its rollouts.
 const badFoldShare = 10
 
-// badFoldWarning gives the share of bad notes and an example. It is empty if there are only a few, and none
-// of them was discarded.
+// badFoldWarning returns a warning with the share of folds whose notes are unusable, and an example. The result is
+// empty if there are only a few such folds, and no rollout has gone on unfolded after one.
 func (ss Sources) badFoldWarning(p rundir.Progress) string {
 	bad, ended := p.Notes.Bad(), p.Stops[rollout.StopFoldFailed]
 	areMany := bad*badFoldShare > p.Notes.Count || min(bad, ended)*badFoldShare > p.Finished
@@ -31,10 +32,10 @@ func (ss Sources) badFoldWarning(p rundir.Progress) string {
 	if ended > 0 {
 		text += ". To go on unfolded while the context has room, raise agent.max_fold_failures"
 	}
-	return text + ". " + ss.FoldAdvice() + example("The first, ", p.First.Notes)
+	return text + ". " + ss.FoldAdvice() + exampleSentence("The first, ", p.First.Notes)
 }
 
-// FoldAdvice says what to do about bad notes.
+// FoldAdvice says what to change in the job if the model writes unusable notes in its folds.
 func (ss Sources) FoldAdvice() string {
 	hasManager := func(s *Source) bool { return contexts.Manages(s.agent.Context) }
 	switch {
@@ -55,7 +56,8 @@ func (s *Source) lacksGuidedFold() bool {
 	return contexts.Manages(s.agent.Context)
 }
 
-// foldWarning names the limits that can end a rollout in a fold. It is empty if none has.
+// foldWarning returns a warning if limits have ended rollouts during a fold, and names the keys to change. Otherwise
+// the result is empty.
 func foldWarning(p rundir.Progress) string {
 	if p.CutInFold == 0 {
 		return ""

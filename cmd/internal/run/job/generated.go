@@ -6,7 +6,8 @@ import (
 	"focus/rollout"
 )
 
-// maxListed is the most generated tasks that a job keeps in memory. With more, each is made twice.
+// maxListed is the largest number of tasks made by an environment that a job keeps in memory. In a larger job, each
+// task is made once at the start and again when it is played.
 const maxListed = 2048
 
 // generated is a TaskSet that makes a task when it is asked for.
@@ -17,7 +18,8 @@ type generated struct {
 	hasTools    bool
 }
 
-// generate makes each task once, to learn what a job must know before it starts.
+// generate returns a TaskSet that keeps no task in memory. It makes each task once, to compute the fingerprint and to
+// see whether any task declares tools.
 func generate(ctx context.Context, count int, task func(i int) rollout.Task) (TaskSet, error) {
 	g := &generated{count: count, task: task}
 	g.fingerprint = hashOf(func(yield func(rollout.Task) bool) {

@@ -12,36 +12,38 @@ import (
 	"focus/internal/config"
 )
 
-// Kind describes a kind where it is registered. Unlike the abilities of what it builds, this is known without
-// building it, and a wrapper does not pass it on. Only Name is required.
+// Kind describes one value of the key `kind` in a section of a job, such as the environment `terminal`. The description
+// is given when the kind is registered. So, unlike abilities, it is known without building anything, and a kind that
+// wraps another does not inherit it. Only Name is required.
 type Kind struct {
 	// Name is the value of the key kind, and Doc is one line about it.
 	Name, Doc string
 
-	// Needs is what an environment or a reward needs of its job. With it, `focus tasks` starts no Python and no
-	// sandbox. It is nil for a user's kind, which can say that only in its abilities, and is built to find out.
+	// Needs is what an environment or a reward needs of its job. With this field, `focus tasks` has to start no Python
+	// and no sandbox. The field is nil for a user's kind, which the job builds in order to read its abilities.
 	Needs *Needs
-	// NoMistakeTurn is as in the abilities of an environment or a reward. It is said here for the kinds that
-	// a released program may wrap in order to name the turn, so that its wrapper still works with rewind.
+	// NoMistakeTurn says that an environment or a reward never names the turn of a mistake. Abilities have a field with
+	// the same meaning, which a wrapper inherits. Kinds that users may wrap in order to name the turn set this field
+	// instead, so that their wrappers still work with the search rewind.
 	NoMistakeTurn bool
 
 	// Answer says how a reward finds the answer in the last reply.
 	Answer AnswerSearch
-	// IsOutcome says that a reward is the one that the environment or the program gives.
+	// IsOutcome says that a reward only passes on the reward that the environment or the agent program gives.
 	IsOutcome bool
-	// UnscoredHint is added to the refusal of an environment that gives no rewards.
+	// UnscoredHint is advice that is added to the error for a job that has no reward and whose environment gives none.
 	UnscoredHint string
 
 	// Faster says what to change if the kind is the slowest part of a job.
 	Faster tally.Remedy
-	// InPython says that an estimator, a value model or the sessions of an environment lie in the job's Python workers.
+	// InPython says that an estimator, a value model or the sessions of an environment run in the job's Python workers.
 	InPython bool
-	// ReadsEpisode says that a value model needs no next prompt.
+	// ReadsEpisode says that a value model reads the episode, and so does not need the next prompt of a rollout.
 	ReadsEpisode bool
 	// Embedded says that a policy computes in this process.
 	Embedded bool
-	// Borrowed says that the kind stands for a value of the program that runs the job. The job does not close
-	// it, and its keys do not say what it does.
+	// Borrowed says that the kind stands for a Go value of the program that runs the job. The job does not close that
+	// value, and the keys of the job do not describe it.
 	Borrowed bool
 
 	// Service says that an environment or a policy is a server that the user runs.
@@ -49,8 +51,8 @@ type Kind struct {
 	// KeepsMessages says that a context manager never removes or replaces a message, and CutsReplies that it
 	// samples replies in segments.
 	KeepsMessages, CutsReplies bool
-	// BeginsWithGroup says that a strategy begins with `size` independent rollouts, and has the credit of a
-	// group. OnlyGroup says that it plays no others.
+	// BeginsWithGroup says that a search strategy begins with `size` independent rollouts, and has the advantage
+	// estimator of a plain group. OnlyGroup says that the strategy plays no further rollouts.
 	BeginsWithGroup, OnlyGroup bool
 	// PerRollout says that an estimator only compares the rewards of independent rollouts.
 	PerRollout bool
@@ -75,16 +77,17 @@ const (
 	AnswerByPattern
 )
 
-// Guesses reports whether the search would also find answers in text that the model has not written.
+// Guesses reports whether a reward that looks for the answer in this way would also find answers in text that the model
+// has not written.
 func (a AnswerSearch) Guesses() bool { return a == AnswerAnywhere || a == AnswerIsCode }
 
-// Register adds a kind to a section of a [Registry]. C is its configuration.
+// Register adds a kind to a section of a [Registry]. C is the struct with the keys of that kind.
 func Register[C, T any](section *config.Registry[Deps, T], kind Kind, build func(Deps, C) (T, error)) {
 	var zero C
 	RegisterDefaults(section, kind, zero, build)
 }
 
-// RegisterDefaults is [Register] with the values of absent keys.
+// RegisterDefaults adds a kind as [Register] does. defaults has the values of the keys that a job leaves out.
 func RegisterDefaults[C, T any](section *config.Registry[Deps, T], kind Kind, defaults C, build func(Deps, C) (T, error)) {
 	config.RegisterNoted(section, kind.Name, kind.Doc, kind, defaults, build)
 }
@@ -95,13 +98,17 @@ func KindOf(kinds config.Kinds, s config.Section) Kind {
 	return kind
 }
 
-// Needs decide the limits of a source and how its rows are read. Some commands need them without opening the job.
+// Needs is what the environment and the rewards of a source ask of the job: the default limits of a rollout, and how
+// rows are read. Some commands need this without opening the job.
 type Needs struct {
-	// MaxSteps and MaxTokens are the defaults of the section agent, or 0.
+	// MaxSteps and MaxTokens are the defaults of agent.max_steps and agent.max_tokens. Zero means that the kind has no
+	// default of its own.
 	MaxSteps, MaxTokens int
-	// Terminal and Code are the fields of taskfile.Config.
+	// Terminal says that the tasks are played in a terminal, and Code that replies are run against the tests of their
+	// row. Both change how the dataset is read.
 	Terminal, Code bool
-	// WritesPrompt is that of env.Abilities. The description of a kind says whether it can be true after the probe.
+	// WritesPrompt says that the environment adds a first observation to a task, so that rows need no prompt. In the
+	// description of a kind, it says that the opened environment may do so.
 	WritesPrompt bool
 }
 
@@ -121,29 +128,30 @@ func (n Needs) and(other Needs) Needs {
 	}
 }
 
-// limit returns the section agent with the limits that a rollout gets.
+// limit returns the job's section `agent` with the defaults of max_steps and max_tokens filled in.
 func (n Needs) limit(a Agent) Agent {
 	a.MaxSteps = cmp.Or(a.MaxSteps, n.MaxSteps, agent.DefaultMaxSteps)
 	a.MaxTokens = cmp.Or(a.MaxTokens, n.MaxTokens, agent.DefaultMaxTokens)
 	return a
 }
 
-// needs returns what the environment and the rewards of a source need. After an error, it returns what the
-// other kinds say.
+// needs returns what the environment and the rewards of a source ask of the job. If one of them cannot be built, needs
+// returns the error together with what the others ask.
 func (p *Plan) needs(ctx context.Context) (Needs, error) {
-	if p.opened != nil {
-		return *p.opened, nil
+	if p.openedNeeds != nil {
+		return *p.openedNeeds, nil
 	}
 	all, errs := p.envNeeds(ctx)
 	for _, section := range p.Config.Reward {
 		one, err := p.rewardNeeds(ctx, section)
-		all = all.and(p.asNeeded(section, one))
+		all = all.and(p.withoutObserverLimits(section, one))
 		errs = errors.Join(errs, err)
 	}
 	return all, errs
 }
 
-// envNeeds builds a user's environment and closes it again, without its probe.
+// envNeeds returns what the environment asks of the job. To find that out, it builds a user's environment and closes it
+// again, without probing it.
 func (p *Plan) envNeeds(ctx context.Context) (Needs, error) {
 	if known := KindOf(&p.registry.Envs, p.Config.Env).Needs; known != nil {
 		return *known, nil
@@ -158,7 +166,7 @@ func (p *Plan) envNeeds(ctx context.Context) (Needs, error) {
 	return needsOfEnv(can), l.Close()
 }
 
-// rewardNeeds builds a user's reward and closes it again.
+// rewardNeeds returns what a reward asks of the job. To find that out, it builds a user's reward and closes it again.
 func (p *Plan) rewardNeeds(ctx context.Context, section config.Section) (Needs, error) {
 	if known := KindOf(&p.registry.Rewards, section).Needs; known != nil {
 		return *known, nil

@@ -7,17 +7,20 @@ import (
 	"focus/internal/largevalue"
 )
 
-// costlyCopies is the size in bytes that the copies of large values in one group must exceed for a warning.
+// costlyCopies is the size in bytes above which the run may warn that the training sequences of one group repeat their
+// task's large columns.
 const costlyCopies = 1 << 20
 
-// About this many bytes of a row belong to each token, to each turn, and to the row itself.
+// These constants estimate the size of a stored training sequence: the bytes for each token, for each turn, and for the
+// sequence itself.
 const (
 	tokenBytes = 18
 	turnBytes  = 400
 	rowBytes   = 600
 )
 
-// copiesWarning is empty unless the copies of the task's large values are most of the bytes of a group.
+// copiesWarning returns a warning if most bytes of a group are copies of its task's large columns. Otherwise the result
+// is empty.
 func copiesWarning(rows []*dataset.Sample) string {
 	if len(rows) == 0 {
 		return ""
@@ -25,7 +28,7 @@ func copiesWarning(rows []*dataset.Sample) string {
 	task := rows[0].Info.Task
 	copies := len(rows) - 1
 	if copies*(len(task.Truth)+len(task.Meta)) <= costlyCopies {
-		return "" // so that an ordinary group costs no hash
+		return "" // an ordinary group is spared the cost of hashing its columns
 	}
 	_, values := largevalue.Task{Truth: task.Truth, Meta: task.Meta}.Cut()
 	large := 0

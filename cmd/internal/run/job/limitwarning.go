@@ -12,41 +12,41 @@ import (
 	"focus/rollout"
 )
 
-// The run warns if more than one in cutShare of its rollouts has a cut reply.
+// The run warns if more than one in cutShare of its rollouts has a truncated reply.
 const cutShare = 10
 
-// warnOfLimits names the limits that cut the replies of a source, or end its rollouts or sub-agents.
+// warnOfLimits warns, for each source, of the limits that truncate its replies or end its rollouts or sub-agents.
 func (r *running) warnOfLimits(p rundir.Progress) {
-	to := r.live.Plan.Warnings
+	channel := r.live.Plan.Warnings
 	areEnough := func(n int) bool { return n >= enoughEnds || p.InFlight == 0 }
 	for _, s := range r.live.Sources {
-		t, of := &p.Tally, ""
+		t, ofSource := &p.Tally, ""
 		if name := s.Plan.Source; name != "" {
 			t = p.Sources[name]
-			of = " of " + name
+			ofSource = " of " + name
 		}
 		if t == nil {
 			continue
 		}
 		if p.InFlight > 0 {
-			of += " so far" // the run keeps this text, and its counts do not grow
+			ofSource += " so far" // the run keeps this text, and its counts do not grow
 		}
-		// An evaluation reports each cut reply itself.
+		// An evaluation reports its truncated replies itself.
 		if areEnough(t.Finished) && !r.Evaluates {
-			to.Warn(notice.ReplyCut, s.cutWarning(t, of))
+			channel.Warn(notice.ReplyCut, s.cutWarning(t, ofSource))
 		}
 		if areEnough(t.Scored + t.WithoutScore()) {
-			to.WarnAbout(notice.LimitReached, "rollouts "+s.Plan.Source, s.limitWarning(t, of))
+			channel.WarnAbout(notice.LimitReached, "rollouts "+s.Plan.Source, s.limitWarning(t, ofSource))
 		}
 		if areEnough(t.SubAgentCount()) {
-			to.WarnAbout(notice.LimitReached, "sub-agents "+s.Plan.Source, s.subAgentWarning(t, of))
+			channel.WarnAbout(notice.LimitReached, "sub-agents "+s.Plan.Source, s.subAgentWarning(t, ofSource))
 		}
-		to.WarnAbout(notice.LimitReached, "nesting "+s.Plan.Source, nestingWarning(t, of))
+		channel.WarnAbout(notice.LimitReached, "nesting "+s.Plan.Source, nestingWarning(t, ofSource))
 	}
 }
 
-// cutWarning is empty unless many rollouts have a cut reply.
-func (s *Source) cutWarning(t *tally.Tally, of string) string {
+// cutWarning returns a warning if many rollouts of the source have a truncated reply. Otherwise the result is empty.
+func (s *Source) cutWarning(t *tally.Tally, ofSource string) string {
 	if t.Cut*cutShare <= t.Finished {
 		return ""
 	}
@@ -71,11 +71,12 @@ func (s *Source) cutWarning(t *tally.Tally, of string) string {
 	if 2*t.Loops.Replies > t.Cut {
 		advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help reference/jobs`", t.Loops.Replies)
 	}
-	return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
+	return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how they are trained", t.Cut, t.Finished, ofSource, advice)
 }
 
-// limitWarning is empty unless limits have ended most rollouts between two replies.
-func (s *Source) limitWarning(t *tally.Tally, of string) string {
+// limitWarning returns a warning if limits have ended most rollouts of the source between two replies. Otherwise the
+// result is empty.
+func (s *Source) limitWarning(t *tally.Tally, ofSource string) string {
 	ended := maps.Clone(t.Limits.Ended)
 	if s.hasFixedHorizon(t.Limits) {
 		delete(ended, rollout.StopMaxSteps)
@@ -95,19 +96,20 @@ func (s *Source) limitWarning(t *tally.Tally, of string) string {
 	case limit == rollout.StopContextFull && s.Plan.hasProgram():
 		cure = "Let the program compact its conversation earlier, or give the model a larger window"
 	}
-	return fmt.Sprintf("%d of %d rollouts%s ended at the limit %s. %s", ended[limit], all, of, name, cure)
+	return fmt.Sprintf("%d of %d rollouts%s ended at the limit %s. %s", ended[limit], all, ofSource, name, cure)
 }
 
-// hasFixedHorizon reports whether rollouts are meant to use all of their steps. That is so with a single step, and if
-// the job has chosen their number, gives all of them to replies, and pays for most such ends.
+// hasFixedHorizon reports whether rollouts are meant to use all turns of agent.max_steps. That holds if the limit is 1.
+// It also holds if the user has chosen the limit, no fold has used up a turn, and most rollouts that reach the limit
+// get a reward.
 func (s *Source) hasFixedHorizon(l tally.Limits) bool {
 	steps := s.needs.limit(s.Plan.Config.Agent).MaxSteps
 	isChosen := steps != s.needs.limit(Agent{}).MaxSteps
 	return steps == 1 || isChosen && l.FoldSteps == 0 && 2*l.Rewarded > l.Ended[rollout.StopMaxSteps]
 }
 
-// subAgentWarning is empty unless limits have ended most sub-agents.
-func (s *Source) subAgentWarning(t *tally.Tally, of string) string {
+// subAgentWarning returns a warning if limits have ended most sub-agents of the source. Otherwise the result is empty.
+func (s *Source) subAgentWarning(t *tally.Tally, ofSource string) string {
 	limit, limited := tally.MainLimit(t.SubAgents)
 	if 2*limited <= t.SubAgentCount() {
 		return ""
@@ -121,14 +123,15 @@ func (s *Source) subAgentWarning(t *tally.Tally, of string) string {
 	default:
 		cure = strings.Join(append([]string{"Raise `max_tokens` of `ask`"}, tokenBudgets(s.Plan.Config.Agent)...), " or ")
 	}
-	return fmt.Sprintf("%d of %d sub-agents%s ended at the limit %s, without a whole answer. %s", t.SubAgents[limit], t.SubAgentCount(), of, limit, cure)
+	return fmt.Sprintf("%d of %d sub-agents%s ended at the limit %s, without a whole answer. %s", t.SubAgents[limit], t.SubAgentCount(), ofSource, limit, cure)
 }
 
-// nestingWarning needs only one refused question, because thousands of replies can come before it.
-func nestingWarning(t *tally.Tally, of string) string {
+// nestingWarning returns a warning if a limit on nested sub-agents has refused a question. One refusal is enough,
+// because thousands of replies can be sampled before it.
+func nestingWarning(t *tally.Tally, ofSource string) string {
 	for _, limit := range []rollout.StopReason{method.StopMaxQuestions, method.StopMaxDepth} {
 		if n := t.SubAgents[limit]; n > 0 {
-			return fmt.Sprintf("the limit %s has refused %d of the nested questions%s, and no key raises it. Give the deepest sub-agents no tool that asks, or lower `steps` of `ask`", limit, n, of)
+			return fmt.Sprintf("the limit %s has refused %d of the nested questions%s, and no key raises it. Give the deepest sub-agents no tool that asks, or lower `steps` of `ask`", limit, n, ofSource)
 		}
 	}
 	return ""
@@ -145,7 +148,8 @@ func tokenBudgets(a Agent) (keys []string) {
 	return keys
 }
 
-// replyLimits names the keys that limit one reply. MaxTokens is 0 where each segment is a step.
+// replyLimits names the keys that limit the length of one reply, with their values. a.MaxTokens is 0 if each segment of
+// a reply counts as a turn.
 func replyLimits(a Agent) string {
 	steps := fmt.Sprintf("agent.max_steps (now %d segments)", a.MaxSteps)
 	whole := fmt.Sprintf("agent.max_reply_tokens (now %d)", a.MaxReplyTokens)

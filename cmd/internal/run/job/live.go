@@ -39,11 +39,11 @@ type Live struct {
 	closers  closers
 
 	python *python.Host
-	// methods is what the user's methods in Python share.
+	// methods is the state that the user's context managers, searches, estimators and value models in Python share.
 	methods *method.Job
-	// sandboxes is what the sandbox hosts of all sources share.
+	// sandboxes is the state that the sandboxes of all sources share.
 	sandboxes sandbox.Job
-	// readsErrorTexts says that a kind has asked for [OutagePatterns].
+	// readsErrorTexts says that a kind recognises outages by the text of an error, and so has called [OutagePatterns].
 	readsErrorTexts bool
 	// starved reports whether the process needs more cores than it has.
 	starved func() bool
@@ -51,7 +51,7 @@ type Live struct {
 	newMeter func() engine.Meter
 }
 
-// newLive returns the job with nothing opened yet, and what its kinds are built with.
+// newLive returns a Live in which nothing is open yet, and the [Deps] with which the kinds of the job are built.
 func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
 	l.Algorithm = &Algorithm{}
@@ -96,7 +96,7 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	l, d := p.newLive(ctx)
 	c := p.Config
 	defer func() {
-		l.Gather() // a guess about the rows can be the cause of a refusal
+		l.Gather() // a warning about how the rows were read can explain a refusal
 		if err != nil {
 			err = errors.Join(fmt.Errorf("%s: %w", p.file, err), l.Close())
 		}
@@ -106,10 +106,10 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	}
 	for _, s := range l.Sources {
 		if err := l.openSource(ctx, s, d); err != nil {
-			return nil, s.Plan.named(err)
+			return nil, s.Plan.withSourceName(err)
 		}
 		if err := l.checker.fitSearchToRewards(s); err != nil {
-			return nil, s.Plan.named(c.Search.Under(err))
+			return nil, s.Plan.withSourceName(c.Search.Under(err))
 		}
 	}
 	if err := l.judge.open(ctx, p, l.Sources, l.Algorithm); err != nil {
@@ -139,13 +139,13 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	}
 	for _, s := range l.Sources {
 		if err := s.openTemplate(l.Model.taskModel()); err != nil {
-			return nil, s.Plan.named(err)
+			return nil, s.Plan.withSourceName(err)
 		}
 		if s.Tasks.Len() == 0 {
-			continue // its first rows will say what the player needs
+			continue // the player is built when a trainer has passed the first rows
 		}
 		if err := l.openPlayer(ctx, s, d); err != nil {
-			return nil, s.Plan.named(err)
+			return nil, s.Plan.withSourceName(err)
 		}
 	}
 	if err := l.checkOutages(); err != nil {
@@ -165,8 +165,8 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	return l, c.Search.Under(scorable(l.Algorithm.Strategy, l.Model.Can, c.Sampling.params()))
 }
 
-// buildKinds builds the parts that use no file or server, and reports the problems of all of them. It notes
-// in d whether the search branches.
+// buildKinds builds the parts of the job that use no file or server, and reports the problems of all of them. It notes
+// in d whether the search branches in the middle of rollouts.
 func (l *Live) buildKinds(d *Deps) error {
 	errs := l.Algorithm.build(l.Plan, d, l.methods)
 	l.closers.add(l.Algorithm.Values.Close)
@@ -183,14 +183,14 @@ func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
 		return err
 	}
 	l.closers.addUnlessBorrowed(&p.registry.Policies, p.Config.Policy, l.Model.Policy.Abilities().Close)
-	// The window and the abilities of a server are only known after the probe.
+	// The context length and the abilities of a server are only known after the probe.
 	return p.Config.Policy.Under(p.Mode.probe(ctx, l))
 }
 
 // Close closes everything that the job has opened.
 func (l *Live) Close() error { return l.closers.close() }
 
-// engine returns what the engine needs to play the job with a log of replies.
+// engine returns the configuration with which the engine plays the job, given its log of replies and its counters.
 func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 	run := l.Plan.Config.Run
 	c := engine.Config{

@@ -11,7 +11,7 @@ import (
 	"focus/rollout"
 )
 
-// loop is the agent loop as a player.
+// loop adapts the built-in agent loop to the interface [engine.Player].
 type loop struct {
 	*agent.Agent
 	can      env.Abilities
@@ -30,7 +30,8 @@ func (p loop) Abilities() engine.Abilities {
 	}
 }
 
-// FollowWithLog is [agent.Agent.Follow] with the log of the run.
+// FollowWithLog replays the solved conversation of a task as [agent.Agent.Follow] does, and uses the run's log of
+// replies for that.
 func (p loop) FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers, notes agent.Replies) (start, end rollout.State, err error) {
 	return p.WithLog(log).WithReplies(notes).Follow(ctx, task, log.Branch())
 }

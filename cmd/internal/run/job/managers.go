@@ -17,7 +17,8 @@ import (
 	"focus/search"
 )
 
-// managerSections returns the section of each context manager, with its default kind. There is at least one.
+// managerSections returns the job's section for each context manager. A job that names no manager, or one without a
+// kind, gets append_only.
 func managerSections(written []config.Section) []config.Section {
 	switch len(written) {
 	case 0:
@@ -37,7 +38,8 @@ func (c Config) ContextKinds() string {
 	return strings.Join(kinds, ", ")
 }
 
-// Compactors returns the most context managers of one source that fold at a trigger.
+// Compactors counts, for each source, the context managers that fold when a trigger fires, and returns the largest
+// count.
 func (ss Sources) Compactors() (most int) {
 	for _, s := range ss {
 		n := 0
@@ -51,7 +53,8 @@ func (ss Sources) Compactors() (most int) {
 	return most
 }
 
-// underContext adds the key of the context managers to an error of one of them.
+// underContext puts the job key of the context manager in front of an error of that manager. With several managers, the
+// key is `context`.
 func (c Config) underContext(err error) error {
 	if len(c.Context) == 1 {
 		return c.Context[0].Under(err)
@@ -59,7 +62,7 @@ func (c Config) underContext(err error) error {
 	return fmt.Errorf("context: %w", err)
 }
 
-// buildManager returns the context managers of a source as one.
+// buildManager builds the context managers of a source, and combines them into one manager.
 func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 	managers := make([]contexts.Manager, len(p.Config.Context))
 	errs := make([]error, len(managers))
@@ -72,7 +75,7 @@ func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 	if len(managers) == 1 {
 		m := managers[0]
 		if _, isList := m.(*contexts.List); !isList {
-			m = contexts.Members(m)[0].Manager // completes the literal of a built-in manager
+			m = contexts.Members(m)[0].Manager // this completes a built-in manager that was written as a struct literal
 		}
 		method.WarnOfOpenReplies(m)
 		p.warnOfUncalled(m)
@@ -87,11 +90,13 @@ func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 	return list, nil
 }
 
-// branchPoints returns those that the job or its strategy names, or else those that a user's manager has chosen, or
-// else every decision if the strategy branches. Nil leaves them to the agent.
+// branchPoints returns the rule that says at which nodes a tree may branch. The rule of the job or its search strategy
+// comes first, and then the rule of a user's context manager. Without either, a strategy that branches may do so at
+// every decision. A nil result leaves the rule to the agent.
 func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollout.BranchPoints, error) {
 	written, _ := config.LongForm(&p.registry.Strategies, p.Config.Search)["branch_points"].(string)
-	// A job of Go values is never resumed. It only has earlier rules because it reuses replies.
+	// Earlier releases ignored branch points that were set in Go, and their runs keep that. A job made of Go values is
+	// exempt: it is never resumed, and has earlier rules only because it reuses replies.
 	ignoresGo := p.Legacy().GoBranchPointsIgnored && !p.borrowedShapesRequests() && written == "" && s.Inner()
 	if s.BranchPoints != nil && !ignoresGo {
 		return s.BranchPoints, nil
@@ -112,7 +117,7 @@ func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollou
 	return nil, nil
 }
 
-// warnOfUncalled warns of each manager in Go whose Compact the agent never calls.
+// warnOfUncalled warns of each context manager in Go whose method Compact the agent would never call.
 func (p *Plan) warnOfUncalled(manager contexts.Manager) {
 	for _, member := range contexts.Members(manager) {
 		m := member.Manager
@@ -122,7 +127,8 @@ func (p *Plan) warnOfUncalled(manager contexts.Manager) {
 	}
 }
 
-// warnOfLostTexts warns if a fold is told that the task can recall what it stores, and the task cannot.
+// warnOfLostTexts warns if a fold of summarize stores texts in the environment's workspace, although the task has no
+// tool `recall` to read them.
 func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, tools []rollout.ToolSchema) {
 	_, canStore := ws.(env.Store)
 	if !canStore || foldnotes.CanRecall(tools) {
@@ -137,7 +143,8 @@ func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, t
 	}
 }
 
-// uncalledAdvice says why the Compact of m is never called. It is empty if that can happen, or there is none.
+// uncalledAdvice says what to change so that the agent calls the method Compact of a context manager. The result is
+// empty if the agent can call that method, or if the manager has none.
 func uncalledAdvice(m contexts.Manager) string {
 	if _, ok := m.(contexts.Compactor); !ok {
 		if m != nil && reflect.PointerTo(reflect.TypeOf(m)).Implements(reflect.TypeFor[contexts.Compactor]()) {

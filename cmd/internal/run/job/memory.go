@@ -15,17 +15,18 @@ import (
 	"focus/rollout"
 )
 
-// maxDeferred is the most picks that wait for an earlier group of their task while later picks begin.
+// maxDeferred is the largest number of tasks that may wait for the group of their previous epoch while later tasks
+// begin.
 const maxDeferred = 1024
 
-// memoryFeed is a feed that leaves tasks with zero variance out of some epochs, moves the starts of tasks,
-// and keeps the states of their credit.
-// It decides on a pick only after the last group of its task was written, so the run does not depend on timing.
-// Nothing else is stored: a resumed run learns the same from its rows.
+// memoryFeed gives the engine its tasks, and remembers the earlier groups of each task. With that it leaves tasks with
+// zero variance out of some epochs, moves the starts of a reverse curriculum, and keeps the state of the advantage
+// estimator for each task. It decides on a task's next epoch only after the last group of that task was written, so the
+// run does not depend on timing. The memory is not stored: a resumed run rebuilds it from its training sequences.
 type memoryFeed struct {
 	*feed
 	rested *atomic.Int64
-	// before has the outcomes from before the run was resumed.
+	// before has the outcome of each group that was written before the run was resumed.
 	before   map[rollout.TreeID]Outcome
 	deferred []order.Pick
 	ended    chan struct{}
@@ -33,24 +34,25 @@ type memoryFeed struct {
 	mu      sync.Mutex
 	memory  *order.Memory
 	starts  starts.Known
-	playing map[rollout.TaskID]visit
-	// inFlight has the tasks that play. handedBack has those whose group was left for a resumed run. Their
-	// later epochs depend on that group, so they are left for the resumed run too.
+	playing map[rollout.TaskID]startedTask
+	// inFlight has the tasks that are being played. handedBack has the tasks whose group was left for a resumed run.
+	// The later epochs of such a task depend on that group, so they are left for the resumed run too.
 	inFlight, handedBack map[order.Place]bool
 	// unscored has the tasks that got no reward in any epoch so far.
 	unscored map[order.Place]bool
 	credits  map[order.Place]string
 }
 
-// visit is a pick that is played.
-type visit struct {
+// startedTask is one epoch of a task that is being played, with its start in the reverse curriculum.
+type startedTask struct {
 	order.Pick
 	start starts.Visit
 }
 
-// withMemory returns the feed with the memory of the run's tasks, if the job has one.
+// withMemory wraps a feed in a [memoryFeed] that knows the groups which the run has written. If no task of the job
+// depends on its earlier groups, it returns the feed as it is.
 func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) {
-	if !slices.ContainsFunc(f.order.Sources(), remembered) {
+	if !slices.ContainsFunc(f.order.Sources(), dependsOnEarlierGroups) {
 		return f, nil
 	}
 	run, err := dataset.Read(r.Out)
@@ -64,7 +66,7 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 		ended:      make(chan struct{}, 1),
 		memory:     f.order.Memory(),
 		starts:     starts.Known{}.Clone(),
-		playing:    map[rollout.TaskID]visit{},
+		playing:    map[rollout.TaskID]startedTask{},
 		inFlight:   map[order.Place]bool{},
 		handedBack: map[order.Place]bool{},
 		credits:    map[order.Place]string{},
@@ -83,53 +85,55 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 		default:
 		}
 		if last != nil && last.TreeID != s.TreeID {
-			r.memory.complete(last)
+			r.memory.endGroup(last)
 		}
-		r.memory.before[s.TreeID] = withRow(r.memory.before[s.TreeID], s, r.live.Sources.startOf(s.Info.Task.Source))
+		r.memory.before[s.TreeID] = outcomeWithRow(r.memory.before[s.TreeID], s, r.live.Sources.startOf(s.Info.Task.Source))
 		last = s
 	}
 	return r.memory, nil
 }
 
-// complete says that a stored group has no row after this one.
-func (m *memoryFeed) complete(last *dataset.Sample) {
+// endGroup completes the outcome of a stored group, given the last training sequence of that group.
+func (m *memoryFeed) endGroup(last *dataset.Sample) {
 	o := m.before[last.TreeID]
 	o.Start = o.Start.Complete(m.sources.startOf(last.Info.Task.Source))
 	m.before[last.TreeID] = o
 }
 
-// remembered reports whether a pick of a source depends on the earlier groups of its task.
-func remembered(s order.Source) bool { return s.MaxRest > 0 || s.Starts || s.Credits }
+// dependsOnEarlierGroups reports whether the earlier groups of a task decide if and how the source plays that task
+// again.
+func dependsOnEarlierGroups(s order.Source) bool { return s.MaxRest > 0 || s.Starts || s.Credits }
 
-// Outcome is what a group says about its task.
+// Outcome is what the job remembers of a group for the later epochs of its task.
 type Outcome struct {
 	order.Outcome
 	Start starts.Result
-	// CreditState is empty if the group has left it as it was.
+	// CreditState is the new state of the advantage estimator for the task. It is empty if the group has not changed
+	// that state.
 	CreditState string
 }
 
-// Learn moves the start of the task, and returns the outcome for the order. Equal rewards are no reason
-// to rest for a task whose start has moved.
+// Learn moves the start of the task in the reverse curriculum, and returns what the order of tasks must know of the
+// group. A task whose start has moved is not left out of later epochs, even if its group had zero variance.
 func (o Outcome) Learn(v starts.Visit) order.Outcome {
 	moved := v.Learn(o.Start)
 	return order.Outcome{Scored: o.Scored, Flat: o.Flat && !moved}
 }
 
-// OutcomeOf reads the rows of a group.
+// OutcomeOf computes the [Outcome] of a group from its training sequences.
 func (ss Sources) OutcomeOf(g engine.Group) (o Outcome) {
 	start := ss.startOf(g.Task.Source)
 	for _, s := range g.Rows.Samples {
-		o = withRow(o, s, start)
+		o = outcomeWithRow(o, s, start)
 	}
 	return o
 }
 
-func withRow(o Outcome, s *dataset.Sample, start starts.Config) Outcome {
+func outcomeWithRow(o Outcome, s *dataset.Sample, start starts.Config) Outcome {
 	o.Start = o.Start.With(s, start)
 	o.CreditState = cmp.Or(o.CreditState, s.Info.CreditState)
-	// A rollout with a fold has several rows, and counts once. Probes and rollouts that the credit
-	// leaves out are not trained, so they do not show whether the task teaches anything.
+	// A rollout with a fold has several training sequences, and counts once. Probes and rollouts that the advantage
+	// estimator leaves out are not trained, so they do not show whether the task teaches anything.
 	trained := s.Kind != dataset.KindProbe && s.Info.Invalid != dataset.InvalidOverlong && s.Info.Invalid != dataset.InvalidMasked
 	if s.IsLastRow && s.RolloutReward() != nil && trained {
 		o.Scored++
@@ -158,7 +162,8 @@ func (m *memoryFeed) Next(ctx context.Context) (rollout.Task, error) {
 	return rollout.Task{}, ctx.Err()
 }
 
-// pick returns the first pick whose task neither plays nor rests.
+// pick returns the next task in the order that is neither being played in an earlier epoch nor left out for zero
+// variance.
 func (m *memoryFeed) pick() (order.Pick, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -168,14 +173,15 @@ func (m *memoryFeed) pick() (order.Pick, bool) {
 			m.left--
 		}
 		p := m.deferred[i]
-		// The group of epoch 1 decides whether the task is played in epoch 2, so that pick waits and others pass it.
+		// The group of epoch 1 decides whether the task is played in epoch 2. So the task waits for that group, and
+		// later tasks pass it.
 		if m.inFlight[p.Place()] {
 			i++
 			continue
 		}
 		m.deferred = slices.Delete(m.deferred, i, i+1)
 		switch {
-		case m.handedBack[p.Place()]: // a resumed run plays it, after the group that it depends on
+		case m.handedBack[p.Place()]: // a resumed run plays this epoch, after the group that it depends on
 		case m.memory.Rests(p):
 			m.rested.Add(1)
 		default:
@@ -185,26 +191,27 @@ func (m *memoryFeed) pick() (order.Pick, bool) {
 	return order.Pick{}, false
 }
 
-// begin returns the task of a pick. If its group is written already, the memory learns from that.
+// begin returns the task that the order has picked, and notes that it is being played. If the group of that task is
+// written already, the memory learns from the stored group instead.
 func (m *memoryFeed) begin(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
 	t, playable, err = m.task(ctx, p)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	plan := m.sources[p.Source].Plan
-	v := visit{p, m.starts.Begin(&t, plan.Config.Tasks.Start)}
+	v := startedTask{p, m.starts.Begin(&t, plan.Config.Tasks.Start)}
 	switch {
 	case !playable:
-		// A resumed run learns from the stored group, and so makes the same picks as a run that was never stopped.
+		// A resumed run learns from the stored group, and so picks the same tasks as a run that was never stopped.
 		m.learn(v, m.before[plan.seed().Tree(t)])
-	case remembered(m.order.Sources()[p.Source]):
+	case dependsOnEarlierGroups(m.order.Sources()[p.Source]):
 		m.playing[t.Key()] = v
 		m.inFlight[p.Place()] = true
 	}
 	return t, playable, err
 }
 
-// learn takes the outcome of a pick, under the lock.
-func (m *memoryFeed) learn(p visit, o Outcome) {
+// learn adds the outcome of a task's group to the memory. The caller holds mu.
+func (m *memoryFeed) learn(p startedTask, o Outcome) {
 	m.memory.Learn(p.Pick, o.Learn(p.start))
 	if o.CreditState != "" {
 		m.credits[p.Place()] = o.CreditState
@@ -216,9 +223,9 @@ func (m *memoryFeed) learn(p visit, o Outcome) {
 	}
 }
 
-// neverScored reports whether a task that plays has got no reward in any earlier epoch. Such a task is never
-// left out, and the others overtake it while its group is held back. So its epochs come in a row, and the
-// engine must not take their failures for an outage.
+// neverScored reports whether a task that is being played has got no reward in any earlier epoch. Such a task is never
+// left out, and other tasks overtake it while its group is held back. So its epochs come one after another, and the
+// engine must not take this series of failures for an outage.
 func (m *memoryFeed) neverScored(t rollout.Task) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -226,27 +233,28 @@ func (m *memoryFeed) neverScored(t rollout.Task) bool {
 	return ok && m.unscored[p.Place()]
 }
 
-// creditState is [engine.Config.CreditState].
+// creditState returns the state that the advantage estimator has kept from the earlier groups of a task that is being
+// played.
 func (m *memoryFeed) creditState(t rollout.Task) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.credits[m.playing[t.Key()].Place()]
 }
 
-// wrote learns from a group before it is durable. Groups become durable in the order in which they are
-// written, so none survives a crash without those that it depends on.
+// wrote adds a group to the memory before the group is safely on disk. Groups reach the disk in the order in which they
+// are written, so no group survives a crash without the earlier groups that it depends on.
 func (m *memoryFeed) wrote(g engine.Group) {
-	m.finish(g.Task.Key(), func(p visit) { m.learn(p, m.sources.OutcomeOf(g)) })
+	m.finish(g.Task.Key(), func(p startedTask) { m.learn(p, m.sources.OutcomeOf(g)) })
 }
 
 func (m *memoryFeed) Done(key rollout.TaskID, err error) {
 	if err != nil {
-		m.finish(key, func(p visit) { m.handedBack[p.Place()] = true })
+		m.finish(key, func(p startedTask) { m.handedBack[p.Place()] = true })
 	}
 }
 
-// finish calls note under the lock if the task plays, and wakes Next.
-func (m *memoryFeed) finish(key rollout.TaskID, note func(visit)) {
+// finish ends a task that is being played: it calls note while it holds mu, and wakes Next. It ignores any other task.
+func (m *memoryFeed) finish(key rollout.TaskID, note func(startedTask)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p, ok := m.playing[key]; ok {

@@ -34,8 +34,8 @@ type Mixed struct {
 	Agent config.Overlay[Agent] `yaml:"agent"`
 }
 
-// Sources returns a plan for each source: the job with the keys of that source. A job without a
-// mixture is its own source.
+// Sources returns a plan for each source of the mixture, in which the keys of that source replace the keys of the job.
+// A job without a mixture is its own only source.
 func (p *Plan) Sources() []*Plan {
 	if len(p.Config.Mix) == 0 {
 		return []*Plan{p}
@@ -46,7 +46,7 @@ func (p *Plan) Sources() []*Plan {
 		c := &one.Config
 		one.Source = m.Name
 		c.Mix = nil
-		c.Tasks.Count = 0 // the count of the job is that of all sources together
+		c.Tasks.Count = 0 // tasks.count of the job counts the tasks of all sources together
 		c.Tasks = m.Tasks.Over(c.Tasks)
 		c.Agent = m.Agent.Over(c.Agent)
 		// An evaluation sets tasks.start.root once, and it must hold for a source with its own tasks.start too.
@@ -67,15 +67,15 @@ func (p *Plan) Sources() []*Plan {
 	return out
 }
 
-// named adds the name of the plan's source to an error.
-func (p *Plan) named(err error) error {
+// withSourceName puts the name of the plan's source in front of an error. Without a mixture, the error stays as it is.
+func (p *Plan) withSourceName(err error) error {
 	if err == nil || p.Source == "" {
 		return err
 	}
 	return fmt.Errorf("source %s: %w", p.Source, err)
 }
 
-// checkMix reports the names and weights that are not allowed.
+// checkMix reports each source of a mixture whose name or weight is not allowed.
 func checkMix(mix []Mixed) error {
 	var errs []error
 	for i, m := range mix {

@@ -8,13 +8,15 @@ import (
 	"focus/rollout"
 )
 
-// Mode is what differs between a [Batch], the job of a [Trainer], and the [Part] of a job that a worker plays.
+// Mode has the steps of opening and playing a job that differ between an ordinary job ([Batch]), the job of a
+// [Trainer], and a job on a worker ([Part]).
 type Mode interface {
 	runID(*Plan) rollout.RunID
-	// frees reports whether the mode lets a key change on resuming.
-	frees(key string) bool
+	// mayChangeOnResume reports whether this mode lets a key change when a run is resumed, beyond the keys that may
+	// always change.
+	mayChangeOnResume(key string) bool
 
-	// These open a job, in this order.
+	// [Plan.Open] calls these four methods in this order.
 	prepare(*Live)
 	tasks(context.Context, *Plan, env.Env) (TaskSet, error)
 	checkFirst(context.Context, *Source) error
@@ -30,8 +32,8 @@ type Batch struct{}
 func (Batch) runID(p *Plan) rollout.RunID {
 	return rollout.RunID(rollout.DeriveID("run", string(p.JSON)))
 }
-func (Batch) frees(string) bool { return false }
-func (Batch) prepare(*Live)     {}
+func (Batch) mayChangeOnResume(string) bool { return false }
+func (Batch) prepare(*Live)                 {}
 
 func (Batch) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) { return p.tasks(ctx, e) }
 func (Batch) checkFirst(ctx context.Context, s *Source) error {
@@ -53,7 +55,8 @@ func (Batch) play(ctx context.Context, r *running, f *feed, c engine.Config) (co
 	}
 	err = r.runEngine(ctx, c, tasks, r)
 	skipped, _ := f.skipped.Count()
-	// A group that was handed back is in none of these counts, so its run stays open for --resume.
+	// A group that the engine has left unfinished is in none of these counts, so the run is not complete and --resume
+	// plays that group.
 	handled := len(r.files.Rows.Trees()) + skipped + int(r.rested.Load())
 	return handled >= r.live.Schedule.Planned, err
 }

@@ -11,7 +11,8 @@ import (
 	"focus/rollout"
 )
 
-// ToolsOfRun opens the environment of a run from before mixtures, and returns its tools as chat templates read them.
+// ToolsOfRun opens the environment of a run that was written before focus had mixtures, and returns its tools in the
+// JSON form that chat templates read.
 func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMessage, err error) {
 	p, err := Parse(r, rundir.RunName, AsYAML(run.Config), nil)
 	if err != nil {
@@ -33,7 +34,7 @@ func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMe
 			return nil, err
 		}
 	}
-	// An agent needs a policy, but its tools do not depend on it.
+	// An agent cannot be built without a policy, but its tools do not depend on which policy it has.
 	model, err := tinylm.NewPolicy(tinylm.PolicyConfig{})
 	if err != nil {
 		return nil, err

@@ -24,8 +24,9 @@ type OpenModel struct {
 	driven bool
 }
 
-// bind is [policy.Abilities].Bind for a job that has opened its policy. An evaluation only borrows it, and its end
-// must not cancel the prompts of the job that goes on.
+// bind makes the policy's waits for a server, while it renders prompts with images, end with ctx until release is
+// called. It does nothing for a borrowed policy, because the end of an evaluation must not cancel the prompts of the
+// training that goes on.
 func (m *OpenModel) bind(ctx context.Context) (release func()) {
 	bind := m.Policy.Abilities().Bind
 	if bind == nil || m.borrowed {
@@ -36,7 +37,8 @@ func (m *OpenModel) bind(ctx context.Context) (release func()) {
 
 func (m *OpenModel) taskModel() *taskModel { return &taskModel{m.Policy, &m.Can} }
 
-// differencesFromLog compares the policy with that of each file of another run's log. It writes nothing.
+// differencesFromLog lists how the policy differs from the policy that each file of another run's log of replies
+// describes. It writes nothing.
 func (m *OpenModel) differencesFromLog(dir string) ([]replies.Difference, error) {
 	if _, err := replies.HeaderIn(dir); err != nil {
 		return nil, errors.New("its log of replies is empty or damaged")
@@ -48,16 +50,18 @@ func (m *OpenModel) differencesFromLog(dir string) ([]replies.Difference, error)
 	return log.Differences(), log.Close()
 }
 
-// Model is the folder that a policy reads its tokenizer from, and perhaps its weights.
+// Model names the folder from which a policy reads its tokenizer. Weights says that the policy also reads its weights
+// from there.
 type Model struct {
 	Folder  string
 	Weights bool
 }
 
-// Known returns the copy of the folder that a worker has got, or "". m may be nil.
+// Known returns the folder of the model if it is known before the policy is built, as on a worker that has got a copy.
+// Otherwise the result is empty. m may be nil.
 func (m *Model) Known() string { return cmp.Or(m, &Model{}).Folder }
 
-// Found notes what the policy has opened. m may be nil.
+// Found records the folder that the policy has opened. m may be nil.
 func (m *Model) Found(opened Model) {
 	if m != nil {
 		*m = opened

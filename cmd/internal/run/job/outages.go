@@ -2,7 +2,8 @@ package job
 
 import "slices"
 
-// OutagePatterns adds the section `outages` to the keys outage and not_outage of a kind that gets errors as text.
+// OutagePatterns is for a kind that gets errors only as text. It returns the patterns of the kind's keys outage and
+// not_outage, extended by the job's section `outages`.
 func OutagePatterns(d Deps, outage, notOutage string) (string, string) {
 	if d.live == nil {
 		return outage, notOutage // the job file is only checked
@@ -11,8 +12,9 @@ func OutagePatterns(d Deps, outage, notOutage string) (string, string) {
 	return d.live.Plan.Config.Outages.Patterns(outage, notOutage)
 }
 
-// checkOutages refuses a misspelt type in the section `outages`, with which outages would become rewards. A
-// server or a program can have types that no Python worker knows, so nothing is proven in a job with one.
+// checkOutages refuses a misspelt error type in the section `outages`, with which outages would become rewards. A
+// server or an agent program can have error types that no Python worker knows, so a job with one of them is not
+// checked.
 func (l *Live) checkOutages() error {
 	if l.readsErrorTexts || slices.ContainsFunc(l.Sources, func(s *Source) bool { return s.Plan.hasProgram() }) {
 		return nil

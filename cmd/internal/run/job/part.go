@@ -18,33 +18,37 @@ import (
 	"focus/rollout"
 )
 
-// Part is the mode of a job on a worker. It stands for what only the owner opens. It has no secrets.
+// Part is the mode of a job on a worker. It carries what the worker needs of the things that only the coordinator
+// opens, such as the dataset. It has no secrets.
 type Part struct {
 	Batch
 	RunID rollout.RunID
-	// Sources stand for the tasks of each source while the job is opened.
+	// Sources has one task of each source, which replaces the dataset while the worker opens the job.
 	Sources map[string]firstTask
-	// RootWeights are the owner's, so that all workers weigh their trees alike.
+	// RootWeights are the weights that the coordinator has fixed for the trees of each source, so that all workers
+	// weigh their trees alike.
 	RootWeights map[string]rundir.RootWeight
 	// Code and Header describe the Python files and the policy that a worker must have.
 	Code   map[string]string
 	Header replies.Header
-	// Absent is the description of the policy of a job that plays from the replies of another run, without a server.
+	// Absent describes the policy, as JSON, if the job has no server and plays only from the replies of another run.
 	Absent []byte
-	// Expansions stand for that server in prompts with pictures.
+	// Expansions has the token ids of images for a job that has no server to ask for them.
 	Expansions Expansions
-	// Unchecked says that the owner has left out checks that need a sandbox.
+	// Unchecked says that the coordinator has left out checks that need a sandbox.
 	Unchecked bool
-	// Machine has the names of what the code finds on the owner.
+	// Machine names what the user's Python code finds on the coordinator's machine, such as environment variables.
 	Machine python.Machine
-	// Mirror and ModelDir are the worker's copies of the owner's files and of the model's folder.
+	// Mirror and ModelDir are the worker's copies of the coordinator's files and of the model's folder.
 	Mirror, ModelDir string
-	// Teachers describes those of the owner, as JSON. TeacherDirs are the worker's copies of their folders.
+	// Teachers describes the coordinator's teachers, as JSON. TeacherDirs are the worker's copies of the teachers'
+	// folders.
 	Teachers    []byte
 	TeacherDirs map[string]string
 }
 
-// firstTask is the [TaskSet] of a worker.
+// firstTask is the [TaskSet] of a source on a worker. It has a single task, with which the worker makes its checks at
+// the start.
 type firstTask struct {
 	First rollout.Task
 	Tools bool
@@ -55,7 +59,7 @@ func (f firstTask) Task(int) (rollout.Task, error) { return f.First, nil }
 func (f firstTask) Fingerprint() string            { return "" }
 func (f firstTask) HasTools() bool                 { return f.Tools }
 
-// Part describes the job for its workers, without Machine and the copies.
+// Part describes the job for its workers. The caller fills in Machine and the paths of the worker's copies.
 func (l *Live) Part() (a Part, err error) {
 	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Model.Policy)}
 	a.RootWeights = l.Sources.rootWeights(l.Plan.rootWeights)
@@ -79,7 +83,7 @@ func (l *Live) Part() (a Part, err error) {
 	return a, err
 }
 
-// FirstTasks returns the tasks that stand for the sources.
+// FirstTasks returns one task of each source.
 func (a Part) FirstTasks() (tasks []rollout.Task) {
 	for _, s := range a.Sources {
 		tasks = append(tasks, s.First)
@@ -99,7 +103,8 @@ func (a Part) tasks(_ context.Context, p *Plan, _ env.Env) (TaskSet, error) {
 	return a.Sources[p.Source], nil
 }
 
-// checkFirst shows the environment a task, as the owner did. The owner checks the rows.
+// checkFirst lets the environment of a worker check the first task, as the coordinator's environment did. Only the
+// coordinator checks the other rows.
 func (a Part) checkFirst(ctx context.Context, s *Source) error {
 	s.first = a.Sources[s.Plan.Source].First
 	can := s.Env.Abilities()
@@ -110,7 +115,7 @@ func (a Part) checkFirst(ctx context.Context, s *Source) error {
 	return nil
 }
 
-// probe leaves out a server that the owner has not probed either.
+// probe probes the policy's server, unless the coordinator runs the job without a server.
 func (a Part) probe(ctx context.Context, l *Live) error {
 	if a.Absent == nil {
 		return a.Batch.probe(ctx, l)
@@ -122,7 +127,7 @@ func (a Part) probe(ctx context.Context, l *Live) error {
 	return err
 }
 
-// Same refuses other code or another model than the owner's.
+// Same refuses a worker whose code, model or teachers differ from the coordinator's.
 func (a Part) Same(l *Live) error {
 	code := l.python.Files()
 	for _, name := range slices.Sorted(maps.Keys(a.Code)) {
@@ -131,19 +136,20 @@ func (a Part) Same(l *Live) error {
 		}
 	}
 	now := engine.HeaderOf(l.Model.Policy)
-	now.Weights = a.Header.Weights // they can change during a run
-	if changed := describe(a.Header.Differences(now)); changed != "" {
+	now.Weights = a.Header.Weights // the weights can change during a run
+	if changed := describeDifferences(a.Header.Differences(now)); changed != "" {
 		return fmt.Errorf("the model is not that of the coordinator: %s", changed)
 	}
 	return l.teachers.same(a.teachers())
 }
 
 func (a Part) teachers() (all map[string]rundir.Teacher) {
-	_ = json.Unmarshal(a.Teachers, &all) // the owner has written it; any other job has none
+	_ = json.Unmarshal(a.Teachers, &all) // the coordinator has written valid JSON, and other jobs have none
 	return all
 }
 
-// Begin opens the logs of a worker in dir, and returns how its engine plays. before has the counts of the run so far.
+// Begin opens a worker's log of replies in dir and its log of printed output, and returns the configuration of the
+// worker's engine. before has the counts of the run so far.
 func (a Part) Begin(ctx context.Context, l *Live, dir string, limit rundir.SizeLimit, before tally.Tally) (c engine.Config, _ error) {
 	if err := l.Sources.keepSessions(ctx, dir); err != nil {
 		return c, err

@@ -13,9 +13,9 @@ import (
 	"focus/internal/config"
 )
 
-// findBeside rewrites each path that is not found from the working directory, but in dir, the folder
-// of the job file. The job is then the same as one that spells the paths out, also in its run id
-// and in what the run stores. It returns a warning for each path that is found in both places.
+// findBeside rewrites each relative path of a job that does not exist in the working directory, but exists in dir, the
+// folder of the job file. The job is then the same as a job that spells these paths out, also in its run id and in what
+// the run stores. findBeside returns a warning for each path that exists in both places.
 func (r *Registry) findBeside(doc *config.Document, dir string) (warnings []string) {
 	if here, err := os.Getwd(); err == nil {
 		if below, err := filepath.Rel(here, dir); err == nil && filepath.IsLocal(below) {
@@ -43,7 +43,7 @@ func (r *Registry) findBeside(doc *config.Document, dir string) (warnings []stri
 	return warnings
 }
 
-// kindAt returns the kind that has a value among its keys.
+// kindAt returns the description of the kind in whose section a value of the job file is written.
 func (r *Registry) kindAt(t config.Text) Kind {
 	section, _ := splitKey(t)
 	kinds, ok := r.sections()[section]
@@ -53,21 +53,22 @@ func (r *Registry) kindAt(t config.Text) Kind {
 	return KindOf(kinds, config.Section{Kind: t.Kind})
 }
 
-// splitKey returns the section of a value, which may be that of a mixture's source, and its key there.
+// splitKey splits the key of a value in the job file into its section and the key within that section. It drops the
+// prefix `mix.` of a source in a mixture.
 func splitKey(t config.Text) (section, key string) {
 	section, key, _ = strings.Cut(strings.TrimPrefix(t.Key, "mix."), ".")
-	// A term of `combine` is written as the section is.
+	// Each term of the estimator `combine` has the same keys as the section `credit` itself.
 	for section == "credit" && strings.HasPrefix(key, "terms.method") {
 		key = strings.TrimPrefix(strings.TrimPrefix(key, "terms.method"), ".")
 	}
 	return section, key
 }
 
-// pythonSections can name a Python file in the place of a kind.
+// pythonSections are the sections of a job that can name a Python file in place of a kind.
 var pythonSections = []string{"env", "reward", "context", "search", "credit", "value"}
 
-// finderOf returns how a value is looked for on disk, or nil if it is not a path. Names of kinds,
-// of Python modules and of programs in the PATH are not paths, even if a folder has that name.
+// finderOf returns the function that looks for a value of the job file on disk, or nil if the value is not a path.
+// Names of kinds, of Python modules and of programs in the PATH are not paths, even if a folder has that name.
 func finderOf(t config.Text, kind Kind) func(path string) fs.FileInfo {
 	section, key := splitKey(t)
 	switch {
@@ -87,13 +88,13 @@ func finderOf(t config.Text, kind Kind) func(path string) fs.FileInfo {
 // IsPath reports whether a value of the job file names a file or folder, whatever its kind is.
 func IsPath(t config.Text) bool { return finderOf(t, Kind{}) != nil }
 
-// FileOrFolder returns what is at a path, or nil.
+// FileOrFolder describes the file or folder at a path. The result is nil if there is none.
 func FileOrFolder(path string) fs.FileInfo {
 	info, _ := os.Stat(path) // whoever opens the path reports the error
 	return info
 }
 
-// PlainFile is [FileOrFolder] without folders.
+// PlainFile describes the file at a path. The result is nil if there is none, or if the path names a folder.
 func PlainFile(path string) fs.FileInfo {
 	if info := FileOrFolder(path); info != nil && !info.IsDir() {
 		return info
@@ -101,7 +102,8 @@ func PlainFile(path string) fs.FileInfo {
 	return nil
 }
 
-// firstMatch also takes a pattern, such as data/*.parquet.
+// firstMatch describes the file or folder at a path, or else the first file that matches the path as a pattern, such as
+// data/*.parquet. The result is nil if there is neither.
 func firstMatch(path string) fs.FileInfo {
 	if info := FileOrFolder(path); info != nil {
 		return info

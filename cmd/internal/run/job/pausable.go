@@ -8,7 +8,8 @@ import (
 	"focus/rollout"
 )
 
-// Pausable returns a policy that has the ability to pause. If p lacks it, its running replies end first.
+// Pausable returns a policy that has the ability Pause. If p lacks that ability, a pause holds back new requests and
+// waits for the running ones to end.
 func Pausable(p policy.Policy) policy.Policy {
 	if p.Abilities().Pause != nil {
 		return p

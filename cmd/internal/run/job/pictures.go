@@ -17,8 +17,8 @@ import (
 	"focus/rollout"
 )
 
-// checkPictures refuses a job whose first tasks have pictures that a part of it cannot see. A picture that comes later
-// stops the job when it reaches that part.
+// checkPictures refuses a source whose first tasks have images that the policy, the value model or the teacher cannot
+// see. An image in a later task stops the job when it reaches such a model.
 func (ck sourceChecker) checkPictures(ctx context.Context, s *Source) error {
 	c := s.Plan.Config
 	task := s.firstWithPictures()
@@ -40,12 +40,12 @@ func (ck sourceChecker) checkPictures(ctx context.Context, s *Source) error {
 	}
 	p, err := ck.model.Policy.Prepare([]rollout.Message{rollout.User("").WithPicture(pictures[0])}, nil)
 	if err != nil {
-		return nil // the fault can be that of one row, which the job reports or skips
+		return nil // only this row may be bad, and the job reports or skips it later
 	}
 	return c.Teacher.Under(s.Teacher.CheckPictures(p.Tokens))
 }
 
-// offerPictures tells the environment how to find out whether the policy takes pictures.
+// offerPictures gives the environment a function with which it can ask whether the policy takes images.
 func (s *Source) offerPictures(ctx context.Context, can policy.Abilities) error {
 	use := s.Env.Abilities().UsePictures
 	if use == nil {
@@ -56,13 +56,13 @@ func (s *Source) offerPictures(ctx context.Context, can policy.Abilities) error 
 	return s.Plan.Config.Env.Under(use(ctx, ask))
 }
 
-// Expansions has the ids of a picture by its width and height.
+// Expansions has the token ids that stand for an image in a prompt, by the width and height of the image.
 type Expansions map[[2]int][]rollout.TokenID
 
-// expansionsIn returns what the server of a run has made of its pictures.
+// expansionsIn reads from the training sequences of a run which token ids its server has given to images of each size.
 func expansionsIn(dir string) (Expansions, error) {
 	if _, err := os.Stat(filepath.Join(dir, picture.Folder)); err != nil {
-		return nil, nil // the rows of a run without pictures are not read
+		return nil, nil // the run has no images, so its training sequences are not read
 	}
 	run, err := dataset.Read(dir)
 	if err != nil {
@@ -82,18 +82,20 @@ func expansionsIn(dir string) (Expansions, error) {
 	return all, nil
 }
 
-// expanding is a policy that asks its server for the ids of pictures.
-type expanding interface {
+// pictureExpander is a policy that asks its server for the token ids of images, and can be given a function to ask
+// instead.
+type pictureExpander interface {
 	ExpandPicturesWith(func(rollout.Picture) ([]rollout.TokenID, error))
 }
 
-// withoutServer returns p as an absent policy. The rows of the old run say how pictures expand.
+// withoutServer wraps a policy so that it needs no server and samples no new reply. The token ids of images then come
+// from the training sequences of the reused run.
 func (r *reused) withoutServer(p policy.Policy) absent {
 	if r.expansions == nil {
 		r.expansions = sync.OnceValues(func() (Expansions, error) { return expansionsIn(r.dir) })
 	}
 	a := absent{p, r}
-	if chat, ok := p.(expanding); ok && p.Abilities().CheckPictures != nil {
+	if chat, ok := p.(pictureExpander); ok && p.Abilities().CheckPictures != nil {
 		chat.ExpandPicturesWith(a.expand)
 	}
 	return a

@@ -36,58 +36,70 @@ type Plan struct {
 	Notice io.Writer
 	// Warnings takes each warning of the job. All sources share it.
 	Warnings *notice.Channel
-	// Fewer says that there may be fewer tasks than tasks.count. Then all are played.
+	// Fewer allows a source to have fewer tasks than tasks.count asks for. The job then plays all tasks that there are.
 	Fewer bool
 	// ForcesFolds lets each context manager fold once in a rollout, whatever its trigger says.
 	ForcesFolds bool
-	// PictureFolder is the default of tasks.picture_folder. Empty means the folder of the file.
+	// PictureFolder is the default of tasks.picture_folder. Empty means the folder of the dataset's file.
 	PictureFolder string
-	// Rules is [rundir.Rules], or that of the release that began the run.
+	// Rules numbers the defaults that decide prompts and rewards. It is [rundir.Rules], or the lower number of the
+	// release that began a resumed or reused run.
 	Rules int
-	// EarlierRewards is [rundir.File.EarlierRewards] of a run that is resumed or replayed.
+	// EarlierRewards says that a resumed or replayed run calls reward functions as an earlier release did; see
+	// [rundir.File.EarlierRewards].
 	EarlierRewards bool
-	// EarlierEpisodes is [rundir.File.EarlierEpisodes] of such a run.
+	// EarlierEpisodes says that a resumed or replayed run builds episodes as an earlier release did; see
+	// [rundir.File.EarlierEpisodes].
 	EarlierEpisodes bool
-	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.
+	// Source is the name of the source that this plan describes, if the plan comes from [Plan.Sources] of a mixture.
+	// Otherwise it is empty.
 	Source string
 	// Mode says where the tasks come from. Default: [Batch].
 	Mode Mode
-	// Trainer is a JSON object with what rewards get from the trainer beside its step. It is empty unless the
-	// job trains, or evaluates for a trainer.
+	// Trainer is a JSON object with the values that reward functions get from the trainer, apart from its step. It is
+	// empty unless the job trains, or evaluates for a trainer.
 	Trainer string
-	// Caller leads to the Python process that has the objects of the job. It is nil if there are none.
+	// Caller is the connection to the user's Python process, in which the job's Python objects live. It is nil if the
+	// job has no such objects.
 	Caller *net.UnixConn
-	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
+	// Policy replaces the policy that the job file names, if it is not nil. It must be open and probed, and the job
+	// does not close it.
 	Policy policy.Policy
 	// Workers play the tasks. Default: this process does.
 	Workers Workers
-	// Rollouts is the queue for the rollouts that a player hands out. Only that player knows its type. It is
-	// nil unless a trainer can take them.
+	// Rollouts is the queue from which a trainer takes rollouts in order to start their agent programs itself. Only the
+	// player that fills the queue knows its type. It is nil unless a trainer can take rollouts.
 	Rollouts any
 
-	// setsConcurrency and setsGiveUp say that the job has run.concurrency and run.give_up_after, so that they do not grow.
+	// setsConcurrency and setsGiveUp say that the user has set run.concurrency and run.give_up_after. Only the defaults
+	// of these keys grow during a run.
 	setsConcurrency, setsGiveUp bool
-	// opened is nil until the environment and the rewards of this source are open.
-	opened *Needs
+	// openedNeeds is what the environment and the rewards of this source ask of the job. It is nil until they are open.
+	openedNeeds *Needs
 
 	registry *Registry
 	secrets  secret.Found
 	file     string
 	// reused is the run whose replies are used again. It can be nil.
 	reused *reused
-	// predecessors is stored as [rundir.File].Predecessors.
+	// predecessors names the folders of unfinished earlier runs whose replies this run may use. run.json stores the
+	// list.
 	predecessors []string
-	// fixedVariables refuses a run whose objects read variables with other values. By default that is a warning.
+	// fixedVariables says that resuming is refused if the user's Python objects read variables whose values have
+	// changed since the run began. Otherwise such a change gives only a warning.
 	fixedVariables bool
-	// keepsReusedDecisions is for a resumed run that an older release has begun with the decisions of another run.
+	// keepsReusedDecisions says that an older release began this resumed run, and took from a reused run not only the
+	// model's replies but also the answers of user-written methods and value models.
 	keepsReusedDecisions bool
-	// rootWeights has the weights that the run has fixed already, by source.
+	// rootWeights has the weight of the trees of each source, as far as a run that has begun has fixed it. The key is
+	// the name of the source.
 	rootWeights map[string]rundir.RootWeight
 	// resumed is the folder of the run that is continued, or empty.
 	resumed string
-	// startsRun says that the plan begins a new run. That of a worker or a replay does not.
+	// startsRun says that the plan begins a new run. It is false for a resumed run, a worker and a replay.
 	startsRun bool
-	// written is JSON as the user has it now, also if a resumed run began with other free keys.
+	// written is the job as the user has it now, as JSON. It differs from the field JSON if a resumed run began with
+	// other values of keys that may change.
 	written []byte
 }
 
@@ -100,7 +112,8 @@ func Load(r *Registry, file string, set []string) (*Plan, error) {
 	return parse(r, name, filepath.Dir(name), text, set)
 }
 
-// Read returns the name of a job in errors, and its text. [os.DevNull] is a job that has only overrides.
+// Read returns the text of a job file, and the name by which errors refer to it. The file [os.DevNull] stands for an
+// empty job, which consists only of overrides.
 func Read(file string) (name string, text []byte, err error) {
 	if file == os.DevNull {
 		return "the job", []byte("{}"), nil
@@ -112,12 +125,12 @@ func Read(file string) (name string, text []byte, err error) {
 	return file, text, nil
 }
 
-// Parse is [Load] for a text. Errors begin with name.
+// Parse reads a job from a text, and applies overrides as [Load] does. Errors begin with name.
 func Parse(r *Registry, name string, text []byte, set []string) (*Plan, error) {
 	return parse(r, name, ".", text, set)
 }
 
-// document returns the text of a job with its overrides.
+// document parses the text of a job, and applies the overrides to it.
 func (r *Registry) document(name string, text []byte, set []string) (*config.Document, error) {
 	doc, err := config.Parse(name, text)
 	if err != nil {
@@ -153,7 +166,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	p.Config.Credit = p.Config.Credit.Or("credit", p.pairedCredit())
 	errs := []error{checkMix(p.Config.Mix), p.Config.Warnings.Validate()}
 	for _, s := range p.Sources() {
-		errs = append(errs, s.named(errors.Join(s.Config.Validate(), s.checkStart())), s.named(s.checkProgram()), s.check())
+		errs = append(errs, s.withSourceName(errors.Join(s.Config.Validate(), s.checkStart())), s.withSourceName(s.checkProgram()), s.checkSections())
 	}
 	if err := doc.Named(config.Join(errs...)); err != nil {
 		return nil, err
@@ -167,8 +180,8 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	return p, nil
 }
 
-// pairedCredit returns the estimator that was published with the strategy. It ignores errors in
-// the strategy, which check reports.
+// pairedCredit returns the name of the advantage estimator that was published with the job's search strategy, or grpo.
+// It ignores errors in the strategy, which [Plan.checkSections] reports.
 func (p *Plan) pairedCredit() string {
 	s, err := p.registry.Strategies.Build(Deps{Seed: p.Config.Seed}, p.Config.Search)
 	if err != nil || !p.registry.Estimators.Has(s.Credit) {
@@ -183,11 +196,11 @@ func (p *Plan) SolvedAbove() (float64, error) {
 	return dataset.Metadata{StrategyParams: keys}.SolvedAbove(), err
 }
 
-// Sampling returns the temperature and the truncation of the job.
+// Sampling returns the sampling parameters of the job: temperature, top_p, top_k and min_p.
 func (p *Plan) Sampling() rollout.SamplingParams { return p.Config.Sampling.params() }
 
-// check reads the keys of every section.
-func (p *Plan) check() error {
+// checkSections reports the wrong keys in each section of the job that names a kind.
+func (p *Plan) checkSections() error {
 	c, r := p.Config, p.registry
 	var errs []error
 	if c.Env.Given() {
@@ -219,13 +232,15 @@ func (p *Plan) check() error {
 	return config.Join(errs...)
 }
 
-// notices returns the value for the field Notice of a kind, which carries the warnings too.
+// notices returns the writer for [Deps].Notice. A kind prints lines about its progress to that writer, and finds the
+// job's channel for warnings through it.
 func (p *Plan) notices() io.Writer { return p.Warnings.Beside(p.Notice) }
 
 // singleReply reports whether each rollout of a source is one reply.
 func (p *Plan) singleReply() bool { return !p.Config.hasEnv() && !p.hasProgram() }
 
-// Hiding returns a context in which the secrets of the job are hidden in errors and logs.
+// Hiding returns a context with which the secrets of the job and of the environment variables are masked in errors and
+// logs.
 func (p *Plan) Hiding(ctx context.Context) context.Context {
 	return secret.With(ctx, append(secret.OfEnviron(), p.secrets.Values...)...)
 }
@@ -235,7 +250,7 @@ func (p *Plan) RunID() rollout.RunID { return p.Mode.runID(p) }
 
 func (p *Plan) seed() engine.Seed { return runseed.Of(p.Config.Seed) }
 
-// Out returns the folder of the run: that of the flag, or that of the job file.
+// Out returns the folder of the run: the value of the flag --out, or else output.dir of the job.
 func (p *Plan) Out(flag string) string {
 	return cmp.Or(flag, strings.TrimRight(p.Config.Output.Dir, "/"))
 }

@@ -11,21 +11,23 @@ import (
 	"focus/internal/notice"
 )
 
-// StartOverAfter lets a new run take the model's replies from the unfinished run in dir, which must be beside it.
-// Nobody has asked for these replies. So unlike with [Plan.Reuse], a run that does not fit is left out, and the job
-// does not take its rules.
+// StartOverAfter lets a new run take the model's replies from the unfinished run in dir, which must have the same
+// parent folder. The user has not asked for these replies. So, unlike with [Plan.Reuse], an old run that does not fit
+// the job is left out without an error, and the job does not take over the rules of an older release.
 func (p *Plan) StartOverAfter(dir string) error {
 	old, err := rundir.Read(dir)
 	if err != nil {
 		return fmt.Errorf("read %s of %s: %w", rundir.RunName, dir, err)
 	}
-	// A run copies only the replies that it has used, so the others are still with its own predecessors.
+	// A run copies only the replies that it has used. The other replies are still in the unfinished runs before it, so
+	// those runs stay in the list.
 	p.predecessors = old.Predecessors
 	p.predecessors = append(p.predecessors, filepath.Base(dir))
 	return nil
 }
 
-// choosePredecessors decides which of them have replies for the run in out. A new run tells the user.
+// choosePredecessors decides which unfinished earlier runs may give their replies to the run in out. For a new run, it
+// tells the user what it has decided.
 func (st *runStore) choosePredecessors(out string, sources Sources) {
 	var last string
 	var obstacle error
@@ -64,11 +66,11 @@ func (st *runStore) checkPredecessor(dir string, sources Sources) error {
 	if err != nil {
 		return err
 	}
-	// The rules decide the prompts, and also the arithmetic of the embedded engine.
+	// The rules of a release decide the prompts, and also the arithmetic of the local engine.
 	if old.Rules != st.plan.Rules {
 		return errors.New("that run has the rules of another release")
 	}
-	// A log names only the weights of its start.
+	// A log of replies names only the weights with which its run began.
 	if updated, err := rundir.ReadWeights(dir); err != nil || updated.Version != "" || old.Driven {
 		return errors.New("the weights have changed during that run")
 	}
@@ -80,7 +82,7 @@ func (st *runStore) checkPredecessor(dir string, sources Sources) error {
 	keys := st.plan.changesSince(old.Config, sources.plans(), func(key string) bool {
 		return !strings.HasPrefix(key, "policy") || st.plan.MayChange(key)
 	})
-	changed := cmp.Or(describe(differences), old.Policy.Weights.Changed(st.model.Can.Description.Weights), strings.Join(keys, "; "))
+	changed := cmp.Or(describeDifferences(differences), old.Policy.Weights.Changed(st.model.Can.Description.Weights), strings.Join(keys, "; "))
 	if changed != "" {
 		return fmt.Errorf("the model is not the same: %s", changed)
 	}

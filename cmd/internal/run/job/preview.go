@@ -14,16 +14,16 @@ import (
 	"focus/rollout"
 )
 
-// Preview returns the first tasks of a source, at most count. If the environment makes the
-// tasks, it starts each of them, to get the messages. It uses no policy.
+// Preview returns the first tasks of a source, at most count. If the environment makes the tasks, Preview starts a
+// session for each task to get its first messages. It uses no policy.
 func (p *Plan) Preview(ctx context.Context, count int) (*taskfile.Table, error) {
 	short := *p
 	table := &taskfile.Table{From: map[taskfile.Columns]int{}}
 	t := &short.Config.Tasks
 	if t.Path != nil {
-		// A job looks at as many rows before it starts, so both give the same warnings.
+		// A job checks the same number of rows before it starts, so the preview and the job give the same warnings.
 		t.Count = min(cmp.Or(t.Count, math.MaxInt), max(count, firstRows))
-		err := short.eachOf(ctx, func(set *taskfile.Set, i int, task rollout.Task, from taskfile.Columns) error {
+		err := short.eachRowOfSet(ctx, func(set *taskfile.Set, i int, task rollout.Task, from taskfile.Columns) error {
 			if len(table.Tasks) < count {
 				table.Tasks = append(table.Tasks, task)
 				table.From[from]++
@@ -59,13 +59,14 @@ func (p *Plan) HasCodeTasks(ctx context.Context) bool {
 	return n.Code
 }
 
-// eachRow calls a function with each task of the data set, in the order of its files.
+// eachRow calls a function with each task of the dataset, in the order of its files.
 func (p *Plan) eachRow(ctx context.Context, use func(rollout.Task, taskfile.Columns) error) error {
-	return p.eachOf(ctx, func(_ *taskfile.Set, _ int, t rollout.Task, from taskfile.Columns) error { return use(t, from) })
+	return p.eachRowOfSet(ctx, func(_ *taskfile.Set, _ int, t rollout.Task, from taskfile.Columns) error { return use(t, from) })
 }
 
-// withRow calls a function with row i, into which it puts the solved conversation again.
-func (p *Plan) withRow(tasks TaskSet, i int, row []byte, use func([]byte) error) (err error) {
+// useRow calls use with row i of a dataset. If the job takes solved conversations from a column, the row is passed as
+// it was written, with that column.
+func (p *Plan) useRow(tasks TaskSet, i int, row []byte, use func([]byte) error) (err error) {
 	if set, ok := tasks.(*taskfile.Set); ok && p.Config.Tasks.Start.Column != "" {
 		row, err = set.Written(i)
 		if err != nil {
@@ -75,14 +76,15 @@ func (p *Plan) withRow(tasks TaskSet, i int, row []byte, use func([]byte) error)
 	return use(row)
 }
 
-// errSeenEnough ends [Plan.eachOf] without an error.
+// errSeenEnough is returned by the function of [Plan.eachRowOfSet] to end the walk early, without an error.
 var errSeenEnough = errors.New("enough rows")
 
-// eachOf is [Plan.eachRow] with the place of each task.
-func (p *Plan) eachOf(ctx context.Context, use func(*taskfile.Set, int, rollout.Task, taskfile.Columns) error) error {
+// eachRowOfSet opens the dataset and calls use with each task, in the order of the files. use also gets the open
+// dataset and the index of the task.
+func (p *Plan) eachRowOfSet(ctx context.Context, use func(*taskfile.Set, int, rollout.Task, taskfile.Columns) error) error {
 	set, err := p.openTasks(ctx)
 	if err != nil {
-		return p.named(err)
+		return p.withSourceName(err)
 	}
 	for i := 0; i < set.Len() && err == nil; i++ {
 		task, from, rowErr := set.Explain(i)
@@ -99,15 +101,15 @@ func (p *Plan) eachOf(ctx context.Context, use func(*taskfile.Set, int, rollout.
 		err = nil
 	}
 	gatherFromTasks(set, p.Warnings)
-	return p.named(errors.Join(err, set.Close()))
+	return p.withSourceName(errors.Join(err, set.Close()))
 }
 
 // Rows calls a function with each task of a source, as a row that tasks.path reads: a job with
 // these rows plays the same problems. It uses no policy.
 func (p *Plan) Rows(ctx context.Context, use func(row []byte) error) error {
 	if p.Config.Tasks.Path != nil {
-		return p.eachOf(ctx, func(set *taskfile.Set, i int, t rollout.Task, _ taskfile.Columns) error {
-			return p.withRow(set, i, t.Row, use)
+		return p.eachRowOfSet(ctx, func(set *taskfile.Set, i int, t rollout.Task, _ taskfile.Columns) error {
+			return p.useRow(set, i, t.Row, use)
 		})
 	}
 	return p.withEnv(ctx, func(e env.Env) error {
@@ -139,8 +141,8 @@ func (p *Plan) Rows(ctx context.Context, use func(row []byte) error) error {
 	})
 }
 
-// keepsPrompt reports whether a task begins in the same way if its row has the first messages. Some
-// environments add their first observation to the prompt of a row.
+// keepsPrompt reports whether a task begins with the same messages if its row holds these messages already. That is
+// false for an environment that adds its first observation to the prompt of a row.
 func keepsPrompt(ctx context.Context, e env.Env, task rollout.Task) (bool, error) {
 	first, err := firstMessages(ctx, e, task)
 	if err != nil {
@@ -151,7 +153,8 @@ func keepsPrompt(ctx context.Context, e env.Env, task rollout.Task) (bool, error
 	return reflect.DeepEqual(first, again), err
 }
 
-// firstMessages starts a task to get its opening.
+// firstMessages starts a session for a task, returns the first messages that the model would see, and closes the
+// session.
 func firstMessages(ctx context.Context, e env.Env, task rollout.Task) ([]rollout.Message, error) {
 	start, err := e.Reset(ctx, task)
 	if err != nil {
@@ -163,7 +166,7 @@ func firstMessages(ctx context.Context, e env.Env, task rollout.Task) ([]rollout
 	return start.Messages, nil
 }
 
-// withEnv opens the environment of the job for a function, without a policy.
+// withEnv opens the environment of the job, calls use with it, and closes it. It opens no policy.
 func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error) {
 	ctx = p.Hiding(ctx)
 	l, d := p.newLive(ctx)
@@ -182,7 +185,7 @@ func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error)
 	return use(e)
 }
 
-// Available returns the number of rows of the data set from tasks.offset on, whatever tasks.count is.
+// Available returns the number of rows of the dataset from tasks.offset on, whatever tasks.count is.
 func (p *Plan) Available(ctx context.Context) (int, error) {
 	all := *p
 	all.Config.Tasks.Count = 0

@@ -26,25 +26,27 @@ type Program struct {
 	Process bool
 }
 
-// programKeys is the configuration of a player that is a [Program].
+// programKeys is implemented by the configuration of a player that is an agent program.
 type programKeys interface{ Program() Program }
 
-// sandboxChecker is the configuration of a [Program] with keys that work only in a sandbox.
+// sandboxChecker is implemented by the configuration of an agent program that has keys which work only in a sandbox.
 type sandboxChecker interface {
-	// CheckWithoutSandbox refuses those keys.
+	// CheckWithoutSandbox refuses the keys that need a sandbox. It is called for a job that has none.
 	CheckWithoutSandbox() error
 }
 
-// handingOut is the configuration of a [Program] that others may start.
-type handingOut interface {
+// handsOutKeys is implemented by the configuration of an agent program that a trainer may start in place of focus.
+type handsOutKeys interface {
 	// HandsOut reports whether a trainer must take each rollout and start the program.
 	HandsOut() bool
 }
 
-// processesAtOnce is the least default concurrency if each rollout is a process, which often needs hundreds of megabytes.
+// processesAtOnce is the value at which the default of run.concurrency starts if each rollout is a process. Such a
+// process often needs hundreds of megabytes.
 const processesAtOnce = 64
 
-// hasProgram reports whether a [Program] plays, also if its keys have a mistake.
+// hasProgram reports whether an agent program plays the rollouts. It also works if the keys of the player have a
+// mistake.
 func (p *Plan) hasProgram() bool {
 	_, ok := config.DefaultsOf(&p.registry.Players, p.Config.Player).(programKeys)
 	return ok
@@ -65,12 +67,12 @@ func (p *Plan) program() *Program {
 // HandsOut reports whether the rollouts of a source are played by programs that focus does not start.
 func (p *Plan) HandsOut() bool {
 	return slices.ContainsFunc(p.Sources(), func(s *Plan) bool {
-		keys, ok := s.playerKeys().(handingOut)
+		keys, ok := s.playerKeys().(handsOutKeys)
 		return ok && keys.HandsOut()
 	})
 }
 
-// limitProcesses lowers the start of the default concurrency if rollouts are processes.
+// limitProcesses lowers the value at which the default of run.concurrency starts, if each rollout is a process.
 func (p *Plan) limitProcesses() {
 	startsProcesses := func(s *Plan) bool {
 		keys, ok := s.playerKeys().(programKeys)
@@ -81,7 +83,7 @@ func (p *Plan) limitProcesses() {
 	}
 }
 
-// checkProgram reports the keys that cannot work with a program.
+// checkProgram reports the keys of the job that cannot work with an agent program.
 func (p *Plan) checkProgram() error {
 	keys, ok := p.playerKeys().(programKeys)
 	if !ok {
@@ -151,7 +153,7 @@ func (p *Plan) checkProgramEnv(keys programKeys) (errs []error) {
 	return errs
 }
 
-// fitsProgram refuses a strategy that the program of a source cannot play.
+// fitsProgram refuses a search strategy that the agent program of a source cannot play.
 func (ck sourceChecker) fitsProgram(source *Source) error {
 	s := ck.algorithm.Strategy
 	stopsOnTheWay := s.Segments() || s.Values()
@@ -168,7 +170,8 @@ func (ck sourceChecker) fitsProgram(source *Source) error {
 	return nil
 }
 
-// strategiesThatPlayToEnd lists the kinds that branch with their default keys, and play each branch to its end.
+// strategiesThatPlayToEnd lists the kinds of search that, with their default keys, branch in the middle of rollouts and
+// play each branch to its end.
 func (r *Registry) strategiesThatPlayToEnd() (kinds []string) {
 	for _, kind := range r.Strategies.Kinds() {
 		s, err := r.Strategies.Build(Deps{}, config.Section{Kind: kind})
@@ -179,21 +182,21 @@ func (r *Registry) strategiesThatPlayToEnd() (kinds []string) {
 	return kinds
 }
 
-// PlayerDeps has what a player can use of its source.
+// PlayerDeps has what a player, which is the agent loop or an agent program, can use of the source that it plays.
 type PlayerDeps struct {
-	// Name is that of the source in a mixture.
+	// Name is the name of the source in a mixture. It is empty without a mixture.
 	Name string
-	// MustReward says that the source needs a reward and has none of its own.
+	// MustReward says that the player must give the reward, because the source needs one and names none.
 	MustReward bool
-	// OnlyObserved says that it has rewards, and that none of them counts.
+	// OnlyObserved says that the source has rewards, and that none of them counts for the score of a rollout.
 	OnlyObserved bool
-	// RewardsOutcome says that one of its rewards is the one that the player gives.
+	// RewardsOutcome says that one of the source's rewards passes on the reward that the player gives.
 	RewardsOutcome bool
 	// Hint is the column that only the teacher may read, or empty.
 	Hint string
 	// Tasks walks the rows of the source that can be read.
 	Tasks iter.Seq[rollout.Task]
-	// WithPictures returns an early task that has pictures, or else the first task.
+	// WithPictures returns an early task of the source that has images, or else its first task.
 	WithPictures func() rollout.Task
 	// Plan is the whole job.
 	Plan *Plan

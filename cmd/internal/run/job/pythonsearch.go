@@ -9,7 +9,9 @@ import (
 	"focus/search"
 )
 
-// fitSearchToRewards settles whether a search that is one function gets rewards, if one of them may need its whole group.
+// fitSearchToRewards handles a search that the user has written as one function, together with a reward that may
+// compare the rollouts of a group. A search that reads rewards needs each rollout scored alone, so the job is refused.
+// Otherwise the reward gets whole groups.
 func (ck sourceChecker) fitSearchToRewards(from *Source) error {
 	own, inPython := method.OwnSearchOf(ck.algorithm.Strategy), method.SearchOf(ck.algorithm.Strategy)
 	reading, declaration := "it has ReadsRewards", "remove that field"
@@ -26,7 +28,8 @@ func (ck sourceChecker) fitSearchToRewards(from *Source) error {
 		if !own.ReadsRewards() {
 			return nil
 		}
-		// Each function of a script takes a list, so there that is no sign of a comparison. The engine warns of it.
+		// In a reward script, every function takes a list of rollouts, so a list does not show that the reward compares
+		// them. The engine warns of that case.
 		if !r.OfScript || from.Plan.Config.Reward[i].Text("compares") != "" {
 			return fmt.Errorf("%s, so each rollout is scored alone, but the reward %s may compare the rollouts of a task. "+
 				"If it does not, give it the key `compares: false`; otherwise choose by node.value. "+
@@ -36,7 +39,8 @@ func (ck sourceChecker) fitSearchToRewards(from *Source) error {
 	return nil
 }
 
-// checkOwnSearch refuses a search that is one function, if it does not fit the budget, or fails its rehearsal.
+// checkOwnSearch tries a search that the user has written as one function on a made-up tree. It refuses the search if
+// the function fails there, or if search.budget is too small for it.
 func (ck sourceChecker) checkOwnSearch(ctx context.Context, from *Source) error {
 	own := method.OwnSearchOf(ck.algorithm.Strategy)
 	if own == nil {

@@ -14,8 +14,8 @@ import (
 	"focus/rollout"
 )
 
-// readBack warns if the parser of a source misreads a plain answer of the model. It refuses a new run in which every
-// such answer would get 0.
+// readBack warns if the parser of a source misreads a plain answer that is written as the chat template would write it.
+// It refuses a new run in which every such answer would get the reward 0.
 func (ck sourceChecker) readBack(s *Source) error {
 	m, ok := s.replyReader()
 	if !ok {
@@ -42,8 +42,9 @@ func (ck sourceChecker) readBack(s *Source) error {
 	return nil
 }
 
-// replyReader returns the model of the first task with the parser of its answers. ok is false if there is nothing to
-// check. The player reports the errors of choosing a parser.
+// replyReader returns what [sourceChecker.readBack] checks: the policy as it renders the first task, with the parser of
+// its replies. ok is false if there is nothing to check. Errors in choosing a parser are left to the player, which
+// reports them.
 func (s *Source) replyReader() (m readback.Model, ok bool) {
 	given := s.agent.Parser
 	if given != nil && slices.Contains(given.Abilities().Kinds, rollout.ActionTokenChunk) {
@@ -79,7 +80,7 @@ func (ss Sources) unusedResponseTemplate(can policy.Abilities) string {
 	}
 	_, supplied := declares.ResponseTemplate()
 	reads := func(s *Source) bool {
-		// The loop joins chunks, and reads them with the parser that fits.
+		// The agent loop joins the segments of a reply, and reads them with the parser that fits the chat template.
 		return parser.Unnamed(s.agent.Parser) || slices.Contains(s.agent.Parser.Abilities().Kinds, rollout.ActionTokenChunk)
 	}
 	if !supplied || slices.ContainsFunc(ss, reads) {

@@ -15,7 +15,7 @@ import (
 	"focus/rollout"
 )
 
-// errOtherPrompt ends a rollout that is played again and does not go as before.
+// errOtherPrompt ends a replayed rollout that sends a prompt to which the run has no logged reply.
 var errOtherPrompt = errors.New("the run has no reply to this prompt: the environment gives another answer than in the run, or a part of replies/ is lost")
 
 // PlanReplay returns the job of the run in dir, to play rollouts again with [Live.Replay]. The model
@@ -77,7 +77,7 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 	return end, errors.Join(fmt.Errorf("rollout %s was not replayed: its search tree is different now", row.RolloutID), runErr)
 }
 
-// taskOf returns the task of a row, with the start that it had in the run.
+// taskOf returns the task of a stored training sequence, with the prefix of given turns that the task had in the run.
 func (sc *Schedule) taskOf(row *dataset.Sample) (rollout.Task, error) {
 	picks := sc.Order()
 	for range sc.Planned {
@@ -90,7 +90,8 @@ func (sc *Schedule) taskOf(row *dataset.Sample) (rollout.Task, error) {
 		if err != nil || sc.plan.seed().Tree(t) != row.TreeID {
 			continue
 		}
-		// The start of a task moves with the rewards of its earlier groups, so only the row knows it.
+		// In a reverse curriculum, the start of a task moves with the rewards of its earlier groups. So only the stored
+		// training sequence says where this group began.
 		if row.GivenTurns > 0 && t.Solved == nil && s.Plan.Config.Tasks.Start.Own {
 			t.Solved, err = sc.ownStart(row.TreeID)
 			if err != nil {
@@ -107,8 +108,8 @@ func (sc *Schedule) taskOf(row *dataset.Sample) (rollout.Task, error) {
 	return rollout.Task{}, fmt.Errorf("the job no longer has task %s: its dataset has changed", row.TaskID)
 }
 
-// ownStart returns a conversation with the turns that a group got from the task's own success. Each rollout of
-// the group begins with them.
+// ownStart returns the prefix of a group that began within an earlier success of its own task, as tasks.start.own
+// allows. Each rollout of the group begins with that prefix, so it is read from the group's training sequences.
 func (sc *Schedule) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
 	run, err := dataset.Read(sc.plan.reused.dir)
 	if err != nil {
@@ -134,7 +135,7 @@ func (sc *Schedule) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
 	return nil, errors.New("the group began within a success of its task, and none of its training sequences has these turns as messages that can be replayed")
 }
 
-// listSink is a sink that keeps its groups.
+// listSink collects the groups that the engine writes, in memory.
 type listSink []engine.Group
 
 func (k *listSink) Write(g engine.Group) error {
@@ -143,7 +144,7 @@ func (k *listSink) Write(g engine.Group) error {
 }
 func (k *listSink) Flush() error { return nil }
 
-// listFeed is a feed of the tasks in it.
+// listFeed gives the engine a fixed list of tasks.
 type listFeed struct{ tasks []rollout.Task }
 
 func (l *listFeed) Done(rollout.TaskID, error) {}

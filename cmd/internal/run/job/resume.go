@@ -21,10 +21,10 @@ import (
 	"focus/rollout"
 )
 
-// MayChange reports whether a key may have another value when the run is resumed. The data set may
+// MayChange reports whether a key may have another value when the run is resumed. The dataset may
 // have moved too, because the hash of its tasks says whether they are the same.
 func (p *Plan) MayChange(key string) bool {
-	return p.Mode.frees(key) || config.Free(p.Config, key, p.registry.sections())
+	return p.Mode.mayChangeOnResume(key) || config.Free(p.Config, key, p.registry.sections())
 }
 
 // Resume prepares the plan to continue the run in dir. It refuses another job. If the run is
@@ -48,7 +48,8 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if changed := p.changesSince(old.Config, p.Sources(), p.MayChange); len(changed) > 0 {
 		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run", dir, strings.Join(changed, "; "))
 	}
-	// The rows of a run all have the same job and the same run id.
+	// All training sequences of a run store the same job and the same run id, so a resumed run keeps the job that it
+	// began with.
 	p.JSON = old.Config
 	p.resumed = dir
 	p.Rules = old.Rules
@@ -69,10 +70,10 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if err := p.sameFiles(dir, old); err != nil {
 		return nil, err
 	}
-	return p.finished(dir, old, run.Manifest)
+	return p.summaryOfComplete(dir, old, run.Manifest)
 }
 
-// sameFiles refuses data sets with other tasks than those of a complete run.
+// sameFiles refuses a job whose datasets have other tasks than the complete run in dir had.
 func (p *Plan) sameFiles(dir string, old rundir.File) error {
 	for i, s := range p.Sources() {
 		if s.Config.Tasks.Path == nil {
@@ -80,7 +81,7 @@ func (p *Plan) sameFiles(dir string, old rundir.File) error {
 		}
 		set, err := s.openTasks(context.Background())
 		if err != nil {
-			continue // a complete run needs no data set, so it may be gone
+			continue // a complete run needs no dataset, so it may be gone
 		}
 		if err := errors.Join(s.sameTasks(dir, old, i, set), set.Close()); err != nil {
 			return err
@@ -89,8 +90,8 @@ func (p *Plan) sameFiles(dir string, old rundir.File) error {
 	return nil
 }
 
-// finished returns the summary of a complete run.
-func (p *Plan) finished(dir string, old rundir.File, m dataset.Manifest) (*Summary, error) {
+// summaryOfComplete verifies the files of a complete run, and returns its summary.
+func (p *Plan) summaryOfComplete(dir string, old rundir.File, m dataset.Manifest) (*Summary, error) {
 	all, err := rundir.ReadCounts(m.Counts)
 	if err != nil {
 		return nil, err
@@ -118,8 +119,9 @@ func otherModel(dir, changed string) error {
 	return fmt.Errorf("resume %s: the model is not that of the run: %s. Use the same one", dir, changed)
 }
 
-// describe names each part of the model that is different.
-func describe(all []replies.Difference) string {
+// describeDifferences names each part in which two models differ, such as the tokenizer, with the new and the old
+// value.
+func describeDifferences(all []replies.Difference) string {
 	parts, changed := map[string]bool{}, []string{}
 	for _, d := range all {
 		if !parts[d.Part] {
@@ -130,9 +132,9 @@ func describe(all []replies.Difference) string {
 	return strings.Join(changed, "; ")
 }
 
-// continues refuses to go on with other tasks, other code or other weights than those of the run in
-// dir.
-func (l *Live) continues(dir string, old rundir.File) error {
+// checkResume refuses to resume the run in dir if the tasks, the code, the teachers or the weights have changed since
+// it began.
+func (l *Live) checkResume(dir string, old rundir.File) error {
 	for i, s := range l.Sources {
 		if err := s.Plan.sameTasks(dir, old, i, s.Tasks); err != nil {
 			return err
@@ -156,9 +158,9 @@ func (l *Live) continues(dir string, old rundir.File) error {
 	return nil
 }
 
-// hasPlayed refuses a complete run of other tasks, code or weights. Otherwise a checkpoint that was written to the
-// folder of an earlier one would get the result of that one.
-func (l *Live) hasPlayed(ctx context.Context, dir string) error {
+// checkSameRun refuses a complete run that was made with other tasks, code or weights. Without this check, the
+// evaluation of a checkpoint that has overwritten an earlier one would return the result of the earlier checkpoint.
+func (l *Live) checkSameRun(ctx context.Context, dir string) error {
 	if err := l.describeRun(ctx, dir); err != nil {
 		return err
 	}
@@ -169,14 +171,15 @@ func (l *Live) hasPlayed(ctx context.Context, dir string) error {
 	return log.Close()
 }
 
-// compareCode opens the job only to refuse other code than that of the complete run in dir.
+// compareCode opens the job, refuses it if its code has changed since the complete run in dir was made, and closes it
+// again.
 func (p *Plan) compareCode(ctx context.Context, dir string, stop <-chan struct{}) error {
 	old, err := rundir.Read(dir)
 	if err != nil || len(old.Code) == 0 {
 		return err
 	}
-	p.fixedVariables = true // no row would get the new values
-	// The log describes the policy, so the server is only needed if the log was deleted.
+	p.fixedVariables = true // the run is complete, so no rollout would see the new values
+	// The log of replies describes the policy, so the server is only needed if the log was deleted.
 	if header, err := replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err == nil {
 		p.reused = &reused{dir: dir, run: old, header: header, replay: true}
 	}
@@ -190,7 +193,7 @@ func (p *Plan) compareCode(ctx context.Context, dir string, stop <-chan struct{}
 	return l.Close()
 }
 
-// sameTasks refuses other tasks than those of source i of the run in dir.
+// sameTasks refuses tasks that differ from the tasks which source number i had in the run in dir.
 func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error {
 	if sums := strings.Fields(old.TasksSHA256); i >= len(sums) || hasHash(now, sums[i]) {
 		return nil
@@ -210,11 +213,11 @@ func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error 
 	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. %s", dir, from, how, fix)
 }
 
-// hashOf returns the SHA-256 of what decides how the tasks are played.
+// hashOf returns the SHA-256 of the ids, seeds, ground truths, metadata and rows of the tasks.
 func hashOf(tasks iter.Seq[rollout.Task]) string {
 	h := sha256.New()
 	for t := range tasks {
-		_, _ = fmt.Fprintf(h, "%q %d %d %d %d\n", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(t.Row)) // a hash takes all
+		_, _ = fmt.Fprintf(h, "%q %d %d %d %d\n", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(t.Row)) // writing to a hash never fails
 		for _, b := range [][]byte{t.Truth, t.Meta, t.Row} {
 			h.Write(b)
 		}

@@ -8,11 +8,12 @@ import (
 	"focus/policy"
 )
 
-// ReusedTokenizer is for a policy that has asked its server for the model, and got this error. If the server is off,
-// it returns the folder of the model that the reused run names. Otherwise it returns the error. [reused.same]
-// compares the tokenizer and the template by their hashes.
+// ReusedTokenizer finds a tokenizer for a job that reuses the replies of another run while its server is off. asked is
+// the error that the policy got when it asked the server for its model. If no server answers, the result is the folder
+// of the model that the reused run names. Otherwise asked is returned. [reused.same] later compares the tokenizer and
+// the chat template by their hashes.
 func ReusedTokenizer(d Deps, asked error) (folder string, err error) {
-	// The model of a teacher is built with other Deps, and is not the one that the run names.
+	// A teacher is built with another Deps.Model than the policy, and is not the model that the reused run names.
 	l := d.live
 	if l == nil || d.Model != &l.Model.Files || l.Plan.reused == nil || !errors.Is(asked, policy.ErrNoServer) {
 		return "", asked

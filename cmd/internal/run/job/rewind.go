@@ -11,10 +11,11 @@ import (
 	"focus/search/credit"
 )
 
-// UseJudge gives the job the judge of its search. It does nothing while the job file is checked.
+// UseJudge gives the job the model under search.judge, which names the turn of a mistake. It does nothing while the job
+// file is only checked.
 func (d Deps) UseJudge(c rewind.JudgeConfig) error { return d.useJudge("search.judge", c) }
 
-// UseCreditJudge is [Deps.UseJudge] for the judge of the credit.
+// UseCreditJudge gives the job the model under credit.judge, as [Deps.UseJudge] does for search.judge.
 func UseCreditJudge(d Deps, c rewind.JudgeConfig) error { return d.useJudge("credit.judge", c) }
 
 func (d Deps) useJudge(key string, c rewind.JudgeConfig) error {
@@ -47,12 +48,13 @@ func (j *mistakeJudge) use(key string, c rewind.JudgeConfig) (err error) {
 	return nil
 }
 
-// nameTheTurn is the advice for a job whose section, search or credit, gets no turns.
+// nameTheTurn returns the advice for a job in which nothing names the turn of a mistake. section is "search" or
+// "credit", whichever needs that turn.
 func nameTheTurn(section string) string {
 	return `Let a reward return {"score": 0, "mistake_turn": 7}, or add ` + section + ".judge: {url: …}; see `focus help reference/search`"
 }
 
-// readsMistakes reports whether the estimator is the credit mistake, or has it as a term.
+// readsMistakes reports whether the advantage estimator is `credit: mistake`, or adds up estimators that include it.
 func (e Estimator) readsMistakes() bool {
 	return hasTerm(e.Method, func(m credit.Method) bool {
 		_, ok := m.(credit.Mistake)
@@ -60,7 +62,8 @@ func (e Estimator) readsMistakes() bool {
 	})
 }
 
-// open probes the judge, or refuses a job that needs the turns of mistakes if nothing can name one.
+// open probes the server of the judge. Without a judge, it refuses a job whose search or estimator needs the turn of a
+// mistake, if no source can name one.
 func (j *mistakeJudge) open(ctx context.Context, p *Plan, sources Sources, algorithm *Algorithm) error {
 	c := p.Config
 	switch {
@@ -81,7 +84,7 @@ func (j *mistakeJudge) probe(ctx context.Context, p *Plan, sources Sources) erro
 		s.Solution = s.Env.Abilities().Solution
 	}
 	if r := p.reused; r != nil && r.replay {
-		return nil // the log has its answers
+		return nil // the log of replies has the answers of the judge
 	}
 	section := p.Config.Search
 	if j.key != "search.judge" {
@@ -93,8 +96,8 @@ func (j *mistakeJudge) probe(ctx context.Context, p *Plan, sources Sources) erro
 	return nil
 }
 
-// mayNameTurns reports whether a part of the source may name the turn of a mistake. Unless a kind says
-// that it never does, only the run shows it.
+// mayNameTurns reports whether the environment, the player or a reward of the source may name the turn of a mistake. A
+// kind counts as able to, unless it declares that it never does.
 func (s *Source) mayNameTurns() bool {
 	c, r := s.Plan.Config, s.Plan.registry
 	envIsSilent := s.Env.Abilities().NoMistakeTurn || KindOf(&r.Envs, c.Env).NoMistakeTurn
@@ -109,8 +112,9 @@ func (s *Source) mayNameTurns() bool {
 	return false
 }
 
-// unnamedWarning warns if failed rollouts were due for branches, and nobody has named a turn in any.
-func unnamedWarning(p rundir.Progress) string {
+// noRewindWarning returns a warning if the search rewind has had failed rollouts to branch from, and nothing has named
+// the turn of a mistake in any of them. Otherwise the result is empty.
+func noRewindWarning(p rundir.Progress) string {
 	n := p.Rewind.NoBranch[rewind.Unnamed]
 	if n == 0 || p.Rewind.Rewound > 0 || n < p.Rewind.Unused() || n < enoughEnds && p.InFlight > 0 {
 		return ""
@@ -118,7 +122,8 @@ func unnamedWarning(p rundir.Progress) string {
 	return fmt.Sprintf("rewind has not gone back to any mistake, because nothing has named a turn in %d failed rollouts. %s", n, nameTheTurn("search"))
 }
 
-// unpunishedWarning is unnamedWarning for the credit mistake.
+// unpunishedWarning returns a warning if `credit: mistake` has had failed rollouts, and nothing has named the turn of a
+// mistake in any of them. Otherwise the result is empty.
 func unpunishedWarning(p rundir.Progress) string {
 	n := p.Mistakes.Unnamed[rewind.Unnamed]
 	if n == 0 || p.Mistakes.Named > 0 || n < enoughEnds && p.InFlight > 0 {

@@ -14,8 +14,9 @@ import (
 	"focus/search/credit"
 )
 
-// rootWeight returns the weight of all trees of a source. Any constant gives an unbiased gradient.
-// The planned size is the one with which the mean weight of a rollout is 1, as in a group.
+// rootWeight returns the weight that the root of each tree of a source has in the loss. Any constant gives an unbiased
+// gradient. The constant is the planned number of rollouts, with which a rollout has the mean weight 1, as in a group.
+// stored has the weights that a run has fixed already, by source, and these come first.
 func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[string]rundir.RootWeight) engine.RootWeight {
 	if fixed, ok := stored[from.Plan.Source]; ok {
 		return engine.RootWeight(fixed)
@@ -24,14 +25,16 @@ func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[str
 		return engine.RootWeight{Planned: planned}
 	}
 	tree := search.NewTree("", from.first)
-	// The code of a search may need real texts. Then the tree so far counts, and a warning tells if its size is wrong.
+	// A user's search may need real texts, and stop early on a made-up tree. The tree counts as far as it has grown,
+	// and a warning during the run tells if that size is wrong.
 	if s, err := search.New(tree, a.Strategy, search.Config{Bound: from.Bound}); err == nil {
 		method.GrowInFull(ctx, from.Player, s, a.madeUpStart(from))
 	}
 	return engine.RootWeightOf(tree, method.ComparesHints(a.Estimate.Method))
 }
 
-// knownSize returns the [credit.Tree].Planned that follows from the strategy, or 0.
+// knownSize returns the planned number of rollouts of a tree ([credit.Tree].Planned), if the search strategy tells it.
+// The result is 0 if a made-up tree must be grown to find it.
 func (a *Algorithm) knownSize(from *Source) int {
 	switch s := a.Strategy; {
 	case method.OwnSearchOf(s) != nil && s.PlannedRollouts > 0:
@@ -54,7 +57,8 @@ func (a *Algorithm) forksOnlyAtRoot(from *Source) bool {
 	return from.hasOneReply()
 }
 
-// allForkOnlyAtRoot is [Algorithm.forksOnlyAtRoot] for the whole job.
+// allForkOnlyAtRoot reports whether, in every source, the rollouts that are compared with each other never share a
+// turn.
 func (a *Algorithm) allForkOnlyAtRoot(sources Sources) bool {
 	return !slices.ContainsFunc(sources, func(s *Source) bool { return !a.forksOnlyAtRoot(s) })
 }
@@ -74,12 +78,14 @@ func (s *Source) hasOneReply() bool {
 	return turns == 1
 }
 
-// trainsOnlyRoots reports whether all that a strategy plays from other nodes than the root are probes.
+// trainsOnlyRoots reports whether a search strategy trains only rollouts that begin at the root. The branches of such a
+// strategy, if it has any, are probes.
 func trainsOnlyRoots(s search.Strategy) bool {
 	return group.RootWeight(s) == credit.FirstRollouts && !s.Rewinds()
 }
 
-// rootWeights returns the weights that are fixed so far. A source that gets its rows from a trainer has none before them.
+// rootWeights returns the weight of the trees of each source, as far as it is fixed. The weights in stored come first.
+// A source that gets its rows from a trainer has no weight until the first rows have come.
 func (ss Sources) rootWeights(stored map[string]rundir.RootWeight) map[string]rundir.RootWeight {
 	all := map[string]rundir.RootWeight{}
 	for _, s := range ss {
@@ -91,7 +97,8 @@ func (ss Sources) rootWeights(stored map[string]rundir.RootWeight) map[string]ru
 	return all
 }
 
-// keepRootWeights takes the weights of a run that has begun. A search that asks a service could grow another made-up tree now.
+// keepRootWeights takes the weights of the trees from a run that has begun. They are not computed again, because a
+// search that asks a service could grow another made-up tree this time.
 func (p *Plan) keepRootWeights(run rundir.File) {
 	p.rootWeights = run.RootWeights
 	if run.RootWeights != nil {
@@ -99,6 +106,6 @@ func (p *Plan) keepRootWeights(run rundir.File) {
 	}
 	p.rootWeights = map[string]rundir.RootWeight{}
 	for _, s := range p.Sources() {
-		p.rootWeights[s.Source] = rundir.RootWeight{} // the run has counted the rollouts of each tree, and goes on like that
+		p.rootWeights[s.Source] = rundir.RootWeight{} // a run of an earlier release weighs each tree by its own rollouts
 	}
 }

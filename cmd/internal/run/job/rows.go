@@ -19,10 +19,10 @@ import (
 // comes, so that a large file starts at once.
 const firstRows = 1000
 
-// errTooLong marks a row that tasks.max_prompt_tokens leaves out.
+// errTooLong is the error of a row whose prompt has more tokens than tasks.max_prompt_tokens. The job skips such a row.
 var errTooLong = errors.New("more than tasks.max_prompt_tokens")
 
-// task returns the task of a row.
+// task returns the task of a row of the source's dataset. draw is the number of the epoch, from 0.
 func (s *Source) task(row, draw int) (rollout.Task, error) {
 	t, err := s.Tasks.Task(row)
 	if _, bad := errors.AsType[*taskfile.RowError](err); !bad {
@@ -30,22 +30,24 @@ func (s *Source) task(row, draw int) (rollout.Task, error) {
 	}
 	t.Draw = draw
 	if err != nil {
-		return s.own(t), err
+		return s.withNameAndPrefill(t), err
 	}
-	return s.complete(t)
+	return s.withSettings(t)
 }
 
-// complete returns a task that was read with all that this source adds to it.
-func (s *Source) complete(t rollout.Task) (rollout.Task, error) {
-	t, err := s.withTemplate(s.own(t))
+// withSettings returns a task of the dataset with all that the source adds to it: the source's name, the prefill, the
+// variables of the chat template and the solved conversation.
+func (s *Source) withSettings(t rollout.Task) (rollout.Task, error) {
+	t, err := s.withTemplate(s.withNameAndPrefill(t))
 	if err != nil {
 		return t, err
 	}
 	return s.withSolved(t)
 }
 
-// own returns a task that was read as this source plays it.
-func (s *Source) own(t rollout.Task) rollout.Task {
+// withNameAndPrefill returns a task with the name of the source. With tasks.prefill, a last message of the assistant
+// becomes the beginning of the reply.
+func (s *Source) withNameAndPrefill(t rollout.Task) rollout.Task {
 	t.Source = s.Plan.Source
 	last := len(t.Messages) - 1
 	if s.Plan.Config.Tasks.prefills() && last > 0 && t.Messages[last].Role == rollout.RoleAssistant {
@@ -87,7 +89,8 @@ func (s *Source) checkFirstRows(ctx context.Context, scorable func(...rollout.Ta
 		s.firstUnchecked = true
 		return nil
 	}
-	// Only if all of these rows are good is their number also the row from which the checks go on.
+	// Later checks may skip the first rows only if all of them are good, because only then is their count also the
+	// index of the next row.
 	if err == nil && bad == nil {
 		s.checked = len(good)
 	}
@@ -101,8 +104,8 @@ func (s *Source) checkFirstRows(ctx context.Context, scorable func(...rollout.Ta
 	return err
 }
 
-// playable refuses a row that the environment cannot play. Its own tasks are trusted, unless it
-// takes rows without a prompt too: then it may need their columns.
+// playable refuses a task that the environment cannot play. Tasks that the environment has made itself are not checked,
+// unless the environment also takes rows without a prompt: it may then need columns that its own tasks lack.
 func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 	can := s.Env.Abilities()
 	if s.Plan.Config.Tasks.Path == nil && !can.WritesPrompt {
@@ -120,8 +123,8 @@ func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 	return nil
 }
 
-// scorable refuses tasks that a reward cannot score, or that lack the teacher's hint. It returns
-// [sandbox.ErrElsewhere] if they are good as far as the owner of a run with workers can tell.
+// scorable refuses tasks that a reward cannot score, or that lack the column with the teacher's hint. On a coordinator
+// it returns [sandbox.ErrElsewhere] if the tasks look good, but a worker must still check them in a sandbox.
 func (s *Source) scorable(tasks ...rollout.Task) (unchecked error) {
 	for _, t := range tasks {
 		if _, err := s.teacherKeys.HintOf(t); err != nil {
@@ -145,9 +148,9 @@ func (s *Source) scorable(tasks ...rollout.Task) (unchecked error) {
 	return unchecked
 }
 
-// short refuses a row whose prompt is too long, if the job leaves such rows out. It does not count what an
-// environment adds to the prompt.
-func (s *Source) short(t rollout.Task) error {
+// checkLength refuses a task whose prompt exceeds tasks.max_prompt_tokens or fills the context length. It checks only
+// in a job that skips such rows, and does not count what an environment adds to the prompt.
+func (s *Source) checkLength(t rollout.Task) error {
 	c := s.Plan.Config.Tasks
 	if len(t.Messages) == 0 || !c.SkipBadRows && c.MaxPromptTokens == 0 {
 		return nil
@@ -158,7 +161,7 @@ func (s *Source) short(t rollout.Task) error {
 	}
 	window := s.agent.Policy.Abilities().Window
 	// A prompt of many megabytes is refused without tokenizing all of it.
-	if s.oversized(t, cmp.Or(c.MaxPromptTokens, window)) {
+	if s.isFarTooLong(t, cmp.Or(c.MaxPromptTokens, window)) {
 		if c.MaxPromptTokens > 0 {
 			return fmt.Errorf("%s: the prompt has far %w", t.Origin, errTooLong)
 		}
@@ -179,38 +182,43 @@ func (s *Source) short(t rollout.Task) error {
 	return nil
 }
 
-// oversized reports whether the messages of a task alone have far more tokens than limit.
-func (s *Source) oversized(t rollout.Task, limit int) bool {
+// isFarTooLong reports whether the messages of a task alone have far more tokens than limit. It finds that out without
+// tokenizing all of a very long text.
+func (s *Source) isFarTooLong(t rollout.Task, limit int) bool {
 	return content.ExceedsTokens(t.Messages, limit, func(messages []rollout.Message) int {
-		p, _ := s.agent.Policy.Prepare(messages, nil) // the whole prompt reports the error
+		p, _ := s.agent.Policy.Prepare(messages, nil) // rendering the whole prompt reports the error
 		return p.Tokens.Len()
 	})
 }
 
-// check refuses the task of a row when its turn has come.
-func (s *Source) check(ctx context.Context, row int, t rollout.Task) error {
+// checkBeforePlay checks the task of a row just before it is played. Of a row that was checked at the start of the job,
+// it checks only the length.
+func (s *Source) checkBeforePlay(ctx context.Context, row int, t rollout.Task) error {
 	if row >= s.checked {
-		// A check can need a sandbox, for which the rollouts that play may have left no room.
+		// A check can need a sandbox, for which the running rollouts may have left no room on the machine.
 		err := s.checks.Do(ctx, func(ctx context.Context) error { return cmp.Or(s.playable(ctx, t), s.scorableAnywhere(ctx, t)) })
 		if err != nil {
 			return err
 		}
 	}
-	return s.short(t)
+	return s.checkLength(t)
 }
 
-// skips reports whether a row with this error is left out.
+// skips reports whether the job leaves out a row whose check has given this error. Otherwise the error stops the job.
 func (s *Source) skips(err error) bool {
-	// The server is asked for the ids of a row's pictures. If it takes none or fails, the row is not to blame.
+	// The server is asked for the token ids of a row's images. If the server takes no images or fails, the row is not
+	// to blame.
 	failed, isRequest := errors.AsType[*policy.Error](err)
 	if errors.Is(err, policy.ErrNoPictures) || errors.Is(err, ErrNewReply) || isRequest && failed.Temporary() {
 		return false
 	}
-	return errors.Is(err, errTooLong) || s.Plan.Config.Tasks.SkipBadRows && !outage(err)
+	return errors.Is(err, errTooLong) || s.Plan.Config.Tasks.SkipBadRows && !isOutage(err)
 }
 
-// outage reports whether an error in reading or checking a row is not the fault of that row.
-func outage(err error) bool {
-	// A shortage counts with any verdict. It has that of Job if the check has not fitted alone.
+// isOutage reports whether an error in reading or checking a row comes from a service or the machine, and is not the
+// fault of that row.
+func isOutage(err error) bool {
+	// A shortage on the machine counts whoever is blamed for it. A check that does not fit on the machine even alone is
+	// blamed on the job.
 	return blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage || blame.ShortageIn(err) != nil
 }

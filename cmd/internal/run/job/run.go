@@ -14,13 +14,14 @@ import (
 	"focus/rollout"
 )
 
-// Options of one run. They are not part of the job file.
+// Options are the settings of one run that are not part of the job file.
 type Options struct {
 	// Out is used instead of the output folder of the job file.
 	Out string
 	// Resume continues the run in the output folder, if it has one.
 	Resume bool
-	// ChecksComplete lets Resume refuse a complete run of other code or another model, and warn of any other one.
+	// ChecksComplete applies if Resume finds a complete run. The job is then refused if that run was made with other
+	// code or another model. Otherwise a warning says that the rollouts are old.
 	ChecksComplete bool
 	// Replace deletes the run in the output folder, if it has one, and starts a new run.
 	Replace bool
@@ -35,30 +36,31 @@ type Options struct {
 	Report func(rundir.Progress)
 	// Evaluates leaves out the warnings about training and about counts, which an evaluation gives in its own words.
 	Evaluates bool
-	// MaxTasks plays only so many tasks, which the sources give in turns. The warnings are still those of the
-	// whole job. 0 is no limit.
+	// MaxTasks limits the number of tasks, which the sources then give in turns. The warnings at the start still
+	// describe the whole job. 0 means no limit.
 	MaxTasks int
 }
 
-// Summary describes a finished run, with all parts of it if it was resumed.
+// Summary describes a run that has ended. For a resumed run, it includes the work of the earlier processes.
 type Summary struct {
 	rundir.Progress
 	rundir.Written
 	RunID string `json:"run_id"`
 	Dir   string `json:"dir"`
-	// KeepsHistory says that policy.history has kept the Rewrites of the chat template out of the prompts.
+	// KeepsHistory says that policy.history has kept the prompts free of the changes that the chat template makes to
+	// earlier messages, which Rewrites counts.
 	KeepsHistory bool `json:"-"`
 	// HasEpochs says that a source plays its tasks more than once.
 	HasEpochs bool `json:"-"`
-	// Distills says that a teacher gives advantages, so that tasks need no spread.
+	// Distills says that a teacher gives advantages, so that groups with zero variance teach too.
 	Distills bool `json:"distills,omitempty"`
 	// Parser is the name of the parser.
 	Parser string `json:"parser,omitempty"`
 	// Stopped says that the job was stopped or gave up.
 	Stopped bool `json:"stopped"`
-	// ResumeHelps is set by the command, if the run has not ended well.
+	// ResumeHelps says whether --resume can finish a run that has not ended well. The command line fills it in.
 	ResumeHelps blame.Resume `json:"resume_helps,omitempty"`
-	// Notices are the warnings of all parts of the run, and Warnings their texts.
+	// Notices are the warnings of the run, also from before a resume. Warnings has the texts of the same warnings.
 	Notices  []notice.Warning `json:"notices,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
 	Verified dataset.Report   `json:"verified"`
@@ -97,13 +99,15 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if complete != nil && !o.Evaluates {
 		return *complete, nil
 	}
-	// An evaluation with a given policy belongs to a training, which may be resumed.
+	// An evaluation that borrows its policy belongs to a training, which may have been resumed. So it does not count as
+	// a new run.
 	p.startsRun = p.resumed == "" && p.Policy == nil
 	l, err := p.openUnless(ctx, o.Stop)
 	if err != nil {
 		return sum, err
 	}
-	// The objects of Python environments may hold containers, so their close gets its whole time limit after a stop too.
+	// Python environments may hold containers. So the Python workers get their whole time limit for closing, also after
+	// a stop.
 	defer func() {
 		err = errors.Join(err, withStopDeadline(o.Stop, l.Close), l.python.Close())
 		lateErr := l.storeLastWarnings(ctx, &sum)
@@ -117,7 +121,7 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if complete == nil {
 		return l.Run(ctx, o)
 	}
-	if err := l.hasPlayed(ctx, dir); err != nil {
+	if err := l.checkSameRun(ctx, dir); err != nil {
 		return sum, &OutputError{err}
 	}
 	return *complete, nil
@@ -126,7 +130,8 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 // TreeOf returns the id that the tree of a task has in the run.
 func (p *Plan) TreeOf(t rollout.Task) rollout.TreeID { return p.seed().Tree(t) }
 
-// openUnless opens the job. A stop ends the wait for a server that does not answer.
+// openUnless opens the job. If stop is closed meanwhile, for example while a server does not answer, it gives up with
+// [ErrStopped].
 func (p *Plan) openUnless(ctx context.Context, stop <-chan struct{}) (*Live, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -152,7 +157,8 @@ func (p *Plan) openUnless(ctx context.Context, stop <-chan struct{}) (*Live, err
 // them. After every error, the run can be resumed.
 func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	ctx = l.Plan.Hiding(ctx)
-	// The context of Open may have ended, and the first rows of a trainer become prompts before the engine runs.
+	// The policy is bound to ctx here, because the context of Open may have ended, and the first rows of a trainer
+	// become prompts before the engine runs.
 	defer l.Model.bind(ctx)()
 	o.Out = l.Plan.Out(o.Out)
 	l.store.choosePredecessors(o.Out, l.Sources)
@@ -177,7 +183,8 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err := workers.Open(ctx, l, o.Out); err != nil {
 		return sum, &RefusedError{err}
 	}
-	// The lock and the workers can warn too, and --replace has not deleted anything yet.
+	// Locking the folder and opening the workers can give a warning that the job makes an error. This check comes
+	// before --replace deletes anything.
 	if err := l.Plan.Warnings.Err(); err != nil {
 		return sum, &RefusedError{errors.Join(err, workers.Close(false))}
 	}
@@ -212,8 +219,8 @@ func verifyRun(rows *dataset.Writer, o Options) (dataset.Report, error) {
 	return v.Report, v.err
 }
 
-// withStopDeadline returns the result of f. After a stop the process has little time left, so it waits for
-// three seconds and then returns the zero value.
+// withStopDeadline returns the result of f. Once stop is closed, the process has little time left: the function then
+// waits three more seconds at most, and returns the zero value if f has not ended.
 func withStopDeadline[T any](stop <-chan struct{}, f func() T) (result T) {
 	done := make(chan T, 1)
 	go func() { done <- f() }()

@@ -21,38 +21,40 @@ import (
 	"focus/rollout"
 )
 
-// running is a run that has begun. It is the sink of the engine.
+// running is a run that has begun. The engine writes its groups to it, and it reports progress and warnings.
 type running struct {
 	Options
-	live       *Live
-	metadata   dataset.Metadata
-	files      *rundir.Files
-	log        *replies.Log
-	count      *tally.Totals
-	load       load
-	started    time.Time
-	outageWait *blame.OutageWait
-	// memory is nil unless the feed has one. rested counts the tasks that it, or that of a driver, left out.
-	memory   *memoryFeed
-	rested   atomic.Int64
-	constant engine.ConstantRewards
-	// unreproduced has the tasks whose solved conversation was skipped.
+	live        *Live
+	metadata    dataset.Metadata
+	files       *rundir.Files
+	log         *replies.Log
+	count       *tally.Totals
+	timeAccount timeAccount
+	started     time.Time
+	outageWait  *blame.OutageWait
+	// memory is nil unless tasks depend on their earlier groups. rested counts the tasks that were left out of an epoch
+	// for zero variance, by memory or by a [Driver].
+	memory          *memoryFeed
+	rested          atomic.Int64
+	constantRewards engine.ConstantRewards
+	// unreproduced has the tasks that start at the root because their solved conversation could not be replayed.
 	unreproduced map[rollout.TaskID]bool
 	// writeErr is an error in writing the run. Only the files in the manifest are valid then.
 	writeErr error
 }
 
 func (r *running) Write(g engine.Group) error {
-	// Writing the copies can take long, so the warning comes first.
+	// Writing many copies of large columns can take long, so the warning about them comes first.
 	if plan := r.live.Plan; plan.Config.Output.LargeColumns.Format() == dataset.FormatVersion {
 		plan.Warnings.Warn(notice.ColumnsRepeat, copiesWarning(g.Rows.Samples))
 	}
 	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
 	}
-	// A resumed run may have only a few groups left, and they are not the first.
+	// Only a run's first groups can show that a reward is constant. A resumed run may have just a few groups left, and
+	// they are not the first.
 	if r.files.Before.Finished == 0 {
-		r.constant.Add(g)
+		r.constantRewards.Add(g)
 	}
 	if r.memory != nil {
 		r.memory.wrote(g)
@@ -67,8 +69,8 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	l := r.live
 	c := l.engine(r.log, r.count)
 	c.Stop = r.Stop
-	c.Sample = r.load.add
-	r.load.earlier = r.count.Tally().Seconds
+	c.Sample = r.timeAccount.add
+	r.timeAccount.earlier = r.count.Tally().Seconds
 	c.FlushAfter = r.sealEvery
 	r.outageWait = c.OutageWait
 	done := make(chan struct{})
@@ -80,8 +82,8 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	complete, err := l.Plan.Mode.play(ctx, r, tasks, c)
 	close(done)
 	r.writeErr = cmp.Or(reporter.Wait(), r.log.Close())
-	// A run with such a warning is not complete, also if all its groups are written. Otherwise the same
-	// command with --resume would report a success without looking again.
+	// A run is not complete after a warning that the job makes an error, even if all its groups are written. Otherwise
+	// the same command with --resume would report a success without checking again.
 	if fatal := l.Plan.Warnings.Err(); fatal != nil && (err == nil || errors.Is(err, context.Canceled)) {
 		err = &RefusedError{fatal}
 	}
@@ -129,14 +131,15 @@ func (r *running) progress() rundir.Progress {
 	}
 	r.live.AddServers(&p, r.outageWait)
 	r.live.Plan.Workers.Progress(&p)
-	p.Bound = r.load.bound(r.live.Parts(p.Servers), p.Seconds)
+	p.Bound = r.timeAccount.bound(r.live.Parts(p.Servers), p.Seconds)
 	if sampled := r.live.Model.Can.Sampled; sampled != nil && len(p.Workers) == 0 {
 		p.Sampled = sampled()
 	}
 	return p
 }
 
-// AddServers adds what the clients of this process know.
+// AddServers adds to a progress report what only this process knows: its waits for an outage, the state of the policy's
+// servers, the downloads of its sandboxes and the failures of the value model.
 func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 	if n, longest := outageWait.Waiting(); n > 0 {
 		p.Waiting = n
@@ -154,10 +157,10 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 	}
 }
 
-// reporter reports progress and appends it to metrics.jsonl, until done is closed and once after
-// that. A resumed run first plays again what the file has already: it writes nothing before it is as
-// far as the process before, so that the counts in the file do not go back.
-// It also stores the warnings, and calls stop at one that the job makes an error.
+// reporter reports progress and appends it to metrics.jsonl, until done is closed and once after that. A resumed run
+// first replays turns that the file has counted already. The reporter appends nothing until the run has caught up, so
+// that the counts in the file do not go back. The reporter also stores the warnings, and calls stop at a warning that
+// the job makes an error.
 func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{}) error {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
@@ -176,7 +179,7 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 		}
 		r.warn(p)
 		if last {
-			r.constant.WarnAtEnd(r.live.Plan.Warnings)
+			r.constantRewards.WarnAtEnd(r.live.Plan.Warnings)
 			r.live.advisor.warnOfUnbranched(p, 1)
 		}
 		if last && !r.Evaluates {
@@ -188,7 +191,8 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 		if r.live.Plan.Warnings.Err() != nil {
 			stop()
 		}
-		// Each worker makes the line longer. So after ten minutes, a run with many of them writes fewer lines.
+		// Each worker makes a line of metrics.jsonl longer. So after ten minutes, a run with many workers writes fewer
+		// lines.
 		thinned := n > 600 && n%min(10, 1+len(p.Workers)/4) != 0
 		if !last && (thinned || p.Turns < r.files.Before.Turns) {
 			continue

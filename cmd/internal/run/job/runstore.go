@@ -34,7 +34,8 @@ func (st *runStore) openLog(dir string) (*replies.Log, error) {
 	for _, run := range st.predecessors {
 		older = append(older, filepath.Join(run, rundir.RepliesName))
 	}
-	// If two logs answer a request, the later one wins. So the run that the user has named comes last.
+	// If two logs have a reply to a request, the later log in this list wins. So the run that the user has named for
+	// reuse comes last.
 	if r := st.plan.reused; r != nil {
 		older = append(older, filepath.Join(r.dir, rundir.RepliesName))
 	}
@@ -49,9 +50,10 @@ func (st *runStore) openLog(dir string) (*replies.Log, error) {
 	if st.disk != nil {
 		log.Create = func(path string) (io.WriteCloser, error) { return st.disk.Create(path) }
 	}
-	// The log names the weights of the start. If `focus weights` has given the run others since, those are no other model.
+	// The log of replies names the weights with which the run began. Weights that `focus weights` has given the run
+	// since then do not count as another model.
 	updated := func(d replies.Difference) bool { return d.Part == "weights" && st.model.hasLastWeights(dir) }
-	if changed := describe(slices.DeleteFunc(slices.Clone(log.Differences()), updated)); changed != "" {
+	if changed := describeDifferences(slices.DeleteFunc(slices.Clone(log.Differences()), updated)); changed != "" {
 		return nil, errors.Join(otherModel(dir, changed), log.Close())
 	}
 	return log, nil
@@ -65,8 +67,8 @@ func (st *runStore) openFiles(dir string, md dataset.Metadata) (*rundir.Files, e
 	}, o.SizeLimit())
 }
 
-// continuesDriven refuses another tokenizer or template than those of the run, and deletes the replies of
-// earlier weights.
+// continuesDriven prepares the run of a trainer for resuming. It refuses a policy with another tokenizer or chat
+// template than the run had, and deletes the log of replies, which earlier weights have sampled.
 func (st *runStore) continuesDriven(dir string, old rundir.File) error {
 	now := &st.model.Can.Description
 	if now.TokenizerHash != old.Policy.TokenizerHash || now.TemplateHash != old.Policy.TemplateHash {
@@ -79,13 +81,15 @@ func (st *runStore) continuesDriven(dir string, old rundir.File) error {
 	return os.RemoveAll(filepath.Join(dir, rundir.RepliesName))
 }
 
-// sameCode refuses other code than that of the run in dir.
+// sameCode refuses a job whose code has changed since the run in dir began. now has the hashes of the job's code, as
+// [Live.Code] returns them.
 func (st *runStore) sameCode(dir string, old rundir.File, now map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
 		if sum, loaded := now[name]; !loaded || sum == old.Code[name] {
 			continue
 		}
-		// A script may change its variables at any time, as it does for a schedule, so by default they refuse nothing.
+		// A script may change its variables at any time, for example to follow a schedule. So by default a changed
+		// variable gives only a warning.
 		object, isOfVariables := strings.CutSuffix(name, " (variables)")
 		if !isOfVariables {
 			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)

@@ -10,11 +10,11 @@ import (
 	"focus/internal/secret"
 )
 
-// keptWarnings are the warnings in the folder of a run.
+// keptWarnings keeps the warnings in the folder of a run up to date, also across a resume.
 type keptWarnings struct {
-	// earlier are those of the processes before a resume.
+	// earlier has the warnings that earlier processes of a resumed run have stored.
 	earlier []notice.Warning
-	// written is what the folder has now.
+	// written has the warnings that are in the folder of the run at present.
 	written []notice.Warning
 }
 
@@ -30,7 +30,8 @@ func (k *keptWarnings) read(dir string, run rundir.File) (err error) {
 func (k *keptWarnings) merge(ctx context.Context, p *Plan) []notice.Warning {
 	all := p.notIgnored(k.earlier)
 	for _, w := range notice.Scrubbed(p.Warnings.All(), secret.Of(p.Hiding(ctx)).Scrub) {
-		// A warning that comes again after a resume has newer counts, and one of an earlier release gets its code.
+		// A warning that comes again after a resume replaces the stored one. The new one has newer counts, and has a
+		// code even if an earlier release stored none.
 		if at := slices.IndexFunc(all, w.Repeats); at >= 0 {
 			all[at] = w
 		} else {
@@ -58,18 +59,20 @@ func (l *Live) Warnings(ctx context.Context) []notice.Warning {
 	return l.kept.merge(ctx, l.Plan)
 }
 
-// firstWarnings returns the texts for run.json, which must not depend on the cache of this machine.
+// firstWarnings returns the texts of the warnings that run.json stores. It leaves out the warning about an unchecked
+// cache, because run.json must not depend on the cache of this machine.
 func (l *Live) firstWarnings(ctx context.Context) []string {
 	return notice.Texts(slices.DeleteFunc(l.Warnings(ctx), func(w notice.Warning) bool { return w.Code == notice.CacheUnchecked }))
 }
 
-// StoreWarnings writes [Live.Warnings] to the folder of the run, if they have changed. One goroutine calls it.
+// StoreWarnings writes [Live.Warnings] to the folder of the run, if they have changed. Call it from one goroutine at a
+// time.
 func (l *Live) StoreWarnings(ctx context.Context, dir string) error {
 	return l.kept.write(dir, l.Warnings(ctx))
 }
 
-// storeLastWarnings adds the warnings of closing the job, such as a rented sandbox that is left, to the run and
-// its summary.
+// storeLastWarnings adds the warnings that came while the job was closed to the run and its summary. An example is a
+// rented sandbox that could not be deleted.
 func (l *Live) storeLastWarnings(ctx context.Context, sum *Summary) error {
 	if sum.Dir == "" {
 		return nil // nothing was played
@@ -84,12 +87,12 @@ func (l *Live) storeLastWarnings(ctx context.Context, sum *Summary) error {
 	return nil
 }
 
-// notIgnored leaves out the stored warnings that the job has silenced since.
+// notIgnored returns the stored warnings of a run, without the ones that the job's key `warnings` ignores.
 func (p *Plan) notIgnored(stored []notice.Warning) []notice.Warning {
 	return slices.DeleteFunc(slices.Clone(stored), func(w notice.Warning) bool { return p.Config.Warnings.Ignores(w.Code) })
 }
 
-// setWarnings fills both lists of a summary.
+// setWarnings sets the fields Notices and Warnings of a summary.
 func (s *Summary) setWarnings(all []notice.Warning) {
 	s.Warnings = notice.Texts(all)
 	s.Notices = notice.WithoutSubjects(all)

@@ -14,9 +14,9 @@ import (
 	"focus/search"
 )
 
-// changesSince lists the keys in which the plan is another job than that of a run, without those that are
-// free to change. It compares the values that the two jobs use, so short forms and defaults that are
-// written out make no other job. sources are the plans of its sources.
+// changesSince lists the keys in which the plan differs from the stored job of a run, except the keys for which free
+// returns true. It compares the values that the two jobs use, so a short form or a default that is written out is no
+// difference. sources are the plans of this plan's sources.
 func (p *Plan) changesSince(run []byte, sources []*Plan, free func(key string) bool) []string {
 	written := rundir.Differences(run, p.JSON)
 	if len(written) == 0 {
@@ -30,7 +30,7 @@ func (p *Plan) changesSince(run []byte, sources []*Plan, free func(key string) b
 	}
 	inUse = withoutFree(inUse, free)
 	if len(written) > 0 && len(inUse) >= len(written) {
-		return describeChanges(written) // the user knows the keys best in this form
+		return describeChanges(written) // the user knows the keys best as they are written
 	}
 	for i, d := range inUse {
 		inUse[i] = asWritten(d, written)
@@ -51,7 +51,7 @@ func asWritten(d rundir.Difference, written []rundir.Difference) rundir.Differen
 
 // differencesInUse compares the values that the job of a run uses with those that the plan uses.
 func (p *Plan) differencesInUse(run []byte, sources []*Plan) ([]rundir.Difference, error) {
-	// Both are read from their stored form, in which secrets are masked.
+	// Both jobs are parsed from their stored form, in which secrets are masked.
 	was, err := Parse(p.registry, rundir.RunName, AsYAML(run), nil)
 	if err != nil {
 		return nil, err
@@ -66,11 +66,11 @@ func (p *Plan) differencesInUse(run []byte, sources []*Plan) ([]rundir.Differenc
 			return nil, err
 		}
 	}
-	wasJSON, err := was.meaning(wasSources)
+	wasJSON, err := was.valuesInUse(wasSources)
 	if err != nil {
 		return nil, err
 	}
-	nowJSON, err := now.meaning(nowSources)
+	nowJSON, err := now.valuesInUse(nowSources)
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +81,9 @@ func (p *Plan) differencesInUse(run []byte, sources []*Plan) ([]rundir.Differenc
 	return all, nil
 }
 
-// fillLimits sets agent.max_steps and agent.max_tokens of one source in two jobs to the values in use.
-// unmasked is now with its secrets, which its environment and rewards may need to be built.
+// fillLimits fills in the defaults of agent.max_steps and agent.max_tokens for one source of two jobs, so that the
+// values in use can be compared. was belongs to the stored run, and now to the present job. unmasked is the present
+// source with its secrets, which may be needed to build its environment and rewards.
 func fillLimits(was, now, unmasked *Plan) error {
 	a, b := &was.Config.Agent, &now.Config.Agent
 	// A run that is reused may have had other rewards. Without `reward: tests`, replies get 512 tokens
@@ -115,8 +116,9 @@ func fillLimits(was, now, unmasked *Plan) error {
 	return nil
 }
 
-// limitsInUse returns the section agent with its defaults. With segments, the default of max_tokens depends on the
-// tools, which are not known here. So it stays 0, and differs from any written value.
+// limitsInUse returns the job's section `agent` with its defaults filled in. If replies are sampled in segments, the
+// default of max_tokens depends on the tools, which are not known here. That key then stays 0, and so differs from any
+// written value.
 func (p *Plan) limitsInUse(needs Needs) Agent {
 	limits := needs.limit(p.Config.Agent)
 	for _, s := range p.Config.Context {
@@ -131,9 +133,9 @@ func (p *Plan) limitsInUse(needs Needs) Agent {
 	return limits
 }
 
-// meaning returns [config.Meaning] of the job, with the defaults that this package applies. sources are
-// its [Plan.Sources].
-func (p *Plan) meaning(sources []*Plan) ([]byte, error) {
+// valuesInUse returns the job as JSON in which short forms and defaults are written out, so that two jobs that behave
+// alike have the same text; see [config.Meaning]. sources are the job's [Plan.Sources].
+func (p *Plan) valuesInUse(sources []*Plan) ([]byte, error) {
 	c := p.Config
 	c.Parser = c.Parser.Or("parser", autoParser)
 	c.Player = c.Player.Or("player", agentLoop)
@@ -163,8 +165,8 @@ func (p *Plan) meaning(sources []*Plan) ([]byte, error) {
 	return config.Meaning(c, p.registry.sections())
 }
 
-// searchOrder returns the order in which results join a tree. Its default is that of the strategy. It is
-// empty if the strategy cannot be built.
+// searchOrder returns the value of search.order that is in use: the order in which finished expansions join a tree. The
+// default depends on the strategy. The result is empty if the strategy cannot be built.
 func (p *Plan) searchOrder() search.Order {
 	s, err := p.registry.Strategies.Build(Deps{Seed: p.Config.Seed}, p.Config.Search)
 	if err != nil {

@@ -50,7 +50,8 @@ type Harbor struct {
 	Args map[string]any `yaml:"args"`
 }
 
-// Config returns the settings of a host. notice can be nil.
+// Config converts the job's section `sandbox` to the configuration of a host of sandboxes. notice gets lines about long
+// work, and can be nil.
 func (s Sandbox) Config(notice io.Writer) sandbox.Config {
 	s = defaults.Fill(s)
 	var harbor *sandbox.HarborConfig
@@ -65,7 +66,7 @@ func (s Sandbox) Config(notice io.Writer) sandbox.Config {
 	}
 }
 
-// check reports the keys that are out of range. 0 stands for the default.
+// check reports the keys of the section `sandbox` whose values are not allowed. A limit of 0 stands for its default.
 func (s Sandbox) check() error {
 	const most = 1 << 30
 	var errs []error
@@ -133,7 +134,7 @@ func (s Sandbox) downloads() bool {
 	return s.Downloads == sandbox.DownloadsTests || s.Downloads == sandbox.DownloadsAll
 }
 
-// downloadCounts returns what the sandboxes of this process have asked for.
+// downloadCounts adds up the downloads that the sandboxes of this process have asked for.
 func (ss Sources) downloadCounts() (counts downloads.Counts) {
 	seen := map[any]bool{} // sources can share an environment
 	for _, s := range ss {
@@ -145,7 +146,8 @@ func (ss Sources) downloadCounts() (counts downloads.Counts) {
 	return counts
 }
 
-// warnOfUnusedDownloads warns of the key in a job without terminal tasks.
+// warnOfUnusedDownloads warns if the job sets sandbox.downloads and has no terminal tasks, to which alone that key
+// applies.
 func (ss Sources) warnOfUnusedDownloads(p *Plan) {
 	hasTerminal := func(s *Source) bool { return s.Env.Abilities().Terminal != nil }
 	if p.Config.Sandbox.downloads() && !slices.ContainsFunc(ss, hasTerminal) {

@@ -17,7 +17,7 @@ type Schedule struct {
 	plan      *Plan
 	sources   Sources
 	algorithm *Algorithm
-	// inTurns says that the sources take turns, whatever their weights are.
+	// inTurns says that the sources give their tasks in turns, whatever their weights are.
 	inTurns bool
 }
 
@@ -34,7 +34,7 @@ func (sc *Schedule) limit(n int) {
 	sc.inTurns = true
 }
 
-// Order returns the order of the tasks, at its beginning.
+// Order returns a new iterator over the order in which the job plays its tasks.
 func (sc *Schedule) Order() *order.Order {
 	sources := make([]order.Source, len(sc.sources))
 	for i, s := range sc.sources {
@@ -82,8 +82,8 @@ func (sc *Schedule) Tasks() iter.Seq2[rollout.Task, error] {
 	}
 }
 
-// mostRollouts returns the number of rollouts of the whole job. It is 0 if a search, a trainer or another
-// machine decides that.
+// mostRollouts returns the number of rollouts of the whole job, which limits how many Python workers are started. The
+// result is 0 if a search, a trainer or a coordinator decides that number.
 func (sc *Schedule) mostRollouts() int {
 	if _, isBatch := sc.plan.Mode.(Batch); !isBatch {
 		return 0
@@ -91,8 +91,9 @@ func (sc *Schedule) mostRollouts() int {
 	return sc.Planned * sc.algorithm.Strategy.Rollouts
 }
 
-// leftOver warns of the tasks that a mixture does not reach. It is empty if there are none.
-func (sc *Schedule) leftOver() string {
+// unreachedTasksWarning returns a warning if a mixture ends before it has played all tasks of its sources. Otherwise
+// the result is empty.
+func (sc *Schedule) unreachedTasksWarning() string {
 	if c := sc.plan.Config; len(c.Mix) == 0 || c.Tasks.Count > 0 {
 		return ""
 	}
@@ -108,7 +109,8 @@ func (sc *Schedule) leftOver() string {
 	return "the mixture ends when its first source has no task left, so it runs " + strings.Join(short, " and ") + ". For more, set tasks.count of the job, or tasks.epochs of the smaller sources"
 }
 
-// unusedMaxRest warns of a memory that cannot let any task rest. It is empty if it can, or if there is none.
+// unusedMaxRest returns a warning if the job sets tasks.max_rest, and no task can ever be left out for zero variance.
+// Otherwise the result is empty.
 func (sc *Schedule) unusedMaxRest() string {
 	o := sc.Order()
 	if !o.Remembers() {

@@ -47,8 +47,8 @@ func TestALimitedScheduleTriesEverySource(t *testing.T) {
 
 func TestAScheduleNamesTheTasksThatAMixtureDoesNotReach(t *testing.T) {
 	sc := scheduleOf(t, "tasks.count=0", "mix=[{name: a, weight: 1, tasks: {count: 9}}, {name: b, weight: 1, tasks: {count: 2}}]")
-	require.Contains(t, sc.leftOver(), "of the 9 tasks of a")
-	require.Empty(t, scheduleOf(t, "tasks.count=0", twoSources).leftOver())
+	require.Contains(t, sc.unreachedTasksWarning(), "of the 9 tasks of a")
+	require.Empty(t, scheduleOf(t, "tasks.count=0", twoSources).unreachedTasksWarning())
 }
 
 // A trainer plays the tasks again and again, and can bring its own.

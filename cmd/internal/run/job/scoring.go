@@ -19,5 +19,6 @@ func ValueInGo(f value.Func) ValueModel { return ValueModel{function: f, ReadsPi
 
 func (m ValueModel) exists() bool { return m.Values != nil || m.valuesEveryNode() }
 
-// valuesEveryNode reports whether the model is a function of the user, which also gets the ends of rollouts.
+// valuesEveryNode reports whether the value model is a user's function in Python or Go. Such a function is also asked
+// for the nodes at which rollouts end.
 func (m ValueModel) valuesEveryNode() bool { return m.python != nil || m.function != nil }

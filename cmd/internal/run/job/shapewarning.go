@@ -13,13 +13,15 @@ import (
 	"focus/internal/notice"
 )
 
-// Trees are wasteful below this share of effective rollouts, or above this share of tokens that are never compared.
+// The run calls its trees wasteful if the share of effective rollouts is below leastEffective, or if the share of
+// tokens that are never compared with another rollout is above mostUncompared.
 const (
 	leastEffective = 1.0 / 3
 	mostUncompared = 1.0 / 4
 )
 
-// warnOfShapes warns of the trees of each source, once enough of them have ended.
+// warnOfShapes warns if the trees of a source waste sampling, have another size than planned, or give credit.gamma
+// nothing to discount. It waits until the source has the number enough of finished trees.
 func (a *advisor) warnOfShapes(p rundir.Progress, enough int) {
 	sources := p.Sources
 	if len(sources) == 0 {
@@ -27,7 +29,7 @@ func (a *advisor) warnOfShapes(p rundir.Progress, enough int) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		s := sources[name].Shapes
-		// Small trees end first, so the first ones of many are no fair sample.
+		// Small trees end first. So while many rollouts are still running, the finished trees are no fair sample.
 		if s.Trees < enough || int64(s.Rollouts) < 2*p.InFlight {
 			continue
 		}
@@ -41,13 +43,14 @@ func (a *advisor) warnOfShapes(p rundir.Progress, enough int) {
 	}
 }
 
-// wasteWarning is empty unless much of the sampling teaches little or nothing.
+// wasteWarning returns a warning if much of the sampling in a source's trees teaches little or nothing. Otherwise the
+// result is empty.
 func (a *advisor) wasteWarning(trees string, s tally.Shapes) string {
 	var causes []string
 	if s.Effective < leastEffective*float64(s.Rollouts) {
 		causes = append(causes, "Each fork divides a weight, so the branches after many forks hardly count")
 	}
-	// A teacher, or a baseline from earlier groups, also trains a turn that has no rival in its tree.
+	// A teacher, or a baseline from earlier groups, also trains a turn that is compared with no other turn in its tree.
 	needsRivals := a.algorithm.Estimate.distill.Weight == 0 && !a.algorithm.CreditKeepsState()
 	if needsRivals && s.UncomparedShare() > mostUncompared {
 		causes = append(causes, "The only trunk of a tree learns nothing, and neither does a path that is unfinished or pruned")
@@ -59,10 +62,12 @@ func (a *advisor) wasteWarning(trees string, s tally.Shapes) string {
 		"within search.budget, as `search: pairs` does; see `focus help search`", trees, s.Describe(), strings.Join(causes, ". "))
 }
 
-// oversized is the factor from which a built-in search is too large for its rollouts. Early ends give `pairs` at most 2.
-const oversized = 3
+// oversizedFactor is the ratio of planned to trained rollouts from which the run warns that a built-in search plans
+// more forks than its rollouts have room for. Rollouts that end early give the search `pairs` a ratio of at most 2.
+const oversizedFactor = 3
 
-// sizeWarning is empty if a tree has had the size of the root's weight, or if a user has declared that size for a function.
+// sizeWarning returns a warning if no tree has trained as many rollouts as the weight of its root assumes, which scales
+// the gradient. The result is empty if one tree has, or if a user has declared the size for a search function.
 func (a *advisor) sizeWarning(trees string, s tally.Shapes) string {
 	if s.AsPlanned > 0 {
 		return ""
@@ -77,7 +82,7 @@ func (a *advisor) sizeWarning(trees string, s tally.Shapes) string {
 		cure = fmt.Sprintf("Declare the size beside the search, as in `planned_rollouts = %.0f`", math.Round(size))
 	case isCounted:
 		cure = fmt.Sprintf("Set PlannedRollouts of the strategy to %.0f", math.Round(size))
-	case method.OwnSearchOf(a.algorithm.Strategy) == nil && factor >= oversized:
+	case method.OwnSearchOf(a.algorithm.Strategy) == nil && factor >= oversizedFactor:
 		cure = "Give the search only as many forks as the rollouts reach"
 	default:
 		return ""

@@ -7,8 +7,8 @@ import (
 	"focus/rollout"
 )
 
-// checkSolution lets the environment and the rewards try the reference solution of a task. missing says
-// that the last of them that can try one has found none.
+// checkSolution lets the environment and the rewards try the reference solution of a task. missing says that the last
+// of these parts that is able to try a solution has found none in the task.
 func (s *Source) checkSolution(ctx context.Context, t rollout.Task) (missing bool, err error) {
 	checks := []func(context.Context, rollout.Task) (bool, error){s.Env.Abilities().CheckSolution}
 	for _, r := range s.Rewards {
@@ -27,7 +27,8 @@ func (s *Source) checkSolution(ctx context.Context, t rollout.Task) (missing boo
 	return missing, nil
 }
 
-// checkHacks lets the environment and the rewards play the known hacks. played says that one of them could.
+// checkHacks lets the environment and the rewards try the known reward hacks on a task. played says that at least one
+// hack could be tried.
 func (s *Source) checkHacks(ctx context.Context, t rollout.Task) (played bool, err error) {
 	checks := []func(context.Context, rollout.Task) (bool, error){s.Env.Abilities().CheckHacks}
 	for _, r := range s.Rewards {

@@ -29,27 +29,30 @@ type Source struct {
 
 	agent       agent.Config
 	teacherKeys teacher.Keys
-	// model is nil until the policy is open. kwargs are those of tasks.chat_template_kwargs.
+	// model is the policy, and is nil until the policy is open. kwargs has the variables of tasks.chat_template_kwargs.
 	model  *taskModel
 	kwargs map[string]json.RawMessage
-	// first is a task that can be played. The rows below checked are known to be good.
+	// first is the first task of the source that can be played. checked is the number of rows, from the first on, that
+	// are known to be good.
 	first   rollout.Task
 	checked int
-	// checks makes the check of a row again when the host has run short.
+	// checks runs the check of a row, and repeats it if the machine was short of resources.
 	checks throttle.Lane
 	// firstUnchecked says that a worker must complete the check of the first rows.
 	firstUnchecked bool
-	// needs has what the environment has said before its probe, and then also what the rewards say.
+	// needs is what the environment asks of the job before it is probed. What the rewards ask is added when they are
+	// opened.
 	needs Needs
-	// fed counts the rows that came from a driver.
-	fed int
-	// earlier is nil unless the solved conversations come from another run.
-	earlier *starts.Earlier
-	// downloads is for tasks.download_pictures.
+	// rowsFromTrainer counts the rows that a trainer has passed to this source.
+	rowsFromTrainer int
+	// solvedEarlier has the solved conversations of the run that tasks.start.from names. It is nil without that key.
+	solvedEarlier *starts.Earlier
+	// downloads fetches the images of tasks, if the job sets tasks.download_pictures.
 	downloads pictureDownloads
 }
 
-// addSource builds the parts of a source that use no file or server.
+// addSource adds a source to the job, and builds its context manager, environment and parser. It uses no file or
+// server.
 func (l *Live) addSource(p *Plan, d Deps) error {
 	c := p.Config
 	r := p.registry
@@ -81,8 +84,8 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		UniqueCallIDs: !old.RepeatedCallIDs, ForceFolds: l.Plan.ForcesFolds, EnvIgnoresSegments: KindOf(&r.Envs, c.Env).Needs != nil,
 		Legacy: old,
 	}
-	// In a run that began before rundir.RulesOfGames, games get a final turn too. An instruction keeps that, so all
-	// rows of the run follow one rule.
+	// In a run that began before rundir.RulesOfGames, games get a turn for a final answer too. Setting an instruction
+	// keeps that turn, so that all rollouts of the run follow one rule.
 	if old.GamesGetFinalTurn {
 		s.agent.FinalInstruction = cmp.Or(s.agent.FinalInstruction, agent.DefaultFinalInstruction)
 	}
@@ -106,8 +109,9 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	s.needs.WritesPrompt = s.Env.Abilities().WritesPrompt
-	s.Plan.opened = &s.needs
-	// Without a key or a default of a kind these stay 0, so that a user's player can have defaults of its own.
+	s.Plan.openedNeeds = &s.needs
+	// These limits stay 0 unless the job, the environment or a reward sets them, so that a user's player can have
+	// defaults of its own.
 	s.agent.MaxSteps = cmp.Or(c.Agent.MaxSteps, s.needs.MaxSteps)
 	s.agent.MaxTokens = cmp.Or(c.Agent.MaxTokens, s.needs.MaxTokens)
 	if cut, _ := contexts.SegmentationOf(s.agent.Context); c.Agent.MaxTokens == 0 && s.needs.MaxTokens > 0 {
@@ -139,7 +143,7 @@ func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
 	return s.Plan.asUnchecked(l.checker.checkStrategy(s))
 }
 
-// openRewards opens the rewards of the job, and refuses a job that would have none.
+// openRewards opens the rewards of a source, and refuses a source in which nothing would give a reward.
 func (l *Live) openRewards(from *Source, d Deps) error {
 	p, c := from.Plan, from.Plan.Config
 	from.Single = p.singleReply()
@@ -159,7 +163,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 			return err
 		}
 		if r.Called != "" && d.Notice != nil {
-			_, _ = fmt.Fprintln(d.Notice, "reward", r.Called) // a job needs no reader
+			_, _ = fmt.Fprintln(d.Notice, "reward", r.Called) // the job goes on if this line cannot be printed
 		}
 		l.closers.add(r.Close)
 		if r.Text != "" && r.TakesEpisode {
@@ -173,14 +177,14 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		}
 		r.Uncounted = from.isUncounted(s)
 		from.Rewards = append(from.Rewards, r)
-		from.needs = from.needs.and(p.asNeeded(s, needsOfReward(r.Reward)))
+		from.needs = from.needs.and(p.withoutObserverLimits(s, needsOfReward(r.Reward)))
 	}
 	from.DropsEnvReward = from.dropsEnvReward()
 	from.EnvFindsAnswer = !from.inPython() && !p.hasProgram() && !KindOf(&p.registry.Envs, p.Config.Env).Service
 	return nil
 }
 
-// missingReward is the refusal of a source in which nothing gives a reward.
+// missingReward returns the error for a source in which nothing gives a reward.
 func (p *Plan) missingReward() error {
 	c := p.Config
 	text := fmt.Sprintf("reward: is missing: the environment %s gives no rewards, so add one, for example `reward: score.py`", c.Env.Kind)
@@ -193,7 +197,8 @@ func (p *Plan) missingReward() error {
 	return errors.New(text)
 }
 
-// openPlayer makes the player of a source, after the policy was probed.
+// openPlayer builds the agent loop or the agent program of a source, and makes the checks at the start that need it.
+// The policy must be probed already.
 func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	c := s.Plan.Config
 	if l.Model.Can.Text == nil && len(s.Rewards) > 0 {
@@ -216,7 +221,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	if c.Player.Given() {
 		s.Player, err = s.Plan.registry.Players.Build(d, c.Player)
 	} else {
-		s.Player, err = newLoop(s.agent) // its errors are about other keys than `player`
+		s.Player, err = newLoop(s.agent) // the errors of the agent loop are about other keys than `player`
 	}
 	if err != nil {
 		return err

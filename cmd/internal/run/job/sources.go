@@ -44,22 +44,24 @@ func (ss Sources) fingerprint() string {
 	return strings.Join(all, " ")
 }
 
-// solvedHash names the conversations that come from earlier runs. It is empty without any.
+// solvedHash returns a hash of the solved conversations that the sources take from earlier runs with tasks.start.from.
+// It is empty if no source has that key.
 func (ss Sources) solvedHash() (hash string) {
 	for _, s := range ss {
-		if s.earlier != nil {
-			hash = rollout.DeriveID(hash, s.earlier.Hash())
+		if s.solvedEarlier != nil {
+			hash = rollout.DeriveID(hash, s.solvedEarlier.Hash())
 		}
 	}
 	return hash
 }
 
-// startOf returns tasks.start of the source with this name.
+// startOf returns the settings under tasks.start of the source with this name.
 func (ss Sources) startOf(source string) starts.Config {
 	return ss.Of(rollout.Task{Source: source}).Plan.Config.Tasks.Start
 }
 
-// keepSessions lets the environments note their open sessions in a folder, and close those that are left there.
+// keepSessions gives each environment a folder in which it notes the sessions that it has open on a server. The
+// environment first closes the sessions that a killed process has left there.
 func (ss Sources) keepSessions(ctx context.Context, out string) error {
 	for i, s := range ss {
 		leases := s.Env.Abilities().Leases

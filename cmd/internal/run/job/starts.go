@@ -15,7 +15,7 @@ import (
 	"focus/search"
 )
 
-// checkStart reports the keys that cannot work with given turns.
+// checkStart reports the keys that cannot work with tasks.start, the reverse curriculum.
 func (p *Plan) checkStart() error {
 	c := p.Config
 	if !c.Tasks.Start.On() {
@@ -34,7 +34,7 @@ func (p *Plan) checkStart() error {
 	return errors.Join(errs...)
 }
 
-// openStarts finds the solved conversations of a source.
+// openStarts finds the solved conversations within which the rollouts of a source begin, if it has tasks.start.
 func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 	c := s.Plan.Config.Tasks.Start
 	s.SolvedAbove = c.Above()
@@ -43,7 +43,7 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 		return err
 	}
 	if _, worker := s.Plan.Mode.(Part); worker || !c.On() || !c.Brings() {
-		return nil // the owner sends each conversation with its task
+		return nil // a worker gets each solved conversation with its task from the coordinator
 	}
 	if c.From == "" {
 		set, isFile := s.Tasks.(*taskfile.Set)
@@ -55,7 +55,7 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 		}
 		return nil
 	}
-	s.earlier, err = starts.Open(ctx, c, s.Plan.Source)
+	s.solvedEarlier, err = starts.Open(ctx, c, s.Plan.Source)
 	if err != nil {
 		return err
 	}
@@ -75,8 +75,10 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 	return nil
 }
 
-// checkOwnThreshold refuses two meanings of success. A search would stop at a rollout that the task does not keep, or
-// go on after one that it keeps. Plain groups with the default only count by theirs, so each source can have its own.
+// checkOwnThreshold refuses a job in which tasks.start.own and the search have different thresholds for a success. The
+// search would stop at a rollout that the task does not keep as its solution, or go on after one that it keeps. A
+// search that does not rewind and keeps the default threshold uses it only for counting, so each source may then have
+// its own.
 func (ck sourceChecker) checkOwnThreshold(c starts.Config) error {
 	ofSearch := ck.algorithm.Strategy.SolvedAbove()
 	searchUsesIt := ck.algorithm.Strategy.Rewinds() || ofSearch != search.Strategy{}.SolvedAbove()
@@ -86,17 +88,19 @@ func (ck sourceChecker) checkOwnThreshold(c starts.Config) error {
 	return fmt.Errorf("tasks.start.own: takes rewards above %g for a success, and search.solved_above is %g: set tasks.start.solved_above: %[2]g, or give both another value", c.Above(), ofSearch)
 }
 
-// withSolved returns a task with the conversation that it may start from.
+// withSolved returns a task with the solved conversation within which its rollouts may begin. Without tasks.start, the
+// task has none.
 func (s *Source) withSolved(t rollout.Task) (_ rollout.Task, err error) {
 	if !s.Plan.Config.Tasks.Start.On() {
 		t.Solved = nil
-	} else if s.earlier != nil {
-		t.Solved, err = s.earlier.Of(t.ID)
+	} else if s.solvedEarlier != nil {
+		t.Solved, err = s.solvedEarlier.Of(t.ID)
 	}
 	return t, err
 }
 
-// checkGivenTurns refuses a player or a policy with which turns cannot be given.
+// checkGivenTurns refuses tasks.start if the player or the policy cannot replay the first turns of a solved
+// conversation.
 func (ck sourceChecker) checkGivenTurns(s *Source) error {
 	why := ""
 	switch {
@@ -114,10 +118,12 @@ func (ck sourceChecker) checkGivenTurns(s *Source) error {
 	return errors.New("tasks.start: " + why)
 }
 
-// maxNamed is how many tasks warnings name. The file has all.
+// maxNamed is the largest number of tasks that get a warning of their own because their solved conversation cannot be
+// replayed. A file in the run lists all such tasks.
 const maxNamed = 10
 
-// nameUnreproduced names a task whose conversation was skipped, once in each process.
+// nameUnreproduced warns of a task whose solved conversation could not be replayed, and lists the task in a file of the
+// run. Each process does that once for a task.
 func (r *running) nameUnreproduced(g engine.Group) error {
 	why := g.Count.First.Start
 	key := rollout.Task{ID: g.Task.ID, Source: g.Task.Source}.Key()
@@ -131,7 +137,7 @@ func (r *running) nameUnreproduced(g engine.Group) error {
 	}
 	r.unreproduced[key] = true
 	if len(r.unreproduced) <= maxNamed {
-		r.live.Plan.Warnings.WarnAbout(notice.StartAtRoot, string(key), r.live.Sources.Of(g.Task).Plan.named(errors.New(text)).Error())
+		r.live.Plan.Warnings.WarnAbout(notice.StartAtRoot, string(key), r.live.Sources.Of(g.Task).Plan.withSourceName(errors.New(text)).Error())
 	}
 	return r.files.Unreproduced(g.Task, why)
 }

@@ -10,8 +10,8 @@ import (
 	"focus/rollout"
 )
 
-// rowsToCheck returns how many rows are checked before the job starts. Pictures make them fewer, because all
-// these rows are decoded and held in memory.
+// rowsToCheck returns how many rows are checked before the job starts. A dataset with images gets fewer checks, because
+// all checked rows are decoded and held in memory.
 func rowsToCheck(tasks TaskSet) int {
 	if set, ok := tasks.(*taskfile.Set); ok {
 		return min(firstRows, set.FirstRows())
@@ -19,7 +19,7 @@ func rowsToCheck(tasks TaskSet) int {
 	return min(firstRows, tasks.Len())
 }
 
-// firstWithPictures returns an early task that has pictures, or else the first task.
+// firstWithPictures returns an early task of the source that has images, or else its first task.
 func (s *Source) firstWithPictures() rollout.Task {
 	switch tasks := s.Tasks.(type) {
 	case *taskfile.Set:
@@ -38,21 +38,24 @@ func (s *Source) firstWithPictures() rollout.Task {
 	return s.first
 }
 
-// keyOnly returns what the key of a task is made from, without decoding or downloading its pictures. That makes
-// it quick to find one task among many. ok is false if [Source.task] is as quick, or the row is bad.
+// keyOnly returns a task with only the fields that identify it, without decoding or downloading its images. That makes
+// it quick to find one task among many. ok is false if the row is bad, or if the dataset has no images, so that
+// [Source.task] is just as quick.
 func (s *Source) keyOnly(row, draw int) (t rollout.Task, ok bool) {
 	set, ok := s.Tasks.(*taskfile.Set)
 	if !ok || set.RowsWithPictures() == nil {
 		return t, false
 	}
 	id, err := set.ID(row)
-	return s.own(rollout.Task{ID: id, Draw: draw}), err == nil
+	return s.withNameAndPrefill(rollout.Task{ID: id, Draw: draw}), err == nil
 }
 
-// writtenWithPictures finds a task that is written already, without the time for its pictures.
+// writtenWithPictures reports whether a task of a dataset with images has its group in the run already. It does not
+// decode or download the images.
 func (f *feed) writtenWithPictures(p order.Pick) (t rollout.Task, written bool) {
 	s := f.sources[p.Source]
-	// The memory of starts needs the solved conversation, also of a written task.
+	// A reverse curriculum needs the solved conversation of a task, also if its group is written already. So the whole
+	// task must be read.
 	if len(f.written) == 0 || s.Plan.Config.Tasks.Start.On() {
 		return t, false
 	}
@@ -60,9 +63,9 @@ func (f *feed) writtenWithPictures(p order.Pick) (t rollout.Task, written bool) 
 	return t, ok && f.written[s.Plan.seed().Tree(t)]
 }
 
-// keepsPictures refuses a task whose file or address has other bytes than earlier in the run. The hash of the
-// rows cannot show that, because they have only the name.
-func (f *feed) keepsPictures(p order.Pick, t rollout.Task) error {
+// checkSamePictures refuses a task whose image, from a file or a URL, has other bytes than it had earlier in the run.
+// The hash of the dataset cannot show that change, because a row has only the path or the URL.
+func (f *feed) checkSamePictures(p order.Pick, t rollout.Task) error {
 	set, ok := f.sources[p.Source].Tasks.(*taskfile.Set)
 	if !ok || !set.HasOutsidePictures() {
 		return nil

@@ -98,8 +98,9 @@ func (t Tasks) epochs() int { return max(1, t.Epochs) }
 // prefills reports whether the model continues a message of the assistant at the end of a prompt.
 func (t Tasks) prefills() bool { return t.Prefill != nil && *t.Prefill }
 
-// misplaced returns the keys that are set although they need a data set.
-func (t Tasks) misplaced(can env.Abilities) (keys []string) {
+// keysWithoutDataset returns the keys under `tasks` that work only with a dataset, if the job sets them and has no
+// tasks.path.
+func (t Tasks) keysWithoutDataset(can env.Abilities) (keys []string) {
 	for key, set := range map[string]bool{
 		"columns": t.Columns != taskfile.Columns{}, "system": t.System != "" && !can.WritesPrompt, "subset": t.Subset != "", "split": t.Split != "",
 		"json_columns": t.JSONColumns != nil, "choices": t.Choices != "", "prefill": t.Prefill != nil, "ignore_media": t.IgnoreMedia,
@@ -113,7 +114,7 @@ func (t Tasks) misplaced(can env.Abilities) (keys []string) {
 	return keys
 }
 
-// withSystem gives tasks.system to a task that the environment has made.
+// withSystem adds the system message of tasks.system to a task that the environment has made.
 func (t Tasks) withSystem(can env.Abilities, task rollout.Task) rollout.Task {
 	if t.System != "" && can.WritesPrompt {
 		task.Messages = opening.Of(opening.Parts{System: []rollout.Message{rollout.System(t.System)}, Prompt: task.Messages})
@@ -121,19 +122,21 @@ func (t Tasks) withSystem(can env.Abilities, task rollout.Task) rollout.Task {
 	return task
 }
 
-// promptIsOptional is false for a run of an earlier release, which may have skipped rows without a prompt.
+// promptIsOptional reports whether a row may lack a prompt if the environment writes one. That is not so in a run of an
+// earlier release, which may have skipped such rows.
 func (p *Plan) promptIsOptional() bool { return !p.Legacy().PromptRequired }
 
 // hubDataset matches a name as load_dataset takes it, such as openai/gsm8k.
 var hubDataset = regexp.MustCompile(`^\w[\w.-]*/[\w-]+$`)
 
-// openTasks opens the data set. It has at least one row.
+// openTasks opens the dataset, and refuses one without rows.
 func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 	t := p.Config.Tasks
 	if folder := FileOrFolder(t.PictureFolder); t.PictureFolder != "" && (folder == nil || !folder.IsDir()) {
 		return nil, fmt.Errorf("tasks.picture_folder: there is no folder %q: name the one in which the paths of the rows begin", t.PictureFolder)
 	}
-	// A user can look at the rows although a kind cannot be built. A job that plays reports that error itself.
+	// A user can look at the rows although the environment or a reward cannot be built. A job that is run reports that
+	// error elsewhere.
 	kinds, err := p.needs(ctx)
 	if err != nil {
 		p.Warnings.WarnEach(notice.TaskGuess, fmt.Sprintf("a job may read these rows otherwise, because one of its parts cannot be built here: %v", err))
@@ -158,11 +161,11 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 	return nil, errors.Join(err, set.Close())
 }
 
-// TaskSet has the tasks of a source. There is at least one, unless a driver brings them.
+// TaskSet has the tasks of a source. There is at least one task, unless a trainer brings all rows.
 type TaskSet interface {
 	Len() int
 	Task(i int) (rollout.Task, error)
-	// Fingerprint is a hash of what decides how the tasks are played.
+	// Fingerprint returns a hash of the tasks, by which a resumed run notices that they have changed.
 	Fingerprint() string
 	// HasTools reports whether a row declares tools.
 	HasTools() bool
@@ -182,7 +185,7 @@ func (l taskList) HasTools() bool {
 func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
 	t := p.Config.Tasks
 	can := environment.Abilities()
-	if keys := t.misplaced(can); keys != nil {
+	if keys := t.keysWithoutDataset(can); keys != nil {
 		return nil, fmt.Errorf("tasks.%s: is only for a dataset: name it with tasks.path", strings.Join(keys, ", tasks."))
 	}
 	if t.Path == nil {
@@ -193,20 +196,20 @@ func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) 
 		if err != nil {
 			return nil, err
 		}
-		return taskList(made), p.enough("the environment "+p.Config.Env.Kind, len(made))
+		return taskList(made), p.checkCount("the environment "+p.Config.Env.Kind, len(made))
 	}
 	set, err := p.openTasks(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.enough(t.Path.String(), set.Len()); err != nil {
+	if err := p.checkCount(t.Path.String(), set.Len()); err != nil {
 		return nil, errors.Join(err, set.Close())
 	}
 	return set, nil
 }
 
-// hasHash reports whether these are the tasks for which a run has stored a hash. Older runs have a
-// SHA-256 of all tasks instead of the fingerprint of a data set.
+// hasHash reports whether tasks match the hash that a run has stored for them. Runs of earlier releases have stored a
+// SHA-256 of all tasks instead of the fingerprint of the dataset.
 func hasHash(tasks TaskSet, stored string) bool {
 	if set, ok := tasks.(*taskfile.Set); ok && len(stored) == hex.EncodedLen(sha256.Size) {
 		sum, err := set.TasksSHA256(context.Background())
@@ -215,16 +218,17 @@ func hasHash(tasks TaskSet, stored string) bool {
 	return stored == tasks.Fingerprint()
 }
 
-// enough refuses a count that is larger than the number of tasks that there are.
-func (p *Plan) enough(from string, have int) error {
+// checkCount refuses a value of tasks.count that is larger than the number of tasks that the dataset or the environment
+// has.
+func (p *Plan) checkCount(from string, have int) error {
 	if t := p.Config.Tasks; have < t.Count && !p.Fewer {
 		return fmt.Errorf("tasks.count: %d is too large: %s has %d tasks after the offset %d", t.Count, from, have, t.Offset)
 	}
 	return nil
 }
 
-// tasksWanted is [Deps].TasksWanted. An evaluation of an earlier release may have got fewer tasks than it asked
-// for, and must resume with those.
+// tasksWanted returns how many tasks of its own an environment must have for this job, or 0 if any number will do. An
+// evaluation of an earlier release may have got fewer tasks than it asked for, and must resume with them.
 func (p *Plan) tasksWanted() int {
 	t := p.Config.Tasks
 	if t.Count == 0 || p.Legacy().FewerTasksAllowed {
@@ -233,7 +237,7 @@ func (p *Plan) tasksWanted() int {
 	return t.Offset + t.Count
 }
 
-// madeTasks are the tasks that the environment makes itself.
+// madeTasks returns the tasks that the environment makes itself, for a source without a dataset.
 func (p *Plan) madeTasks(ctx context.Context, environment env.Env) ([]rollout.Task, error) {
 	t := p.Config.Tasks
 	can := environment.Abilities()

@@ -15,11 +15,12 @@ import (
 	"focus/rollout"
 )
 
-// kwargsColumn has the variables that a row gives the chat template, as in ms-swift and TRL's SFTTrainer.
+// kwargsColumn is the name of the dataset's column in which a row gives variables to the chat template, as in ms-swift
+// and TRL's SFTTrainer.
 const kwargsColumn = "chat_template_kwargs"
 
-// withTemplate returns a task with what its row and its source say about its prompts. Until the policy is open, it
-// only checks the form of the row.
+// withTemplate returns a task with the variables that its row and its source give the chat template. Until the policy
+// is open, it only checks that the row's variables are well formed.
 func (s *Source) withTemplate(t rollout.Task) (rollout.Task, error) {
 	values, err := kwargsOfRow(t)
 	if s.Plan.Legacy().PlainTaskPrompts {
@@ -33,7 +34,7 @@ func (s *Source) withTemplate(t rollout.Task) (rollout.Task, error) {
 	all := map[string]json.RawMessage{}
 	maps.Copy(all, s.kwargs)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if why := s.model.unread(name); why != "" {
+		if why := s.model.whyUnknown(name); why != "" {
 			// The same rows serve models with and without a switch for thinking, so this is no error.
 			s.Plan.Warnings.WarnAbout(notice.TaskGuess, kwargsColumn+"."+name, fmt.Sprintf("%s: a value in %s has no effect: %s", t.Origin, kwargsColumn, why))
 			continue
@@ -54,7 +55,8 @@ func (s *Source) withTemplate(t rollout.Task) (rollout.Task, error) {
 	return t, nil
 }
 
-// kwargsOfRow reads the column. A null is no value, because Parquet gives each row the keys of all others.
+// kwargsOfRow reads the variables for the chat template from a row. A null counts as absent, because Parquet gives each
+// row the keys of all other rows.
 func kwargsOfRow(t rollout.Task) (map[string]json.RawMessage, error) {
 	var column gjson.Result
 	// The row of a task folder can have 170 MB, so it is not copied.
@@ -66,7 +68,7 @@ func kwargsOfRow(t rollout.Task) (map[string]json.RawMessage, error) {
 	if column.String() == "" {
 		return nil, nil
 	}
-	// A cell of a CSV file is the text of the object.
+	// In a CSV file, the cell is a text that holds the JSON object.
 	var values map[string]json.RawMessage
 	if json.Unmarshal([]byte(column.String()), &values) != nil {
 		return nil, fmt.Errorf(`%s: %s is %.40s: write a JSON object, such as {"enable_thinking": false}`, t.Origin, kwargsColumn, column.Raw)
@@ -75,7 +77,8 @@ func kwargsOfRow(t rollout.Task) (map[string]json.RawMessage, error) {
 	return values, nil
 }
 
-// warnOfEarlierPrompts says so if a new run would give a task other prompts.
+// warnOfEarlierPrompts warns if a task keeps the prompts of the earlier release that began the run, and a new run would
+// give it other prompts.
 func (s *Source) warnOfEarlierPrompts(t rollout.Task, values map[string]json.RawMessage) {
 	if s.model == nil {
 		return
@@ -89,13 +92,14 @@ func (s *Source) warnOfEarlierPrompts(t rollout.Task, values map[string]json.Raw
 	}
 }
 
-// openTemplate checks the variables of a source, after the policy was probed.
+// openTemplate gives a source the probed policy, and refuses variables in tasks.chat_template_kwargs that the policy's
+// chat template does not have.
 func (s *Source) openTemplate(model *taskModel) (err error) {
 	s.model = model
 	s.kwargs = map[string]json.RawMessage{}
 	written := s.Plan.Config.Tasks.TemplateKwargs
 	for _, name := range slices.Sorted(maps.Keys(written)) {
-		if why := model.unread(name); why != "" {
+		if why := model.whyUnknown(name); why != "" {
 			return fmt.Errorf("tasks.%s: %s", kwargsColumn, why)
 		}
 		s.kwargs[name], err = json.Marshal(written[name])
@@ -115,7 +119,7 @@ func (s *Source) openTemplate(model *taskModel) (err error) {
 	return nil
 }
 
-// taskModel is the policy of a job with its abilities.
+// taskModel renders prompts with the job's policy and the chat template variables of each task.
 type taskModel struct {
 	policy policy.Policy
 	can    *policy.Abilities
@@ -140,28 +144,30 @@ func (m *taskModel) of(t rollout.Task) (policy.Policy, error) {
 	return m.policy, nil
 }
 
-// hasTags reports whether the policy would give other ids to tags in the messages of a task.
+// hasTags reports whether the messages of a task contain tags, such as <think>, that the policy would tokenize
+// differently from plain text.
 func (m *taskModel) hasTags(t rollout.Task) bool {
 	if m.can.ForTask == nil {
 		return false
 	}
-	// Pictures would need the server.
+	// The images are left out, because their token ids would need the server.
 	texts := slices.Clone(t.Messages)
 	for i := range texts {
 		texts[i].Pictures = nil
 	}
-	own, _ := m.can.ForTask(m.policy, rollout.Task{Messages: texts}) // only variables can be refused
+	own, _ := m.can.ForTask(m.policy, rollout.Task{Messages: texts}) // ForTask refuses only template variables, and this task has none
 	if own == nil {
 		return false
 	}
-	// Gemma's line break is an added token, and has the same id as plain text. The rollout reports an error.
+	// The ids are compared because an added token can have the same id as its plain text, as Gemma's line break has. An
+	// error in rendering is left to the rollout, which reports it.
 	with, _ := own.Prepare(texts, nil)
 	without, _ := m.policy.Prepare(texts, nil)
 	return !slices.Equal(with.Tokens.Slice(), without.Tokens.Slice())
 }
 
-// unread says why a task cannot set a variable. It is empty if it can.
-func (m *taskModel) unread(name string) string {
+// whyUnknown says why a task cannot set a variable of the chat template. The result is empty if it can.
+func (m *taskModel) whyUnknown(name string) string {
 	switch {
 	case m.can.ForTask == nil:
 		return fmt.Sprintf("focus renders no chat template for this policy, so a task cannot set %.80q; use policy: {kind: server}", name)

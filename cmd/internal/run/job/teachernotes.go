@@ -8,7 +8,8 @@ import (
 	"focus/rollout"
 )
 
-// warn warns of rollouts that were too long for the teacher of a source, and of a teacher with other weights.
+// warn warns if rollouts were too long for the context length of a source's teacher, or if that teacher's weights have
+// changed during the run.
 func (ts *teachers) warn(s *Source) {
 	t, section := s.Teacher, s.Plan.Config.Teacher
 	if t == nil {
@@ -27,7 +28,8 @@ func (ts *teachers) warn(s *Source) {
 	}
 }
 
-// temperatureWarning warns if the credit distill compares logprobs of two temperatures. It is empty if it does not.
+// temperatureWarning returns a warning if `credit: distill` would compare the teacher's logprobs at temperature 1 with
+// the policy's at another temperature. Otherwise the result is empty.
 func (ts *teachers) temperatureWarning() string {
 	c := ts.plan.Config
 	raw := ts.student.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask)

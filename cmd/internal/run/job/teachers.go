@@ -27,7 +27,8 @@ type teachers struct {
 	files map[string]Model
 }
 
-// open opens the teacher of each source, after the policy was probed. Sources share the job's.
+// open opens the teacher of each source. The policy must be probed already. Sources that name no teacher of their own
+// share the teacher of the job.
 func (ts *teachers) open(ctx context.Context, d Deps) error {
 	if r := ts.plan.reused; r != nil && r.replay {
 		return nil
@@ -40,7 +41,7 @@ func (ts *teachers) open(ctx context.Context, d Deps) error {
 		if !section.Given() {
 			// If rewards do not count, the rows of a source without a teacher would all have the advantage 0.
 			if ts.distill.Only {
-				return s.Plan.named(errNoTeacher)
+				return s.Plan.withSourceName(errNoTeacher)
 			}
 			continue
 		}
@@ -128,7 +129,8 @@ func (ts *teachers) probe(ctx context.Context, d Deps, p *Plan) (policy.Policy, 
 	return model, err
 }
 
-// workerPart returns zero unless this is a worker.
+// workerPart returns what the coordinator has told this worker about the job. The result is zero if this process is no
+// worker.
 func (ts *teachers) workerPart() Part {
 	part, _ := ts.plan.Mode.(Part)
 	return part
@@ -136,10 +138,10 @@ func (ts *teachers) workerPart() Part {
 
 var errNoTeacher = errors.New("teacher: is missing, and `credit: distill` needs one, for example `teacher: {kind: server, url: \"http://127.0.0.1:8001\"}`")
 
-// tryTeacher refuses a model that does not give the k most likely ids.
+// tryTeacher refuses a teacher that cannot return the k most likely token ids at each position.
 func tryTeacher(ctx context.Context, model policy.Policy, k int) error {
 	if k == 0 {
-		return nil // the probe has scored a text
+		return nil // the probe has shown already that the teacher can score a text
 	}
 	k = max(k, 2) // some servers list only the id that they were sent, which would look like the best one
 	p, err := model.Prepare([]rollout.Message{rollout.User("Hello")}, nil)

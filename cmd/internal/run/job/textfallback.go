@@ -10,7 +10,8 @@ import (
 	"focus/rollout"
 )
 
-// fallBackToText tells the environment if the tool calls of the model cannot be read.
+// fallBackToText tells the environment if no parser can read the model's tool calls, so that the environment can work
+// with plain replies.
 func (s *Source) fallBackToText() {
 	fallBack := s.Env.Abilities().WithoutToolCalls
 	// Another player may read the replies in its own way.
@@ -19,7 +20,7 @@ func (s *Source) fallBackToText() {
 	}
 	notice := fallBack()
 	if notice != "" && s.Plan.Notice != nil {
-		_, _ = fmt.Fprintln(s.Plan.Notice, notice) // a job needs no reader
+		_, _ = fmt.Fprintln(s.Plan.Notice, notice) // the job goes on if this line cannot be printed
 	}
 }
 

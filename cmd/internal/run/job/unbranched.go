@@ -13,24 +13,24 @@ import (
 // warnOfUnbranched warns of each source in which no tree has had a place to branch, once enough trees have ended.
 func (a *advisor) warnOfUnbranched(p rundir.Progress, enough int) {
 	if a.algorithm.Strategy.Rewinds() {
-		return // it goes back to the start of a reply, and the root is one
+		return // rewind branches at the start of a reply, so the root is always such a place
 	}
 	for _, s := range a.sources {
-		t, of := &p.Tally, ""
+		t, ofSource := &p.Tally, ""
 		if name := s.Plan.Source; name != "" {
 			t = p.Sources[name]
-			of = " of " + name
+			ofSource = " of " + name
 		}
 		if t == nil || t.Trees.Branchable > 0 || t.Trees.Unbranchable < enough {
 			continue
 		}
 		a.plan.Warnings.WarnAbout(notice.TreeUnbranched, s.Plan.Source, fmt.Sprintf(
 			"no tree%s had a place to branch, so search %q has generated only independent rollouts. %s; see `focus help search`",
-			of, a.algorithm.Strategy.Name, a.branchAdvice(s)))
+			ofSource, a.algorithm.Strategy.Name, a.branchAdvice(s)))
 	}
 }
 
-// branchAdvice says how the rollouts of a source get places to branch.
+// branchAdvice says what to change in the job so that the rollouts of a source get places to branch.
 func (a *advisor) branchAdvice(s *Source) string {
 	_, everywhere := s.agent.BranchPoints.(rollout.EveryDecision)
 	_, sparse := s.agent.BranchPoints.(rollout.SparseCheckpoints)

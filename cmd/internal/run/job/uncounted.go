@@ -6,30 +6,33 @@ import (
 	"focus/internal/config"
 )
 
-// This file decides which rewards only observe. A job with such a reward plays and scores as it does without it.
+// This file decides which rewards are observers: rewards of weight 0, which are only recorded. A job with an observer
+// plays and scores as it does without it.
 
-// weighted is the keys of a reward.
-type weighted interface{ HasWeight() bool }
+// weightedKeys is implemented by the configuration of a reward that has the key `weight`.
+type weightedKeys interface{ HasWeight() bool }
 
-// hasWeight reports whether a reward adds to the sum. The others are observers.
+// hasWeight reports whether a reward adds to the total reward of a rollout. A reward of weight 0 does not, and is only
+// recorded.
 func (p *Plan) hasWeight(reward config.Section) bool {
-	keys, ok := p.registry.Rewards.Keys(reward).(weighted)
+	keys, ok := p.registry.Rewards.Keys(reward).(weightedKeys)
 	return !ok || keys.HasWeight()
 }
 
-// shapesRollouts reports whether a reward may ask for a final answer or for longer replies. An observer may not, except
-// in a run of an earlier release and in one that reuses its replies.
+// shapesRollouts reports whether a reward may ask for a final answer or for longer replies. A reward of weight 0 may
+// not, except in a run of an earlier release and in a run that reuses the replies of such a run.
 func (p *Plan) shapesRollouts(reward config.Section) bool {
 	return p.hasWeight(reward) || p.Legacy().ObserversShapeRollouts
 }
 
-// isUncounted reports whether a reward of s stays out of the scores. A new run scores reused replies by the present rules.
+// isUncounted reports whether a reward of the source is only recorded, and has no effect on whether and how a rollout
+// is scored. A new run follows the present rule for this, also if it reuses the replies of an earlier release.
 func (s *Source) isUncounted(reward config.Section) bool {
 	return !s.Plan.hasWeight(reward) && !s.Plan.Legacy().ObserversCount && s.isScoredWithoutObservers()
 }
 
-// isScoredWithoutObservers reports whether anything would score a rollout if the observers were removed. If nothing
-// would, as in a job that only collects replies, they count and give the reward 0.
+// isScoredWithoutObservers reports whether anything would score a rollout if the rewards of weight 0 were removed. If
+// nothing would, as in a job that only collects replies, those rewards count, and give each rollout the reward 0.
 func (s *Source) isScoredWithoutObservers() bool {
 	p := s.Plan
 	switch program := p.program(); {
@@ -38,7 +41,7 @@ func (s *Source) isScoredWithoutObservers() bool {
 	case slices.ContainsFunc(p.Config.Reward, p.isOutcome):
 		return false // the job says that the environment's reward does not count
 	case program != nil && !program.Process:
-		return true // a function returns its reward
+		return true // an agent program that is a function returns its reward
 	}
 	return !s.Env.Abilities().Unscored
 }
@@ -48,8 +51,9 @@ func (p *Plan) isOutcome(reward config.Section) bool {
 	return KindOf(&p.registry.Rewards, reward).IsOutcome
 }
 
-// asNeeded drops the limits that an observer asks for, because longer replies would change the other rewards.
-func (p *Plan) asNeeded(reward config.Section, n Needs) Needs {
+// withoutObserverLimits removes the default of agent.max_tokens that a reward of weight 0 asks for, because longer
+// replies would change the other rewards.
+func (p *Plan) withoutObserverLimits(reward config.Section, n Needs) Needs {
 	hasOthers := p.Config.hasEnv() || p.hasProgram() || slices.ContainsFunc(p.Config.Reward, p.hasWeight)
 	if hasOthers && !p.shapesRollouts(reward) {
 		n.MaxTokens = 0

@@ -10,9 +10,11 @@ import (
 	"focus/rollout"
 )
 
-// dropsEnvReward reports whether the job has rewards, and none of them reads that of the environment.
+// dropsEnvReward reports whether the source has rewards that count, and none of them reads the reward that the
+// environment or the agent program gives.
 func (s *Source) dropsEnvReward() bool {
-	// If a reward looks for the answer, the 42 that a program returns is that answer, and no reward.
+	// If a reward looks for the model's answer, a number that an agent program returns is that answer, and not a
+	// reward.
 	returnsAnswer := s.Plan.hasProgram() && !s.needs.Terminal
 	reads := func(r Reward) bool { return r.ReadsEnv || returnsAnswer && r.FindsAnswer }
 	return s.Judged() && !slices.ContainsFunc(s.Rewards, reads)
@@ -31,14 +33,16 @@ func (s *Source) envScores(task rollout.Task) bool {
 	return s.inPython() || can.Task != nil
 }
 
-// foreseeUnusedReward warns before a task is played.
+// foreseeUnusedReward warns, before a task is played, if the environment is known to give that task a reward which the
+// job's key `reward` replaces.
 func (s *Source) foreseeUnusedReward(task rollout.Task) {
 	if s.DropsEnvReward && s.envScores(task) {
 		s.warnOfUnusedReward()
 	}
 }
 
-// warnOfUnusedRewards warns of each source in which a rollout has lost a reward other than 0.
+// warnOfUnusedRewards warns of each source in which the job's key `reward` has replaced a reward of the environment
+// that was not 0.
 func (ss Sources) warnOfUnusedRewards(all *tally.Tally) {
 	for _, s := range ss {
 		counts := all

@@ -9,7 +9,8 @@ import (
 	"focus/internal/repetition"
 )
 
-// Larger numbers are typing errors.
+// These are the largest values of run.concurrency and of the number of tasks. A larger value is taken for a typing
+// error.
 const (
 	maxConcurrency = 200_000
 	maxTasks       = 50_000_000
@@ -98,7 +99,7 @@ func (c Config) checkNotTooLarge() error {
 	return errors.Join(errs...)
 }
 
-// check reports the parameters that are out of range. The negated comparisons refuse NaN too.
+// check reports the sampling parameters that are out of range. The comparisons are negated so that they refuse NaN too.
 func (s Sampling) check() error {
 	var errs []error
 	p := s.params()

@@ -13,7 +13,8 @@ func Version() string {
 	return Release
 }
 
-// Commit names the source of this program. It is empty if that is not known, or has changes.
+// Commit returns the start of the git commit from which this program was built. It is empty if the commit is not known,
+// or if the source had uncommitted changes.
 func Commit() (commit string) {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

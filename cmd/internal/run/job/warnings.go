@@ -20,14 +20,15 @@ import (
 )
 
 const (
-	// enoughEnds is how many rollouts must have ended for a warning while the job
-	// runs. At its end any number is enough.
+	// enoughEnds is the number of rollouts that must have ended before a running job gives a warning that rests on
+	// their counts. At the end of the job, any number is enough.
 	enoughEnds = 20
-	// The run warns if more than one in unscoredShare of them has no reward.
+	// The run warns if more than one in unscoredShare of the rollouts that have ended has no reward.
 	unscoredShare = 10
 )
 
-// firstError returns a warning with the first error of its kind. It is empty if there was none.
+// firstError appends the first error of some kind to the text of a warning. The result is empty if there was no such
+// error.
 func firstError(warning, first string) string {
 	if first == "" {
 		return ""
@@ -35,11 +36,11 @@ func firstError(warning, first string) string {
 	return warning + ". The first error: " + first
 }
 
-// unscoredWarning warns if many rollouts have no reward. It is empty if only a few have none.
+// unscoredWarning returns a warning if many rollouts have ended without a reward. Otherwise the result is empty.
 func (r *running) unscoredWarning(p rundir.Progress) string {
-	missing := p.WithoutScore() - p.RewardBroke // these have a warning of their own
+	missing := p.WithoutScore() - p.RewardBroke // rollouts whose reward broke have a warning of their own
 	ended := p.WithScore() + missing
-	// With a teacher, a job learns without rewards. If it has none at all, that is on purpose.
+	// With a teacher, a job learns without rewards. If such a job has no rewards at all, that is on purpose.
 	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && p.Scored == 0 {
 		return ""
 	}
@@ -64,76 +65,78 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 		missing, ended, strings.Join(why, ", "), advice)
 }
 
-// warnOfJob warns of what a trainer should know before the run starts.
+// warnOfJob gives the warnings that follow from the job's settings alone, before the run starts. Most of them concern
+// training.
 func (l *Live) warnOfJob() {
-	to := l.Plan.Warnings
+	channel := l.Plan.Warnings
 	if s := l.Algorithm.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
-		to.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
+		channel.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
-		to.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help trainers`", sp.TopP, sp.TopK, sp.MinP))
+		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help trainers`", sp.TopP, sp.TopK, sp.MinP))
 	}
-	to.Warn(notice.MixShares, l.Schedule.leftOver())
-	to.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
-	to.WarnAbout(notice.KeyUnused, "response_template", l.Sources.unusedResponseTemplate(l.Model.Can))
-	to.WarnAbout(notice.KeyUnused, "value", l.advisor.unusedValues())
-	to.WarnAbout(notice.KeyUnused, "gamma", l.advisor.unusedGamma(tally.Shapes{}))
-	to.Warn(notice.GradientBiased, l.advisor.firstBiasWarning())
-	to.Warn(notice.TeacherTemperature, l.teachers.temperatureWarning())
+	channel.Warn(notice.MixShares, l.Schedule.unreachedTasksWarning())
+	channel.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
+	channel.WarnAbout(notice.KeyUnused, "response_template", l.Sources.unusedResponseTemplate(l.Model.Can))
+	channel.WarnAbout(notice.KeyUnused, "value", l.advisor.unusedValues())
+	channel.WarnAbout(notice.KeyUnused, "gamma", l.advisor.unusedGamma(tally.Shapes{}))
+	channel.Warn(notice.GradientBiased, l.advisor.firstBiasWarning())
+	channel.Warn(notice.TeacherTemperature, l.teachers.temperatureWarning())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
-		to.Warn(notice.SecretMasked, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
+		channel.Warn(notice.SecretMasked, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
 	}
-	to.Warn(notice.NoAdvantage, l.advisor.cannotTeach())
+	channel.Warn(notice.NoAdvantage, l.advisor.noAdvantageWarning())
 }
 
-// warn gives the warnings for which the counts of the run give a reason.
+// warn gives the warnings that follow from the counts of the run so far.
 func (r *running) warn(p rundir.Progress) {
-	to := r.live.Plan.Warnings
+	channel := r.live.Plan.Warnings
 	r.live.Gather()
-	to.Warn(notice.FoldBad, r.live.Sources.badFoldWarning(p))
-	r.constant.Warn(to)
+	channel.Warn(notice.FoldBad, r.live.Sources.badFoldWarning(p))
+	r.constantRewards.Warn(channel)
 	r.live.Sources.warnOfUnusedRewards(&p.Tally)
-	to.Warn(notice.ServerGone, GoneWarning(r.outageWait))
+	channel.Warn(notice.ServerGone, GoneWarning(r.outageWait))
 	if r.Evaluates {
 		r.warnOfLimits(p)
 		return
 	}
-	to.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
-	to.Warn(notice.RequestRefused, firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal))
-	to.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken))
-	to.WarnAbout(notice.RewardBroke, "weight 0", firstError("a reward of weight 0 broke, which changes no other reward", p.First.Uncounted))
-	to.Warn(notice.EnvBroke, firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken))
-	to.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
-	to.WarnAbout(notice.ServerUnused, "down", replicaWarning(p))
-	to.Warn(notice.TaskSkipped, r.skipWarning())
+	channel.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
+	channel.Warn(notice.RequestRefused, firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal))
+	channel.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken))
+	channel.WarnAbout(notice.RewardBroke, "weight 0", firstError("a reward of weight 0 broke, which changes no other reward", p.First.Uncounted))
+	channel.Warn(notice.EnvBroke, firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken))
+	channel.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
+	channel.WarnAbout(notice.ServerUnused, "down", replicaWarning(p))
+	channel.Warn(notice.TaskSkipped, r.skipWarning())
 	r.warnOfLimits(p)
-	to.Warn(notice.CallsUnread, r.unreadWarning(p))
-	to.Warn(notice.NoReward, r.unscoredWarning(p))
-	to.Warn(notice.TimeLimit, lateWarning(p))
-	to.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
+	channel.Warn(notice.CallsUnread, r.unreadWarning(p))
+	channel.Warn(notice.NoReward, r.unscoredWarning(p))
+	channel.Warn(notice.TimeLimit, timeLimitWarning(p))
+	channel.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
 	r.live.advisor.warnOfUnbranched(p, enoughEnds)
 	r.live.advisor.warnOfShapes(p, enoughEnds)
-	to.Warn(notice.GradientBiased, r.live.advisor.biasWarning(p.Risks))
-	to.Warn(notice.FoldCut, foldWarning(p))
+	channel.Warn(notice.GradientBiased, r.live.advisor.biasWarning(p.Risks))
+	channel.Warn(notice.FoldCut, foldWarning(p))
 	if p.Finished >= enoughEnds || p.InFlight == 0 {
-		to.Warn(notice.RowsRepeat, p.RowTokens.Warning())
+		channel.Warn(notice.RowsRepeat, p.RowTokens.Warning())
 	}
-	to.Warn(notice.PictureToken, pictureTokenWarning(p))
-	to.WarnAbout(notice.MistakeUnknown, "no rewind", unnamedWarning(p))
-	to.WarnAbout(notice.ProgramAgents, "unmatched", p.UnmatchedAgent())
-	to.WarnAbout(notice.MistakeUnknown, "no branch", firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch))
-	to.WarnAbout(notice.MistakeUnknown, "no credit", firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake))
-	to.WarnAbout(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
+	channel.Warn(notice.PictureToken, pictureTokenWarning(p))
+	channel.WarnAbout(notice.MistakeUnknown, "no rewind", noRewindWarning(p))
+	channel.WarnAbout(notice.ProgramAgents, "unmatched", p.UnmatchedAgent())
+	channel.WarnAbout(notice.MistakeUnknown, "no branch", firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch))
+	channel.WarnAbout(notice.MistakeUnknown, "no credit", firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake))
+	channel.WarnAbout(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
 }
 
-// unreadWarning says what to do if many calls cannot be read. It is empty if nearly all can.
+// unreadWarning returns a warning with advice if the parser cannot read many of the model's tool calls. Otherwise the
+// result is empty.
 func (r *running) unreadWarning(p rundir.Progress) string {
 	if !p.PoorlyRead() {
 		return ""
 	}
 	if p.MostlyMalformed() {
 		return fmt.Sprintf("the model has written a malformed tool call in %d of %d replies with a call. No other parser reads them either. "+
-			"Show a call in the prompt, or allow the mistake with `parser.accept`; `focus parse` names it%s", p.Malformed, p.Calls, example("One such reply: ", p.First.Malformed))
+			"Show a call in the prompt, or allow the mistake with `parser.accept`; `focus parse` names it%s", p.Malformed, p.Calls, exampleSentence("One such reply: ", p.First.Malformed))
 	}
 	ours, other := "", "the dialect of the model"
 	if name := r.live.Parser; name != "" {
@@ -143,11 +146,12 @@ func (r *running) unreadWarning(p rundir.Progress) string {
 		other += ", perhaps " + name
 	}
 	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits%s",
-		p.Unread, p.Calls, ours, other, example("One such reply: ", p.First.Unread))
+		p.Unread, p.Calls, ours, other, exampleSentence("One such reply: ", p.First.Unread))
 }
 
-// example returns the last sentence of a warning. A resumed run has the counts of the earlier groups, but not their texts.
-func example(introduction, text string) string {
+// exampleSentence returns a sentence with an example, for the end of a warning. The result is empty if there is no
+// example, as in a resumed run, which has the counts of its earlier groups but not their texts.
+func exampleSentence(introduction, text string) string {
 	if text == "" {
 		return ""
 	}
@@ -172,44 +176,47 @@ func (r *running) skipWarning() string {
 	return fmt.Sprintf("rows are skipped; %s lists them. The first: %s", filepath.Join(r.Out, rundir.SkippedName), first)
 }
 
-// Gather brings the warnings of the parts that keep lists into the job's channel: the policy, the rows and the
-// environments. It also works if the job is only partly open.
+// Gather copies into the job's channel the warnings that the policy, the datasets and the environments have collected
+// in lists of their own, and gives the warnings about teachers. It also works if the job is only partly open.
 func (l *Live) Gather() {
-	to := l.Plan.Warnings
-	// The texts come second, so only those without a code are new.
-	to.Add(l.Model.Can.Notices...)
-	to.WarnEach(notice.PolicyOwn, l.Model.Can.Warnings...)
+	channel := l.Plan.Warnings
+	// The policy's warnings with codes are added before its plain texts. So a text is added only if no warning with a
+	// code has it.
+	channel.Add(l.Model.Can.Notices...)
+	channel.WarnEach(notice.PolicyOwn, l.Model.Can.Warnings...)
 	for _, s := range l.Sources {
 		if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
-			gatherFromTasks(set, to)
+			gatherFromTasks(set, channel)
 		}
 		if s.Env != nil {
-			gatherFrom(s.Env.Abilities(), to)
+			gatherFrom(s.Env.Abilities(), channel)
 		}
 		l.teachers.warn(s)
 	}
 }
 
-// gatherFromTasks brings the warnings of task files into a channel.
-func gatherFromTasks(set *taskfile.Set, to *notice.Channel) {
-	to.WarnEach(notice.TaskGuess, set.Notes()...)
-	to.WarnEach(notice.TaskInfinity, set.Infinities()...)
+// gatherFromTasks copies the warnings of a dataset into a channel.
+func gatherFromTasks(set *taskfile.Set, channel *notice.Channel) {
+	channel.WarnEach(notice.TaskGuess, set.Notes()...)
+	channel.WarnEach(notice.TaskInfinity, set.Infinities()...)
 }
 
-// gatherFrom brings the warnings of an environment into a channel.
-func gatherFrom(can env.Abilities, to *notice.Channel) {
-	// The texts are read first. A warning that comes in between is then among those with a code.
+// gatherFrom copies the warnings of an environment into a channel.
+func gatherFrom(can env.Abilities, channel *notice.Channel) {
+	// The plain texts are read before the warnings with codes. So a warning that arrives between the two reads is added
+	// with its code.
 	var texts []string
 	if can.Warnings != nil {
 		texts = can.Warnings()
 	}
 	if can.Notices != nil {
-		to.Add(can.Notices()...)
+		channel.Add(can.Notices()...)
 	}
-	to.WarnEach(notice.EnvOwn, texts...)
+	channel.WarnEach(notice.EnvOwn, texts...)
 }
 
-// pictureTokenWarning is empty unless the model has sampled a token of pictures.
+// pictureTokenWarning returns a warning if the model has sampled a token that only an image may have. Otherwise the
+// result is empty.
 func pictureTokenWarning(p rundir.Progress) string {
 	n := p.Stops[rollout.StopPictureToken]
 	if n == 0 {
@@ -218,9 +225,9 @@ func pictureTokenWarning(p rundir.Progress) string {
 	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help pictures`", n, p.Finished)
 }
 
-// lateWarning says that time limits have shaped rollouts, because not every kind of load can be told
-// from a slow call. It is empty if no tool reached one.
-func lateWarning(p rundir.Progress) string {
+// timeLimitWarning returns a warning if a tool or a rollout has reached its time limit. That counts as a mistake of the
+// model, but focus cannot always tell a slow call from an overloaded machine. Otherwise the result is empty.
+func timeLimitWarning(p rundir.Progress) string {
 	if p.Visible[env.CauseToolTimeout] == 0 && p.Stops[rollout.StopTimeLimit] == 0 {
 		return ""
 	}
@@ -232,7 +239,8 @@ func lateWarning(p rundir.Progress) string {
 		"raise env.limits.call_time, env.limits.episode_time or python.limit, or lower run.concurrency; see `focus help operation`"
 }
 
-// replicaWarning names the first replica that was ejected while others work.
+// replicaWarning names the first server of the policy that gets no more requests because it has failed, while other
+// servers work. Otherwise the result is empty.
 func replicaWarning(p rundir.Progress) string {
 	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerDown && s.Ejections > 0 })
 	if down < 0 || !slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerUp }) {
@@ -241,7 +249,8 @@ func replicaWarning(p rundir.Progress) string {
 	return fmt.Sprintf("the job goes on without server %s until it works: %s", p.Servers[down].URL, p.Servers[down].Reason)
 }
 
-// staleWarning names the first replica that has come back with older weights, if none works.
+// staleWarning names the first server of the policy that has come back with older weights, if no server works.
+// Otherwise the result is empty.
 func staleWarning(p rundir.Progress) string {
 	if slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerUp }) {
 		return ""

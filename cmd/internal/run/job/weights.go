@@ -23,17 +23,17 @@ func (m *OpenModel) restoreWeights(ctx context.Context, dir string) error {
 	return nil
 }
 
-// hasLastWeights reports whether the weights have changed under the run in dir, to those that the
-// policy has now. It is then no fault that they are not those of the start.
+// hasLastWeights reports whether the run in dir has recorded an update of its weights, and the policy has the weights
+// of the last update. The policy then rightly has other weights than the run began with.
 func (m *OpenModel) hasLastWeights(dir string) bool {
 	last, err := rundir.ReadWeights(dir)
 	return err == nil && last.Version != "" && last.Version == m.Policy.Version()
 }
 
-// followWeights loads the weights that are offered to the run, and records each new version, until
-// stop is called.
+// followWeights loads each checkpoint that `focus weights` offers to the run in dir, and records each new version of
+// the policy's weights, until stop is called.
 func (m *OpenModel) followWeights(ctx context.Context, dir string) (stop func() error) {
-	if m.Can.LoadWeights == nil || m.driven || m.borrowed { // then a trainer has the weights
+	if m.Can.LoadWeights == nil || m.driven || m.borrowed { // a trainer decides on the weights, or the policy cannot load any
 		return func() error { return nil }
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -67,8 +67,8 @@ func (m *OpenModel) followWeights(ctx context.Context, dir string) (stop func() 
 	}
 }
 
-// finishUpdate repeats an update during which the last process was killed. Until then, the servers may
-// be paused and fail their probe.
+// finishUpdate repeats an update of the weights during which the last process of the run in dir was killed. Until the
+// update is repeated, the servers may be paused and fail their probe. dir is empty for a new run.
 func (m *OpenModel) finishUpdate(ctx context.Context, dir string, warnings *notice.Channel) {
 	load := m.Policy.Abilities().LoadWeights
 	if dir == "" || load == nil {
