@@ -281,16 +281,16 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 	if hasTrigger(d.Context) {
 		return nil, fmt.Errorf("agent: the agent of a fold cannot compact its context, but the context manager %T does", d.Context)
 	}
-	cfg := Config{
-		Policy: a.cfg.Policy, Replies: a.cfg.Replies, Env: e, Context: d.Context, Sampling: a.cfg.Sampling, Arrays: a.cfg.Arrays,
-		MaxSteps: d.MaxSteps, MaxTokens: d.MaxTokens, GenerateTimeout: d.GenerateTimeout,
-		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens, MaxResponseTokens: a.cfg.MaxResponseTokens,
-		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: a.cfg.spent + d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
-		inPlace: d.InPlace, MaxRepeatedTokens: a.cfg.MaxRepeatedTokens,
-		UniqueCallIDs: a.cfg.UniqueCallIDs, EnvIgnoresSegments: a.cfg.EnvIgnoresSegments, Legacy: a.cfg.Legacy,
-	}
-	cfg.scoreLog = a.cfg.scoreLog
-	cfg.countScores = a.cfg.countScores
+	cfg := a.cfg.withoutTaskSettings()
+	cfg.Env = e
+	cfg.Context = d.Context
+	cfg.MaxSteps = cmp.Or(d.MaxSteps, cfg.MaxSteps)
+	cfg.MaxTokens = d.MaxTokens
+	cfg.GenerateTimeout = cmp.Or(d.GenerateTimeout, cfg.GenerateTimeout)
+	cfg.FinalInstruction = d.FinalInstruction
+	cfg.tag = cmp.Or(d.Tag, rollout.TagFold)
+	cfg.spent += d.Spent
+	cfg.inPlace = d.InPlace
 	cfg.question = &question{skipped: d.Skipped, callsAfter: d.CallsAfter}
 	if q := d.Question; q != nil {
 		cfg.question.begin = q.Begin
@@ -306,14 +306,20 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 	if d.Sampling != nil {
 		cfg.Sampling = *d.Sampling
 	}
-	if cfg.MaxSteps == 0 {
-		cfg.MaxSteps = a.cfg.MaxSteps
-	}
-	if cfg.GenerateTimeout == 0 {
-		cfg.GenerateTimeout = a.cfg.GenerateTimeout
-	}
-	if cfg.tag == "" {
-		cfg.tag = rollout.TagFold
-	}
 	return New(cfg)
+}
+
+// withoutTaskSettings returns the settings that the agent of a fold inherits. It clears those that apply only to the
+// replies to the task. Each other field, also a new limit, holds for the notes of a fold too.
+func (c Config) withoutTaskSettings() Config {
+	c.RowTools = false
+	c.Parser = nil
+	c.BranchPoints = nil
+	c.MaxReplyTokens = 0
+	c.Stop = nil
+	c.FinalAnswer = nil
+	c.MaxFoldFailures = 0
+	c.IgnoreInGiven = nil
+	c.ForceFolds = false
+	return c
 }

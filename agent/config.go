@@ -21,7 +21,8 @@ import (
 	"focus/rollout"
 )
 
-// Config has the parts and the limits of an agent.
+// Config has the parts and the limits of an agent. A field with the tag `key` is also a key in the section `agent` of
+// a job file.
 type Config struct {
 	// Policy samples the replies. Required.
 	Policy policy.Policy
@@ -50,36 +51,72 @@ type Config struct {
 	Arrays []string
 	// MaxSteps is the most turns and compactions of a rollout. The final answer
 	// is one more. Default 16.
-	MaxSteps int
+	//
+	// In a job file:
+	// MaxSteps is the maximum number of turns of one rollout. Each reply counts, and so does each fold, except masking
+	// and folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default 16, and 50
+	// with `env: terminal`.
+	MaxSteps int `key:"max_steps" negative:"refuse"`
 	// MaxTokens is the most ids of one reply. Default 512, and with segments as many as MaxSteps of
 	// them have. Where each chunk is a step, it limits the chunk; see [contexts.Segments].
-	MaxTokens int
-	// MaxReplyTokens is the most ids of a whole reply, also where MaxTokens limits only a chunk; 0 is no limit.
-	MaxReplyTokens int
+	//
+	// In a job file:
+	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward:
+	// tests`. With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk counts
+	// as a turn, the key limits the chunk.
+	MaxTokens int `key:"max_tokens" negative:"refuse"`
+	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
+	// only a chunk of it. Default: no limit.
+	MaxReplyTokens int `key:"max_reply_tokens,omitempty" negative:"refuse"`
 	// MaxRepeatedTokens cuts a reply once this many ids in a row repeat one pattern at least four times; 0 is no limit.
-	MaxRepeatedTokens int
-	// MaxRolloutTokens is the most sampled ids of a whole rollout; 0 is no limit.
-	MaxRolloutTokens int
-	// MaxResponseTokens is the most ids of one training sequence after its prompt: its replies
-	// and the observations between them. 0 is no limit.
-	MaxResponseTokens int
+	//
+	// In a job file:
+	// MaxRepeatedTokens cuts a reply that loops for this many tokens; see `focus help reference/jobs`. The reply counts as
+	// truncated. 3000 leaves real tables, grids and code alone. Default: no limit.
+	MaxRepeatedTokens int `key:"max_repeated_tokens,omitempty"`
+	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one
+	// rollout. Default: no limit.
+	MaxRolloutTokens int `key:"max_rollout_tokens" negative:"refuse"`
+	// MaxResponseTokens is the maximum number of tokens of one training sequence after its prompt:
+	// the replies and the tool results together, like `max_completion_length` of TRL. After a context
+	// compaction, a new sequence begins. Default: no limit.
+	MaxResponseTokens int `key:"max_response_tokens,omitempty" negative:"refuse"`
 	// Stop has strings that end a reply, except in its reasoning. The text of the reply ends with the string.
 	// Folds do not use them.
-	Stop []string
+	//
+	// In a job file:
+	// Stop lists strings that end a reply, such as `</search>`, except in its reasoning. Folds and judges
+	// do not use them. Default: none.
+	Stop []string `key:"stop"`
 	// FinalAnswer says whether the policy gets one more turn for its answer when
 	// no steps are left. Default: the context manager's, but false with [env.Abilities].Moves
 	// and no FinalInstruction.
-	FinalAnswer *bool
-	// FinalInstruction is the user message of that turn.
-	FinalInstruction string
-	// MaxParseFailures is how many invalid replies in a row end the rollout. 0
-	// means 3; with a negative number they never do.
-	MaxParseFailures int
+	//
+	// In a job file:
+	// FinalAnswer gives the model one more turn to answer after the last of its
+	// `agent.max_steps`. Default: the context manager decides, but `env: terminal`, or an environment whose `step` reads the
+	// replies, gets no such turn unless `agent.final_instruction` is set. Neither does a Python class with tools, if nothing
+	// in the job can read the answer.
+	FinalAnswer *bool `key:"final_answer"`
+	// FinalInstruction is the user message that asks for the final answer when no turns are left. Default: a short
+	// request to answer now.
+	FinalInstruction string `key:"final_instruction"`
+	// MaxParseFailures ends a rollout after this many replies in a row that cannot be
+	// used. Default 3. A negative number means no limit.
+	MaxParseFailures int `key:"max_parse_failures"`
 	// MaxFoldFailures is how many folds in a row with unusable notes end the rollout. Default 1. After fewer, it goes
 	// on unfolded if its context has room. Such a fold costs no step, and its turns stay as rejected ones.
-	MaxFoldFailures int
+	//
+	// In a job file:
+	// MaxFoldFailures ends a rollout after this many folds in a row whose notes cannot be used. After fewer, it goes on
+	// unfolded while its context has room. Default 1.
+	MaxFoldFailures int `key:"max_fold_failures,omitempty" negative:"refuse"`
 	// GenerateTimeout is the time limit of one generate request; 0 is no limit.
-	GenerateTimeout time.Duration
+	//
+	// In a job file:
+	// GenerateTimeout is the time limit of one reply, with all retries of its request,
+	// such as 10m. A group that reaches it is left for --resume. Default: no limit.
+	GenerateTimeout time.Duration `key:"generate_timeout"`
 	// Seed is the seed of the run. The seeds of all requests are derived from it.
 	Seed int64
 	// IgnoreInGiven matches the text in which observations may differ from those of a solved conversation.

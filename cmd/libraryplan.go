@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidwall/gjson"
 
@@ -97,30 +98,22 @@ func (j Job) check(written []byte) error {
 func agentKeys(a agent.Config) map[string]any {
 	s := a.Sampling
 	keys := map[string]any{
-		"seed":                      a.Seed,
-		"arrays":                    a.Arrays,
-		"agent.max_steps":           a.MaxSteps,
-		"agent.max_tokens":          a.MaxTokens,
-		"agent.max_reply_tokens":    a.MaxReplyTokens,
-		"agent.max_repeated_tokens": a.MaxRepeatedTokens,
-		"agent.max_rollout_tokens":  a.MaxRolloutTokens,
-		"agent.max_response_tokens": a.MaxResponseTokens,
-		"agent.stop":                a.Stop,
-		"agent.final_answer":        a.FinalAnswer,
-		"agent.final_instruction":   a.FinalInstruction,
-		"agent.max_parse_failures":  a.MaxParseFailures,
-		"agent.max_fold_failures":   a.MaxFoldFailures,
-		"sampling.top_p":            s.TopP,
-		"sampling.top_k":            s.TopK,
-		"sampling.min_p":            s.MinP,
+		"seed":           a.Seed,
+		"arrays":         a.Arrays,
+		"sampling.top_p": s.TopP,
+		"sampling.top_k": s.TopK,
+		"sampling.min_p": s.MinP,
 	}
+	maps.Copy(keys, job.AgentKeys(a))
 	maps.DeleteFunc(keys, func(_ string, v any) bool { return isZero(v) })
 	// As in agent.New, a temperature of 0 beside another parameter is greedy sampling, and not the default.
 	if s.Temperature != 0 || s.TopP != 0 || s.TopK != 0 || s.MinP != 0 {
 		keys["sampling.temperature"] = s.Temperature
 	}
-	if a.GenerateTimeout != 0 {
-		keys["agent.generate_timeout"] = a.GenerateTimeout.String()
+	for key, value := range keys {
+		if duration, ok := value.(time.Duration); ok {
+			keys[key] = duration.String()
+		}
 	}
 	return keys
 }

@@ -18,7 +18,7 @@ import (
 	"focus/search/credit"
 )
 
-// A new field of agent.Config fails here, until Job passes it on or refuses it.
+// A new field of agent.Config without the tag `key` fails here, until Job passes it on or refuses it.
 func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 	sums, err := calculator.New(calculator.Config{})
 	require.NoError(t, err)
@@ -31,7 +31,7 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 	}
 	var unset []string
 	for field, value := range reflect.ValueOf(want).Fields() {
-		if field.IsExported() && value.IsZero() {
+		if field.IsExported() && value.IsZero() && field.Tag.Get("key") == "" {
 			unset = append(unset, field.Name)
 		}
 	}

@@ -82,51 +82,8 @@ type Config struct {
 	Output Output `yaml:"output"`
 }
 
-// Agent holds the settings of agent.Config. A zero means the default of that
-// package.
-type Agent struct {
-	// MaxSteps is the maximum number of turns of one rollout. Each reply counts, and so does each fold, except masking
-	// and folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default 16, and 50
-	// with `env: terminal`.
-	MaxSteps int `yaml:"max_steps"`
-	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward:
-	// tests`. With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk counts
-	// as a turn, the key limits the chunk.
-	MaxTokens int `yaml:"max_tokens"`
-	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
-	// only a chunk of it. Default: no limit.
-	MaxReplyTokens int `yaml:"max_reply_tokens,omitempty"`
-	// MaxRepeatedTokens cuts a reply that loops for this many tokens; see `focus help reference/jobs`. The reply counts as
-	// truncated. 3000 leaves real tables, grids and code alone. Default: no limit.
-	MaxRepeatedTokens int `yaml:"max_repeated_tokens,omitempty"`
-	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one
-	// rollout. Default: no limit.
-	MaxRolloutTokens int `yaml:"max_rollout_tokens"`
-	// MaxResponseTokens is the maximum number of tokens of one training sequence after its prompt:
-	// the replies and the tool results together, like `max_completion_length` of TRL. After a context
-	// compaction, a new sequence begins. Default: no limit.
-	MaxResponseTokens int `yaml:"max_response_tokens,omitempty"`
-	// Stop lists strings that end a reply, such as `</search>`, except in its reasoning. Folds and judges
-	// do not use them. Default: none.
-	Stop []string `yaml:"stop"`
-	// FinalAnswer gives the model one more turn to answer after the last of its
-	// `agent.max_steps`. Default: the context manager decides, but `env: terminal`, or an environment whose `step` reads the
-	// replies, gets no such turn unless `agent.final_instruction` is set. Neither does a Python class with tools, if nothing
-	// in the job can read the answer.
-	FinalAnswer *bool `yaml:"final_answer"`
-	// FinalInstruction is the user message that asks for the final answer when no turns are left. Default: a short
-	// request to answer now.
-	FinalInstruction string `yaml:"final_instruction"`
-	// MaxParseFailures ends a rollout after this many replies in a row that cannot be
-	// used. Default 3. A negative number means no limit.
-	MaxParseFailures int `yaml:"max_parse_failures"`
-	// MaxFoldFailures ends a rollout after this many folds in a row whose notes cannot be used. After fewer, it goes on
-	// unfolded while its context has room. Default 1.
-	MaxFoldFailures int `yaml:"max_fold_failures,omitempty"`
-	// GenerateTimeout is the time limit of one reply, with all retries of its request,
-	// such as 10m. A group that reaches it is left for --resume. Default: no limit.
-	GenerateTimeout time.Duration `yaml:"generate_timeout"`
-}
+// The type Agent, which is the section agent of a job, is generated from the fields of agent.Config.
+//go:generate go run ./internal/genagent
 
 // Sampling sets how the model's replies are sampled. Default: temperature 1 without
 // truncation.

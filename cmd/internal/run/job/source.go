@@ -76,14 +76,11 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	points, errPoints := p.branchPoints(l.Algorithm.Strategy, manager)
 	s.agent = agent.Config{
 		Env: s.Env, Context: manager, Sampling: c.Sampling.params(), Arrays: c.arrays(), Seed: c.Seed,
-		MaxReplyTokens: c.Agent.MaxReplyTokens, MaxRepeatedTokens: c.Agent.MaxRepeatedTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,
-		MaxResponseTokens: c.Agent.MaxResponseTokens, Stop: c.Agent.Stop,
-		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
-		MaxParseFailures: c.Agent.MaxParseFailures, MaxFoldFailures: c.Agent.MaxFoldFailures, GenerateTimeout: c.Agent.GenerateTimeout,
 		BranchPoints:  points,
 		UniqueCallIDs: !old.RepeatedCallIDs, ForceFolds: l.Plan.ForcesFolds, EnvIgnoresSegments: KindOf(&r.Envs, c.Env).Needs != nil,
 		Legacy: old,
 	}
+	c.Agent.copyTo(&s.agent)
 	// In a run that began before rundir.RulesOfGames, games get a turn for a final answer too. Setting an instruction
 	// keeps that turn, so that all rollouts of the run follow one rule.
 	if old.GamesGetFinalTurn {

@@ -52,29 +52,29 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
+// intKey is a key of a job whose value is a whole number.
+type intKey struct {
+	key   string
+	value int
+}
+
 func (c Config) checkNotNegative() error {
-	var errs []error
-	for _, n := range []struct {
-		key   string
-		value int
-	}{
+	tasks := []intKey{
 		{"tasks.count", c.Tasks.Count},
 		{"tasks.offset", c.Tasks.Offset},
 		{"tasks.epochs", c.Tasks.Epochs},
 		{"tasks.max_rest", c.Tasks.MaxRest},
 		{"tasks.max_prompt_tokens", c.Tasks.MaxPromptTokens},
-		{"agent.max_steps", c.Agent.MaxSteps},
-		{"agent.max_tokens", c.Agent.MaxTokens},
-		{"agent.max_reply_tokens", c.Agent.MaxReplyTokens},
-		{"agent.max_rollout_tokens", c.Agent.MaxRolloutTokens},
-		{"agent.max_response_tokens", c.Agent.MaxResponseTokens},
-		{"agent.max_fold_failures", c.Agent.MaxFoldFailures},
+	}
+	runAndOutput := []intKey{
 		{"run.concurrency", c.Run.Concurrency},
 		{"output.batch_rows", c.Output.BatchRows},
 		{"output.batch_mib", c.Output.BatchMiB},
 		{"output.shard_mib", c.Output.ShardMiB},
 		{"output.max_mib", c.Output.MaxMiB},
-	} {
+	}
+	var errs []error
+	for _, n := range slices.Concat(tasks, c.Agent.nonNegativeKeys(), runAndOutput) {
 		if n.value < 0 {
 			errs = append(errs, fmt.Errorf("%s: %d is less than 0", n.key, n.value))
 		}
