@@ -11,24 +11,26 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps the wish of a manager to be called again before the next reply; see [contexts.Result].Again.
+// This file lets a context manager ask to be called again before the next reply; see [contexts.Result].Again.
 
-// maxChainCalls ends a manager that always wants another call. No other limit need do so, because those calls cost no step.
+// maxChainCalls is the maximum number of calls of one context manager before one reply. It stops a manager that always
+// asks for another call. Those calls cost no step, so no other limit would stop it.
 const maxChainCalls = 10_000
 
-// chain is the calls of one manager between two replies, while it wants another one. It is a part of the branch's
-// state, so a fork goes on with it. The zero value is no chain.
-type chain struct {
+// callChain is a series of calls of one context manager between two replies, in which each call has asked for the next.
+// It is a part of the branch's state, so a fork goes on with it. The zero value means that no call is pending.
+type callChain struct {
 	position, calls int
-	// paid says that one of the calls has used a step.
+	// paid says that a call of the chain has already counted as a step against MaxSteps.
 	paid bool
 }
 
-func chainOf(s *rollout.State) chain { return branchdata.Get[chain](s) }
+func chainOf(s *rollout.State) callChain { return branchdata.Get[callChain](s) }
 
-func (c chain) isOpen() bool { return c.calls > 0 }
+func (c callChain) isOpen() bool { return c.calls > 0 }
 
-// extendChain notes that m wants another call. stepsBefore were used before the call that has just ended.
+// extendChain records that a context manager has asked for another call. stepsBefore is the number of steps that folds
+// had used before the call that has just ended.
 func (st *step) extendChain(m *compactor, stepsBefore int) error {
 	s := st.state
 	c := chainOf(s)
@@ -39,11 +41,14 @@ func (st *step) extendChain(m *compactor, stepsBefore int) error {
 		return fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, endlessChainError{})
 	}
 	*s = branchdata.With(s, c)
-	st.setFoldFailures(m, 0) // a reader can keep its notes in its data, and rewrite only after the last chunk
+	// A call that asks for another counts as a success, although it rewrote nothing. A manager that reads a document in
+	// chunks can keep its notes in its data, and rewrite only after the last chunk.
+	st.setFoldFailures(m, 0)
 	return nil
 }
 
-// endlessChainError refuses a call beyond maxChainCalls. Another try would get as far.
+// endlessChainError is the error of a context manager that asks for more than maxChainCalls calls before one reply. It
+// is permanent, because a retry would end in the same way.
 type endlessChainError struct{}
 
 func (endlessChainError) Error() string {
@@ -54,28 +59,31 @@ func (endlessChainError) Cause() string { return "context_bad_result" }
 
 func (endlessChainError) Temporary() bool { return false }
 
-// foldSteps grows by one with each fold that uses a step.
+// foldSteps counts the steps that folds have used, less the free steps. Only its change matters: it grows by one with
+// each fold that uses a step.
 func foldSteps(s *rollout.State) int { return s.Compactions - s.FreeSteps }
 
-// endChain lets the next reply follow.
+// endChain records that no context manager waits for another call, so that the next reply can follow.
 func (st *step) endChain() {
 	st.again = false
 	if chainOf(st.state).isOpen() {
-		*st.state = branchdata.With(st.state, chain{})
+		*st.state = branchdata.With(st.state, callChain{})
 	}
 }
 
-// finishChain makes the calls that a manager still wants.
+// finishChain calls a context manager for as long as it asks to be called again.
 func (a *Agent) finishChain(ctx context.Context, s *rollout.State, instructions string) error {
 	for chainOf(s).isOpen() {
 		isWaiting := func(m compactor) bool { return m.position == chainOf(s).position }
 		at := slices.IndexFunc(a.manager.compactors, isWaiting)
 		if at < 0 {
-			return nil // an agent with other managers has made this state
+			// The manager that asked for the call is missing, because an agent with other managers has made this state.
+			return nil
 		}
 		st := a.newStep(s, ordinaryReply)
 		st.instructions = instructions
-		_ = st.prepare() // a compaction may remove what the template refuses
+		// An error of the chat template is ignored, because the compaction may remove the message that it refuses.
+		_ = st.prepare()
 		err := st.fold(ctx, &a.manager.compactors[at], contexts.ReasonAgain)
 		if err != nil && !errors.Is(err, contexts.ErrDeclined) && !errors.Is(err, errOnlyAsked) {
 			return err

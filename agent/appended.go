@@ -9,16 +9,19 @@ import (
 	"focus/rollout"
 )
 
-// This file finds what a context manager appends when it rewrites an open reply. That becomes a given part of the
-// reply, as what it writes does (write.go). Its other changes of the reply are only in the prompt.
+// This file finds the text that a context manager appends when it rewrites an unfinished reply. That text becomes a
+// given part of the reply, like the text that a manager writes (write.go). The manager's other changes to the reply
+// affect only the prompt.
 
-// appended has the ids that managers or a search have added behind a segment. The next segment records them.
+// appended has the ids that context managers or a search have added to a reply after its latest segment. The turn of
+// the next segment records them.
 type appended struct {
 	after *rollout.Turn
-	// cut counts the last ids of the reply whose place they take.
+	// cut is the number of ids at the end of the reply that the added ids replace.
 	cut int
 	ids []rollout.TokenID
-	// shown is what the context of this version has of the reply after a write. It is nil if nothing was written.
+	// shown is the reply as the context shows it after a manager has written to it, or nil if nothing was written. It
+	// is valid only in the context version that the field version names.
 	shown   *rollout.Message
 	version int
 }
@@ -30,7 +33,8 @@ func appendedAfter(s *rollout.State, last *rollout.Turn) appended {
 	return appended{after: last}
 }
 
-// with returns a after a further change, which removes cut ids and adds others.
+// with returns the added ids after a further change, which removes cut ids from the end of the reply and
+// appends others.
 func (a appended) with(cut int, ids []rollout.TokenID) appended {
 	own := min(cut, len(a.ids))
 	a.cut += cut - own
@@ -38,7 +42,7 @@ func (a appended) with(cut int, ids []rollout.TokenID) appended {
 	return a
 }
 
-// applyTo changes ids that end with the segment.
+// applyTo takes a sequence that ends with the latest segment, removes the replaced ids, and appends the added ones.
 func (a appended) applyTo(ids rollout.Tokens) rollout.Tokens {
 	if a.cut == 0 && len(a.ids) == 0 {
 		return ids
@@ -46,7 +50,8 @@ func (a appended) applyTo(ids rollout.Tokens) rollout.Tokens {
 	return ids.Truncate(ids.Len() - a.cut).Append(a.ids...)
 }
 
-// keepAppended notes what is appended in shown, which a manager has made of the open reply.
+// keepAppended records the ids that a context manager has appended to the unfinished reply. shown is the manager's
+// version of that reply.
 func (st *step) keepAppended(shown []rollout.TokenID) {
 	s, last := st.state, st.reply.last
 	if ids := st.appendedIn(shown); len(ids) > 0 && !st.agent.cfg.Legacy.AppendedIsNoReply {
@@ -62,7 +67,8 @@ func (st *step) appendedIn(shown []rollout.TokenID) []rollout.TokenID {
 	before, _ := a.can.Decode(old)
 	text, ends := a.can.Decode(shown)
 	from := endOfReply(text, before)
-	// A budget may cut the reasoning, and then close it. If the parser missed that, it would take the answer for reasoning.
+	// A context manager with a thinking budget may cut the reasoning, and then close it. The closing tag counts as
+	// appended, because without it the parser would take the answer for reasoning.
 	whole, _ := a.can.Decode(st.reply.soFar())
 	closing := parser.ReasoningOf(a.wholeParser()).Close
 	if at := strings.Index(text, closing); from < 0 && at >= 0 && !strings.Contains(whole, closing) {
@@ -74,14 +80,17 @@ func (st *step) appendedIn(shown []rollout.TokenID) []rollout.TokenID {
 	if n := slices.Index(ends, from); n >= 0 || a.can.Encode == nil {
 		return shown[n+1:]
 	}
-	return a.encodeAfter(text[:from], text[from:]) // an id has both old and new text
+	// One id spans the end of the reply and the appended text, so the appended text is encoded anew.
+	return a.encodeAfter(text[:from], text[from:])
 }
 
-// keptEndBytes is how much of its end a shortened reply must still have, so that the end is known.
+// keptEndBytes is how many of a reply's last bytes a context manager must keep, so that the end of the reply can be
+// found in the shortened text.
 const keptEndBytes = 32
 
-// endOfReply returns where the reply ends in a text that a manager has made of it. It returns -1 unless the text
-// has only a beginning and an end of the reply up to there: notes can quote the end too.
+// endOfReply returns the offset at which a reply ends in the text that a context manager has made of it. Up to that
+// offset, the text must consist of a beginning and an end of the reply, because notes can quote the end too. Otherwise
+// the result is -1.
 func endOfReply(text, reply string) int {
 	if strings.HasPrefix(text, reply) {
 		return len(reply)
@@ -90,7 +99,8 @@ func endOfReply(text, reply string) int {
 		return -1
 	}
 	at := strings.LastIndex(text, reply[len(reply)-keptEndBytes:])
-	// A reply that repeats itself has the same bytes earlier too. What follows them there is the model's own text.
+	// A reply that repeats itself has its last bytes at an earlier place too. The text after such a place was sampled
+	// by the model, and not appended by a manager.
 	if at < 0 || strings.Contains(reply[:len(reply)-1], text[at:]) {
 		return -1
 	}

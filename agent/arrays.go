@@ -9,7 +9,7 @@ import (
 	"focus/rollout"
 )
 
-// askForArrays adds the arrays of the job to the parameters of a request. The server need not send rows that
+// askForArrays adds the per-token arrays of the job to the parameters of a request. The server need not send rows that
 // an earlier turn already has for the beginning of the prompt. askForArrays returns that turn, or nil.
 func (x *exchange) askForArrays(sp *rollout.SamplingParams) (earlier *rollout.Turn) {
 	a := x.agent
@@ -22,7 +22,8 @@ func (x *exchange) askForArrays(sp *rollout.SamplingParams) (earlier *rollout.Tu
 	if !sp.Truncates() || sp.Temperature == 0 {
 		sp.Arrays = slices.DeleteFunc(slices.Clone(sp.Arrays), func(name string) bool { return name == rollout.ArraySamplingMask })
 	}
-	// Folds and task turns have different first messages, so the newest turn of the same kind may share most.
+	// Folds and task turns have different first messages. So the newest turn with the request's own tag may share more
+	// of the prompt than the newest turn of all.
 	for _, turns := range []iter.Seq[*rollout.Turn]{x.Before, tagged(x.Before, a.cfg.tag), a.cfg.before, tagged(a.cfg.before, a.cfg.tag)} {
 		if turns == nil {
 			continue
@@ -48,13 +49,14 @@ func tagged(turns iter.Seq[*rollout.Turn], tag rollout.Tag) iter.Seq[*rollout.Tu
 	}
 }
 
-// checkArrays returns an error unless the turn has each row that its request asked for.
+// checkArrays returns an error unless the turn has all rows of each per-token array that its request asked for.
 func checkArrays(t *rollout.Turn) error {
 	for _, name := range t.Sampling.Arrays {
 		at := t.PrefixLen
 		end := t.Context.Len()
 		if slices.ContainsFunc(t.Arrays, func(a rollout.Array) bool { return a.Name == name && a.Prompt }) {
-			// Such an array has a row for each id that the model has read, and it has not read the last sampled one.
+			// An array that covers the prompt has a row for each id that the model has read. The model has not read the
+			// last sampled id.
 			at = t.Sampling.ArraysFrom
 			end--
 		}
@@ -63,7 +65,7 @@ func checkArrays(t *rollout.Turn) error {
 				at = a.End()
 			}
 		}
-		// With a gap, a trainer would pair rows with the wrong ids.
+		// The parts of an array must leave no gap, or a trainer would pair rows with the wrong ids.
 		if at != end {
 			return &policy.Error{Kind: policy.KindBadReply, Server: t.Server, Detail: fmt.Sprintf("the rows of %s end at position %d, not at %d", name, at, end)}
 		}

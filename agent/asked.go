@@ -8,13 +8,15 @@ import (
 	"focus/rollout"
 )
 
-// This file gives a rollout what the questions of its manager have done. They leave turns, sub-agents call the tools of
-// the task, and a tool of the manager asks while its own call is open.
+// This file adds to a rollout the effects of a context manager's questions to the policy. A question leaves turns, and
+// a sub-agent can call the tools of the task. A tool of the manager can also ask questions while its own call runs.
 
-// cannotBeGiven refuses a start that no replay could rebuild, because given turns keep no questions.
+// cannotBeGiven is the reason to refuse a prefix in which a context manager asks from a tool or uses the tools of the
+// task. Given turns keep no questions, so no replay could rebuild such a prefix.
 const cannotBeGiven = "the context manager asks from a tool or with the tools of the task, and such turns cannot be given"
 
-// askedByTools returns the place for the questions that the calls of t cause, or nil if the manager has no tools.
+// askedByTools returns the record for the questions that the context manager's tools ask while they answer the calls of
+// a turn. It returns nil if the manager has no tools.
 func (st *step) askedByTools(t *rollout.Turn) *contexts.Asked {
 	if len(st.agent.manager.tools) == 0 {
 		return nil
@@ -32,14 +34,15 @@ func (st *step) newAsked() *contexts.Asked {
 	return &contexts.Asked{EnvIsClosed: st.isEnvClosed() || ended(st.state), Legacy: st.agent.cfg.Legacy.UnrecordedQuestions}
 }
 
-// turnsOfFold returns the turns that the rollout gets: those that a manager has returned, and those that it has asked
-// for, each once. Each sampled reply can have changed the reward, so none is left out.
+// turnsOfFold returns the turns of a fold that join the rollout: the turns that the context manager has returned, and
+// the turns of its other questions, each once. Each sampled reply can have changed the reward, so none is left out.
 func (st *step) turnsOfFold(asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn {
 	if asked.Legacy && !asked.HasActed || slices.Equal(asked.Turns, returned) {
 		return returned
 	}
 	recorded := slices.Clone(asked.Turns)
-	// own has the turns that Ask has not recorded, such as those of a built-in manager that this one has called.
+	// own collects the returned turns that [contexts.Compaction.Ask] has not recorded, such as the turns of a built-in
+	// manager that the user's manager has called.
 	var all, own []*rollout.Turn
 	for _, t := range returned {
 		isSame := func(other *rollout.Turn) bool { return sameRequest(t, other) }
@@ -49,21 +52,25 @@ func (st *step) turnsOfFold(asked *contexts.Asked, returned []*rollout.Turn) []*
 		case at >= 0:
 			recorded[at] = withMarksOf(recorded[at], t)
 			all = append(all, recorded[at])
-		case !inLog(st.state, isSame): // a question in the background can have ended in time for an earlier fold
+		case !inLog(st.state, isSame):
+			// A turn that is in the log already is skipped. A question in the background can have ended
+			// in time for an earlier fold.
 			own = append(own, t)
 			all = append(all, t)
 		}
 	}
 	switch {
 	case asked.HasActed:
-		return slices.Concat(own, recorded) // a replay needs the actions in order, and the last one may end the rollout
+		// The recorded turns stand last and in order: a replay repeats their actions, and the last action
+		// may end the rollout.
+		return slices.Concat(own, recorded)
 	case len(all)-len(own) < len(recorded):
 		return slices.Concat(recorded, own)
 	}
 	return all
 }
 
-// sameRequest reports whether two turns are copies of one.
+// sameRequest reports whether two turns are copies of the same request to the policy and its reply.
 func sameRequest(a, b *rollout.Turn) bool {
 	if a.Fold != nil && a.Fold == b.Fold {
 		return true
@@ -82,19 +89,21 @@ func inLog(s *rollout.State, matches func(*rollout.Turn) bool) bool {
 	return false
 }
 
-// withMarksOf returns the turn for the log if a manager has returned a copy of a recorded one.
+// withMarksOf chooses the turn for the log when a context manager has returned a copy of a recorded turn. The result
+// has the issue and the penalty that the manager has set.
 func withMarksOf(recorded, returned *rollout.Turn) *rollout.Turn {
 	if !recorded.Kind().Separate() {
 		return returned
 	}
-	// Only the record has the conversation and the action of such a turn.
+	// Only the recorded turn has the conversation and the action of a separate question, so the copy cannot replace it.
 	t := new(*recorded)
 	t.Issue = returned.Issue
 	t.Penalty = returned.Penalty
 	return t
 }
 
-// appendAsked appends the questions that tools have asked for the calls of t. They share the step of t.
+// appendAsked appends to the rollout the questions that a context manager's tools have asked while they answered the
+// calls of a turn. These questions cost no step of their own.
 func (st *step) appendAsked(asked *contexts.Asked, t *rollout.Turn) error {
 	if asked == nil || len(asked.Turns) == 0 {
 		return nil
@@ -102,7 +111,9 @@ func (st *step) appendAsked(asked *contexts.Asked, t *rollout.Turn) error {
 	s := st.state
 	turns := folds(s, asked.Turns, rollout.Span{}, false)
 	for _, own := range turns {
-		own.ContextVersion = t.ContextVersion // a rewrite by the tool comes after them
+		// The questions belong to the context of the calling turn, because a tool rewrites the context
+		// only after it has asked.
+		own.ContextVersion = t.ContextVersion
 	}
 	*s = s.WithTurn(turns...)
 	if s.ContextVersion > t.ContextVersion {
@@ -113,7 +124,7 @@ func (st *step) appendAsked(asked *contexts.Asked, t *rollout.Turn) error {
 	return st.takeSession(asked)
 }
 
-// takeSession moves the rollout to the session that the questions have left.
+// takeSession gives the rollout the environment's state and workspace as a context manager's sub-agents have left them.
 func (st *step) takeSession(asked *contexts.Asked) error {
 	if !asked.HasActed {
 		return nil
@@ -132,8 +143,10 @@ func (st *step) takeSession(asked *contexts.Asked) error {
 	return nil
 }
 
-// actedSince reports whether a question has called a tool of the task after an earlier state.
+// actedSince reports whether a context manager's sub-agent has called a tool of the task since an earlier
+// state of the rollout.
 func actedSince(s, earlier *rollout.State) bool {
-	turns, _ := s.Edge(*earlier) // s descends from it
+	// Edge cannot fail, because the state descends from the earlier one.
+	turns, _ := s.Edge(*earlier)
 	return slices.ContainsFunc(turns, func(t *rollout.Turn) bool { return t.Kind() == rollout.SubAgentAction })
 }

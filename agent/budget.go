@@ -7,7 +7,7 @@ import (
 	"focus/rollout"
 )
 
-// allowance is one limit, and how much of it is used. A limit of 0 is none.
+// allowance is one limit of a rollout, and how much of it is used. A limit of 0 means no limit.
 type allowance struct{ limit, used int }
 
 func (a allowance) left() int {
@@ -17,21 +17,25 @@ func (a allowance) left() int {
 	return a.limit - a.used
 }
 
-// budget is what a rollout has left before its next request.
+// budget has the steps and tokens that a rollout has left before its next request.
 type budget struct {
 	steps allowance
-	// tokens counts the sampled ids of the rollout, and replyTokens those of its open reply.
+	// tokens limits the sampled ids of the whole rollout. replyTokens limits the sampled ids of the current reply, over
+	// all its segments.
 	tokens, replyTokens allowance
-	// window counts the ids of the prompt, and response those that its training sequence has after its first prompt.
+	// window counts the ids of the prompt against the context length. response counts the ids that the training
+	// sequence has after its first prompt, against MaxResponseTokens.
 	window, response allowance
-	// maxTokens and finalAnswer are those of the [Config].
+	// maxTokens is the limit of one reply, and finalAnswer says that a final answer follows the last step. Both come
+	// from the [Config].
 	maxTokens   int
 	finalAnswer bool
-	// unreserved lets notes use all tokens, as they could in a run of an earlier release.
+	// unreserved lets the notes of a fold use all tokens that are left, and keeps none for the next reply. Only a
+	// resumed run of an earlier release sets it.
 	unreserved bool
 }
 
-// budgetAfter returns the budget of a rollout that has sampled so many ids.
+// budgetAfter returns the budget of a rollout that has already sampled spent ids. It counts no steps and no prompt.
 func (c *Config) budgetAfter(spent int) budget {
 	return budget{
 		steps:       allowance{limit: c.MaxSteps},
@@ -44,7 +48,8 @@ func (c *Config) budgetAfter(spent int) budget {
 	}
 }
 
-// budgetOf returns the budget of s without its next prompt. It walks the log only if it must.
+// budgetOf returns the budget that a rollout has left, without counting its next prompt. It walks the log of turns only
+// if a limit or a fold requires that.
 func (c *Config) budgetOf(s *rollout.State) budget {
 	b := c.budgetAfter(0)
 	if c.MaxRolloutTokens > 0 {
@@ -58,7 +63,8 @@ func (c *Config) budgetOf(s *rollout.State) budget {
 	return b
 }
 
-// addPrompt counts the prompt with which the agent continues the earlier turns.
+// addPrompt counts the next prompt against the context length and against MaxResponseTokens. earlier walks the turns
+// that the prompt continues.
 func (b *budget) addPrompt(a *Agent, prompt rollout.Tokens, earlier iter.Seq[*rollout.Turn]) {
 	b.window = allowance{limit: a.can.Window, used: prompt.Len()}
 	if b.response.limit == 0 {
@@ -71,15 +77,17 @@ func (b *budget) addPrompt(a *Agent, prompt rollout.Tokens, earlier iter.Seq[*ro
 	b.response.used = prompt.Len() - first.Len()
 }
 
-// sequencePrompt returns the prompt of the training sequence that ids continue. It walks back through the turns
-// with a tag that [rollout.Regions] will join with them. earlier may be nil.
+// sequencePrompt returns the first prompt of the training sequence that ids continue. It walks back through the earlier
+// turns with the tag, as long as [rollout.Regions] will put them into the same sequence. earlier may be nil.
 func sequencePrompt(ids rollout.Tokens, earlier iter.Seq[*rollout.Turn], tag rollout.Tag) rollout.Tokens {
 	if earlier == nil {
 		return ids
 	}
 	for t := range earlier {
 		if t.Tag == rollout.TagFold && (t.Unused() != "" || t.IsSideQuestion()) {
-			continue // such notes have a row of their own, and end no other
+			// Untrained notes and side questions have a training sequence of their own, and do not end
+			// the task's sequence.
+			continue
 		}
 		if t.Tag != tag || !ids.HasPrefix(t.Context) {
 			break
@@ -89,7 +97,7 @@ func sequencePrompt(ids rollout.Tokens, earlier iter.Seq[*rollout.Turn], tag rol
 	return ids
 }
 
-// replies returns how many replies the steps still allow.
+// replies returns how many more replies the limit of steps allows, including the final answer.
 func (b *budget) replies() int {
 	n := max(0, b.steps.left())
 	if b.finalAnswer {
@@ -103,11 +111,12 @@ func (b *budget) room() int {
 	return min(b.maxTokens, b.tokens.left(), b.replyTokens.left(), b.response.left())
 }
 
-// needOf returns how much of a limit a reply needs. maxTokens can be as much as that limit, so an eighth is enough.
-func (b *budget) needOf(a allowance) int { return min(b.maxTokens, a.limit/8) }
+// tokensForReply returns how many tokens of a limit should be free for one reply. That is the limit of a reply, but at most an
+// eighth of the given limit, because a reply may be allowed to use all of it.
+func (b *budget) tokensForReply(a allowance) int { return min(b.maxTokens, a.limit/8) }
 
-// isTight reports whether a limit leaves less than a reply needs.
-func (b *budget) isTight(a allowance) bool { return a.left() < b.needOf(a) }
+// isTight reports whether a limit on tokens leaves less room than one reply needs; see [budget.tokensForReply].
+func (b *budget) isTight(a allowance) bool { return a.left() < b.tokensForReply(a) }
 
 // reserve returns how many of the rollout's tokens a fold must leave for the reply after it. If few are left, the
 // notes and the reply share them.
@@ -115,5 +124,5 @@ func (b *budget) reserve() int {
 	if b.tokens.limit <= 0 || b.unreserved {
 		return 0
 	}
-	return max(1, min(b.needOf(b.tokens), b.tokens.left()/2))
+	return max(1, min(b.tokensForReply(b.tokens), b.tokens.left()/2))
 }

@@ -5,7 +5,8 @@ import (
 	"focus/rollout"
 )
 
-// numberCalls gives the calls of the next reply of s ids that s does not have yet.
+// numberCalls gives the tool calls of a new reply ids that no earlier call of the rollout has. It does nothing without
+// [Config].UniqueCallIDs.
 func (a *Agent) numberCalls(s *rollout.State, taken *Taken) {
 	if !a.cfg.UniqueCallIDs || len(taken.Message.ToolCalls) == 0 {
 		return

@@ -134,7 +134,7 @@ func (st *step) takeFailure(ctx context.Context, m *compactor, c *contexts.Compa
 	}
 	if turns := st.turnsOfFold(asked, nil); len(turns) > 0 && errors.Is(err, contexts.ErrDeclined) {
 		free := *m
-		free.price = noStep
+		free.cost = noStep
 		st.appendQuestions(&free, turns)
 		return errOnlyAsked
 	}
@@ -210,7 +210,7 @@ func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compacti
 	a, s := st.foldingAgent(), st.state
 	c := &contexts.Compaction{
 		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: branchdata.AtPosition(s, m.position), Reason: why,
-		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.needOf(st.window), MaxSequence: st.window.limit,
+		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.tokensForReply(st.window), MaxSequence: st.window.limit,
 		Asked: st.newAsked(), Instructions: st.instructions,
 	}
 	if last := lastInRow(s); last != nil && st.response.limit > 0 {
@@ -231,7 +231,7 @@ func (st *step) appendFold(m *compactor, turns []*rollout.Turn) {
 	s := st.state
 	*s = s.WithTurn(turns...)
 	s.Compactions++
-	if chainOf(s).paid || !st.costsStep(m.price, len(turns)) {
+	if chainOf(s).paid || !st.costsStep(m.cost, len(turns)) {
 		s.FreeSteps++
 	}
 }

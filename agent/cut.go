@@ -17,7 +17,7 @@ func (a *Agent) MarkCut(s *rollout.State) {
 	if last.Conversation != nil {
 		last = s.Live()
 	}
-	// The reason stays if the cut did not end the rollout. For example, a tool call was cut, and the
+	// The stop reason stays if the truncated reply did not end the rollout. For example, a tool call was cut, and the
 	// model then gave a complete answer.
 	if s.Reason() != rollout.StopAnswered || last == nil || last.Finish != rollout.FinishLength {
 		return
@@ -25,12 +25,13 @@ func (a *Agent) MarkCut(s *rollout.State) {
 	s.Stop = a.LimitOf(last)
 }
 
-// LimitOf returns the limit that has cut the reply of t.
+// LimitOf returns the limit that has truncated the reply of a turn: the token limit, or the context length.
 func (a *Agent) LimitOf(t *rollout.Turn) rollout.StopReason {
 	if t.Looped || a.reachedMaxTokens(t) {
 		return rollout.StopMaxTokens
 	}
-	// Servers report "length" for both limits. A reply that is shorter than it may be has met the end of the window.
+	// Servers report "length" both for the token limit and for the context length. A truncated reply that is shorter
+	// than its token limit has reached the context length.
 	return rollout.StopContextFull
 }
 
@@ -44,7 +45,8 @@ func (a *Agent) reachedMaxTokens(t *rollout.Turn) bool {
 	return ok && counter.SpentLimit(ids)
 }
 
-// tokenCounter is the template of a policy whose server counts other tokens than the ids of a reply.
+// tokenCounter is a chat template that can tell whether a reply has used up its token limit. A policy needs one if its
+// server counts other tokens than the ids of the reply.
 type tokenCounter interface {
 	SpentLimit(reply []rollout.TokenID) bool
 }

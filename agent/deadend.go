@@ -23,8 +23,9 @@ func withoutDeadEnds(path []Checkpoint, end *rollout.State) []Checkpoint {
 	return path
 }
 
-// mayPause reports whether an expansion may end at the branch point s. If the next prompt cannot be sent, only the
-// next step shows whether a manager makes room or the rollout ends. So the expansion plays that step too.
+// mayPause reports whether an expansion may end at a branch point: it has made its decisions, and the next prompt can
+// be sent. If that prompt cannot be sent, only the next step shows whether a manager makes room or the rollout ends. So
+// the expansion plays that step too.
 func (a *Agent) mayPause(e *Expansion, s *rollout.State, decisions int) (bool, error) {
 	if e.Decisions <= 0 || decisions < e.Decisions {
 		return false, nil

@@ -18,9 +18,9 @@ func editable(messages []rollout.Message) []rollout.Message {
 	return messages
 }
 
-// withoutEditedIDs returns a copy of messages in which each edited reply has lost its sampled ids. A renderer trusts
-// those ids, so the model would still read the reasoning that a manager has cleared. The manager has made the messages
-// from a context version of s.
+// withoutEditedIDs returns a copy of a context manager's messages in which each edited reply has lost its sampled ids.
+// A renderer trusts those ids, so the model would still read the reasoning that the manager has cleared. version is the
+// context version from which the manager has made the messages.
 func withoutEditedIDs(messages []rollout.Message, s *rollout.State, version int) []rollout.Message {
 	sampled := originals{}
 	for t := range s.History() {
@@ -28,7 +28,8 @@ func withoutEditedIDs(messages []rollout.Message, s *rollout.State, version int)
 			sampled.add(t.Reply)
 		}
 	}
-	// The log lacks some, such as what is left of a reply after a rewrite inside it.
+	// Some replies are only in the conversation and not in the log of turns, such as what is left of a reply after a
+	// rewrite inside it.
 	shown := originals{}
 	before, _ := s.Conversation(version)
 	for part := range before.Chunks() {
@@ -51,7 +52,7 @@ func withoutEditedIDs(messages []rollout.Message, s *rollout.State, version int)
 	return messages
 }
 
-// originals has replies by the number of their ids.
+// originals indexes unedited replies by the number of their sampled ids.
 type originals map[int][]*rollout.Message
 
 func (o originals) add(m *rollout.Message) {
@@ -60,7 +61,8 @@ func (o originals) add(m *rollout.Message) {
 	}
 }
 
-// compare reports whether a reply has the ids of m, and whether such a one also says the same.
+// compare reports whether an unedited reply has the same sampled ids as a message, and whether it also
+// has the same content.
 func (o originals) compare(m *rollout.Message) (known, same bool) {
 	for _, other := range o[len(m.Sampled)] {
 		if !slices.Equal(m.Sampled, other.Sampled) {

@@ -46,14 +46,16 @@ func (st *step) chooseText(taken *Taken) (err error) {
 	return err
 }
 
-// textForEnv decodes the ids that the parser has read: a prefill, all segments, and what managers have written.
+// textForEnv returns the text of a reply for an environment that asks for more than the answer. It decodes all ids that
+// the parser has read: a prefill, all segments, and what context managers have written.
 func (st *step) textForEnv(taken *Taken) (*string, error) {
 	a, s := st.agent, st.state
 	ids := joinIDs(st.reply.soFar(), taken.Turn.Sampled())
 	if a.envCan.Text == env.TextReply {
 		return new(upToStop(a.can.Text(ids), taken.Stop)), nil
 	}
-	// With the present prompt, or with the tools of a manager, the context would change the reward of the same replies.
+	// The environment gets the task's first prompt, without the tools of a context manager. With the current prompt,
+	// the same replies would get different rewards under different managers.
 	tools := a.ToolsOf(s.Task)
 	first, err := a.cfg.Policy.Prepare(s.Seed, tools[:len(tools)-len(a.manager.tools)])
 	if err != nil {
@@ -64,7 +66,8 @@ func (st *step) textForEnv(taken *Taken) (*string, error) {
 	return new(upToStop(text, taken.Stop)), nil
 }
 
-// upToStop ends a text with its stop string, as a server does. The last id can have more, such as ">." for "</sql>".
+// upToStop cuts a text after its stop string, as a server does. The last id can reach beyond the string,
+// such as ">." for "</sql>".
 func upToStop(text, stop string) string {
 	at := strings.LastIndex(text, stop)
 	if at < 0 {

@@ -99,7 +99,7 @@ func TestASessionThatIsTakenOverIsOnItsNewBranchAndUnproven(t *testing.T) {
 	require.NoError(t, a.begin(t.Context(), &Expansion{From: &checkpoint, Branch: "1"}, &s))
 	assert.Nil(t, h.From.Load())
 	assert.Equal(t, "1", s.Branch, "the seeds come from it")
-	assert.True(t, a.handover.doubts(&rollout.Transition{Failure: &rollout.Failure{}}))
+	assert.True(t, a.handover.mayHaveExpired(&rollout.Transition{Failure: &rollout.Failure{}}))
 }
 
 func TestWhichResultsMayComeFromAnExpiredSession(t *testing.T) {
@@ -190,13 +190,13 @@ func TestAProvenConversationHasNoEnd(t *testing.T) {
 }
 
 func TestAStartSharesNoWorkspaceWithTheTurnsAfterIt(t *testing.T) {
-	f := &follower{current: rollout.State{Workspace: anyStore{}}}
+	f := &prefixPlayer{current: rollout.State{Workspace: anyStore{}}}
 	require.NoError(t, f.moveStart(t.Context(), true))
 	assert.Nil(t, f.start.Workspace)
 }
 
 func TestAGivenTurnWithoutObservationsAsksForNoAnswer(t *testing.T) {
-	assert.False(t, (&follower{}).asksForAnswer(nil))
+	assert.False(t, (&prefixPlayer{}).asksForAnswer(nil))
 }
 
 func TestAForkedSessionIsKeptOnlyIfAForkWouldReplay(t *testing.T) {

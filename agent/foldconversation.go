@@ -7,10 +7,11 @@ import (
 	"focus/rollout"
 )
 
-// minQuoteBytes is the length from which a shared text is cheaper than a copy.
+// minQuoteBytes is the minimum length of a quoted message for which sharing its memory is cheaper than a copy.
 const minQuoteBytes = 64
 
-// foldConversation returns the conversation of s if a is the agent of a fold, and else nil.
+// foldConversation returns the conversation in which a fold writes its notes. It returns nil unless the agent is the
+// agent of a fold.
 func (a *Agent) foldConversation(s *rollout.State) *rollout.FoldConversation {
 	if a.cfg.tag != rollout.TagFold {
 		return nil
@@ -25,7 +26,8 @@ func (a *Agent) foldConversation(s *rollout.State) *rollout.FoldConversation {
 	return c
 }
 
-// sharingQuotes returns c without its own copy of the folded messages. c may be nil.
+// sharingQuotes returns the conversation of a fold in which each quote of a folded message shares its memory with that
+// message. For nil it returns nil.
 func sharingQuotes(c *rollout.FoldConversation, folded rollout.List[rollout.Message]) *rollout.FoldConversation {
 	if c == nil {
 		return nil
@@ -37,14 +39,16 @@ func sharingQuotes(c *rollout.FoldConversation, folded rollout.List[rollout.Mess
 	return shared
 }
 
-// splitAtQuotes returns pieces that together are the text. It finds quotes that are in the order of the messages.
+// splitAtQuotes splits a text into pieces, so that each quoted message is a piece that shares the message's memory. It
+// finds only quotes that stand in the order of the messages.
 func splitAtQuotes(text string, quoted rollout.List[rollout.Message]) (pieces []string) {
 	for _, m := range quoted.All() {
 		if len(m.Content) < minQuoteBytes {
 			continue
 		}
 		if before, after, found := strings.Cut(text, m.Content); found {
-			pieces = append(pieces, strings.Clone(before), m.Content) // a slice would keep the whole text alive
+			// The text before the quote is cloned, because a slice of it would keep the whole text in memory.
+			pieces = append(pieces, strings.Clone(before), m.Content)
 			text = after
 		}
 	}
@@ -54,8 +58,8 @@ func splitAtQuotes(text string, quoted rollout.List[rollout.Message]) (pieces []
 	return append(pieces, text)
 }
 
-// setAside gives the newest turns, those of a fold, a conversation of their own if the prompt after them continues
-// the row of the task. Otherwise they would end that row, and the next one would repeat all of it.
+// setAside turns the turns of a fold into side questions if the prompt after the fold continues the task's training
+// sequence. Otherwise these turns would end that sequence, and the next sequence would repeat all of it.
 func (st *step) setAside(turns []*rollout.Turn, prompt rollout.Tokens) {
 	if len(turns) == 0 || st.agent.cfg.Legacy.QuestionsEndRows {
 		return
@@ -76,7 +80,8 @@ func (st *step) setAside(turns []*rollout.Turn, prompt rollout.Tokens) {
 	}
 }
 
-// asideOf returns the conversation of a side question.
+// asideOf converts the conversation of a fold into the conversation of a side question, which does not end the task's
+// training sequence.
 func asideOf(c *rollout.FoldConversation, number int) *rollout.Conversation {
 	aside := &rollout.Conversation{Number: number, Aside: true, Tools: c.Tools}
 	for i, m := range c.Messages {
@@ -86,7 +91,8 @@ func asideOf(c *rollout.FoldConversation, number int) *rollout.Conversation {
 	return aside
 }
 
-// lastInRow returns the last turn that is no side question, or nil.
+// lastInRow returns the rollout's last turn, or nil. It skips side questions, which are no part of the
+// task's training sequence.
 func lastInRow(s *rollout.State) *rollout.Turn {
 	for t := range s.Backward() {
 		if !t.IsSideQuestion() {

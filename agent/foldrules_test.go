@@ -274,8 +274,8 @@ func TestEachManagerKnowsWhatItsOwnLastFoldLeft(t *testing.T) {
 	s.Rewrites = s.Rewrites.Append(rollout.Rewrite{Manager: 0, After: 10}, rollout.Rewrite{Manager: 1, After: 20})
 	st := newAgent(t, Config{Policy: scripted.New(echoing), Context: list}).newStep(&s, byBudget)
 	st.findCandidates()
-	assert.Equal(t, 10, st.candidates[0].lastLeft)
-	assert.Equal(t, 20, st.candidates[1].lastLeft)
+	assert.Equal(t, 10, st.candidates[0].tokensAfterRewrite)
+	assert.Equal(t, 20, st.candidates[1].tokensAfterRewrite)
 }
 
 func TestAManagerForOpenRepliesAlsoFoldsATightContext(t *testing.T) {

@@ -41,7 +41,8 @@ func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (*ro
 		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", x.Place, x.task.ID, x.branch, err)
 	}
 	t.Timing = rollout.Timing{Started: started, Generate: time.Since(started)}
-	// The log of replies has the times of the first answer, so a resumed run reports those and not the time to read the log.
+	// The log of replies has the time that the server first took for the reply. A resumed run reports that time, and
+	// not the time to read the log.
 	if !c.Started.IsZero() {
 		t.Timing = rollout.Timing{Started: c.Started, Generate: c.Latency}
 	}

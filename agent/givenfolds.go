@@ -12,25 +12,28 @@ import (
 	"focus/rollout"
 )
 
-// This file lets the context manager act between given turns, as it does between sampled ones. The policy writes
-// the notes: those of the solved rollout, if it had any, belong to its own triggers and its own model.
+// This file lets the context manager act between the given turns of a prefix, as it does between sampled turns. The
+// policy writes new notes. Any notes of the solved rollout came from other triggers and another model.
 
 // notesAttempts is how often the policy may try the notes of one fold among given turns.
 const notesAttempts = 3
 
-// foldError is a failure of the infrastructure in a fold. It says nothing about the solved conversation.
+// foldError is a failure of the infrastructure in a fold between given turns. It says nothing about the
+// solved conversation.
 type foldError struct{ error }
 
 func (e foldError) Unwrap() error { return e.error }
 
-// InFold tells the engine to try again, and not to start at the root.
+// InFold tells the engine that a fold has failed and not the solved conversation. The engine then tries again, and does
+// not start the rollouts without their prefix.
 func (foldError) InFold() bool { return true }
 
 // forGivenFolds returns the agent that compacts between given turns.
 func (a *Agent) forGivenFolds() *Agent {
 	out := *a
 	out.followsGiven = true
-	// A failed fold ends its rollout. The environment must not learn of that, because the session plays on.
+	// A failed fold ends its rollout, which would ask the environment for a score. The environment must not be asked,
+	// because its session goes on with the solved conversation.
 	out.envCan.Score = func(context.Context, env.Session) (*float64, error) { return new(0.0), nil }
 	out.envCan.MistakeTurn = nil
 	out.envCan.Metrics = nil
@@ -38,9 +41,9 @@ func (a *Agent) forGivenFolds() *Agent {
 	return &out
 }
 
-// compactBefore makes the compactions that are due before turn i. st is its step, and is kept up to date.
-// deadEnd says that one has failed without a fault in its notes, so that rollouts from here would fail too.
-func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int, st *step) (deadEnd bool, err error) {
+// compactBefore makes the folds that are due before turn i of a solved conversation, and updates st, the step of that
+// turn. deadEnd says that a fold has failed without a fault in its notes, so rollouts that start here would fail too.
+func (f *prefixPlayer) compactBefore(ctx context.Context, turns []writtenTurn, i int, st *step) (deadEnd bool, err error) {
 	for !f.foldsEnded {
 		s, err := f.tryCompaction(ctx, st)
 		switch {
@@ -53,7 +56,8 @@ func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int
 		case actedSince(&s, &f.current):
 			return false, &UnreproducedError{i, cannotBeGiven}
 		case s.Done():
-			// No later context is known, so the rollouts start here and fold for themselves.
+			// The fold has failed, so the context of later turns is unknown. The prefix ends here, and the rollouts
+			// fold for themselves.
 			f.foldsEnded = true
 			f.startFixed = true
 			deadEnd = s.Len() == f.current.Len() || lacksRoomToAsk(&s)
@@ -69,15 +73,17 @@ func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int
 	return deadEnd, f.relieveDue(st)
 }
 
-// lacksRoomToAsk reports whether a limit has ended a fold after a whole reply, as before a second question.
+// lacksRoomToAsk reports whether a limit has ended a fold although its last reply was complete. This happens when no
+// room is left for a second question.
 func lacksRoomToAsk(s *rollout.State) bool {
 	return s.Truncated && s.Last().Finish != rollout.FinishLength
 }
 
-// tryCompaction returns the state after the next compaction, which has ended if that fails. It returns
-// contexts.ErrDeclined if none is due.
-func (f *follower) tryCompaction(ctx context.Context, st *step) (s rollout.State, err error) {
-	// The conversation has the reply, so nobody is asked for it. But the policy would refuse a prompt that fills its window.
+// tryCompaction makes the next fold that is due between given turns, and returns the state after it. If all attempts
+// fail, that state has ended. The error is [contexts.ErrDeclined] if no fold is due.
+func (f *prefixPlayer) tryCompaction(ctx context.Context, st *step) (s rollout.State, err error) {
+	// The solved conversation has the next reply, so the policy is not asked for it. This stand-in only refuses a
+	// prompt that fills the context length, as the policy would.
 	reply := func(context.Context) error {
 		if st.window.left() < 1 {
 			return policy.ErrContextFull
@@ -86,9 +92,10 @@ func (f *follower) tryCompaction(ctx context.Context, st *step) (s rollout.State
 	}
 	for attempt := range notesAttempts {
 		s = f.current
-		s.Branch = fmt.Sprintf("%s-%d", s.Branch, attempt) // for other seeds
+		// Each attempt has another branch name, so that its requests get other seeds.
+		s.Branch = fmt.Sprintf("%s-%d", s.Branch, attempt)
 		try := *st
-		try.agent = f.folder
+		try.agent = f.foldAgent
 		try.state = &s
 		err = try.run(ctx, reply)
 		if s.Stop != rollout.StopFoldFailed && s.Stop != rollout.StopPictureToken || actedSince(&s, &f.current) {
@@ -99,9 +106,9 @@ func (f *follower) tryCompaction(ctx context.Context, st *step) (s rollout.State
 	return s, err
 }
 
-// relieveDue resets the triggers that fire, without a compaction. With a spent counter, the environment would refuse
-// the rest of the conversation.
-func (f *follower) relieveDue(st *step) error {
+// relieveDue resets each trigger that fires, without making its fold. Otherwise an environment whose counter of calls
+// is used up would refuse the rest of the solved conversation.
+func (f *prefixPlayer) relieveDue(st *step) error {
 	for _, m := range f.manager.compactors {
 		if m.relieve == nil || !st.fires(&m) {
 			continue
@@ -115,7 +122,8 @@ func (f *follower) relieveDue(st *step) error {
 	return nil
 }
 
-// asStart returns s with its replies as given turns. Of its folds, only their effects and their steps stay.
+// asStart converts a replayed state into the start of rollouts: its replies become given turns. The turns of its folds
+// are dropped, but their rewrites and the steps that they used stay.
 func asStart(s rollout.State) rollout.State {
 	s = s.AsGiven()
 	var rewrites rollout.List[rollout.Rewrite]

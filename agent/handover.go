@@ -15,14 +15,16 @@ import (
 	"focus/rollout"
 )
 
-// handover follows the session of one expansion of a job, from the expansion before it to the next. It is nil
-// outside a job, where nobody would close a session that is kept.
+// handover passes an environment's session from one expansion to the next, which saves a replay. It is nil outside a
+// job, where nobody would close a session that is kept.
 type handover struct {
 	*replay.Handover
-	// used and cost are those of [replay.Kept].
+	// used is when the session last answered, and cost is how long a replay would take to rebuild it; see
+	// [replay.Kept].
 	used time.Time
 	cost time.Duration
-	// unproven says that the session was taken over and has not answered since. idle is how long it had waited.
+	// unproven says that the session was taken over from an earlier expansion and has not answered since, so it may
+	// have expired. idle is how long it waited for this expansion.
 	unproven bool
 	idle     time.Duration
 }
@@ -34,8 +36,8 @@ const mayExpire = time.Second
 // as an ordinary result. A wrong match costs only a replay.
 var sessionGone = lazyregexp.New(`(?i)session.{0,60}(expired|timed out|not (found|initiali|seeded|exist))|(unknown|invalid|expired|no such|no active) session`)
 
-// withHandover returns the agent for an expansion that takes over a session and leaves one. Answers from the log come
-// without a session, so such an expansion does neither.
+// withHandover returns the agent for an expansion that takes over the session of the previous expansion, and leaves its
+// own to the next. If the log answers in place of the environment, there is no session, so the agent does neither.
 func (a *Agent) withHandover(h *replay.Handover) *Agent {
 	if h == nil {
 		return a
@@ -49,14 +51,16 @@ func (a *Agent) withHandover(h *replay.Handover) *Agent {
 	return &out
 }
 
-// takeOver gives s the session that was kept for its checkpoint, and reports whether there is one.
+// takeOver gives a rollout the session that the previous expansion has left at its checkpoint, and reports whether
+// there was one.
 func (a *Agent) takeOver(s *rollout.State) bool {
 	h := a.handover
 	if h == nil {
 		return false
 	}
 	kept := h.From.Load()
-	// A user's player may play from another state than it was given, or several times.
+	// The kept session must belong to this state, and is taken only once. A user's agent loop may start from another
+	// state than it was given, or start several times.
 	if kept == nil || !kept.IsAt(s) || !h.From.CompareAndSwap(kept, nil) {
 		return false
 	}
@@ -69,7 +73,8 @@ func (a *Agent) takeOver(s *rollout.State) bool {
 	return true
 }
 
-// leave returns the last checkpoint of an expansion. It keeps the session if that saves a replay.
+// leave returns the last checkpoint of an expansion. It keeps the environment's session for the next expansion if that
+// saves a replay.
 func (a *Agent) leave(ctx context.Context, s *rollout.State) rollout.State {
 	defer account.Begin(ctx, account.Environment).End()
 	h := a.handover
@@ -80,7 +85,8 @@ func (a *Agent) leave(ctx context.Context, s *rollout.State) rollout.State {
 	if a.branching() == env.ByFork {
 		forked, err := a.fork(ctx, *s, s.Branch)
 		if err != nil {
-			return a.closeUnneeded(*s) // each branch tries its own fork
+			// After a failed fork no session is kept, and each branch tries its own fork.
+			return a.closeUnneeded(*s)
 		}
 		end = forked
 	}
@@ -90,7 +96,8 @@ func (a *Agent) leave(ctx context.Context, s *rollout.State) rollout.State {
 	return end
 }
 
-// branchReplays reports whether a branch from s would replay, and so get a session that equals that of s.
+// branchReplays reports whether a branch from a state would rebuild its session by a replay. The state's own session is
+// then equal to the replayed one, and can be handed over in its place.
 func (a *Agent) branchReplays(s *rollout.State) bool {
 	if _, logsForItsBranch := s.Workspace.(outside.Workspace); logsForItsBranch {
 		return false
@@ -98,18 +105,19 @@ func (a *Agent) branchReplays(s *rollout.State) bool {
 	if a.branching() == env.ByFork {
 		return a.replaysAtFirstUse()
 	}
-	// A replay of a changed session fails. If it went on instead, the rows would depend on which sessions are evicted.
+	// A session that a context manager has changed is not handed over, because its replay fails. Otherwise the rollout
+	// would go on or fail, depending on which sessions are evicted.
 	return a.branching() == env.ByReplay && !sessionChanged(s)
 }
 
-// replaysAtFirstUse reports whether a fork has only a history. It then gets its session with its first action, and
-// idle sessions can still be in its way.
+// replaysAtFirstUse reports whether a fork of the environment copies only the history of actions, and replays it at its
+// first action. Such a fork can have to wait while idle sessions take up the environment's capacity.
 func (a *Agent) replaysAtFirstUse() bool {
 	return a.envCan.ForkReplays != nil && a.envCan.ForkReplays()
 }
 
-// checkStep takes the result of the step from s to next. It returns [replay.ErrLost] if the idle time of the session
-// may have caused that result, which must then become neither an observation nor a reward.
+// checkStep checks the result of a step in a session that was taken over. It returns [replay.ErrLost] if the session
+// may have expired while it was idle. The result of such a step must become neither an observation nor a reward.
 func (a *Agent) checkStep(s, next *rollout.State, err error) error {
 	h := a.handover
 	if h == nil {
@@ -130,22 +138,22 @@ func (a *Agent) checkStep(s, next *rollout.State, err error) error {
 		if callsOf(t.Transition) == 0 {
 			continue
 		}
-		if h.doubts(t.Transition) {
-			return lostAt(t.Transition)
+		if h.mayHaveExpired(t.Transition) {
+			return lostSessionError(t.Transition)
 		}
 		h.opened(0)
 		h.unproven = false
 		h.used = time.Now()
 		h.cost += t.Timing.Apply
 	}
-	if next.Settled != nil && h.doubts(next.Settled) {
-		return lostAt(next.Settled)
+	if next.Settled != nil && h.mayHaveExpired(next.Settled) {
+		return lostSessionError(next.Settled)
 	}
 	return err
 }
 
-// lostAt returns [replay.ErrLost] with the answer that is discarded.
-func lostAt(tr *rollout.Transition) error {
+// lostSessionError returns [replay.ErrLost], with the discarded answer of the environment in its text.
+func lostSessionError(tr *rollout.Transition) error {
 	answer := textOf(tr)
 	if tr.Failure != nil {
 		answer = tr.Failure.Error()
@@ -153,16 +161,18 @@ func lostAt(tr *rollout.Transition) error {
 	return fmt.Errorf("%w: it answered %.500q", replay.ErrLost, answer)
 }
 
-// doubts reports whether an answer may be that of an expired session.
-func (h *handover) doubts(tr *rollout.Transition) bool {
+// mayHaveExpired reports whether an answer of the environment may come from a session that expired while it was idle.
+func (h *handover) mayHaveExpired(tr *rollout.Transition) bool {
 	switch {
 	case !h.unproven:
 		return false
 	case tr.Broke, tr.Stop == rollout.StopTimeLimit, tr.Done && tr.Failure != nil:
-		// This decides the reward, and happens at most once in a rollout.
+		// A crash, a time limit or a fatal error decides the reward. It happens at most once in a rollout, so a replay
+		// to confirm it is cheap.
 		return true
 	case tr.Failure != nil && h.idle >= mayExpire:
-		// Without the idle time, each wrong argument of the model would cost a replay.
+		// An error of a tool is suspect only after an idle time. Otherwise each wrong argument of the
+		// model would cost a replay.
 		return true
 	}
 	const longestError = 500
@@ -187,14 +197,15 @@ func callsOf(tr *rollout.Transition) int {
 	return 1
 }
 
-// opened notes that the expansion has a session, and how long its reset took if it had one.
+// opened tells the job that the expansion has got its session. reset is how long the environment's reset
+// took, or 0 without one.
 func (h *handover) opened(reset time.Duration) {
 	if h != nil {
 		h.Opened(reset)
 	}
 }
 
-// rebuilt notes that a new session has reached the start of the expansion.
+// rebuilt records that a replay has brought a new session to the start of the expansion, and how long that took.
 func (h *handover) rebuilt() {
 	if h != nil {
 		h.cost = time.Since(h.used)

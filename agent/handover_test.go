@@ -40,9 +40,9 @@ func TestASessionIsKeptOnlyInAHandoverAndServesOnlyItsCheckpoint(t *testing.T) {
 
 func TestAnEndByAnErrorIsDoubtedAtOnce(t *testing.T) {
 	h := &handover{unproven: true}
-	require.True(t, h.doubts(&rollout.Transition{Broke: true}))
-	require.True(t, h.doubts(&rollout.Transition{Done: true, Failure: &rollout.Failure{}}))
-	require.False(t, h.doubts(&rollout.Transition{Done: true}))
+	require.True(t, h.mayHaveExpired(&rollout.Transition{Broke: true}))
+	require.True(t, h.mayHaveExpired(&rollout.Transition{Done: true, Failure: &rollout.Failure{}}))
+	require.False(t, h.mayHaveExpired(&rollout.Transition{Done: true}))
 
 	a := &Agent{handover: h}
 	scored := rollout.State{Settled: &rollout.Transition{Broke: true, Outcome: new(0.0)}}

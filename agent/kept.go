@@ -7,8 +7,8 @@ import (
 	"focus/rollout"
 )
 
-// noteKept tells the last rewrite what it has kept of the old conversation. That costs another rendering, so it is
-// done only if the rewrite has freed nothing, and its trigger must know how long to wait.
+// noteKept records in the last rewrite how much of the old conversation it has kept. That costs another rendering. So
+// it is done only if the rewrite has freed nothing, and its trigger must know how long to wait.
 func (st *step) noteKept(old rollout.List[rollout.Message]) {
 	s := st.state
 	last := s.Rewrites.Len() - 1
@@ -20,7 +20,8 @@ func (st *step) noteKept(old rollout.List[rollout.Message]) {
 	s.Rewrites = s.Rewrites.Truncate(last).Append(r)
 }
 
-// measureKept returns Kept and Lasting of a [rollout.Rewrite] that has left so many tokens.
+// measureKept returns how many old messages a rewrite has kept, and how many tokens the new context has without them;
+// see [rollout.Rewrite].Kept. tokens is the length of the whole new context.
 func (st *step) measureKept(old rollout.List[rollout.Message], tokens int) (kept, lasting int) {
 	s := st.state
 	messages := s.Messages.AppendTo(nil)
@@ -35,7 +36,8 @@ func (st *step) measureKept(old rollout.List[rollout.Message], tokens int) (kept
 	}
 	rest, err := st.agent.cfg.Policy.Prepare(slices.Delete(messages, from, to), st.agent.ToolsOf(s.Task))
 	if err != nil {
-		return 0, tokens // the template refuses the rest alone, so all counts as lasting
+		// The template refuses the context without the kept messages, so all its tokens count as lasting.
+		return 0, tokens
 	}
 	return kept, rest.Tokens.Len()
 }

@@ -11,8 +11,8 @@ import (
 	"focus/rollout"
 )
 
-// WithLog returns the agent for one expansion, whose [Expansion].Log answers in place of the environment where it
-// can. [Agent.Play] does this itself. A player needs it only if it calls [Agent.Start] or [Agent.Branch].
+// WithLog returns the agent for one expansion. [Expansion].Log then answers in place of the environment where it can.
+// [Agent.Play] does this itself. Your own agent loop needs it only if it calls [Agent.Start] or [Agent.Branch].
 func (a *Agent) WithLog(log *replies.Answers) *Agent {
 	if log == nil {
 		return a
@@ -27,7 +27,8 @@ func (a *Agent) WithLog(log *replies.Answers) *Agent {
 	return &out
 }
 
-// Log returns that of [Agent.WithLog], or nil. A context manager in Python keeps its decisions there.
+// Log returns the log that [Agent.WithLog] gave to the agent, or nil. A context manager in Python keeps
+// its decisions there.
 func (a *Agent) Log() *replies.Answers { return a.log }
 
 // WithReplies returns an agent that uses r instead of [Config].Replies, unless r is nil. [Agent.Play] does this
@@ -50,7 +51,8 @@ type knownEnv struct {
 
 func (e knownEnv) Abilities() env.Abilities { return *e.can }
 
-// reset starts a session. If its files lie outside the process, it opens them with the log.
+// reset starts a session of the environment for a task. A workspace that lies outside the process is opened with the
+// expansion's log.
 func (a *Agent) reset(ctx context.Context, task rollout.Task) (env.Start, error) {
 	defer account.Begin(ctx, account.Environment).End()
 	began := time.Now()
@@ -59,14 +61,16 @@ func (a *Agent) reset(ctx context.Context, task rollout.Task) (env.Start, error)
 		return start, err
 	}
 	if err := outside.Open(ctx, start.Session.Workspace, a.log); err != nil {
-		_ = start.Session.Close() // the first error says more
+		// The error of opening the workspace says more than an error of closing it.
+		_ = start.Session.Close()
 		return env.Start{}, err
 	}
 	a.handover.opened(time.Since(began))
 	return start, nil
 }
 
-// forkValue returns a state on another branch, for an environment whose states are values.
+// forkValue copies a rollout's state to a new branch. It serves an environment whose states are immutable values, so
+// the environment itself is not asked.
 func (a *Agent) forkValue(ctx context.Context, s rollout.State, branch string) (rollout.State, error) {
 	defer account.Begin(ctx, account.Replay).End()
 	forked, err := s.Fork(branch)

@@ -7,8 +7,9 @@ import (
 	"focus/rollout"
 )
 
-// cutAtLoop ends a reply at the id that completes its first loop, and reports whether it has one. It also cuts a
-// reply that has left its loop later, because another server would have been stopped before that.
+// cutAtLoop truncates a reply that repeats itself for MaxRepeatedTokens ids, and reports whether it did. The cut is at
+// the id that completes the first loop. A reply that leaves its loop later is cut too, because a server that detects
+// loops would have stopped there.
 func (x *exchange) cutAtLoop(c *rollout.Completion) bool {
 	size := x.agent.cfg.MaxRepeatedTokens
 	if size == 0 {

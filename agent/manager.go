@@ -10,16 +10,18 @@ import (
 	"focus/rollout"
 )
 
-// abilities has what a context manager can do besides the methods of [contexts.Manager]. A function is nil if it cannot.
+// abilities has the optional methods of a context manager, beyond [contexts.Manager]. A function is nil
+// if the manager lacks it.
 type abilities struct {
 	defaults    contexts.Defaults
 	tools       []rollout.ToolSchema
 	checkPolicy func(policy.Policy) error
 	initialize  func(context.Context, rollout.State, contexts.Agent) (rollout.State, error)
 	compactors  []compactor
-	// plans says that one of the compactors is a planner.
+	// plans says that at least one context manager plans its folds ahead, so that its notes can be
+	// written in the background.
 	plans bool
-	// faults are the reasons why no agent can use it.
+	// faults are the reasons why no agent can use the context manager.
 	faults []error
 }
 
@@ -34,7 +36,8 @@ type compactor struct {
 	planner              planner
 }
 
-// abilitiesOf asks a manager for its optional interfaces, so that the loop need not.
+// abilitiesOf asks a context manager once for all its optional interfaces, so that the agent's loop needs
+// no type assertions.
 func abilitiesOf(manager contexts.Manager) *abilities {
 	can := &abilities{defaults: contexts.AppendOnly{}.Defaults()}
 	if m, ok := manager.(contexts.Defaulter); ok {
@@ -81,9 +84,9 @@ func newCompactor(manager contexts.Compactor, member contexts.Member, position i
 	c.noMessages = schedule.NoMessages
 	switch {
 	case member.NoStep:
-		c.price = noStep
+		c.cost = noStep
 	case schedule.StepOnlyIfAsked:
-		c.price = stepIfAsked
+		c.cost = stepIfAsked
 	}
 	if m, ok := manager.(contexts.Reliever); ok {
 		c.relieve = m.Relieve
@@ -93,13 +96,15 @@ func newCompactor(manager contexts.Compactor, member contexts.Member, position i
 	}
 	if m, ok := manager.(interface{ MaxNotesTokens(contexts.Agent) int }); ok {
 		c.maxNotes = m.MaxNotesTokens
-		c.planner, _ = manager.(planner) // the tokens of a plan must be known, to reserve them
+		// A manager can plan ahead only if the limit of its notes is known, because these tokens must be reserved.
+		c.planner, _ = manager.(planner)
 	}
 	return c
 }
 
-// hasTrigger reports whether a manager of m compacts and says that it has a trigger, or does not embed [contexts.Base].
-// One that only has its own ShouldCompact decides alone, so a full context does not call its Compact.
+// hasTrigger reports whether a context manager, or a member of its list, compacts and has a trigger. A manager that
+// does not embed [contexts.Base] counts as having one. A manager with only its own ShouldCompact decides alone, so a
+// full context does not call its Compact.
 func hasTrigger(m contexts.Manager) bool {
 	return slices.ContainsFunc(contexts.Members(m), func(each contexts.Member) bool {
 		_, compacts := each.Manager.(contexts.Compactor)

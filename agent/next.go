@@ -5,72 +5,78 @@ import (
 	"focus/rollout"
 )
 
-// This file decides what comes next in a rollout. It does no I/O, and reads only a situation. step.go does the rest.
+// This file decides what comes next in a rollout: a reply, a fold or the end. It does no I/O, and reads only a
+// [situation]. step.go carries the decision out.
 
-// demand is the reply that the caller of a step wants.
-type demand int
+// replyKind is the kind of reply that the caller of a step wants: an ordinary one, the final answer, or whichever the
+// budget allows.
+type replyKind int
 
 const (
-	// byBudget is an ordinary reply while steps are left, and then the final answer.
-	byBudget demand = iota
+	// byBudget asks for an ordinary reply while steps are left, and then for the final answer.
+	byBudget replyKind = iota
 	ordinaryReply
 	finalAnswer
 )
 
-// situation is all that [next] knows.
+// situation has all facts about a rollout from which [next] decides whether to sample, to fold or to end.
 type situation struct {
 	budget
-	demand demand
+	wanted replyKind
 	// begun says that the rollout has a turn, so that there is more to fold than the task.
 	begun bool
-	// open says that the agent holds segments of a reply. exact says that the prompt ends inside a reply, which is
-	// also so after a chunk that the environment has got.
+	// open says that a reply is unfinished, and that the agent holds its segments back from the environment. exact says
+	// that the prompt ends inside a reply. That is also true after a chunk that the environment has got.
 	open, exact bool
 	// folded says that a manager has rewritten the context since the last turn of the task.
 	folded bool
-	// again says that the first candidate has asked for another call.
+	// again says that the first context manager among the candidates has asked to be called again.
 	again bool
 	// refused says that the policy has found the prompt too long.
 	refused bool
 	// answerIgnored says that the environment does not score the final answer.
 	answerIgnored bool
-	// noFreeFold says that even a full context gets no fold without a step, as in a run of an earlier release.
+	// noFreeFold says that a fold always uses a step, even when a full context forces it before the last step. Only a
+	// resumed run of an earlier release sets it.
 	noFreeFold bool
 	// candidates are the managers that may still act before this request, in order.
 	candidates []candidate
 }
 
-// price says when a fold uses a step.
-type price int
+// foldCost says whether a fold counts as a step against MaxSteps.
+type foldCost int
 
 const (
-	oneStep price = iota
+	oneStep foldCost = iota
 	noStep
-	// stepIfAsked is a step only if the fold has asked the policy, and the rollout can spare one.
+	// stepIfAsked means that a fold uses a step only if it has asked the policy, and the rollout can spare one.
 	stepIfAsked
 )
 
-// foldRules say when a manager folds.
+// foldRules say when a context manager may fold, and whether its fold uses a step.
 type foldRules struct {
-	price price
-	// inReply lets it act between two segments.
+	cost foldCost
+	// inReply lets the context manager fold between two segments of a reply.
 	inReply bool
-	// whenTight and whenFull let it act without its trigger: if the prompt leaves little room, and if it leaves none.
+	// whenTight lets the context manager fold without its trigger if the prompt leaves little room for a reply.
+	// whenFull lets it do so if the prompt leaves no room.
 	whenTight, whenFull bool
 }
 
-// candidate is a manager before one request.
+// candidate is a context manager that may still fold before the next request.
 type candidate struct {
 	foldRules
-	// notes is the limit of its notes. It is 0 if it writes none, or if nobody knows their length.
+	// notes is the token limit of the manager's notes. It is 0 if the manager writes none, or if their
+	// limit is unknown.
 	notes int
-	// lastLeft is the length of the prompt after its last rewrite, or 0.
-	lastLeft int
-	// passed says that its trigger has not fired, or that it has declined. passedFull is the same for a full context.
+	// tokensAfterRewrite is the length of the prompt after the manager's last rewrite, or 0 if it has made none.
+	tokensAfterRewrite int
+	// passed says that the manager was offered a fold before this request and made none: its trigger did not fire, or
+	// it declined. passedFull says that it has also declined to fold a full context.
 	passed, passedFull bool
 }
 
-// action is what a step does.
+// action is what a step does next: sample, continue a reply, ask for the final answer, fold, or end the rollout.
 type action int
 
 const (
@@ -81,25 +87,27 @@ const (
 	end
 )
 
-// decision is the result of [next].
+// decision is the next action of a step, as [next] has chosen it, with the details of a fold or an end.
 type decision struct {
 	action action
-	// candidate is offered the fold. For [contexts.ReasonThreshold], its trigger must fire first.
+	// candidate is the index of the context manager that is offered the fold. For [contexts.ReasonThreshold], its
+	// trigger must fire first.
 	candidate int
 	reason    contexts.Reason
-	// full says that the rollout ends unless a manager makes room.
+	// full says that the context is full, so the rollout ends unless a manager makes room.
 	full bool
-	// stop is the reason of the end.
+	// stop is the stop reason if the decision ends the rollout.
 	stop rollout.StopReason
 }
 
-// next returns what the agent does now. The package comment has it as a table.
+// next decides whether the agent samples, folds or ends the rollout. The package comment has the rules as a table.
 func next(at *situation) decision {
 	if why := at.exhausted(); why != "" {
 		return decision{action: end, stop: why}
 	}
 	if at.again {
-		// No rule of a single fold applies, because a reply now would see only a part of what the manager reads.
+		// A manager that has asked for another call gets it, whatever the other rules for folds say. A reply in between
+		// would see only a part of what the manager reads.
 		return decision{action: fold, reason: contexts.ReasonAgain}
 	}
 	for i := range at.candidates {
@@ -118,17 +126,19 @@ func next(at *situation) decision {
 	return decision{action: sample}
 }
 
-// pass notes that the fold which next has offered has not taken place.
+// pass records that a context manager has not made the fold that it was offered, so that [next] does not
+// offer it again.
 func (at *situation) pass(d decision) {
 	c := &at.candidates[d.candidate]
 	c.passedFull = c.passedFull || d.full
 	c.passed = true
 }
 
-// exhausted returns the limit that allows no further reply, or "". It needs no prompt.
+// exhausted returns the limit of steps or tokens that allows no further reply, or "". It can be called before the
+// prompt is rendered.
 func (at *situation) exhausted() rollout.StopReason {
 	switch {
-	case at.demand == byBudget && at.replies() < 1:
+	case at.wanted == byBudget && at.replies() < 1:
 		return rollout.StopMaxSteps
 	case at.tokens.left() < 1:
 		return rollout.StopMaxTokens
@@ -138,12 +148,12 @@ func (at *situation) exhausted() rollout.StopReason {
 
 // wantsAnswer reports whether the next reply is the final answer.
 func (at *situation) wantsAnswer() bool {
-	return at.demand == finalAnswer || at.demand == byBudget && at.finalAnswer && at.steps.left() < 1
+	return at.wanted == finalAnswer || at.wanted == byBudget && at.finalAnswer && at.steps.left() < 1
 }
 
-// dueReason returns why c is offered a fold before the prompt is sent, or "".
+// dueReason returns why a context manager is offered a fold before the prompt is sent, or "" if it is offered none.
 func (at *situation) dueReason(c *candidate) contexts.Reason {
-	isAffordable := c.price != oneStep || at.canSpareStep()
+	isAffordable := c.cost != oneStep || at.canSpareStep()
 	switch {
 	case c.passed || !at.leavesReply(c):
 		return ""
@@ -152,15 +162,18 @@ func (at *situation) dueReason(c *candidate) contexts.Reason {
 	case at.open || at.notesMustWait(c):
 		return ""
 	case c.whenTight && at.isTightFor(c):
-		// An environment would take a cut reply for the answer, so waiting until no token is free is too late.
+		// The fold comes before the context is quite full. Otherwise the next reply could be truncated, and an
+		// environment would take it for the answer.
 		return contexts.ReasonOverflow
-	case !isAffordable, at.wantsAnswer() && c.price == oneStep:
-		return "" // no step is left for it
+	case !isAffordable, at.wantsAnswer() && c.cost == oneStep:
+		// No step is left for the fold.
+		return ""
 	}
 	return contexts.ReasonThreshold
 }
 
-// whenFull decides about a prompt that leaves no room at all.
+// whenFull decides what happens when the prompt leaves no room for a reply: a context manager folds, or
+// the rollout ends.
 func (at *situation) whenFull() decision {
 	for i := range at.candidates {
 		c := &at.candidates[i]
@@ -171,24 +184,25 @@ func (at *situation) whenFull() decision {
 	}
 	switch {
 	case at.response.left() < 1:
-		return decision{action: end, stop: rollout.StopMaxTokens} // a larger window would not help
+		// MaxResponseTokens is used up, so a longer context would not help.
+		return decision{action: end, stop: rollout.StopMaxTokens}
 	case at.folded && !at.open:
 		return decision{action: end, stop: rollout.StopFoldStuck}
 	}
 	return decision{action: end, stop: rollout.StopContextFull}
 }
 
-// leavesReply reports whether a reply can follow a fold of c. Notes that no prompt ever has would be trained with a
-// reward on which they had no effect.
+// leavesReply reports whether the budget allows a reply after a context manager's fold. Notes that no prompt ever has
+// would be trained with a reward on which they had no effect.
 func (at *situation) leavesReply(c *candidate) bool {
 	hasTokens := c.notes == 0 || at.tokens.left() > at.reserve()
-	takesLastStep := at.noFreeFold && c.price == oneStep && !at.canSpareStep()
+	takesLastStep := at.noFreeFold && c.cost == oneStep && !at.canSpareStep()
 	return hasTokens && !takesLastStep
 }
 
-// canSpareStep reports whether a reply that the environment can score follows if a fold takes a step. Otherwise a
-// teacher, which switches the final answer on, would cost the model its last tool call. An open reply needs its own
-// step: it was not asked for as the final answer.
+// canSpareStep reports whether a fold can use a step and still leave a reply that the environment scores. An ignored
+// final answer is no such reply: a job with a teacher switches the final answer on, and that must not cost the model
+// its last tool call. An unfinished reply needs its own step, because it was not asked for as the final answer.
 func (at *situation) canSpareStep() bool {
 	if at.answerIgnored && at.steps.left() == 1 {
 		return false
@@ -196,10 +210,11 @@ func (at *situation) canSpareStep() bool {
 	return at.steps.left() > 1 || at.finalAnswer && !at.open
 }
 
-// costsStep reports whether a fold with so many turns uses a step.
-func (at *situation) costsStep(p price, turns int) bool {
+// costsStep reports whether a fold uses a step. turns is the number of replies that the fold has sampled.
+func (at *situation) costsStep(p foldCost, turns int) bool {
 	if p == oneStep {
-		// Only a full context, or a call of Compact, leads to a fold before the last step that can score.
+		// A fold before the last step that can earn a reward is free. Only a full context, or a call of Compact, leads
+		// to such a fold.
 		isBeforeLastStep := at.steps.left() == 1 && !at.canSpareStep()
 		return at.noFreeFold || !isBeforeLastStep
 	}
@@ -210,19 +225,22 @@ func (at *situation) costsStep(p price, turns int) bool {
 // answer, because without that turn it would never have been asked.
 func (at *situation) isEnvClosed() bool { return at.answerIgnored && at.wantsAnswer() }
 
-// notesMustWait reports whether the notes of c could be cut for the sake of the reply after them. Their limit can be
-// far above their length, and above the whole budget. So the first half of the budget always allows a fold.
+// notesMustWait reports whether a fold must wait because its notes could be truncated to leave tokens for the next
+// reply. The limit of notes can be far above their real length, and above the rollout's whole budget. So a fold is
+// always allowed in the first half of the budget.
 func (at *situation) notesMustWait(c *candidate) bool {
 	left := at.tokens.left()
 	return left <= at.tokens.limit/2 && left-max(1, at.reserve()) < c.notes
 }
 
-// isTightFor reports whether a limit might cut the next reply, and c might prevent that.
+// isTightFor reports whether a limit might truncate the next reply, and a fold of this context manager
+// might prevent that.
 func (at *situation) isTightFor(c *candidate) bool {
 	if at.exact || !at.begun {
 		return false
 	}
-	// If the task alone nearly fills the window, no fold changes that. Half of the room that the last one left is used first.
-	hasGrown := at.window.used > (c.lastLeft+at.window.limit)/2
+	// If the task alone nearly fills the context length, no fold changes that. So the rollout must use half of the room
+	// that the last fold left, before the next fold is due.
+	hasGrown := at.window.used > (c.tokensAfterRewrite+at.window.limit)/2
 	return at.isTight(at.response) || at.isTight(at.window) && hasGrown
 }

@@ -19,8 +19,8 @@ type simulation struct {
 	managers []candidate
 }
 
-func (s *simulation) add(p price, inReply bool, notes int) {
-	s.managers = append(s.managers, candidate{foldRules: foldRules{price: p, inReply: inReply, whenTight: true, whenFull: true}, notes: notes})
+func (s *simulation) add(p foldCost, inReply bool, notes int) {
+	s.managers = append(s.managers, candidate{foldRules: foldRules{cost: p, inReply: inReply, whenTight: true, whenFull: true}, notes: notes})
 }
 
 func (s *simulation) start(c Config, window, prompt int) {
@@ -59,10 +59,10 @@ func (s *simulation) reply(tokens, observation int) {
 
 func (s *simulation) fold(d decision, notes, prompt int) {
 	m := &s.managers[s.position(d)]
-	if s.costsStep(m.price, notes) {
+	if s.costsStep(m.cost, notes) {
 		s.steps.used++
 	}
-	m.lastLeft = prompt
+	m.tokensAfterRewrite = prompt
 	s.tokens.used += notes
 	s.window.used, s.response.used = prompt, 0
 	s.askFrom(s.position(d) + 1)
@@ -82,7 +82,7 @@ func (s *simulation) play(t *testing.T, words []string) {
 	}
 	switch words[0] {
 	case "manager":
-		s.add(price(n["free"])*noStep+price(n["pays-if-asked"])*stepIfAsked, n["in-reply"] > 0, n["notes"])
+		s.add(foldCost(n["free"])*noStep+foldCost(n["pays-if-asked"])*stepIfAsked, n["in-reply"] > 0, n["notes"])
 	case "start":
 		s.start(Config{MaxSteps: n["steps"], FinalAnswer: new(n["final"] > 0), MaxRolloutTokens: n["rollout"], MaxResponseTokens: n["response"]}, n["window"], n["prompt"])
 		s.answerIgnored = n["ignored"] > 0
@@ -149,7 +149,7 @@ func simulate(t *rapid.T) {
 	maybe := func(name string, to int) int { return draw("has "+name, 0, 1) * draw(name, 1, to) }
 	var s simulation
 	for range draw("managers", 0, 3) {
-		s.add(price(draw("price", 0, 2)), draw("in reply", 0, 1) > 0, maybe("notes", 200))
+		s.add(foldCost(draw("price", 0, 2)), draw("in reply", 0, 1) > 0, maybe("notes", 200))
 	}
 	c := Config{MaxSteps: draw("steps", 1, 6), FinalAnswer: new(draw("final", 0, 1) > 0), MaxRolloutTokens: maybe("rollout", 400), MaxResponseTokens: maybe("response", 400)}
 	window := draw("window", 50, 900)

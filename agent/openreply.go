@@ -5,33 +5,38 @@ import (
 	"focus/rollout"
 )
 
-// openReply is what there is of a reply before a request. Its sampled parts are earlier segments. Its given parts are a
-// prefill and what managers have appended. The parser and the searches for stop strings and loops read all of them,
-// together with the new ids. Only the sampled parts are trained.
+// openReply is the part of a reply that exists before the next request. Its sampled parts are earlier segments. Its
+// given parts are a prefill and what managers have appended. The parser and the searches for stop strings and loops
+// read all parts, together with the new ids. Only the sampled parts are trained.
 type openReply struct {
-	// ids has the first prompt of the reply, and then the whole reply so far, which begins at start.
+	// ids has the prompt with which the reply began, followed by the whole reply so far. start is the
+	// position of the reply in it.
 	ids   rollout.Tokens
 	start int
-	// prefill counts the given ids at its beginning, and sampled those of the policy.
+	// prefill counts the given ids at the beginning of the reply. sampled counts the ids that the policy
+	// has sampled in it.
 	prefill, sampled int
-	// unrecorded counts the given ids at its end. The message of the next segment begins with them.
+	// unrecorded counts the given ids at the end of the reply, which no turn has yet. The message of the next segment
+	// begins with them.
 	unrecorded int
-	// last is the latest segment that the agent holds, or nil.
+	// last is the latest segment that the agent holds back from the environment, or nil.
 	last *rollout.Turn
-	// shown is nil unless the context was rewritten or written to inside the reply. It is then what the prompt has of it.
+	// shown is the reply as the prompt shows it, after a context manager has rewritten it or written to
+	// it. Otherwise it is nil.
 	shown *rollout.Message
-	// delivered says that the environment has got all that was sampled, as chunks.
+	// delivered says that the environment has already got each sampled part of the reply, as a chunk.
 	delivered bool
-	// shortened says that a manager has taken back the end of what the turns have recorded.
+	// shortened says that a context manager has removed ids from the end of the reply that earlier turns have recorded.
 	shortened bool
 }
 
-// newReply returns the reply that begins with a prompt.
+// newReply returns a reply of which nothing is sampled yet. It has only the prompt's prefill, if there is one.
 func newReply(p *policy.Prompt) openReply {
 	return openReply{ids: p.Tokens, start: p.Tokens.Len() - p.Prefill, prefill: p.Prefill, unrecorded: p.Prefill}
 }
 
-// replyIn returns the reply in a prompt that the context manager has made of s. It may continue chunks.
+// replyIn returns the beginning of the next reply in a prompt that the context manager has rendered. That is a prefill,
+// or the chunks that the environment has already got.
 func replyIn(p *policy.Prompt, s *rollout.State) openReply {
 	if !p.Exact || p.Prefill > 0 {
 		return newReply(p)
@@ -46,7 +51,8 @@ func replyUpTo(last *rollout.Turn) openReply {
 	return openReply{ids: whole.Context, start: start, prefill: whole.PrefixLen - last.Begun - start, last: last}
 }
 
-// heldReply returns the open reply of s, whose latest segment is last.
+// heldReply returns the unfinished reply whose segments the agent holds back, with what context managers have appended.
+// last is its latest segment.
 func heldReply(s *rollout.State, last *rollout.Turn) openReply {
 	o := replyUpTo(last)
 	o.sampled = sampledInReply(s)
@@ -63,7 +69,7 @@ func heldReply(s *rollout.State, last *rollout.Turn) openReply {
 // soFar returns the ids of the reply. Do not write to them.
 func (o *openReply) soFar() []rollout.TokenID { return o.ids.From(o.start) }
 
-// held counts the ids after the prefill that no parser has read yet; see [rollout.Turn].Begun.
+// held counts the ids of the reply after its prefill that no parser has read yet; see [rollout.Turn].Begun.
 func (o *openReply) held() int {
 	if o.delivered {
 		return o.unrecorded
@@ -71,21 +77,22 @@ func (o *openReply) held() int {
 	return o.ids.Len() - o.start - o.prefill
 }
 
-// firstPrompt returns the prompt with which a held reply began.
+// firstPrompt returns the prompt of the first segment of an unfinished reply.
 func (o *openReply) firstPrompt() policy.Prompt {
 	return policy.Prompt{Tokens: o.ids.Truncate(o.start + o.prefill), Covers: o.last.Covers - 1, Prefill: o.prefill}
 }
 
-// isUndisturbed reports whether no manager has acted in s since the latest segment.
+// isUndisturbed reports whether no context manager has acted since the latest segment of the reply.
 func (o *openReply) isUndisturbed(s *rollout.State) bool {
 	return s.Last() == o.last && s.ContextVersion == o.last.ContextVersion && appendedAfter(s, o.last).shown == nil
 }
 
-// sampledInReply counts the ids of the segments at the end of the log.
+// sampledInReply counts the ids that the policy has sampled in all segments of the rollout's unfinished reply.
 func sampledInReply(s *rollout.State) (n int) {
 	for t := range s.Backward() {
 		if t.Transition == nil {
-			continue // a manager can ask for notes between two segments
+			// Notes between two segments are no part of the reply.
+			continue
 		}
 		if !t.LeavesReplyOpen() {
 			break
@@ -105,7 +112,8 @@ func lengthOf(m *rollout.Message) (n int) {
 
 func lastMessage(s *rollout.State) *rollout.Message { return new(s.Messages.At(s.Messages.Len() - 1)) }
 
-// shownMessage returns what the context has of the open reply of s, whose latest segment is last.
+// shownMessage returns an unfinished reply as the context shows it, after any changes by context managers. last is its
+// latest segment.
 func shownMessage(s *rollout.State, last *rollout.Turn) *rollout.Message {
 	if added := appendedAfter(s, last); added.shown != nil && added.version == s.ContextVersion {
 		return added.shown

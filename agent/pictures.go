@@ -10,7 +10,8 @@ import (
 	"focus/rollout"
 )
 
-// tooManyPictures ends a rollout without a reward. The limit is one of focus, so the model must not learn from it.
+// tooManyPictures is the error of a prompt with more pictures than focus allows. It ends the rollout without a reward,
+// because the model must not learn from a limit of focus.
 type tooManyPictures struct{ count int }
 
 func (e tooManyPictures) Error() string {
@@ -19,10 +20,10 @@ func (e tooManyPictures) Error() string {
 
 func (tooManyPictures) Unwrap() error { return picture.ErrTooMany }
 
-// Cause implements the cause of a [rollout.Failure].
+// Cause returns the name under which a [rollout.Failure] reports too many pictures.
 func (tooManyPictures) Cause() string { return "too_many_pictures" }
 
-// Temporary returns false.
+// Temporary returns false, because a retry would have as many pictures.
 func (tooManyPictures) Temporary() bool { return false }
 
 func checkPictureCount(prompt rollout.Tokens) error {
@@ -47,8 +48,9 @@ func refusePictures(s *rollout.State) error {
 	return nil
 }
 
-// cutAtPictureToken ends a reply before its first token of pictures. Some trainers also read rows that are not
-// valid, and would look for a picture there. So only Matched keeps the id.
+// cutAtPictureToken ends a reply before the first image token that the model has sampled. Some trainers
+// also read sequences that are marked as invalid, and would look for an image at that token. So only the
+// field Matched keeps the id.
 func (x *exchange) cutAtPictureToken(c *rollout.Completion) {
 	ids := x.agent.can.PictureIDs
 	if len(ids) == 0 {
@@ -67,8 +69,8 @@ func (a *Agent) endsAtPictureToken(t *rollout.Turn) bool {
 	return slices.Contains(a.can.PictureIDs, t.Matched)
 }
 
-// endWithReply appends a reply that has ended at a token of pictures, and ends the rollout. The environment
-// does not get the reply, because the model has not finished it.
+// endWithReply appends a reply that was cut at a sampled image token, and ends the rollout. The environment does not
+// get the reply, because the model has not finished it.
 func (st *step) endWithReply(ctx context.Context, taken *Taken) error {
 	var recorded rollout.State
 	st.record(&recorded, taken)

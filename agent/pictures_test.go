@@ -30,7 +30,7 @@ func TestAPolicyThatLeavesPicturesOutIsRefused(t *testing.T) {
 }
 
 func TestGivenTurnsCompareThePicturesThatTheyHave(t *testing.T) {
-	f := &follower{Agent: newAgent(t, Config{Policy: scripted.New(scripted.Say("x"))})}
+	f := &prefixPlayer{Agent: newAgent(t, Config{Policy: scripted.New(scripted.Say("x"))})}
 	require.NoError(t, f.compare(0, shows("a"), shows("a")))
 	require.NoError(t, f.compare(0, []rollout.Message{rollout.User("see")}, shows("a")))
 	require.ErrorContains(t, f.compare(0, shows("b"), shows("a")), "[picture b]")

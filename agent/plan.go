@@ -20,22 +20,25 @@ import (
 // No reply sees the notes before the fold is due. So they join the log only there, and are credited with what follows
 // from there. A branch that forks between the plan and the fold samples its own notes.
 
-// planner is a compactor that makes plans.
+// planner is a context manager that chooses a fold before it is due, so that the notes can be written in
+// the background.
 type planner interface {
 	ShouldPlan(rollout.State, policy.Prompt, contexts.Agent) bool
 	Plan(context.Context, contexts.Compaction) (contexts.Plan, error)
 }
 
-// plan is the fold that a rollout has chosen, and not yet made. It never changes.
+// plan is a fold that a context manager has chosen ahead of time, and that the rollout has not yet made.
+// It never changes.
 type plan struct {
 	contexts.Plan
-	// position is that of its manager, and tokens is the limit of its notes.
+	// position is the place of the planning manager in its list, and tokens is the limit of the planned notes.
 	position, tokens int
-	// from is what the manager has got, without the agent and the session.
+	// from is the input that the manager had when it made the plan, without the agent and the session.
 	from contexts.Compaction
 }
 
-// planOf returns the plan of s. It is nil if there is none, or if the context has been rewritten since.
+// planOf returns the fold that is planned for a rollout. It is nil if there is none, or if the context has been
+// rewritten since.
 func planOf(s *rollout.State) *plan {
 	p := branchdata.Get[*plan](s)
 	if p == nil || p.from.Rollout.ContextVersion != s.ContextVersion {
@@ -44,15 +47,15 @@ func planOf(s *rollout.State) *plan {
 	return p
 }
 
-// planAhead runs before each request for the task. It asks the managers for a plan if there is none, and has the
-// request of the plan sent.
+// planAhead runs before each request for the task. It asks the context managers to plan a fold if none is planned, and
+// starts the request for the planned notes in the background.
 //
 //go:noinline
 func (st *step) planAhead(ctx context.Context) error {
 	if !st.agent.manager.plans {
 		return nil
 	}
-	// After a final answer, or after the last reply, nobody reads notes.
+	// No fold is planned before the final answer or the last reply, because no later prompt would have its notes.
 	mayFold := !st.wantsAnswer() && st.replies() > 1
 	if mayFold && !st.exact && planOf(st.state) == nil {
 		if err := st.makePlan(ctx); err != nil {
@@ -63,7 +66,7 @@ func (st *step) planAhead(ctx context.Context) error {
 	return nil
 }
 
-// makePlan gives the state the plan of the first manager that has one.
+// makePlan asks the context managers in order to plan a fold, and stores the first plan in the rollout's state.
 func (st *step) makePlan(ctx context.Context) error {
 	defer account.Begin(ctx, account.Methods).End()
 	for _, m := range st.agent.manager.compactors {
@@ -74,7 +77,9 @@ func (st *step) makePlan(ctx context.Context) error {
 		if !st.sparesNotes(tokens) {
 			continue
 		}
-		st.setPlan(nil) // otherwise each plan would keep the stale one before it alive
+		// A plan keeps the state from which it was made. So the stale plan is removed first, or each plan would keep
+		// all earlier ones in memory.
+		st.setPlan(nil)
 		c := st.compaction(&m, contexts.ReasonThreshold)
 		made, err := m.planner.Plan(ctx, *c)
 		if errors.Is(err, contexts.ErrDeclined) {
@@ -94,24 +99,24 @@ func (st *step) makePlan(ctx context.Context) error {
 
 func (st *step) setPlan(p *plan) { *st.state = branchdata.With(st.state, p) }
 
-// sparesNotes reports whether the rollout's tokens suffice for notes and the reply after them, even if the next reply
-// is as long as it may be.
+// sparesNotes reports whether the rollout has enough tokens for the next reply at its full length, then notes of the
+// given length, and a reply after them.
 func (b *budget) sparesNotes(tokens int) bool { return b.holdsNotes(tokens + b.maxTokens) }
 
-// holdsNotes reports whether the rollout's tokens suffice for notes and the reply after them.
+// holdsNotes reports whether the rollout has enough tokens for notes of the given length and a reply after them.
 func (b *budget) holdsNotes(tokens int) bool {
-	return b.tokens.left()-tokens >= max(1, b.needOf(b.tokens))
+	return b.tokens.left()-tokens >= max(1, b.tokensForReply(b.tokens))
 }
 
-// planNeedsTokens reports whether the next reply could use tokens that are reserved for the plan of m. The fold is then
-// due, whatever its trigger says. That frees the tokens that the notes have not used, and cuts no reply.
+// planNeedsTokens reports whether the next reply could use tokens that are reserved for a manager's planned notes. The
+// fold is then due, whatever its trigger says. That frees the tokens that the notes have not used, and cuts no reply.
 func (st *step) planNeedsTokens(m *compactor) bool {
 	p := planOf(st.state)
 	return p != nil && p.position == m.position && st.holdsNotes(p.tokens) && !st.sparesNotes(p.tokens)
 }
 
-// offerPlan sets c.Planned if m has a plan that serves c. Either way the state loses the plan, so notes that prove
-// unusable do not join the rollout a second time.
+// offerPlan offers a context manager the result of its planned fold, in [contexts.Compaction].Planned, if the plan
+// still fits. Either way the state loses the plan, so notes that prove unusable do not join the rollout a second time.
 //
 //go:noinline
 func (st *step) offerPlan(m *compactor, c *contexts.Compaction) {
@@ -121,7 +126,8 @@ func (st *step) offerPlan(m *compactor, c *contexts.Compaction) {
 	}
 	st.setPlan(nil)
 	a := st.agent
-	// A manual compaction has its own instructions. And replies can have used the reserved tokens while no fold was possible.
+	// The plan is dropped for a manual compaction, which has its own instructions. It is also dropped if replies have
+	// used its reserved tokens while no fold was possible, or if it does not fit the conversation any more.
 	if c.Reason == contexts.ReasonManual || !st.holdsNotes(p.tokens) || !p.isContinuedBy(c.Messages) || !p.Fits(*c) {
 		a.prefetch.cancel()
 		return
@@ -138,18 +144,20 @@ func (st *step) offerPlan(m *compactor, c *contexts.Compaction) {
 	}
 }
 
-// isContinuedBy reports whether a conversation begins with that of the plan. A manager's RecordReply or Apply can have
-// edited a message without a new context version, and the result of the plan would undo that.
+// isContinuedBy reports whether a conversation begins with the messages from which the plan was made. A
+// manager's RecordReply or Apply can have edited a message without a new context version, and the result
+// of the plan would undo that.
 func (p *plan) isContinuedBy(messages []rollout.Message) bool {
 	n := len(p.from.Messages)
 	return n <= len(messages) && slices.EqualFunc(messages[:n], p.from.Messages, content.Same)
 }
 
-// compactionFor returns the argument with which a branch asks for the notes.
+// compactionFor returns the input with which a branch asks the policy for the planned notes.
 func (p *plan) compactionFor(a *Agent, branch string) *contexts.Compaction {
 	c := new(p.from)
-	// The seeds come from this name. If siblings shared the notes of their parent's plan, they would depend on each other,
-	// and the same tokens would be trained in each. The suffix is for another manager that has asked in the same step.
+	// Each branch samples its own notes, with seeds that come from its name. If siblings shared the notes of their
+	// parent's plan, they would depend on each other, and the same tokens would be trained in each. The suffix keeps
+	// these seeds apart from the seeds of another manager that asks in the same step.
 	c.Rollout.Branch = branch + "/planned"
 	folding := new(*a)
 	folding.cfg.before = c.Rollout.Backward()

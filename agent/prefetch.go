@@ -10,28 +10,29 @@ import (
 	"focus/rollout"
 )
 
-// prefetcher sends the request of a plan while its rollout goes on. It belongs to one call of Run or Play, which must
-// cancel it before it returns. A nil prefetcher sends the request when the result is needed.
+// prefetcher asks for the notes of a planned fold in the background, while the rollout goes on. It
+// belongs to one call of Run or Play, which must cancel it before it returns. A nil prefetcher sends the
+// request only when the notes are needed.
 type prefetcher struct {
-	// ctx is that of the owner.
+	// ctx is the context of the call of Run or Play that owns the prefetcher.
 	ctx context.Context
-	// request is nil unless one was sent and is still wanted.
+	// request is the background request for the planned notes. It is nil unless one was sent and is still wanted.
 	request *earlyRequest
 }
 
-// earlyRequest is a call of a plan's Ask in a goroutine of its own.
+// earlyRequest is a request for the notes of a planned fold, which runs in a goroutine of its own.
 type earlyRequest struct {
 	plan *plan
 	stop context.CancelFunc
 	// done is closed when the goroutine has ended. Only then may the other fields be read.
 	done chan struct{}
-	// answered says that the policy has replied, and result and err are what Ask has made of that.
+	// answered says that the policy has replied. result and err are then what [contexts.Plan].Ask has returned.
 	answered bool
 	result   contexts.Result
 	err      error
 }
 
-// withPrefetch returns the agent for one call of Run or Play.
+// withPrefetch returns the agent for one call of Run or Play, with a prefetcher if a context manager plans its folds.
 //
 //go:noinline
 func (a *Agent) withPrefetch(ctx context.Context) *Agent {
@@ -50,7 +51,7 @@ func (a *Agent) reachesFolds(e *Expansion) bool {
 	return sparse || e.Decisions <= 0
 }
 
-// follow makes the running request that of the step's plan.
+// follow starts the background request for the rollout's current plan, and cancels the request of an older plan.
 func (f *prefetcher) follow(st *step) {
 	p := planOf(st.state)
 	if f == nil || f.request != nil && f.request.plan == p {
@@ -68,7 +69,8 @@ func (f *prefetcher) follow(st *step) {
 
 func (r *earlyRequest) run(ctx context.Context, c *contexts.Compaction) {
 	defer close(r.done)
-	// A panic counts as no answer. If the notes are needed, it happens again in the goroutine of the rollout.
+	// A panic in the background request counts as no answer. If the notes are needed, the request and its panic are
+	// repeated in the goroutine of the rollout.
 	defer func() { _ = recover() }()
 	ctx, held := kvslot.Apart(ctx)
 	defer held.End()
@@ -77,7 +79,7 @@ func (r *earlyRequest) run(ctx context.Context, c *contexts.Compaction) {
 	r.answered = r.err == nil || unusable
 }
 
-// cancel ends the request, if there is one, and waits for its goroutine.
+// cancel ends the background request for notes, if there is one, and waits for its goroutine.
 func (f *prefetcher) cancel() {
 	if f == nil || f.request == nil {
 		return
@@ -87,7 +89,8 @@ func (f *prefetcher) cancel() {
 	f.request = nil
 }
 
-// result returns what the Ask of p returns for c.
+// result returns the result of a planned fold. It waits for the background request if there is one, and otherwise asks
+// the policy for the notes.
 func (f *prefetcher) result(ctx context.Context, p *plan, c *contexts.Compaction) (contexts.Result, error) {
 	if f != nil && f.request != nil && f.request.plan == p {
 		r := f.request
@@ -96,19 +99,21 @@ func (f *prefetcher) result(ctx context.Context, p *plan, c *contexts.Compaction
 		if r.answered {
 			return r.result, r.err
 		}
-		// The server may have been down only then. A failure counts only if the request is needed when it is sent.
+		// A failed background request is sent again, because the server may have been down only while
+		// nobody needed the notes.
 	}
 	return p.Ask(ctx, *c)
 }
 
-// wait returns when the request or ctx has ended.
+// wait blocks until the background request has ended, or ctx has.
 func (r *earlyRequest) wait(ctx context.Context) {
 	select {
 	case <-r.done:
 		return
 	default:
 	}
-	// The request may be waiting for the very room in a server's cache that the old conversation holds.
+	// The rollout gives up its room in the server's KV cache while it waits. The request for the notes may be waiting
+	// for exactly that room.
 	if held := kvslot.Take(ctx); held != nil {
 		held.End()
 	}

@@ -9,7 +9,7 @@ import (
 	"focus/rollout"
 )
 
-// withPrefill appends the beginning of the reply to its prompt, as if the model had written it.
+// withPrefill appends the task's prefill to a prompt, as if the model had begun its reply with that text.
 func (a *Agent) withPrefill(s *rollout.State, p policy.Prompt) (policy.Prompt, error) {
 	if !a.can.ExactTokens || a.can.Encode == nil {
 		return p, fmt.Errorf("tasks.prefill: %w", policy.ErrInexact)
@@ -35,7 +35,7 @@ func (a *Agent) answerOpening(p policy.Prompt) (opening string) {
 	}
 	// Some templates open the reasoning in the prompt, and leave it out of a finished reply.
 	reader := a.wholeParser()
-	if closing := reader.Abilities().Reasoning.Close; parser.Thinks(reader, a.tail(p.Tokens)) && !strings.Contains(opening, closing) {
+	if closing := reader.Abilities().Reasoning.Close; parser.Thinks(reader, a.promptTail(p.Tokens)) && !strings.Contains(opening, closing) {
 		return "\n" + closing + "\n\n" + opening
 	}
 	return opening
@@ -48,7 +48,7 @@ func (a *Agent) withoutRepeatedTag(prefill string, p policy.Prompt) string {
 		return prefill
 	}
 	open, _, _ := a.can.Template.Reasoning()
-	sent := a.tail(p.Tokens)
+	sent := a.promptTail(p.Tokens)
 	rest, opens := strings.CutPrefix(prefill, open)
 	if open == "" || !opens || !strings.HasSuffix(strings.TrimSpace(sent), open) {
 		return prefill

@@ -9,16 +9,17 @@ import (
 	"focus/rollout"
 )
 
-// prepare gives the step its prompt and its reply so far, and counts both in the budget.
+// prepare renders the next prompt of the step, finds the part of the reply that exists already, and
+// counts both in the budget.
 func (st *step) prepare() (err error) {
-	a, s := st.agent, st.asked()
+	a, s := st.agent, st.stateToAnswer()
 	if st.open {
 		st.reply = heldReply(s, a.heldSegment(s))
 		st.prompt, err = st.promptInReply()
 	} else {
 		st.prompt, err = a.render(s)
 		st.reply = replyIn(&st.prompt, s)
-		st.addWaitingText()
+		st.appendPendingText()
 	}
 	st.exact = st.prompt.Exact
 	st.replyTokens.used = st.reply.sampled
@@ -26,13 +27,14 @@ func (st *step) prepare() (err error) {
 	return err
 }
 
-// asked returns the state that the reply answers. A hint and the request for a final answer join the rollout only
-// with their reply, so no rollout ends with an instruction that the policy never saw.
-func (st *step) asked() *rollout.State {
+// stateToAnswer returns the state that the next reply answers: the rollout, followed by the messages of a hint and the
+// request for a final answer. These messages join the rollout only with their reply, so no rollout ends with an
+// instruction that the policy never saw.
+func (st *step) stateToAnswer() *rollout.State {
 	if st.open {
 		return st.state
 	}
-	before := st.agent.waitingIn(st.state).say
+	before := st.agent.pendingTextOf(st.state).say
 	if st.wantsAnswer() {
 		before = append(slices.Clip(before), rollout.User(st.agent.cfg.FinalInstruction))
 	}
@@ -42,10 +44,11 @@ func (st *step) asked() *rollout.State {
 	return new(st.state.WithMessages(before...))
 }
 
-// render gets the prompt from the context manager.
+// render asks the context manager for the next prompt, and appends the task's prefill before the first reply.
 func (a *Agent) render(s *rollout.State) (policy.Prompt, error) {
 	if s.Len() == 0 && s.Given != nil {
-		s = new(s.WithTurn(s.Given...)) // the prompt continues their ids
+		// The given turns count as sampled ones here, so that the prompt continues their exact ids.
+		s = new(s.WithTurn(s.Given...))
 	}
 	p, err := a.cfg.Context.Prepare(*s, a, a.ToolsOf(s.Task))
 	if err == nil && a.can.CheckPictures == nil && !p.Tokens.HasPictures() {
@@ -61,7 +64,7 @@ func (a *Agent) render(s *rollout.State) (policy.Prompt, error) {
 	return p, nil
 }
 
-// promptInReply returns the prompt of the next segment.
+// promptInReply returns the prompt for the next segment of an unfinished reply.
 func (st *step) promptInReply() (policy.Prompt, error) {
 	s, last := st.state, st.reply.last
 	if last.ContextVersion == s.ContextVersion {
@@ -77,8 +80,8 @@ func withoutLastMessage(s *rollout.State) *rollout.State {
 	return s
 }
 
-// oversized reports whether the first prompt of a task is far longer than the window. Megabytes of
-// text would take seconds to tokenize for each rollout.
+// oversized reports whether the first prompt of a task is far longer than the context length. It avoids tokenizing the
+// whole text, because megabytes would take seconds for each rollout.
 func (st *step) oversized() bool {
 	a, s := st.agent, st.state
 	if st.begun || a.cfg.tag != rollout.TagTask {
@@ -87,7 +90,8 @@ func (st *step) oversized() bool {
 	return content.ExceedsTokens(s.Messages.AppendTo(nil), a.can.Window, func(messages []rollout.Message) int {
 		short := *s
 		short.Messages = rollout.List[rollout.Message]{}.Append(messages...)
-		p, _ := a.cfg.Context.Prepare(short, a, a.ToolsOf(s.Task)) // the whole prompt reports the error
+		// An error is ignored here, because rendering the whole prompt reports it later.
+		p, _ := a.cfg.Context.Prepare(short, a, a.ToolsOf(s.Task))
 		return p.Tokens.Len()
 	})
 }

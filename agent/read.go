@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// read makes an action of t, which answers the request.
+// read parses a sampled turn into a message and an action. A segment of a reply that goes on is not parsed yet.
 func (x *exchange) read(t *rollout.Turn, hit stopHit) *Taken {
 	o := x.open
 	t.Begun = o.held()
@@ -25,11 +25,13 @@ func (x *exchange) read(t *rollout.Turn, hit stopHit) *Taken {
 	if o.shown != nil {
 		shown := openReply{ids: x.Prompt.Tokens, start: x.Prompt.Tokens.Len() - lengthOf(o.shown)}
 		taken.shown = &x.parse(&shown, t, hit).Message
-		// The results that follow answer the calls of the whole reply, also one whose beginning is no longer shown.
+		// The context shows all tool calls of the whole reply, also a call whose beginning a manager has removed. The
+		// tool results that follow answer all of them.
 		taken.shown.ToolCalls = taken.Message.ToolCalls
 	}
 	t.Status = taken.Status
-	// A span counts within the ids of its turn, so it has only the part of a call that this segment has.
+	// The span of a tool call counts within the ids of its turn. So it is cut to the part of the call
+	// that lies in this segment.
 	for _, attempt := range taken.Attempts {
 		attempt.Span = rollout.Span{Start: max(0, attempt.Span.Start-t.Begun), End: max(0, attempt.Span.End-t.Begun)}
 		t.Attempts = append(t.Attempts, attempt)
@@ -37,7 +39,8 @@ func (x *exchange) read(t *rollout.Turn, hit stopHit) *Taken {
 	return taken
 }
 
-// parse gives the parser the reply that begins with o and goes on with t, as if one request had sampled it.
+// parse gives the parser the earlier parts of a reply together with the new turn, as if one request had
+// sampled them all.
 func (x *exchange) parse(o *openReply, t *rollout.Turn, hit stopHit) *Taken {
 	a := x.agent
 	ids := joinIDs(o.ids.From(o.ids.Len()-o.held()), t.Sampled())
@@ -49,12 +52,12 @@ func (x *exchange) parse(o *openReply, t *rollout.Turn, hit stopHit) *Taken {
 		// A prefill can open a tool call that the sampled ids only close, so the parser must read both.
 		reply.Before, _ = a.can.Decode(o.soFar()[:o.prefill])
 	case o.delivered && (over || !readsChunks(a.cfg.Parser)):
-		// A parser of chunks needs the earlier ones only at the end of the reply.
+		// The earlier chunks of the reply are decoded too. A parser of chunks needs them only at the end of the reply.
 		earlier := o.soFar()
 		x.decodeAfter(earlier[:len(earlier)-o.held()], &reply)
 	}
 	// If the prompt ends with "<think>", the reply begins as reasoning although it has no opening tag.
-	sent := a.tail(o.ids.Truncate(o.start))
+	sent := a.promptTail(o.ids.Truncate(o.start))
 	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
 	reply.Prompt = sent
 	x.cutText(&reply, hit)
@@ -67,19 +70,20 @@ func (x *exchange) parse(o *openReply, t *rollout.Turn, hit stopHit) *Taken {
 	}
 	chunk, isChunk := out.Action.(rollout.TokenChunk)
 	if o.prefill > 0 {
-		out.Message.Sampled = slices.Concat(o.soFar(), t.Sampled()) // later prompts need the whole reply
+		// The message has the ids of the prefill too, because later prompts need the whole reply.
+		out.Message.Sampled = slices.Concat(o.soFar(), t.Sampled())
 		if isChunk {
 			out.Message.Content = reply.Before + out.Message.Content
 		}
 	}
-	// A reward reads the answer, not the last chunk. So that one carries the whole reply.
+	// The last chunk of a reply carries the whole parsed reply, because a reward reads the answer and not one chunk.
 	if isChunk && (chunk.Final || over) && a.answers != nil {
 		out.Action = a.finalChunk(chunk.Tokens, reply, sent)
 	}
 	return out
 }
 
-// joinIDs copies only if it must.
+// joinIDs concatenates two lists of ids. If the first is empty, it returns the second without a copy.
 func joinIDs(first, second []rollout.TokenID) []rollout.TokenID {
 	if len(first) == 0 {
 		return second
@@ -100,19 +104,21 @@ func (x *exchange) decodeAfter(before []rollout.TokenID, reply *parser.Reply) {
 	}
 }
 
-// unparsed returns the message for a part of a reply.
+// unparsed returns an assistant message with the decoded text of some ids. It serves for a part of a
+// reply, which no parser reads.
 func (a *Agent) unparsed(ids []rollout.TokenID) rollout.Message {
 	text, _ := a.can.Decode(ids)
 	return rollout.Message{Role: rollout.RoleAssistant, Content: text, Sampled: ids}
 }
 
-// tail returns the end of a prompt as text. It shows whether the template has opened a think block.
-func (a *Agent) tail(prompt rollout.Tokens) string {
+// promptTail returns the end of a prompt as text. It shows whether the template has opened a think block.
+func (a *Agent) promptTail(prompt rollout.Tokens) string {
 	text, _ := a.can.Decode(prompt.From(max(0, prompt.Len()-parser.PromptTail)))
 	return text
 }
 
-// wholeParser returns the parser of whole replies. That of chunks knows no reasoning.
+// wholeParser returns the parser for whole replies. An agent whose own parser reads chunks has a second one, because a
+// parser of chunks does not recognise reasoning.
 func (a *Agent) wholeParser() parser.Parser {
 	if a.answers != nil {
 		return a.answers
@@ -128,12 +134,12 @@ func (a *Agent) finalChunk(ids []rollout.TokenID, reply parser.Reply, sent strin
 	return rollout.TokenChunk{Tokens: ids, Reply: whole.Content, Reasoning: whole.Reasoning, Final: true}
 }
 
-// parseUnfinished reads the reply up to a segment as if it ended there.
+// parseUnfinished parses an unfinished reply as if it ended with the given segment.
 func (a *Agent) parseUnfinished(task *rollout.Task, last *rollout.Turn) rollout.TokenChunk {
 	o := replyUpTo(last)
 	reply := parser.Reply{Tokens: o.soFar(), Finish: last.Finish, Matched: -1, Tools: a.ToolsOf(*task)}
 	reply.Text, reply.Ends = a.can.Decode(reply.Tokens)
-	return a.finalChunk(nil, reply, a.tail(o.ids.Truncate(o.start)))
+	return a.finalChunk(nil, reply, a.promptTail(o.ids.Truncate(o.start)))
 }
 
 // settleOpenReply parses a reply whose rollout ends between two segments, so that no reward takes unfinished
@@ -150,7 +156,8 @@ func (a *Agent) settleOpenReply(s *rollout.State) {
 	final := a.parseUnfinished(&s.Task, last)
 	s.Settled = new(*s.Settled)
 	s.Settled.Action = final
-	// If the environment has answered the segment, its message is the last one, and stays as it is.
+	// If the environment has answered the segment, the conversation ends with that answer and stays as it is. Otherwise
+	// the last message is replaced by the parsed reply.
 	if last == delivered && last.Covers == s.Messages.Len() {
 		parseLastMessage(s, final)
 	}

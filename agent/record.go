@@ -7,10 +7,10 @@ import (
 	"focus/rollout"
 )
 
-// hold appends a segment whose reply goes on. Only the log shows it: the context manager and the environment get
-// the reply when it is whole.
+// hold appends a segment of a reply that goes on. Only the log of turns shows the segment: the context manager and the
+// environment get the reply when it is whole.
 func (st *step) hold(taken *Taken) {
-	s, t := st.asked(), taken.Turn
+	s, t := st.stateToAnswer(), taken.Turn
 	t.Before = s.Appended()
 	t.Reply = new(taken.Message)
 	if st.open {
@@ -31,7 +31,8 @@ func (st *step) hold(taken *Taken) {
 	*st.state = s.WithTurn(t)
 }
 
-// earlierSegments returns the message that the next segment of the open reply continues.
+// earlierSegments returns the message with the earlier segments of the unfinished reply, which the next
+// segment continues.
 func (st *step) earlierSegments() *rollout.Message {
 	o := &st.reply
 	if !o.shortened {
@@ -41,11 +42,11 @@ func (st *step) earlierSegments() *rollout.Message {
 	return new(st.agent.unparsed(slices.Clone(ids[:len(ids)-o.unrecorded])))
 }
 
-// record sets to to the state with the reply. The turn gets the reply too, because the context manager may change
-// or drop the one in the conversation.
+// record adds a parsed reply to the conversation, and stores the new state in the argument to. The turn gets its own
+// copy of the reply, because the context manager may change or drop the one in the conversation.
 func (st *step) record(to *rollout.State, parsed *Taken) {
 	a, t := st.agent, parsed.Turn
-	s, p := st.asked(), st.prompt
+	s, p := st.stateToAnswer(), st.prompt
 	a.numberCalls(s, parsed)
 	t.Before = s.Appended()
 	t.Reply = new(parsed.Message)
@@ -60,7 +61,8 @@ func (st *step) record(to *rollout.State, parsed *Taken) {
 	*to = a.cfg.Context.RecordReply(*s, p, *cmp.Or(parsed.shown, &parsed.Message), a)
 	chunk, isSegment := parsed.Action.(rollout.TokenChunk)
 	if isSegment && !chunk.Final && a.answers != nil && a.segments == nil && st.finalAnswer && st.steps.left() == 1 {
-		// The request for a final answer comes next, and cuts this reply off.
+		// This chunk uses the last step, so the request for a final answer comes next. The unfinished reply is parsed
+		// as if it ended here.
 		chunk = a.parseUnfinished(&s.Task, t)
 	}
 	if chunk.Final {
@@ -72,7 +74,8 @@ func (st *step) record(to *rollout.State, parsed *Taken) {
 	t.Fold = a.foldConversation(to)
 }
 
-// asParsed returns a reply in segments as the message that it would be without them.
+// asParsed joins the segments of a reply into one message, with the answer and the reasoning that the parser has found
+// in the whole reply.
 func asParsed(reply rollout.Message, final rollout.TokenChunk) rollout.Message {
 	reply = reply.Whole()
 	reply.Content = final.Reply
@@ -80,22 +83,25 @@ func asParsed(reply rollout.Message, final rollout.TokenChunk) rollout.Message {
 	return reply
 }
 
-// parseLastMessage applies [asParsed] to the reply that ends the conversation.
+// parseLastMessage replaces the segments of the reply at the end of the conversation by the whole parsed reply.
 func parseLastMessage(s *rollout.State, final rollout.TokenChunk) {
 	n := s.Messages.Len() - 1
 	if n < 0 || s.Messages.At(n).Sampled == nil {
-		return // the context manager has recorded a message of its own
+		// The context manager has recorded a message of its own in place of the reply, and that message stays.
+		return
 	}
 	s.Messages = s.Messages.Truncate(n).Append(asParsed(s.Messages.At(n), final))
 }
 
-// answerOfManager returns the messages with which the context manager has answered the reply of t.
+// answerOfManager returns the messages with which the context manager has answered the reply of a turn, such as the
+// results of its tools.
 func answerOfManager(s *rollout.State, t *rollout.Turn) []rollout.Message {
 	from := s.Messages.Len()
 	if s.ContextVersion == t.ContextVersion {
 		return s.Messages.From(min(from, t.Covers))
 	}
-	// In a rewritten conversation, only the results at its end are surely new.
+	// After a rewrite, the position of the reply is unknown. Only the tool results at the end of the
+	// conversation are surely new.
 	for from > 0 && s.Messages.At(from-1).Role == rollout.RoleTool {
 		from--
 	}

@@ -16,11 +16,11 @@ import (
 	"focus/rollout"
 )
 
-// unnamedEffect is that of a manager or a tool that names none.
+// unnamedEffect is the [rollout.Rewrite].Effect of a context manager or a tool that gives its rewrite no name.
 const unnamedEffect = "rewritten"
 
-// completeResult fills in what a manager may leave out of its result, and mends its conversation. It refuses nothing,
-// because a manager with a fault that [CheckResult] names can work with some models.
+// completeResult fills in what a context manager may leave out of its result, and repairs tool results that have lost
+// their calls. It refuses nothing, because a manager with a fault that [CheckResult] names can work with some models.
 func (st *step) completeResult(asked *contexts.Asked, res *contexts.Result) {
 	s := st.state
 	res.Turns = st.turnsOfFold(asked, res.Turns)
@@ -31,7 +31,8 @@ func (st *step) completeResult(asked *contexts.Asked, res *contexts.Result) {
 	if res.Unchanged || st.agent.cfg.Legacy.StrayResultsStay || !pairing.HasStrayResult(res.Messages) {
 		return
 	}
-	// If the environment itself gives results without calls, nothing tells those from the ones that have lost theirs.
+	// Tool results without calls are repaired only if the old conversation had none. If the environment itself gives
+	// such results, they look the same as results whose calls the manager has removed.
 	if live := s.Messages.AppendTo(nil); !pairing.HasStrayResult(live) {
 		res.Messages, _ = pairing.WithoutStrayResults(res.Messages, slices.Concat(s.Seed, live))
 	}
@@ -40,7 +41,8 @@ func (st *step) completeResult(asked *contexts.Asked, res *contexts.Result) {
 // ErrBadResult says that a context manager has returned a conversation with which a rollout should not go on.
 var ErrBadResult = errors.New("bad result of a context manager")
 
-// badResult is an [ErrBadResult] with its own text. It hides a template's error, for which the model would get the blame.
+// badResult is an [ErrBadResult] with its own text. It does not unwrap to an error of the chat template, because the
+// model would get the blame for such an error.
 type badResult struct{ error }
 
 func (badResult) Is(target error) bool { return target == ErrBadResult }
@@ -70,7 +72,8 @@ func CheckResult(c *contexts.Compaction, res contexts.Result) (contexts.Result, 
 	}
 	res.Messages = messages
 	if slices.EqualFunc(messages, live, content.Same) {
-		return res, nil // what the template makes of it is not the manager's doing
+		// The conversation is unchanged, so the manager is not to blame if the chat template refuses it.
+		return res, nil
 	}
 	err = renderAhead(c, messages)
 	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
@@ -95,7 +98,8 @@ func renderAhead(c *contexts.Compaction, messages []rollout.Message) error {
 	return err
 }
 
-// rewrite gives the rollout the conversation that m has made.
+// rewrite replaces the rollout's conversation by the result of a context manager, and records the fold's
+// turns and its effect.
 func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 	s := st.state
 	rewrite := st.rewriteOf(m, res)
@@ -127,7 +131,8 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 	return nil
 }
 
-// markNotes marks the turns of the fold that has just rewritten the conversation. No other branch has them yet.
+// markNotes marks which turns of the latest fold have their text in the new conversation. It changes the turns in
+// place, which is safe because no other branch has them yet.
 func (st *step) markNotes(turns []*rollout.Turn, writes []contexts.Write) {
 	if len(turns) == 0 || st.agent.cfg.Legacy.NotesAreLastReply {
 		return
@@ -166,11 +171,13 @@ func sameState(a, b any) bool {
 	return reflect.ValueOf(a) == reflect.ValueOf(b) || reflect.DeepEqual(a, b)
 }
 
-// recordRewrite completes r, by which the state has just been rewritten, and appends it. It returns the new prompt.
+// recordRewrite appends the record of the latest rewrite to the state, with the length of the new context. It returns
+// the new prompt.
 func (st *step) recordRewrite(r rollout.Rewrite) rollout.Tokens {
 	s := st.state
 	after := st.agent.newStep(s, ordinaryReply)
-	_ = after.prepare() // the next turn reports an error
+	// An error of the chat template is ignored here, because the next turn reports it.
+	_ = after.prepare()
 	r.After = after.prompt.Tokens.Len()
 	r.At = len(s.Given) + s.Len()
 	r.Effect = cmp.Or(r.Effect, unnamedEffect)

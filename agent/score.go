@@ -15,34 +15,35 @@ import (
 	"focus/rollout"
 )
 
-// scoresAtOnce limits the requests of one call that are under way.
+// scoresAtOnce is the maximum number of requests that one call of [Scorer.Score] sends to the policy at the same time.
 const scoresAtOnce = 64
 
 // Score returns the logprobs that the policy gives to the reply of each request, with the chat template and the tools
 // of a task. It changes no rollout. In a job, scores are logged and counted. See [Scorer.Score] for the rules.
 func (a *Agent) Score(ctx context.Context, task rollout.Task, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
 	s := Scorer{Policy: a.cfg.Policy, Task: task, Tools: a.ToolsOf(task), Log: a.cfg.scoreLog, Count: a.cfg.countScores}
-	// A trainer pauses the policy behind the replies of a job while it moves weights.
+	// In a job, the log of replies names the policy to ask. That policy waits while a trainer moves weights.
 	if source, ok := a.cfg.Replies.(interface{ Policy() policy.Policy }); ok {
 		s.Policy = source.Policy()
 	}
 	return s.Score(ctx, requests...)
 }
 
-// Scorer is [Agent.Score] for code that has no agent, or that has a budget.
+// Scorer asks a policy for the logprobs of given replies, like [Agent.Score]. It serves code that has no agent, or that
+// must limit the scored tokens.
 type Scorer struct {
-	// Policy computes the scores. Required.
+	// Policy is the model that computes the logprobs. Required.
 	Policy policy.Policy
 	// Task chooses the variables of the chat template, and the server that has its prompt in the cache.
 	Task rollout.Task
-	// Tools are those that a prompt shows; see [rollout.ScoreRequest].NoTools.
+	// Tools are the tools that the prompt of a scored reply shows; see [rollout.ScoreRequest].NoTools.
 	Tools []rollout.ToolSchema
 	// Log keeps each score under the version of its weights. It is [Expansion].Log, or nil.
 	Log *replies.Answers
 	// Admit, when set, gets the number of ids that the policy would read in one call. Its error ends the call before
 	// anything is sent.
 	Admit func(tokens int) error
-	// Count, when set, gets that number once the call has its scores, also if they have come from the log.
+	// Count, when set, gets the number of ids that were scored in one call, also if the scores have come from the log.
 	Count func(tokens int)
 }
 
@@ -53,7 +54,8 @@ type Scorer struct {
 // scored. Any other error comes without scores. A policy that cannot score gives the error of [CheckScoring].
 func (s Scorer) Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
 	can := s.Policy.Abilities()
-	// All else is checked only when a request is sent, because a run that reuses another may find all scores in its log.
+	// Only token ids are required here. Whether the policy can score is checked when a request is sent, because a run
+	// that reuses another may find all scores in its log.
 	if !showsIDs(&can) {
 		return nil, cannotScore(&can)
 	}
@@ -84,10 +86,11 @@ func (s Scorer) Score(ctx context.Context, requests ...rollout.ScoreRequest) ([]
 	return scores, tooLong
 }
 
-// whyTooLong returns "" if all parts fit the window, which is 0 if it is unknown.
+// whyTooLong says why a request for a score does not fit the context length, or returns "". A window of 0 is unknown,
+// and counts as large enough.
 func whyTooLong(parts []scorePart, window int) string {
 	for _, part := range parts {
-		// A server needs room for one more id.
+		// A sequence must be shorter than the context length, because a server needs room to sample one more id.
 		if window > 0 && part.ids.Len() >= window {
 			return fmt.Sprintf("the prompt and the reply have %d tokens, and the policy scores at most %d", part.ids.Len(), window-1)
 		}
@@ -95,7 +98,8 @@ func whyTooLong(parts []scorePart, window int) string {
 	return ""
 }
 
-// answer gives the parts of all requests their scores.
+// answer gets the logprobs for all parts of all requests. It repeats a request whose parts were answered
+// by different weights.
 func (s Scorer) answer(ctx context.Context, parts [][]scorePart) error {
 	unsent, tokens := sharePasses(parts)
 	if s.Admit != nil {
@@ -115,7 +119,8 @@ func (s Scorer) answer(ctx context.Context, parts [][]scorePart) error {
 	return nil
 }
 
-// sharePasses lets equal parts have the same pass. It returns the passes by their names, and the number of their ids.
+// sharePasses lets parts with the same ids share one forward pass. It returns the distinct passes by their names, and
+// the number of ids that the policy reads for them.
 func sharePasses(parts [][]scorePart) (passes map[string]*scorePass, tokens int) {
 	passes = map[string]*scorePass{}
 	for request, own := range parts {
@@ -132,7 +137,8 @@ func sharePasses(parts [][]scorePart) (passes map[string]*scorePass, tokens int)
 	return passes, tokens
 }
 
-// ofMixedVersions returns the passes of each request whose parts were answered by different weights.
+// ofMixedVersions returns the forward passes to repeat: all passes of each request whose parts were answered by
+// different weights.
 func ofMixedVersions(parts [][]scorePart) map[string]*scorePass {
 	mixed := map[string]*scorePass{}
 	for _, own := range parts {
@@ -147,7 +153,8 @@ func ofMixedVersions(parts [][]scorePart) map[string]*scorePass {
 }
 
 func (s Scorer) sendAll(ctx context.Context, passes map[string]*scorePass) error {
-	// The server with this session has the prompt of the task in its cache.
+	// The requests use the routing session of the task's rollouts, because that server has the task's
+	// prompt in its cache.
 	firstDraw := rollout.Task{ID: s.Task.ID, Source: s.Task.Source}
 	ctx = policy.WithOrigin(ctx, policy.Origin{Session: string(firstDraw.Key())})
 	all, ctx := errgroup.WithContext(ctx)
@@ -163,7 +170,7 @@ func (s Scorer) sendAll(ctx context.Context, passes map[string]*scorePass) error
 	return all.Wait()
 }
 
-// send takes the scores of the present weights from the log, or asks for them.
+// send gets the logprobs of one forward pass under the current weights, from the log or else from the policy.
 func (s Scorer) send(ctx context.Context, pass *scorePass) error {
 	for {
 		version := s.Policy.Version()
@@ -175,7 +182,8 @@ func (s Scorer) send(ctx context.Context, pass *scorePass) error {
 		if err != nil {
 			return err
 		}
-		// After an update, nobody knows which weights have answered, so the request is sent again.
+		// The answer counts only if the weights did not change meanwhile. After an update, nobody knows which weights
+		// have answered, so the request is sent again.
 		if s.Policy.Version() == version {
 			pass.got = rollout.ScoreResult{Logprobs: got.Logprobs, TopIDs: got.TopIDs, TopLogprobs: got.TopLogprobs, Version: version}
 			s.Log.Put(key, pass.got)
@@ -184,14 +192,15 @@ func (s Scorer) send(ctx context.Context, pass *scorePass) error {
 	}
 }
 
-// ask sends a pass to the policy, and checks the answer.
+// ask sends one forward pass to the policy, and checks the logprobs that come back.
 func (p *scorePass) ask(ctx context.Context, can *policy.Abilities) (got policy.Scores, err error) {
 	prefix, ids := p.ids.Truncate(p.from), p.ids.From(p.from)
 	switch {
 	case can.ScoreTop != nil:
 		got, err = can.ScoreTop(ctx, prefix, ids, p.top)
 	case can.Score != nil:
-		// This is called also with a top, because the stand-in for an absent server says so in its error.
+		// Score is called even if the request wants the most likely ids, which it cannot give. A run that reuses
+		// another without a server then gets the error that names the missing server.
 		got.Logprobs, err = can.Score(ctx, prefix, ids)
 	}
 	if err != nil {
@@ -206,7 +215,7 @@ func (p *scorePass) ask(ctx context.Context, can *policy.Abilities) (got policy.
 	return got, nil
 }
 
-// blamed marks the error of a pass, so that a job knows whether to wait for the server or to stop.
+// blamed marks the error of a request for a score, so that a job knows whether to wait for the server or to stop.
 func (p *scorePass) blamed(ctx context.Context, err error) error {
 	if blame.Of(err) == blame.Job {
 		return err
@@ -220,7 +229,7 @@ func (p *scorePass) blamed(ctx context.Context, err error) error {
 	if p.top > 0 {
 		err = fmt.Errorf("%w. Lower `top`, or start vLLM with --max-logprobs %d", err, p.top)
 	}
-	// Each other group would be refused too.
+	// The job stops, because the policy would refuse the scores of every other group too.
 	return blame.Mark(blame.Job, fmt.Errorf("the policy cannot score: %w", err))
 }
 

@@ -14,26 +14,27 @@ import (
 
 // This file turns a request for a score into the ids that the policy reads.
 
-// scorePass is one request to the policy. It asks for the logprobs of its ids from a position on.
+// scorePass is one forward pass of the policy. It asks for the logprobs of a sequence of ids from a position on.
 type scorePass struct {
 	ids       rollout.Tokens
 	from, top int
-	// request is the index of the first request that needs it.
+	// request is the index of the first [rollout.ScoreRequest] that needs this forward pass.
 	request int
-	// got is what the log keeps. It has no IDs.
+	// got has the logprobs that the policy returned, as the log keeps them. Its field IDs is empty.
 	got rollout.ScoreResult
 }
 
-// name is a part of the key in the log.
+// name identifies a forward pass by its input. It is a part of the key under which the log keeps the result.
 func (p *scorePass) name() string { return fmt.Sprint(p.ids.Hash(), p.ids.Len(), p.from, p.top) }
 
-// scorePart is a pass, with the places in it whose scores a request wants. Given text can lie between them.
+// scorePart is a forward pass, with the spans in it whose logprobs a request wants. Given text can lie
+// between the spans.
 type scorePart struct {
 	*scorePass
 	wanted []rollout.Span
 }
 
-// addTo appends the scores of the wanted ids.
+// addTo appends the ids and the logprobs of the wanted spans to the result of a request.
 func (p scorePart) addTo(s *rollout.ScoreResult) {
 	ids := p.ids.From(p.from)
 	s.Version = p.got.Version
@@ -46,8 +47,8 @@ func (p scorePart) addTo(s *rollout.ScoreResult) {
 	}
 }
 
-// withWanted adds the wish for the scores of the last n ids. The segments of a reply share a pass, unless its context
-// was rewritten.
+// withWanted returns the parts of a request, extended to score the last n of the given ids. The segments of a reply
+// share one forward pass, unless its context was rewritten.
 func withWanted(parts []scorePart, ids rollout.Tokens, n, top int) []scorePart {
 	if n == 0 {
 		return parts
@@ -61,7 +62,7 @@ func withWanted(parts []scorePart, ids rollout.Tokens, n, top int) []scorePart {
 	return append(parts, scorePart{&scorePass{ids: ids, from: span.Start, top: top}, []rollout.Span{span}})
 }
 
-// partsOf returns what the policy reads for a request. A reply without ids has no part.
+// partsOf returns the forward passes that a request for a score needs. A reply without ids needs none.
 func (s Scorer) partsOf(can *policy.Abilities, r rollout.ScoreRequest) (parts []scorePart, err error) {
 	if why := faultOf(r); why != "" {
 		return nil, invalidScore(why)
@@ -74,7 +75,8 @@ func (s Scorer) partsOf(can *policy.Abilities, r rollout.ScoreRequest) (parts []
 	}
 	prompt, err := s.promptOf(can, r)
 	if _, ofServer := errors.AsType[*policy.Error](err); ofServer {
-		return nil, err // the server is asked for the ids of a picture
+		// Rendering a picture asks the server for its ids. An error of the server is no fault of the request.
+		return nil, err
 	}
 	if err != nil {
 		return nil, invalidScore(err.Error())
@@ -87,7 +89,8 @@ func (s Scorer) partsOf(can *policy.Abilities, r rollout.ScoreRequest) (parts []
 	for _, t := range r.Turns {
 		parts = withWanted(parts, prompt.Append(replyIDsUpTo(t)...), t.Context.Len()-t.PrefixLen, r.Top)
 	}
-	// One reply needs several passes too, if a context manager has replaced its end.
+	// Several forward passes alone do not show several replies. One reply needs several too, if a context manager has
+	// replaced its end.
 	endsReply := func(t *rollout.Turn) bool { return !t.LeavesReplyOpen() }
 	if len(parts) > 1 && slices.ContainsFunc(r.Turns[:len(r.Turns)-1], endsReply) {
 		return nil, invalidScore("the node has several replies, and only one can follow the messages: pass None, or nil in Go, in their place")
@@ -95,7 +98,7 @@ func (s Scorer) partsOf(can *policy.Abilities, r rollout.ScoreRequest) (parts []
 	return parts, nil
 }
 
-// faultOf says why the fields of a request do not fit together, or returns "".
+// faultOf says why the fields of a request for a score do not fit together, or returns "".
 func faultOf(r rollout.ScoreRequest) string {
 	hasText := r.Begin != "" || r.Text != ""
 	switch {
@@ -117,7 +120,7 @@ func faultOf(r rollout.ScoreRequest) string {
 
 func invalidScore(why string) error { return logprobs.InvalidError{Err: errors.New(why)} }
 
-// promptOf renders the messages of a request.
+// promptOf renders the messages of a request for a score, with the chat template of the task.
 func (s Scorer) promptOf(can *policy.Abilities, r rollout.ScoreRequest) (rollout.Tokens, error) {
 	model := s.Policy
 	if can.ForTask != nil {
@@ -145,19 +148,22 @@ func (s Scorer) toolsOf(r rollout.ScoreRequest) []rollout.ToolSchema {
 	return s.Tools
 }
 
-// withText appends the ids that a reply would be given for a text.
+// withText appends the ids of a text to a sequence. It encodes the text as given text in a reply, so stop tokens and
+// image tokens in it are spelt out.
 func withText(can *policy.Abilities, ids rollout.Tokens, text string) rollout.Tokens {
 	tail, _ := can.Decode(ids.From(max(0, ids.Len()-parser.PromptTail)))
 	encoded := giventext.EncodeAfter(tail, text, can.Encode)
 	return ids.Append(giventext.SpeltOut(encoded, slices.Concat(can.StopIDs, can.PictureIDs), can.Bytes, can.Encode)...)
 }
 
-// continuesInText reports whether ids go on from earlier ones without a picture, which only a prefix can have.
+// continuesInText reports whether a sequence extends an earlier one by text alone. A forward pass can have pictures
+// only before the first scored id.
 func continuesInText(ids, earlier rollout.Tokens) bool {
 	return ids.HasPrefix(earlier) && len(ids.Pictures(earlier.Len())) == 0
 }
 
-// replyIDsUpTo returns the ids of a reply to the end of a segment, with the given ones.
+// replyIDsUpTo returns the ids of a reply from its beginning to the end of the given segment, including
+// given ids such as a prefill.
 func replyIDsUpTo(t *rollout.Turn) []rollout.TokenID {
 	message := t.Reply
 	if c := t.Conversation; message == nil && c != nil && c.Messages.Len() > 0 {

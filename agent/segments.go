@@ -8,15 +8,16 @@ import (
 	"focus/rollout"
 )
 
-// This file says where a reply is cut into segments, and what they cost.
+// This file decides where a reply is cut into segments, and whether each segment counts as a step.
 
-// chooseSegments sets where replies are cut at no cost, and returns the defaults of the manager that hold then.
+// chooseSegments decides whether replies are cut into segments that cost no step. It returns the context manager's
+// defaults as they apply after that choice.
 func (a *Agent) chooseSegments() contexts.Defaults {
 	c, d := &a.cfg, a.manager.defaults
 	cut, ok := contexts.SegmentationOf(c.Context)
 	readsCalls := parser.Unnamed(c.Parser) && a.hasTools()
 	inChunks := SegmentsAreSteps(c.Context, c.Parser) && !readsCalls
-	// The steps of a game are its moves. If segments used them, the same replies would get another reward.
+	// In a game, MaxSteps limits the moves. If segments counted as steps, the same replies would get another reward.
 	isGame := parser.Unnamed(c.Parser) && a.envCan.Moves && !a.envCan.OneMove && !c.Legacy.SegmentsUseMoves
 	if !ok || inChunks && !isGame {
 		return d
@@ -26,9 +27,11 @@ func (a *Agent) chooseSegments() contexts.Defaults {
 	if d.Action != rollout.ActionTokenChunk {
 		return d
 	}
-	d = contexts.Defaults{FinalAnswer: true} // the others are for chunks that are steps
+	// The manager's other defaults apply only where each chunk counts as a step.
+	d = contexts.Defaults{FinalAnswer: true}
 	if inChunks && !c.EnvIgnoresSegments {
-		d.Action = rollout.ActionTokenChunk // a user's game in Go may read each chunk
+		// The environment still gets each chunk, because a user's game in Go may read them.
+		d.Action = rollout.ActionTokenChunk
 	}
 	return d
 }
@@ -56,7 +59,8 @@ func readsChunks(p parser.Parser) bool {
 func (a *Agent) fillSegmentLimits() {
 	c := &a.cfg
 	if a.segments.Tokens == 0 {
-		// A cut reply is continued, so the agent's limit is that of a segment.
+		// The manager names no size for a segment. It continues each truncated reply, so the agent's MaxTokens becomes
+		// the size of a segment.
 		a.segments.Tokens = c.MaxTokens
 		c.MaxTokens = 0
 	}
@@ -64,12 +68,14 @@ func (a *Agent) fillSegmentLimits() {
 		a.segments.Tokens = DefaultMaxTokens
 	}
 	if c.MaxTokens == 0 {
-		// A reply is as long as it could be if each segment were a step. So adding a tool does not cut it.
+		// By default, a reply may be as long as it could be if each segment were a step. So adding a tool to a job does
+		// not shorten its replies.
 		c.MaxTokens = max(DefaultMaxTokens, min(c.MaxSteps, maxDefaultReply/a.segments.Tokens+1)*a.segments.Tokens)
 	}
 }
 
-// maxDefaultReply is longer than any window. It keeps a product of two limits from overflowing.
+// maxDefaultReply bounds the default token limit of a reply in segments. It is longer than any context, and keeps the
+// product of two limits from overflowing.
 const maxDefaultReply = 1 << 24
 
 // MaxReplyTokens returns the most ids of a whole reply. It is 0 where each chunk is a step, so that MaxSteps limits the reply too.
@@ -85,7 +91,8 @@ func (a *Agent) holdsSegments() bool {
 	return a.segments != nil && a.action != rollout.ActionTokenChunk
 }
 
-// heldSegment returns the last turn of the task if the agent holds its reply, and else nil.
+// heldSegment returns the latest segment of an unfinished reply that the agent holds back from the environment, or nil
+// if there is none.
 func (a *Agent) heldSegment(s *rollout.State) *rollout.Turn {
 	if !a.holdsSegments() {
 		return nil
@@ -101,22 +108,25 @@ func (a *Agent) heldSegment(s *rollout.State) *rollout.Turn {
 	return nil
 }
 
-// endsReply reports whether no segment follows t. The environment then gets the reply, also one that a limit has cut.
+// endsReply reports whether a turn is the last segment of its reply. The environment then gets the reply, also one that
+// a limit has truncated.
 func (x *exchange) endsReply(t *rollout.Turn, hit stopHit) bool {
 	n := t.Context.Len() - t.PrefixLen
 	switch {
 	case t.Finish == rollout.FinishStop || t.Looped:
 		return true
 	case x.segments == nil:
-		// Where each chunk is a step, the other limits end the rollout between two chunks.
+		// Where each chunk is a step, only the final answer and MaxReplyTokens end a reply early. The other limits end
+		// the rollout between two chunks.
 		return x.final || n >= x.budget.replyTokens.left()
 	}
 	atBorder := hit.endsSegment || t.Finish == rollout.FinishLength && n >= t.Sampling.MaxTokens
 	return !atBorder || n >= min(x.budget.room(), x.budget.window.left())
 }
 
-// endAtWindow ends a reply whose latest segment has filled a window of unknown length. Without segments, the
-// environment would get the cut reply. Other branches share that segment, so a turn without ids carries it.
+// endAtWindow ends a reply whose latest segment has filled a context of unknown length. The environment must get the
+// truncated reply, as it would without segments. Other branches share the latest segment, so a new turn without ids
+// delivers the reply.
 func (x *exchange) endAtWindow() *Taken {
 	last := x.open.last
 	t := rollout.NewTurn(x.Prompt.Tokens, rollout.Completion{Logprobs: last.Logprobs[:0], LogprobMode: last.LogprobMode, Finish: rollout.FinishLength, Matched: -1, Exact: true})

@@ -18,22 +18,23 @@ type step struct {
 	situation
 	agent *Agent
 	state *rollout.State
-	// prompt is the one that is sent unless a manager folds. It ends with what there is of the reply.
+	// prompt is the next prompt, unless a context manager folds first. It ends with the part of the reply
+	// that exists already.
 	prompt policy.Prompt
 	reply  openReply
-	// compactors has the manager of each candidate.
+	// compactors are the context managers that may fold in this step, in the same order as the candidates.
 	compactors []compactor
-	// instructions are those of a manual compaction.
+	// instructions are the caller's instructions for the notes of a manual compaction.
 	instructions string
-	// reason is that of the compaction under way.
+	// reason says why the current compaction was started.
 	reason contexts.Reason
 }
 
-// newStep returns the step after s, still without its prompt.
-func (a *Agent) newStep(s *rollout.State, d demand) *step {
+// newStep returns the next step of a rollout, with its budget. Its prompt is not rendered yet.
+func (a *Agent) newStep(s *rollout.State, d replyKind) *step {
 	st := &step{agent: a, state: s}
 	st.budget = a.cfg.budgetOf(s)
-	st.demand = d
+	st.wanted = d
 	st.begun = len(s.Given)+s.Len() > 0
 	st.open = a.heldSegment(s) != nil
 	st.answerIgnored = a.envCan.IgnoresFinalAnswer && !a.cfg.Legacy.FoldTakesLastTurn
@@ -41,11 +42,12 @@ func (a *Agent) newStep(s *rollout.State, d demand) *step {
 	return st
 }
 
-// step makes one step of s.
-func (a *Agent) step(ctx context.Context, s *rollout.State, d demand) error {
+// step advances a rollout until it has one more turn, has been folded or has ended.
+func (a *Agent) step(ctx context.Context, s *rollout.State, d replyKind) error {
 	st := a.newStep(s, d)
 	if why := st.exhausted(); why != "" {
-		return a.end(ctx, s, why, nil) // nobody needs the prompt
+		// The rollout ends without rendering a prompt that would never be sent.
+		return a.end(ctx, s, why, nil)
 	}
 	if st.oversized() {
 		return st.endContextFull(ctx, fmt.Errorf("the prompt has far more tokens than the model's window of %d", a.can.Window))
@@ -56,7 +58,8 @@ func (a *Agent) step(ctx context.Context, s *rollout.State, d demand) error {
 	return st.run(ctx, st.sample)
 }
 
-// run is the loop of a step. reply gets the policy's reply, or returns [policy.ErrContextFull].
+// run carries out the decisions of [next] until the step is over. reply samples the policy's reply, or returns
+// [policy.ErrContextFull].
 func (st *step) run(ctx context.Context, reply func(context.Context) error) error {
 	st.findCandidates()
 	var refusal error
@@ -74,7 +77,9 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 			failures := st.foldFailuresOf(m)
 			err := st.fold(ctx, m, d.reason)
 			if errors.Is(err, errOnlyAsked) {
-				err = nil // the budget has changed, so a new step must decide
+				// The manager has asked the policy without rewriting. That has changed the budget, so a
+				// new step must decide.
+				err = nil
 			}
 			if err == nil && st.state.ContextVersion == version && !st.repeatsAtOnce(m, failures) {
 				st.noteQuestion(m, d)
@@ -92,8 +97,8 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 	}
 }
 
-// findCandidates adds the managers to the situation. Between two requests they act in order, and each only once
-// unless it asks for more.
+// findCandidates lists the context managers that may still fold before the next request. Between two requests they act
+// in order, and each only once unless it asks for more.
 func (st *step) findCandidates() {
 	first := nextPosition(st.state)
 	st.folded = first > 0 && st.state.Len() > 0
@@ -116,7 +121,7 @@ func (st *step) findCandidates() {
 		}
 		for r := range st.state.Rewrites.Backward() {
 			if r.Manager == m.position {
-				c.lastLeft = r.After
+				c.tokensAfterRewrite = r.After
 				break
 			}
 		}
@@ -124,23 +129,25 @@ func (st *step) findCandidates() {
 	}
 }
 
-// lastQuestion says after how many turns of the task a manager has asked the policy, and then changed nothing.
+// lastQuestion records when a context manager last asked the policy and then changed nothing. after counts the turns of
+// the task until then, and full says that the context was full.
 type lastQuestion struct {
 	after int
 	full  bool
 }
 
-// lastQuestions has the last such question of each manager, by its position.
+// lastQuestions has, for each context manager by its position, the last question after which it changed nothing.
 type lastQuestions map[int]lastQuestion
 
-// noteQuestion keeps m from getting the same offer again. Its trigger would still fire, so it could ask for ever.
+// noteQuestion records that a context manager has asked the policy and changed nothing, so that it is not offered the
+// same fold again. Its trigger would still fire, so it could ask for ever.
 func (st *step) noteQuestion(m *compactor, d decision) {
 	if st.agent.cfg.Legacy.QuestionsRepeat {
 		return
 	}
 	all := lastQuestions{}
 	maps.Copy(all, branchdata.Get[lastQuestions](st.state))
-	// The first call of a chain can have had the offer for a full context.
+	// In a chain of repeated calls, it may be the first call that was offered the fold of a full context.
 	full := d.full || st.candidates[d.candidate].passedFull
 	all[m.position] = lastQuestion{taskTurns(st.state), full}
 	*st.state = branchdata.With(st.state, all)
@@ -148,7 +155,8 @@ func (st *step) noteQuestion(m *compactor, d decision) {
 
 func taskTurns(s *rollout.State) int { return len(s.Given) + s.TurnsTaken() }
 
-// nextPosition returns the position after the manager that has compacted since the last turn of the task, or 0 if none has.
+// nextPosition returns the position of the first context manager that may still fold before the next reply. It follows
+// the manager that has compacted since the last turn of the task, and is 0 if none has.
 func nextPosition(s *rollout.State) int {
 	n := s.Rewrites.Len()
 	if n == 0 {
@@ -160,7 +168,9 @@ func nextPosition(s *rollout.State) int {
 		if t.Tag != rollout.TagFold {
 			break
 		}
-		turns-- // a later manager can have asked the policy, and then changed nothing
+		// Turns of folds at the end of the log do not count: a later manager can have asked the policy, and then
+		// changed nothing.
+		turns--
 	}
 	if last.Manager == rollout.ByModel || last.At < turns {
 		return 0
@@ -200,7 +210,8 @@ func (st *step) sample(ctx context.Context) error {
 // text may be the reason, so this is not an infrastructure failure. It returns any other error unchanged.
 func (st *step) endIfRefused(ctx context.Context, err error) error {
 	bad, ok := errors.AsType[*policy.TemplateError](err)
-	// A template without pictures is a fault of the job, which no reply could avoid.
+	// A chat template that cannot show pictures is a fault of the job, which no reply could avoid. So its error is
+	// returned, and gives no reward.
 	if !ok || errors.Is(err, policy.ErrNoPictures) {
 		return err
 	}

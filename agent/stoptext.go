@@ -15,14 +15,15 @@ import (
 	"focus/rollout"
 )
 
-// stopHit is the place where a stop string ends a reply. The zero value means that none does.
+// stopHit is the place where a stop string or a loop ends a reply or a segment. The zero value means that
+// nothing ends it.
 type stopHit struct {
 	stop string
-	// kept counts the ids up to the one that completes the string, and dropped those after it.
+	// kept counts the sampled ids up to the one that completes the stop string. dropped counts the ids after it.
 	kept, dropped int
-	// beyond is how many bytes of the last kept id lie behind the string: 1 for "</code>" and the id ">\n".
+	// beyond is how many bytes of the last kept id lie behind the stop string: 1 for "</code>" and the id ">\n".
 	beyond int
-	// endsSegment says that only a segment ends there. stop is then empty.
+	// endsSegment says that the string ends only a segment, and that the reply goes on. The field stop is then empty.
 	endsSegment bool
 	// looped says that a loop ends the reply before any stop string does. The other fields are then zero.
 	looped bool
@@ -32,23 +33,24 @@ type stopHit struct {
 type stopSearch struct {
 	decode func([]rollout.TokenID) (string, []int)
 	stops  []string
-	// segmentStops end a segment, also in the reasoning.
+	// segmentStops are the strings that end a segment. Unlike stop strings, they also count in the reasoning.
 	segmentStops []string
 	tags         parser.Reasoning
 	// before has the ids of the reply so far, also those that a manager has removed from the prompt.
 	before []rollout.TokenID
-	// prefill counts those at their beginning that the model has not sampled.
+	// prefill counts the given ids at the beginning of the reply, which the model has not sampled.
 	prefill int
-	// thinking says that the prompt has opened the reasoning before them.
+	// thinking says that the prompt has opened the reasoning, so the reply begins inside it.
 	thinking bool
 }
 
-// newStopSearch returns the search for a request with stop strings.
+// newStopSearch prepares the search for the stop strings of a request, in the reply so far and in the new ids.
 func (x *exchange) newStopSearch() *stopSearch {
 	a, o := x.agent, x.open
 	reader := a.wholeParser()
 	if !a.can.ExactTokens {
-		reader = parser.Text() // the ids of a chat API have its reasoning between the usual tags
+		// A chat API's reply is encoded with its reasoning between the usual tags, whatever the job's parser expects.
+		reader = parser.Text()
 	}
 	search := &stopSearch{
 		decode:   a.can.Decode,
@@ -56,10 +58,11 @@ func (x *exchange) newStopSearch() *stopSearch {
 		tags:     parser.ReasoningOf(reader),
 		before:   o.soFar(),
 		prefill:  o.prefill,
-		thinking: parser.Thinks(reader, a.tail(o.ids.Truncate(o.start))),
+		thinking: parser.Thinks(reader, a.promptTail(o.ids.Truncate(o.start))),
 	}
 	if a.cfg.question != nil && o.prefill > 0 {
-		search.tags = parser.Reasoning{} // a question that continues reasoning must be able to stop there
+		// A context manager's question that continues the reasoning must be able to stop inside it.
+		search.tags = parser.Reasoning{}
 	}
 	if x.segments != nil {
 		search.segmentStops = x.segments.Stop
@@ -67,7 +70,8 @@ func (x *exchange) newStopSearch() *stopSearch {
 	return search
 }
 
-// find returns the first stop string that counts in c. reasons says that c ends inside its reasoning.
+// find returns the first stop string that ends the reply or a segment in a completion. reasons says that the completion
+// ends inside the reasoning.
 func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
 	ids := c.Tokens
 	// The text of the stop id is no part of the reply: the stop string "<" must not match in "<|im_end|>".
@@ -79,7 +83,7 @@ func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
 	hit, reasons = s.findReplyEnd(ids, text, ends)
 	from := endOf(ends, s.prefill)
 	if end := segmentEnd(text[from:], endOf(ends, len(s.before))-from, s.segmentStops); end >= 0 {
-		// If one id completes both kinds of text, the reply is over.
+		// If one id completes both a stop string and a string that ends a segment, the whole reply is over.
 		if kept := sort.SearchInts(ends, from+end) + 1 - len(s.before); hit.stop == "" || kept < hit.kept {
 			hit = stopHit{kept: kept, endsSegment: true}
 		}
@@ -90,7 +94,8 @@ func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
 	return hit, reasons
 }
 
-// findReplyEnd is find for the strings that end the reply. ids are those of the whole reply so far.
+// findReplyEnd returns the first stop string that ends the whole reply, and ignores strings that end only a segment.
+// ids, text and ends describe the whole reply so far.
 func (s *stopSearch) findReplyEnd(ids []rollout.TokenID, text string, ends []int) (hit stopHit, reasons bool) {
 	from, ok := s.answerStart(text)
 	if !ok {
@@ -101,7 +106,8 @@ func (s *stopSearch) findReplyEnd(ids []rollout.TokenID, text string, ends []int
 		// The line breaks after the reasoning are not in the answer, so the stop string "\n\n" does not match them.
 		seen = max(seen, len(text)-len(strings.TrimLeft(text[from:], "\r\n")))
 	}
-	// A server looks only at what it samples. But a string may begin in one segment and end in the next.
+	// A stop string in the prefill does not count, because a server looks only at what it samples. But a string may
+	// begin in one segment and end in the next.
 	from = max(from, endOf(ends, s.prefill))
 	stop, end := replytext.FirstStop(text[from:], seen-from, s.stops)
 	if stop == "" {
@@ -129,7 +135,7 @@ func (s *stopSearch) answerStart(text string) (int, bool) {
 	return at + len(s.tags.Close), true
 }
 
-// segmentEnd returns where in the text of a reply the first of stops ends that lies behind the offset seen, or -1.
+// segmentEnd returns the end of the first match of stops that ends after the offset seen in the text of a reply, or -1.
 // Two matches never overlap, so "\n\n\n" is one blank line also if it comes in three ids.
 func segmentEnd(text string, seen int, stops []string) int {
 	at := 0
@@ -143,7 +149,7 @@ func segmentEnd(text string, seen int, stops []string) int {
 	return at
 }
 
-// endOf returns where the text of the first n ids ends.
+// endOf returns the offset in a decoded text at which its first n ids end.
 func endOf(ends []int, n int) int {
 	if n == 0 {
 		return 0
@@ -165,11 +171,12 @@ func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp rollout.Sa
 	}
 	search := x.newStopSearch()
 	for {
-		// A stop string before such a token still counts, because a server that stops there never samples the token.
+		// The reply is cut at a sampled image token first. A stop string before that token still counts, because a
+		// server that stops at the string never samples the token.
 		x.cutAtPictureToken(&c)
 		looped := x.cutAtLoop(&c)
 		hit, reasons := search.find(&c)
-		// If one id completes both the loop and the text that ends a segment, the reply is over.
+		// If one id completes both a loop and a string that ends a segment, the whole reply is over.
 		if looped && hit.stop == "" && hit.dropped == 0 {
 			return c, stopHit{looped: true}, nil
 		}
@@ -183,19 +190,23 @@ func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp rollout.Sa
 		if c.Finish != rollout.FinishStop || c.Matched >= 0 {
 			return c, stopHit{}, nil
 		}
-		c.Finish = rollout.FinishLength // unless there is room for more
+		// The server has stopped at a string that does not count. The reply counts as truncated, unless there is room
+		// to sample the rest.
+		c.Finish = rollout.FinishLength
 		next := restOf(sp, &c)
 		if next.MaxTokens < 1 {
 			return c, stopHit{}, nil
 		}
 		if reasons {
-			// With the stop string "\n", each line of the reasoning would otherwise cost a request.
+			// Inside the reasoning, the server stops only at the closing tag or at the end of a segment. With the stop
+			// string "\n", each line of the reasoning would otherwise cost a request.
 			next.StopStrings = append([]string{search.tags.Close}, search.segmentStops...)
 		}
 		prompt := policy.Prompt{Tokens: x.Prompt.Tokens.Append(c.Tokens...), Covers: x.Prompt.Covers, Exact: true}
 		part, err := from.Generate(ctx, prompt, next)
 		if errors.Is(err, policy.ErrContextFull) {
-			return c, stopHit{}, nil // the reply has reached the end of the window
+			// The reply has reached the context length, so it stays truncated.
+			return c, stopHit{}, nil
 		}
 		if err != nil {
 			return c, stopHit{}, err
@@ -207,10 +218,12 @@ func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp rollout.Sa
 	}
 }
 
-// restOf returns the parameters for the rest of a reply that was asked for with sp, and begins with c.
+// restOf returns the sampling parameters for the rest of a reply that the server has stopped too early. sp and c are
+// the parameters and the result of the first part.
 func restOf(sp rollout.SamplingParams, c *rollout.Completion) rollout.SamplingParams {
 	sp.MaxTokens -= len(c.Tokens)
-	// The same seed would draw the same random numbers as the first part.
+	// The rest of the reply gets a new seed, because the same seed would draw the same random numbers as
+	// the first part.
 	sp.Seed = rollout.DeriveSeed("after stop", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
 	for _, a := range c.Arrays {
 		if a.Prompt {
@@ -220,7 +233,8 @@ func restOf(sp rollout.SamplingParams, c *rollout.Completion) rollout.SamplingPa
 	return sp
 }
 
-// joined returns a reply with its next part. It does not write to the slices of either, which the policy may keep.
+// joined appends the next part to a sampled reply. It does not write to the slices of either, which the
+// policy may keep.
 func joined(c, part rollout.Completion) rollout.Completion {
 	at := len(c.Tokens)
 	c.Tokens = slices.Concat(c.Tokens, part.Tokens)

@@ -14,7 +14,7 @@ import (
 	"focus/rollout"
 )
 
-// Request asks for one turn. The player decides what the prompt is.
+// Request asks [Agent.Take] for one turn. The caller's own agent loop decides what the prompt is.
 type Request struct {
 	// Place names the request within its branch. The seed comes from it, so no other request may have it.
 	Place  string
@@ -30,7 +30,7 @@ type Request struct {
 	Stop []string
 	// KeepStop leaves the stop string in the text of the reply. The ids of the turn always have it.
 	KeepStop bool
-	// KeepBlanks asks for [Taken.AsSampled].
+	// KeepBlanks asks for the reply's text with its original white space, in [Taken.AsSampled].
 	KeepBlanks bool
 }
 
@@ -38,10 +38,11 @@ type Request struct {
 type Taken struct {
 	Turn *rollout.Turn
 	parser.Parsed
-	// AsSampled is the content with its blanks, if the request asks for it; see [parser.Reply.KeepBlanks].
+	// AsSampled is the content of the reply with its original white space, if the request asks for it; see
+	// [parser.Reply.KeepBlanks].
 	AsSampled string
-	// Stop is the stop string that ended the reply. The turn has the ids up to the one that completes it, and
-	// Dropped counts the others. Rest is empty, unless release 0.3.0 has recorded the turn without its stop
+	// Stop is the stop string that ended the reply. The turn has the ids up to the one that completes the string, and
+	// Dropped counts the ids after it. Rest is empty, unless release 0.3.0 has recorded the turn without its stop
 	// string: then it is the text between the last id and that string.
 	Stop, Rest string
 	Dropped    int
@@ -49,7 +50,7 @@ type Taken struct {
 	// The player must end the rollout with [rollout.StopPictureToken].
 	PictureToken bool
 
-	// shown is what the context has of the reply after a rewrite inside it, and else nil.
+	// shown is the reply as the context shows it, if a context manager has rewritten a part of it. Otherwise it is nil.
 	shown *rollout.Message
 }
 
@@ -74,7 +75,8 @@ func (a *Agent) Take(ctx context.Context, e *Expansion, r *Request) (*Taken, err
 	case b.tokens.left() < 1:
 		return nil, ErrNoTokens
 	case b.response.left() < 1:
-		// This counts as a full window, because the same helps: after a compaction, a new sequence begins.
+		// Reaching MaxResponseTokens is reported as a full context, because a compaction helps in both cases: it begins
+		// a new training sequence.
 		return nil, fmt.Errorf("the training sequence has reached agent.max_response_tokens: %w", policy.ErrContextFull)
 	}
 	x := &exchange{Request: *r, agent: a, task: &e.Task, branch: e.Branch, budget: &b, open: new(newReply(&r.Prompt))}
@@ -95,23 +97,25 @@ type exchange struct {
 	branch string
 	budget *budget
 	open   *openReply
-	// segments is nil unless the request is for a segment that costs no step.
+	// segments says where the reply is cut into segments that cost no step. It is nil if the request is
+	// for no such segment.
 	segments *contexts.Segmentation
 	// final says that the reply is the final answer.
 	final bool
 }
 
-// newExchange returns the request of a step.
+// newExchange builds the request to the policy for the step's next reply or segment.
 func (st *step) newExchange() *exchange {
 	a, s := st.agent, st.state
-	// The stop string is the model's own text, and environments look for it, as for "</search>".
+	// The reply keeps its stop string, because the model wrote it, and environments look for it, as for "</search>".
 	r := Request{Place: strconv.Itoa(s.Len()), Prompt: st.prompt, Tools: a.ToolsOf(s.Task), Before: s.Backward(), Stop: a.cfg.Stop, KeepStop: true}
 	if q := a.cfg.question; q != nil {
 		r.Place = strconv.Itoa(s.Len() + q.skipped)
 	}
 	x := &exchange{Request: r, agent: a, task: &s.Task, branch: s.Branch, budget: &st.budget, open: &st.reply, segments: a.segments, final: st.wantsAnswer()}
 	if x.final && !a.holdsSegments() {
-		x.segments = nil // the environment ends the rollout at the first chunk of a final answer
+		// The final answer is not cut into segments, because the environment would end the rollout at its first chunk.
+		x.segments = nil
 	}
 	return x
 }
@@ -141,7 +145,8 @@ func (x *exchange) parameters() rollout.SamplingParams {
 		return sp
 	}
 	sp.StopStrings = slices.Concat(x.Stop, x.segments.Stop)
-	// A segment that can reach the end of the window keeps the larger limit. So the turn shows which of them has cut the reply.
+	// A segment that can reach the context length is requested with the larger limit of the whole reply. The turn then
+	// shows whether the context length or the size of a segment has ended it.
 	if x.segments.Tokens < x.budget.window.left() {
 		sp.MaxTokens = min(sp.MaxTokens, x.segments.Tokens)
 	}

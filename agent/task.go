@@ -9,8 +9,8 @@ import (
 	"focus/rollout"
 )
 
-// ForTask returns the agent whose policy and parser are those of one task; see policy.Abilities.ForTask. All methods
-// that get a task or a state do this themselves. A player that renders prompts on its own takes the policy from here.
+// ForTask returns the agent with the policy and the parser for one task; see policy.Abilities.ForTask. All methods that
+// get a task or a state do this themselves. An agent loop that renders prompts on its own takes the policy from here.
 func (a *Agent) ForTask(task *rollout.Task) (*Agent, error) {
 	if a.manager == nil {
 		return nil, errors.New("agent.Agent: make it with agent.New")
@@ -37,9 +37,9 @@ func (a *Agent) ForTask(task *rollout.Task) (*Agent, error) {
 	return out, nil
 }
 
-// taskParsers has the parsers of recent tasks, by their variables of the chat template.
+// taskParsers caches the parsers of recent tasks, by the tasks' variables for the chat template.
 type taskParsers struct {
-	// given is [Config].Parser before one was chosen.
+	// given is the parser as the caller has configured it, before it was fitted to a chat template. It may be nil.
 	given parser.Parser
 	mu    sync.Mutex
 	by    map[string]chosenParsers
@@ -47,7 +47,8 @@ type taskParsers struct {
 
 type chosenParsers struct{ replies, answers parser.Parser }
 
-// maxTaskParsers bounds the memory if each task has other values.
+// maxTaskParsers is the maximum number of cached parsers. It bounds the memory if each task has other variables for the
+// chat template.
 const maxTaskParsers = 256
 
 // chooseParserAgain fits the parser to the template of a task. A variable can choose the form of calls, and

@@ -14,50 +14,53 @@ import (
 	"focus/rollout"
 )
 
-// This file gives a reply what a manager writes and what a search hints. Both wait in the context data, and join the
-// rollout together with the next turn. So no rollout has text that the policy never read.
+// This file adds given text to a reply: what a context manager writes, and what a search hints. The text waits in the
+// context data, and joins the rollout together with the next turn. So no rollout has text that the policy never read.
 
-// waiting is what the next turn is given if the agent holds no reply. Otherwise see [appended].
-type waiting struct {
-	// after counts the turns of the task before that turn.
+// pendingText has the messages and the beginning of a reply that a hint or a context manager gives to the next turn.
+// Text for an unfinished reply that the agent holds back is in [appended] instead.
+type pendingText struct {
+	// after is the number of task turns before the turn that gets the text.
 	after int
 	say   []rollout.Message
 	text  string
 }
 
-// waitingIn returns the zero value if nothing waits.
+// pendingTextOf returns the given messages and text that wait for the next turn of a rollout, or the zero
+// value if there are none.
 //
 //go:noinline
-func (a *Agent) waitingIn(s *rollout.State) waiting {
+func (a *Agent) pendingTextOf(s *rollout.State) pendingText {
 	if q := a.cfg.question; q != nil {
-		return waiting{text: q.begin} // each reply of the question begins with it
+		// Each reply to a context manager's question begins with the question's prefill.
+		return pendingText{text: q.begin}
 	}
-	if w := branchdata.Get[waiting](s); w.after == taskTurns(s) {
+	if w := branchdata.Get[pendingText](s); w.after == taskTurns(s) {
 		return w
 	}
-	return waiting{}
+	return pendingText{}
 }
 
-func (a *Agent) addWaiting(s *rollout.State, say []rollout.Message, text string) {
-	w := a.waitingIn(s)
-	*s = branchdata.With(s, waiting{after: taskTurns(s), say: slices.Concat(w.say, say), text: w.text + text})
+func (a *Agent) addPendingText(s *rollout.State, say []rollout.Message, text string) {
+	w := a.pendingTextOf(s)
+	*s = branchdata.With(s, pendingText{after: taskTurns(s), say: slices.Concat(w.say, say), text: w.text + text})
 }
 
-// givenError says that a method has given something that cannot be used. The rollout gets no reward, because the
-// model is not the cause.
+// givenError says that a context manager or a search has given text that cannot be used. The rollout gets no reward,
+// because the model is not the cause.
 type givenError struct{ error }
 
 func (givenError) Cause() string { return "given_text" }
 
 func (givenError) Temporary() bool { return false }
 
-// giveHint gives the first state of an expansion its hint, which may be nil.
+// giveHint adds a search's hint to the first state of an expansion. The hint may be nil.
 func (a *Agent) giveHint(s *rollout.State, h *rollout.Hint) error {
 	if h == nil {
 		return nil
 	}
 	s.Hint = h
-	a.addWaiting(s, h.Say, "")
+	a.addPendingText(s, h.Say, "")
 	if err := a.write(s, contexts.Write{Text: h.Begin}); err != nil {
 		return givenError{fmt.Errorf("t.expand: begin: %w", err)}
 	}
@@ -71,9 +74,11 @@ func (a *Agent) giveHint(s *rollout.State, h *rollout.Hint) error {
 	return err
 }
 
-// writeAll gives the reply what a manager has written, and the step its new prompt.
+// writeAll adds the texts that a context manager has written to the current or next reply, and renders
+// the prompt again.
 func (st *step) writeAll(writes []contexts.Write) error {
-	// A given turn has its whole reply already. And the call of a question can have ended the rollout.
+	// Nothing is written into a given turn, which has its whole reply already. Nor is anything written after a
+	// sub-agent's tool call has ended the rollout.
 	if len(writes) == 0 || st.agent.followsGiven || ended(st.state) {
 		return nil
 	}
@@ -95,11 +100,12 @@ func (a *Agent) write(s *rollout.State, w contexts.Write) error {
 	if last := a.heldSegment(s); last != nil {
 		return a.writeInReply(s, last, w)
 	}
-	a.addWaiting(s, nil, w.Text)
+	a.addPendingText(s, nil, w.Text)
 	return nil
 }
 
-// writeInReply changes the end of a held reply, both in the prompt and for the parser.
+// writeInReply appends a manager's text to an unfinished reply, or replaces the reply's end with it. Both the prompt
+// and the parser see the change.
 func (a *Agent) writeInReply(s *rollout.State, last *rollout.Turn, w contexts.Write) error {
 	o := heldReply(s, last)
 	shown := shownIDs(s, last)
@@ -116,8 +122,8 @@ func (a *Agent) writeInReply(s *rollout.State, last *rollout.Turn, w contexts.Wr
 	return nil
 }
 
-// cutAtLast returns how many ids lie wholly before the last place of a text. rest is what the next id has before that
-// place: "." for "</think>" and the id ".</".
+// cutAtLast finds the last occurrence of a text in a reply, and returns how many ids lie wholly before it. rest is what
+// the next id has before the text: "." for "</think>" and the id ".</".
 func (a *Agent) cutAtLast(ids []rollout.TokenID, text string) (kept int, rest string, found bool) {
 	if text == "" {
 		return len(ids), "", true
@@ -127,7 +133,7 @@ func (a *Agent) cutAtLast(ids []rollout.TokenID, text string) (kept int, rest st
 	if at < 0 {
 		return 0, "", false
 	}
-	// An id can end inside a character.
+	// An id can end inside a character, so the cut moves back until the kept ids decode to whole characters.
 	for kept = sort.SearchInts(ends, at+1); kept > 0; kept-- {
 		head, _ := a.can.Decode(ids[:kept])
 		if strings.HasPrefix(whole[:at], head) {
@@ -137,11 +143,11 @@ func (a *Agent) cutAtLast(ids []rollout.TokenID, text string) (kept int, rest st
 	return 0, whole[:at], true
 }
 
-// addWaitingText appends the text that waits to the prompt. It begins the reply, or follows the chunks that the
-// environment has got.
-func (st *step) addWaitingText() {
+// appendPendingText appends the text of a hint or a context manager to the prompt. The text begins the reply, or follows
+// the chunks that the environment has already got.
+func (st *step) appendPendingText() {
 	a, p := st.agent, &st.prompt
-	text := a.waitingIn(st.state).text
+	text := a.pendingTextOf(st.state).text
 	if text == "" {
 		return
 	}
@@ -162,8 +168,9 @@ func (st *step) addWaitingText() {
 	st.reply = newReply(p)
 }
 
-// encodeGiven returns the ids of a text that follows others in a reply.
+// encodeGiven returns the ids of a given text that follows other ids in a reply. Stop tokens and image tokens in the
+// text are spelt out.
 func (a *Agent) encodeGiven(before rollout.Tokens, text string) []rollout.TokenID {
-	ids := giventext.EncodeAfter(a.tail(before), text, a.can.Encode)
+	ids := giventext.EncodeAfter(a.promptTail(before), text, a.can.Encode)
 	return giventext.SpeltOut(ids, slices.Concat(a.can.StopIDs, a.can.PictureIDs), a.can.Bytes, a.can.Encode)
 }

@@ -11,10 +11,10 @@ import (
 	"focus/rollout"
 )
 
-// writeTurn makes a turn without sampling. It has the ids that the policy would have sampled to answer the prompt with
-// this reply, as the chat template writes it.
+// writeTurn makes a turn from a given reply, without sampling. The turn has the ids that the policy would have sampled
+// for this reply, as the chat template writes it.
 func (st *step) writeTurn(reply rollout.Message) (*Taken, error) {
-	a, s := st.agent, st.asked()
+	a, s := st.agent, st.stateToAnswer()
 	if a.can.Template == nil || a.can.Encode == nil || !a.can.ExactTokens {
 		return nil, policy.ErrInexact
 	}
@@ -23,15 +23,17 @@ func (st *step) writeTurn(reply rollout.Message) (*Taken, error) {
 		return nil, errors.New("the reply has the text of a control token")
 	}
 	tools := a.ToolsOf(s.Task)
-	sent := a.tail(st.prompt.Tokens)
+	sent := a.promptTail(st.prompt.Tokens)
 	reader := a.wholeParser()
 	closing := reader.Abilities().Reasoning.Close
 	if closing != "" && strings.HasSuffix(strings.TrimSpace(sent), closing) {
-		reply.Reasoning = "" // the prompt has switched it off
+		// The prompt has closed the reasoning already, so the reply has none.
+		reply.Reasoning = ""
 	}
 	messages := append(s.Messages.AppendTo(nil), reply)
 	for i := range messages {
-		messages[i].Sampled = nil // Sample works with text
+		// The template renders the text of each message, and must not use its sampled ids.
+		messages[i].Sampled = nil
 	}
 	w, err := a.can.Template.Sample(messages, tools)
 	if err != nil {
@@ -40,7 +42,7 @@ func (st *step) writeTurn(reply rollout.Message) (*Taken, error) {
 	// Some templates open the reasoning in the prompt, and leave it out of a finished reply.
 	switch {
 	case !parser.Thinks(reader, sent):
-		// The prompt has not opened it, so the text is complete.
+		// The prompt has not opened the reasoning, so the rendered reply is complete.
 	case !strings.Contains(w.Text, closing):
 		// Without a closing tag, the parser would read the whole answer as reasoning.
 		w.Text = reply.Reasoning + "\n" + closing + "\n\n" + w.Text

@@ -12,8 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// ErrEnded says that the action of a question has ended the episode. Return it from Compact or from an operation:
-// the rollout then ends with the reward of that action.
+// ErrEnded says that a sub-agent's action has ended the episode of the task. Return it from Compact or from an
+// operation: the rollout then ends with the reward of that action.
 var ErrEnded = errors.New("the episode has ended")
 
 const (
@@ -36,7 +36,7 @@ func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) ([]rollout.Messag
 	case c.OpenIDs != nil:
 		return nil, errors.New("act: the tools of the task cannot run inside a reply: act only if OpenIDs is nil")
 	case len(inOrder) == 0 || recorded != inOrder[len(inOrder)-1] || recorded.Kind() != rollout.SeparateTurn || t.Transition == nil:
-		// A replay repeats the actions in the order of the turns.
+		// Only the newest turn may act, because a replay repeats the actions in the order of the turns.
 		return nil, errors.New("act: only the last turn of Ask can act, and only once: ask with Acts, in the goroutine of Compact")
 	case asked.EnvIsClosed:
 		return notRun(t.Transition.Action), nil
@@ -65,7 +65,7 @@ func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) ([]rollout.Messag
 	return answered.Observations, nil
 }
 
-// notRun answers an action after the last step of the rollout.
+// notRun returns the observations for a sub-agent's action that is not run, because the rollout has no steps left.
 func notRun(action rollout.Action) (answers []rollout.Message) {
 	calls, ok := action.(rollout.Calls)
 	if !ok {
@@ -77,8 +77,8 @@ func notRun(action rollout.Action) (answers []rollout.Message) {
 	return answers
 }
 
-// Compaction returns the value with which an operation asks and acts. Each of its questions is Separate, and costs no
-// step. It has no Messages and no Prompt.
+// Compaction returns the value through which a context tool can ask the policy, and act in the environment. Each of its
+// questions is Separate, and costs no step. It has no Messages and no Prompt.
 func (c OperationCall) Compaction() *Compaction {
 	rs := c.Rollout
 	return &Compaction{
@@ -87,8 +87,8 @@ func (c OperationCall) Compaction() *Compaction {
 	}
 }
 
-// afterQuestions turns an error of an operation into a result for the model, if one of its questions is the cause.
-// The rollout would otherwise lose its reward for something that the model did.
+// afterQuestions turns the error of a context tool into a result for the model, if one of the tool's questions has
+// caused it. The rollout would otherwise lose its reward for something that the model did.
 func afterQuestions(done Operated, err error) (Operated, error) {
 	if asked := branchdata.Get[*Asked](&done.Rollout); asked != nil && asked.HasEnded {
 		return Operated{Rollout: done.Rollout, Result: episodeEnded}, nil

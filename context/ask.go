@@ -14,32 +14,35 @@ import (
 
 // Question is what a manager asks the policy. Only Messages is required.
 type Question struct {
-	// Messages is the whole conversation. If it goes on from the live one, it has the tools of the task and continues
-	// its ids. It can also go on from the question before, with a message of the assistant that has the reply's content.
+	// Messages is the whole conversation of the question. If it continues the rollout's conversation, the prompt shows
+	// the tools of the task and continues the rollout's ids. It can also continue the previous question, with an
+	// assistant message that has the content of that reply.
 	Messages []rollout.Message
-	// MaxTokens limits the reply. Default: [Compaction.QuestionTokens].
+	// MaxTokens is the token limit of the reply to the question. Default: [Compaction.QuestionTokens].
 	MaxTokens int
-	// Untrained gives the turn a row of its own, which is not valid.
+	// Untrained keeps the reply out of training: its turn gets a training sequence of its own, which is
+	// marked as not valid.
 	Untrained bool
 	// Begin is a text with which the reply begins. It is not trained, and it needs a policy with token ids.
 	Begin string
-	// BeginsAnswer puts Begin after the reasoning, which is then empty. Otherwise a model that reasons continues
-	// Begin as its reasoning.
+	// BeginsAnswer makes Begin the start of the answer, after an empty reasoning. Otherwise a model that reasons
+	// continues Begin as its reasoning.
 	BeginsAnswer bool
 	// Stop has texts that end the reply. The reply keeps the one that has ended it.
 	Stop []string
-	// Separate gives the question a conversation and a row of its own, as a sub-agent has. To continue it, pass its
-	// turns as the earlier ones, and add the last Reply and the answers to it to Messages.
+	// Separate gives the question a conversation and a training sequence of its own, as a sub-agent has. To continue
+	// that conversation, pass its turns as the earlier ones, and add the last Reply and the answers to it to Messages.
 	Separate bool
-	// Tools are shown in the prompt. The manager runs their calls itself, or with [Compaction.Act]. They imply Separate.
+	// Tools are the tools that the question's prompt shows. The manager runs their calls itself, or with
+	// [Compaction.Act]. Setting them implies Separate.
 	Tools []rollout.ToolSchema
-	// Acts says that the reply may go to [Compaction.Act], so its calls must not repeat the ids of the rollout's
-	// calls. It implies Separate. Tools are then those of the environment by default.
+	// Acts says that the reply may go to [Compaction.Act], so its calls must not repeat the ids of the rollout's calls.
+	// It implies Separate. Tools then defaults to the tools of the environment.
 	Acts bool
-	// Number counts the requests of one compaction from 1, and decides the seed. By default it follows from the
-	// earlier turns. Give each of several equal questions its own number if goroutines ask them: each goroutine
-	// then gets the same reply in every run. If two goroutines use one number at the same time, timing decides their
-	// seeds. That also holds for the goroutine of Compact, so wait for the others before it asks.
+	// Number counts the requests of one compaction from 1, and decides the seed. By default it follows from the earlier
+	// turns. If several goroutines ask equal questions, give each its own number: each goroutine then gets the same
+	// reply in every run. If two goroutines use one number at the same time, timing decides their seeds. That also
+	// holds for the goroutine of Compact, so wait for the others before it asks.
 	Number int
 }
 
@@ -50,8 +53,9 @@ func (c *Compaction) QuestionTokens() int {
 	return min(most, cmp.Or(windowOf(c.Agent)/4, most))
 }
 
-// AskOne is [Compaction.Ask] for a manager that keeps no list of turns. The question may go on from the one before.
-// The turn has the text in Reply.Content, and the logprobs of the sampled ids in Logprobs.
+// AskOne asks the policy one question, for a manager that keeps no list of turns; see [Compaction.Ask].
+// The question may continue the previous one. The turn has the text in Reply.Content, and the logprobs of
+// the sampled ids in Logprobs.
 func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, error) {
 	var earlier []*rollout.Turn
 	if !c.isSeparate(&q) && isAgentsGoroutine() {
@@ -67,14 +71,15 @@ func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, err
 // Ask samples one fold turn, and returns it appended to the earlier turns, which may be nil. No tool runs. If the
 // policy cannot reply, as when the question fills the context, the error is an [IncompleteError].
 //
-// The turn joins the rollout whether or not it is in [Result].Turns, and counts once. It is trained unless the
-// question is Untrained.
+// The turn joins the rollout whether or not it is in [Result].Turns, and counts once. It is trained
+// unless the question is Untrained.
 //
-// Each call has its own seed. Other goroutines than that of Compact may ask too. Their calls have no order, so their
+// Each call has its own seed. Goroutines that Compact has started may ask too. Their calls have no order, so their
 // seeds come from what they ask, or from [Question].Number. Compact must wait for them.
 func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Question) ([]*rollout.Turn, error) {
 	r := &request{isOrdered: c.Asked != nil && isAgentsGoroutine()}
-	// If another goroutine were refused, timing would decide whether the rollout has its turn.
+	// Only the goroutine of Compact is refused after the episode has ended. If another goroutine were refused, timing
+	// would decide whether the rollout has its turn.
 	if r.isOrdered && c.Asked.HasEnded {
 		return earlier, ErrEnded
 	}
@@ -90,7 +95,8 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 		return earlier, err
 	}
 	c.Asked.begin(r, earlier, &q, prompt.Tokens)
-	longest := prompt.Tokens.Len() + len(q.Begin) + q.MaxTokens // an id has at least one byte
+	// The bytes of Begin are an upper bound for its ids, because each id has at least one byte.
+	longest := prompt.Tokens.Len() + len(q.Begin) + q.MaxTokens
 	inPlace := from != nil && (from.InPlace || from.Tag == rollout.TagTask && c.sequenceHolds(longest))
 	own := inquiry{
 		c: c, env: foldEnv{ToolEnv: foldTools(), shown: tools}, maxTokens: q.MaxTokens, question: q,
@@ -122,7 +128,8 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	turns := append(slices.Clip(earlier), t)
 	if end.Reason() == rollout.StopPictureToken {
 		if c.ofOperation && r.isOrdered {
-			c.Asked.HasEnded = true // an operation has no result by which it could end the rollout
+			// The end is recorded here, because a context tool has no result by which it could end the rollout.
+			c.Asked.HasEnded = true
 		}
 		return turns, &IncompleteError{Turns: turns, Reasons: []string{rollout.StopPictureToken.Sentence()}}
 	}
@@ -133,7 +140,7 @@ func (c *Compaction) isSeparate(q *Question) bool {
 	return q.Separate || q.Acts || q.Tools != nil || c.ofOperation
 }
 
-// complete fills in the defaults of q. It returns an error if q cannot be asked.
+// complete fills in the defaults of a question. It returns an error if the question cannot be asked.
 func (c *Compaction) complete(q *Question) error {
 	can := c.Agent.Abilities()
 	switch {
@@ -150,8 +157,8 @@ func (c *Compaction) complete(q *Question) error {
 	return nil
 }
 
-// withoutEndings returns turns without the transitions by which their own questions have ended. One of those would
-// end the next question before its reply.
+// withoutEndings returns the turns of earlier questions without the transitions that ended these questions. Such a
+// transition would end the next question before its reply.
 func withoutEndings(turns []*rollout.Turn) []*rollout.Turn {
 	turns = slices.Clone(turns)
 	for i, t := range turns {
@@ -163,8 +170,8 @@ func withoutEndings(turns []*rollout.Turn) []*rollout.Turn {
 	return turns
 }
 
-// asSeparate returns the copy of t that the rollout gets for a separate question. from is the turn that it
-// continues, or nil.
+// asSeparate returns the copy of a turn that the rollout records for a question with a conversation of its own. from is
+// the turn that the question continues, or nil.
 func (c *Compaction) asSeparate(t, from *rollout.Turn, q *Question, r *request) *rollout.Turn {
 	own := &rollout.Conversation{Number: -(c.Rollout.Len() + r.conversation), Aside: !q.Untrained, Tools: t.Fold.Tools}
 	if before := c.Asked.find(from); before != nil && before.Kind().Separate() {
@@ -181,7 +188,8 @@ func (c *Compaction) asSeparate(t, from *rollout.Turn, q *Question, r *request) 
 	return kept
 }
 
-// sequenceHolds reports whether a new training sequence would give a fold of this length no more room than that of the task.
+// sequenceHolds reports whether a fold of a given length can stay in the task's training sequence. It can if it fits
+// there, or if a new sequence would have no more room.
 func (c *Compaction) sequenceHolds(tokens int) bool {
 	return tokens <= c.MaxSequence || c.MaxSequence == windowOf(c.Agent)
 }
@@ -207,7 +215,8 @@ func (c *Compaction) startOf(earlier []*rollout.Turn, asked []rollout.Message) (
 	return nil, asked, nil
 }
 
-// startSeparate is startOf for a question with a conversation of its own.
+// startSeparate returns the turn whose ids a question in a conversation of its own continues, or nil, and
+// the tools of its prompt.
 func (c *Compaction) startSeparate(earlier []*rollout.Turn, q *Question) (from *rollout.Turn, tools []rollout.ToolSchema) {
 	if n := len(earlier); n > 0 && goesOnFrom(withWholeReplies(q.Messages), earlier[n-1]) {
 		from = earlier[n-1]
@@ -228,13 +237,15 @@ func withWholeReplies(messages []rollout.Message) []rollout.Message {
 	return whole
 }
 
-// beginsLive reports whether the first n messages are those of the rollout. The manager may have edited c.Messages.
+// beginsLive reports whether the first n messages of a question equal the rollout's real conversation. It does not
+// compare with c.Messages, which the manager may have edited.
 func (c *Compaction) beginsLive(asked []rollout.Message, n int) bool {
 	live := c.Live()
 	return n <= min(len(asked), live.Len()) && slices.EqualFunc(asked[:n], live.Truncate(n).From(0), content.Same)
 }
 
-// quotes reports whether messages go on from the question of a fold turn and the content of its reply.
+// quotes reports whether messages continue a fold turn: they have its question, the text of its reply,
+// and at least one more message.
 func quotes(messages []rollout.Message, t *rollout.Turn) bool {
 	return len(messages) > t.Covers && len(t.Sampled()) > 0 && len(t.Reply.ToolCalls) == 0 && goesOnFrom(messages, t)
 }

@@ -12,36 +12,38 @@ import (
 	"focus/rollout"
 )
 
-// Asked records what the questions of a manager have done in one step. The agent makes it, [Compaction.Ask] and
-// [Compaction.Act] fill it, and the agent reads it afterwards. So the record counts also if the manager returns no
-// result. Most managers never touch it.
+// Asked records what a context manager's questions to the policy have done in one step. The agent makes it,
+// [Compaction.Ask] and [Compaction.Act] fill it, and the agent reads it afterwards. So the record counts also if the
+// manager returns no result. Most managers never touch it.
 type Asked struct {
-	// Spent counts the ids that the questions cannot use, besides those of the rollout. For a context tool, these
-	// are the ids of the reply that calls it, and a reserve.
+	// Spent counts further ids of MaxRolloutTokens that the questions cannot use, besides the ids that the rollout has
+	// sampled. For a context tool, these are the ids of the reply that calls it, and a reserve.
 	Spent int
 	// EnvIsClosed says that the rollout has used its last step, so the tools of the task run no more.
 	EnvIsClosed bool
 	// Legacy is set for a resumed run of an earlier release. There, no call of Ask changes the seed or the budget of another.
 	Legacy bool
 
-	// Turns has the turns in the form and the order in which the rollout gets them.
+	// Turns has the turns of the questions, in the form and the order in which they join the rollout.
 	Turns []*rollout.Turn
 	// SubAgents has the stop reason of each sub-agent, for the summary of the run. The manager may add to it.
 	SubAgents []rollout.StopReason
-	// Env and Workspace are the session after the last action, if HasActed.
+	// HasActed says that a question has acted in the task's environment. Env and Workspace are then the session after
+	// its last action.
 	HasActed  bool
 	Env       any
 	Workspace rollout.Workspace
-	// HasEnded says that the last of the turns ends the rollout.
+	// HasEnded says that the last turn of the questions ends the rollout.
 	HasEnded bool
 
 	mu     sync.Mutex
 	closed bool
-	// seeds has the names of the seeds that a turn or a running request has.
+	// seeds has the names of the seeds that are in use, by a recorded turn or by a running request.
 	seeds map[string]bool
-	// ranks orders the turns that other goroutines have asked for. Those are the first len(ranks) of Turns.
+	// ranks has a sort key for each turn that was asked for outside the agent's goroutine. These turns stand first in
+	// Turns, in the same order.
 	ranks []string
-	// sampled counts the ids of the turns that the agent's goroutine has asked for.
+	// sampled has the number of sampled ids of each turn that was asked for in the agent's goroutine.
 	sampled map[*rollout.FoldConversation]int
 }
 
@@ -53,28 +55,33 @@ func (a *Asked) Close() []*rollout.Turn {
 	return a.Turns
 }
 
-// request is one call of Ask.
+// request is one call of [Compaction.Ask], with the seed and the budget that it was given.
 type request struct {
-	// isOrdered says that the call comes from the agent's goroutine.
+	// isOrdered says that the call comes from the agent's goroutine, so that its order among the calls is
+	// the same in every run.
 	isOrdered bool
-	// number and variant decide the seed, and seed is its name. Only one request with a number has no variant.
+	// number and variant together decide the seed of the request, and seed is their combined name. Among the requests
+	// with one number, only one has an empty variant.
 	number        int
 	variant, seed string
 	// repeats counts the earlier requests that have asked for the same seed.
 	repeats int
-	// conversation tells a separate question from the others of the step.
+	// conversation is the number that tells a separate question's conversation from the others of the same step.
 	conversation int
-	// spent counts the ids that the reply cannot use, besides those of the rollout and of its earlier turns.
+	// spent counts further ids of the rollout's budget that the reply cannot use, besides the ids of the rollout and of
+	// the question's earlier turns.
 	spent int
-	// rank is empty for a call from the agent's goroutine. Otherwise it places the turn in the record.
+	// rank is the sort key of the request's turn among the recorded turns. It is empty for a call from
+	// the agent's goroutine.
 	rank string
 }
 
-// unorderedConversations is the first number, and the count of the numbers, for conversations that have no order.
+// unorderedConversations sets the range of numbers for conversations whose number is a hash of their seed. The range
+// begins at this value, and has as many numbers.
 const unorderedConversations = 1 << 29
 
-// begin gives a call its seed. Nothing in the result depends on how fast other goroutines are, except that equal calls
-// can swap their results. a may be nil.
+// begin gives a call of Ask its seed and its budget. Neither depends on how fast other goroutines are, except that
+// equal calls can swap their results. The receiver may be nil.
 func (a *Asked) begin(r *request, earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) {
 	r.number = cmp.Or(q.Number, len(earlier)+1)
 	r.conversation = r.number
@@ -99,18 +106,20 @@ func (a *Asked) begin(r *request, earlier []*rollout.Turn, q *Question, prompt r
 		a.takeSeed(r, "")
 		r.rank = fmt.Sprintf("%09d-%09d", r.number, r.repeats)
 	default:
-		// If the first of these calls kept the seed of its number, the scheduler would choose the rows.
+		// Each call from another goroutine gets its seed from a hash of what it asks. If the first of them kept the
+		// seed of its number, the scheduler would decide the replies.
 		digest := digestOf(earlier, q, prompt)
 		a.takeSeed(r, fmt.Sprintf("-%x", digest))
-		// A rank begins with the rank of the turn before, so a follow-up comes right after its question.
+		// The sort key begins with the key of the previous turn, so a follow-up comes right after its question.
 		r.rank = fmt.Sprintf("%s/%016x-%09d", a.rankOfLast(earlier), digest, r.repeats)
 	}
-	if r.variant != "" { // another request may have the same number
+	// Another request may have the same number, so the conversation's number comes from the seed instead.
+	if r.variant != "" {
 		r.conversation = unorderedConversations + int(uint64(rollout.DeriveSeed(r.seed))%unorderedConversations)
 	}
 }
 
-// takeSeed gives r the first variant that no request with its number has.
+// takeSeed gives a request a seed that no other request has. It counts up the variant until the name is free.
 func (a *Asked) takeSeed(r *request, variant string) {
 	r.variant = variant
 	for a.seeds[fmt.Sprint(r.number, r.variant)] {
@@ -124,7 +133,7 @@ func (a *Asked) takeSeed(r *request, variant string) {
 	a.seeds[r.seed] = true
 }
 
-// digestOf returns the same number for calls that ask the same.
+// digestOf returns a hash of a question, so that calls that ask the same get the same number.
 func digestOf(earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) uint64 {
 	parts := []string{fmt.Sprint(prompt.From(0), q.MaxTokens, q.Untrained, q.BeginsAnswer, q.Separate), q.Begin}
 	parts = append(parts, q.Stop...)
@@ -137,7 +146,7 @@ func digestOf(earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) uint6
 	return uint64(rollout.DeriveSeed(parts...))
 }
 
-// sampledBesides counts the ids that the agent's goroutine has asked for in other turns than these.
+// sampledBesides counts the ids that the questions of the agent's goroutine have sampled, except in the given turns.
 func (a *Asked) sampledBesides(turns []*rollout.Turn) (total int) {
 	for fold, ids := range a.sampled {
 		if !slices.ContainsFunc(turns, func(t *rollout.Turn) bool { return t.Fold == fold }) {
@@ -147,7 +156,7 @@ func (a *Asked) sampledBesides(turns []*rollout.Turn) (total int) {
 	return total
 }
 
-// rankOfLast returns the rank of the last turn, or "" if it has none.
+// rankOfLast returns the sort key under which the last of the given turns is recorded, or "" if it has none.
 func (a *Asked) rankOfLast(turns []*rollout.Turn) string {
 	for i, rank := range a.ranks {
 		if len(turns) > 0 && a.Turns[i].Fold == turns[len(turns)-1].Fold {
@@ -157,7 +166,8 @@ func (a *Asked) rankOfLast(turns []*rollout.Turn) string {
 	return ""
 }
 
-// cancel frees the seed of a request that has got no reply, so that another attempt has the same. a may be nil.
+// cancel frees the seed of a request that has got no reply, so that another attempt gets the same seed.
+// The receiver may be nil.
 func (a *Asked) cancel(r *request) {
 	if a == nil {
 		return
@@ -167,7 +177,7 @@ func (a *Asked) cancel(r *request) {
 	delete(a.seeds, r.seed)
 }
 
-// add records the turn of a request. a may be nil.
+// add records the turn that answers a request. The receiver may be nil.
 func (a *Asked) add(r *request, t *rollout.Turn) {
 	if a == nil {
 		return
@@ -189,7 +199,8 @@ func (a *Asked) add(r *request, t *rollout.Turn) {
 	}
 }
 
-// inOrder returns the turns that the agent's goroutine has asked for. a may be nil.
+// inOrder returns the turns that were asked for in the agent's goroutine, in the order of their calls.
+// The receiver may be nil.
 func (a *Asked) inOrder() []*rollout.Turn {
 	if a == nil {
 		return nil
@@ -199,7 +210,7 @@ func (a *Asked) inOrder() []*rollout.Turn {
 	return slices.Clip(a.Turns[len(a.ranks):])
 }
 
-// find returns the recorded form of a turn that Ask has returned, or nil. a and t may be nil.
+// find returns the recorded form of a turn that Ask has returned, or nil. The receiver and the turn may be nil.
 func (a *Asked) find(t *rollout.Turn) *rollout.Turn {
 	if a == nil || t == nil {
 		return nil
@@ -214,7 +225,8 @@ func (a *Asked) find(t *rollout.Turn) *rollout.Turn {
 	return nil
 }
 
-// agentsStep begins the names of the functions from which the agent calls a manager.
+// agentsStep is the prefix of the names of the functions from which the agent calls a context manager, as
+// a stack trace shows them.
 const agentsStep = "focus/agent.(*step)."
 
 // isAgentsGoroutine reports whether the caller runs in the goroutine in which the agent has called the manager. Only

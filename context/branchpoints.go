@@ -6,9 +6,9 @@ import "focus/rollout"
 // own, so that they stay a default in a manager that embeds [AppendOnly] or begins with its Defaults.
 type defaultBranchPoints struct{ rollout.SparseCheckpoints }
 
-// BranchPointsOf returns from which checkpoints m lets a search continue, and whether m has chosen them itself.
-// A manager that only has the defaults of a built-in one has not. A job then lets a search that branches
-// continue after every decision.
+// BranchPointsOf returns from which checkpoints a context manager lets a search continue, and whether the manager has
+// chosen them itself. The defaults of a built-in manager are no choice. A job then lets a search that branches continue
+// after every decision.
 //
 // A list has the choice of its managers. If these differ, it has the first that is not [rollout.SparseCheckpoints].
 func BranchPointsOf(m Manager) (points rollout.BranchPoints, chosen bool) {
@@ -24,7 +24,8 @@ func BranchPointsOf(m Manager) (points rollout.BranchPoints, chosen bool) {
 		switch {
 		case wanted == nil, wanted == defaultBranchPoints{}:
 		case cuts && wanted == rollout.EveryDecision{}:
-			unchosen = wanted // the default of Segments
+			// Every decision is the default of [Segments], and so no choice of the user.
+			unchosen = wanted
 		case choice == nil, choice == rollout.SparseCheckpoints{}:
 			choice = wanted
 		}

@@ -17,7 +17,8 @@ type Turns struct {
 	Every int `yaml:"every" default:"1"`
 }
 
-// Fires returns false, because a prompt does not tell the turns. [Base.ShouldCompact] counts them in the rollout.
+// Fires returns false, because the number of turns cannot be read from a prompt. [Base.ShouldCompact]
+// counts them in the rollout.
 func (Turns) Fires(rollout.Tokens, any) bool { return false }
 
 // Validate returns an error if Every is negative.
@@ -28,7 +29,7 @@ func (t Turns) Validate() error {
 	return nil
 }
 
-// leaves walks the triggers of which t is made. t may be nil.
+// leaves walks the single triggers within a trigger, also through nested [AnyOf]. A nil trigger has none.
 func leaves(t Trigger) iter.Seq[Trigger] {
 	return func(yield func(Trigger) bool) { yieldLeaves(t, yield) }
 }
@@ -56,12 +57,14 @@ func firesOnTokens(rs *rollout.State, tokens, limit int, a Agent) bool {
 	if !found || !last.FreedNothing() {
 		return true
 	}
-	// For example, the task alone is above the limit. A fold before each turn would use half of the steps. What the
-	// last fold has left will stay again, so the next one waits until it can free as much.
+	// The last fold has freed too little, for example because the task alone is above the limit. A fold before each
+	// turn would use half of the steps. What the last fold has left will stay again, so the next fold waits until it
+	// can free as much.
 	if tokens >= 2*last.After {
 		return true
 	}
-	// But a kept turn does not stay for ever. If one long result was the cause, a fold has room again once that is old.
+	// A fold can also help before the prompt has doubled, because a kept turn does not stay for ever. If one long
+	// result filled the context, a fold frees room again once that result is old.
 	stays, known := wouldStay(rs, last, a)
 	return known && (stays <= last.TokenLimit || tokens >= 2*stays)
 }
@@ -85,8 +88,8 @@ func wouldStay(rs *rollout.State, last rollout.Rewrite, a Agent) (tokens int, kn
 	return last.Lasting + kept, err == nil
 }
 
-// renderedTokens returns what the last messages of a conversation add to its prompt. A short opening stands for
-// the others, so that a long task is not tokenized in each turn.
+// renderedTokens returns how many tokens the last messages of a conversation add to its prompt. A short message stands
+// in for the earlier ones, so that a long task is not tokenized in each turn.
 func renderedTokens(p policy.Policy, messages []rollout.Message) (int, error) {
 	opening := []rollout.Message{rollout.User("Go on.")}
 	without, err := p.Prepare(opening, nil)
@@ -94,15 +97,15 @@ func renderedTokens(p policy.Policy, messages []rollout.Message) (int, error) {
 		return 0, err
 	}
 	if len(messages) > 0 && messages[0].Role == rollout.RoleUser {
-		// Some templates refuse two messages of the user in a row. The reply adds a few tokens, so the trigger
-		// rather waits than folds in vain.
+		// A short reply is inserted, because some templates refuse two user messages in a row. It adds a few tokens, so
+		// the trigger rather waits than folds in vain.
 		opening = append(opening, rollout.Assistant("Yes."))
 	}
 	with, err := p.Prepare(slices.Concat(opening, messages), nil)
 	return with.Tokens.Len() - without.Tokens.Len(), err
 }
 
-// firesOtherwise reports whether a trigger fires for another reason than a [PromptTokens].
+// firesOtherwise reports whether a trigger fires for another reason than the length of the prompt.
 func firesOtherwise(trigger Trigger, rs *rollout.State, prompt rollout.Tokens) bool {
 	for t := range leaves(trigger) {
 		switch t := t.(type) {
@@ -121,8 +124,8 @@ func firesOtherwise(trigger Trigger, rs *rollout.State, prompt rollout.Tokens) b
 	return false
 }
 
-// MustRelieve reports whether a trigger has fired that only a compaction resets. The manager must not decline
-// then: with a spent counter, the environment would refuse all further calls.
+// MustRelieve reports whether a trigger has fired that only a compaction resets. The manager must not decline then:
+// with its counter of calls used up, the environment would refuse all further calls.
 func (b Base) MustRelieve(c *Compaction) bool {
 	for t := range leaves(b.Trigger) {
 		if _, resets := t.(Reliever); resets && t.Fires(c.Prompt, c.State) {
@@ -132,7 +135,7 @@ func (b Base) MustRelieve(c *Compaction) bool {
 	return false
 }
 
-// repliesAfter counts the whole replies after a number of turns.
+// repliesAfter counts the whole replies that a rollout has made after a given number of turns.
 func repliesAfter(rs *rollout.State, turns int) int {
 	replies := 0
 	left := len(rs.Given) + rs.Len() - turns
@@ -148,7 +151,7 @@ func repliesAfter(rs *rollout.State, turns int) int {
 	return replies
 }
 
-// countOwnRewrites counts the compactions of the manager that has got rs.
+// countOwnRewrites counts the compactions that the currently called context manager has made in the rollout.
 func countOwnRewrites(rs *rollout.State) int {
 	n := 0
 	for r := range rs.Rewrites.Backward() {

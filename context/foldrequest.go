@@ -10,23 +10,25 @@ import (
 	"focus/rollout"
 )
 
-// shortestRecord is the size in bytes below which a record is not shortened any more.
+// shortestRecord is the size in bytes below which the transcript in a request for notes is not shortened any more.
 const shortestRecord = 64
 
-// foldRequest is the first request of a fold.
+// foldRequest is the first request of a fold that quotes the conversation as a transcript, in a
+// conversation of its own.
 type foldRequest struct {
 	agent Agent
-	// record is the conversation as text, with labels for its pictures.
+	// record is the transcript of the conversation in parts, with a label in place of each picture.
 	record []string
-	// pictures are shown before the record.
+	// pictures are the pictures of the conversation, which the request shows before the transcript.
 	pictures []content.Labelled
-	// system is the first message, and user returns the text of the second for a record.
+	// system is the system message of the request. user returns the text of the user message for a transcript.
 	system string
 	user   func(record string) string
 	tools  []rollout.ToolSchema
 	// replies is the most tokens that the fold is expected to sample.
 	replies int
-	// shortened says that retell has left out a part of the record or of the pictures.
+	// shortened says that a part of the transcript or some pictures were left out, so that the request
+	// fits the context length.
 	shortened bool
 }
 
@@ -34,7 +36,7 @@ func (r foldRequest) messages(pictures []content.Labelled, record string) []roll
 	return []rollout.Message{rollout.System(r.system), content.Showing(pictures, r.user(record))}
 }
 
-// mostlyPictures reports whether the pictures take more tokens than a record.
+// mostlyPictures reports whether the pictures of the request take more tokens than its transcript.
 func (r foldRequest) mostlyPictures(record string) bool {
 	if len(r.pictures) == 0 {
 		return false
@@ -46,9 +48,9 @@ func (r foldRequest) mostlyPictures(record string) bool {
 	return tokens > summary.EstimateTokens(rollout.User(record))
 }
 
-// retell asks in a conversation of its own. The record is shortened until the window has enough
-// free tokens for the replies, and again whenever the server refuses the request as too long. Pictures are
-// left out whole, the oldest first, and their labels stay.
+// retell asks for notes in a conversation of its own, which quotes a transcript. The transcript is shortened until the
+// context has room for the replies, and again whenever the server refuses the request as too long. Pictures are left
+// out whole, the oldest first, and their labels stay.
 func (q *inquiry) retell(ctx context.Context, r *foldRequest) (rollout.State, error) {
 	text := summary.Join(r.record)
 	size := len(text)
@@ -62,7 +64,8 @@ func (q *inquiry) retell(ctx context.Context, r *foldRequest) (rollout.State, er
 			if err != nil || shortest || !refusedAsTooLong(end) {
 				return end, err
 			}
-			// The window is unknown, or smaller than the policy says. Nothing tells by how much.
+			// The server has refused the request, so the context length is unknown, or smaller than the policy says.
+			// Nothing tells by how much, so half is kept.
 			keep = 0.5
 		}
 		r.shortened = true
@@ -71,14 +74,15 @@ func (q *inquiry) retell(ctx context.Context, r *foldRequest) (rollout.State, er
 			r.pictures = r.pictures[max(1, n-int(float64(n)*keep)):]
 			continue
 		}
-		// The share is one of tokens, and the size is in bytes. Cutting 3 % more leaves a margin.
+		// The share to keep was computed in tokens, but the size is in bytes. Cutting 3 % more leaves a margin.
 		size = max(shortestRecord, int(float64(size)*keep*0.97))
 		text = summary.Shorten(r.record, size)
 	}
 }
 
-// shareThatFits returns which share of a record fits the window. The replies get at most a quarter of what the
-// instructions leave free. A request that cannot be rendered counts as fitting: its fold reports why.
+// shareThatFits returns which share of the transcript fits the context length. The replies get at most a
+// quarter of what the instructions leave free. A request that cannot be rendered counts as fitting, and
+// its fold reports the error.
 func (r foldRequest) shareThatFits(first rendered) float64 {
 	window := r.agent.Abilities().Window
 	full := first.prompt
@@ -91,19 +95,19 @@ func (r foldRequest) shareThatFits(first rendered) float64 {
 	}
 	free := max(0, window-empty.Tokens.Len())
 	used := full.Tokens.Len() - empty.Tokens.Len()
-	// With 4,000 free tokens and replies of up to 2,000, the record keeps 3,000 and not only 2,000.
+	// With 4,000 free tokens and replies of up to 2,000, the transcript keeps 3,000 tokens and not only 2,000.
 	return float64(free-min(r.replies, free/4)) / float64(max(1, used))
 }
 
-// render returns the first request for a record.
+// render returns the request for notes about a transcript, with its prompt already rendered.
 func (r foldRequest) render(record string) rendered {
 	first := rendered{messages: r.messages(r.pictures, record), tools: r.tools}
 	first.prompt, first.err = r.agent.Policy().Prepare(first.messages, first.tools)
 	return first
 }
 
-// rendered is [AppendOnly] with a first prompt that is rendered already. So the record, which is about as long as the
-// context, is tokenized only once.
+// rendered is an [AppendOnly] manager whose first prompt is rendered already. So the transcript, which is about as long
+// as the context, is tokenized only once.
 type rendered struct {
 	AppendOnly
 	messages []rollout.Message
@@ -119,7 +123,8 @@ func (m rendered) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema)
 	return m.AppendOnly.Prepare(rs, a, tools)
 }
 
-// isOf reports whether the prompt shows exactly these messages and tools. The agent that plays the fold can add its own.
+// isOf reports whether the rendered prompt shows exactly these messages and tools. The agent that plays
+// the fold can add its own.
 func (m rendered) isOf(messages []rollout.Message, tools []rollout.ToolSchema) bool {
 	return slices.EqualFunc(messages, m.messages, content.Same) && slices.EqualFunc(tools, m.tools, content.SameTool)
 }

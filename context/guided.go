@@ -9,8 +9,8 @@ import (
 	"focus/rollout"
 )
 
-// This file has what [SummarizeConfig].Guided changes. Its texts and the place of its notes come from the trials in
-// bench/folds, so repeat those after a change.
+// This file has the notes of [SummarizeConfig].Guided. Their texts and their place in the conversation come from the
+// trials in bench/folds, so repeat those trials after a change.
 
 const (
 	guidedRequest = "Write the notes that will replace the results above. Copy every name, address, id and number that the rest of the task needs."
@@ -18,7 +18,7 @@ const (
 	guidedSystem  = "You write notes about a conversation."
 )
 
-// checkGuided reports the options that ask for another form of notes.
+// checkGuided returns an error for each option that cannot be combined with guided notes.
 func (c SummarizeConfig) checkGuided() error {
 	if !c.Guided {
 		return nil
@@ -36,9 +36,11 @@ func (c SummarizeConfig) checkGuided() error {
 	return errors.Join(errs...)
 }
 
-// askGuided asks for the notes after the conversation, or after its record if they have no room there.
+// askGuided asks for guided notes at the end of the conversation. If they have no room there, it asks in a conversation
+// of its own, with a transcript.
 func (f *fold) askGuided(ctx context.Context) (rollout.State, error) {
-	// A chat API cannot go on from given words, so it gets only the request.
+	// Only a policy with token ids gets a prefill for the notes. A chat API cannot continue given words, so it gets
+	// only the request.
 	if can := f.c.Agent.Abilities(); can.ExactTokens && can.Encode != nil {
 		f.question = Question{Begin: guidedBegin, BeginsAnswer: true}
 	}
@@ -56,20 +58,23 @@ func (f *fold) askGuided(ctx context.Context) (rollout.State, error) {
 	return f.askRetold(ctx, guidedSystem, "\n\n"+request)
 }
 
-// guidedMemory returns the messages between the seed and the kept turns. asUser has the notes as a message of the user.
+// guidedMemory returns the messages that show guided notes, between the task's first messages and the kept turns.
+// asUser has the notes as a user message, which is the fallback.
 func (m *Summarize) guidedMemory(c *Compaction, notes string, asUser []rollout.Message, firstKept int) []rollout.Message {
-	// The notes tell results, so they may lack what the user has asked since the task began.
+	// The user's latest request is kept beside the notes. Guided notes list results, so they may lack what the user has
+	// asked since the task began.
 	var request []rollout.Message
 	if at := c.latestRequest(); c.hasTaskTools() && c.SeedLen() <= at && at < firstKept {
 		request = c.Messages[at : at+1]
 	}
-	// A small model takes a message of the user for a new task, and repeats its first call. After a result it goes on.
+	// The notes are shown as the result of the last folded tool call. A small model takes a user message for a new
+	// task, and repeats its first call. After a tool result it goes on.
 	if call, ok := c.callAnsweredBefore(firstKept); ok {
 		reply := rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}, Summary: true}
 		result := rollout.ToolResult(call, notes)
 		result.Summary = true
 		memory := append(slices.Clone(request), reply, result)
-		// A call can hold a whole file, which the fold must drop.
+		// The call is repeated only if it is short. Its arguments can hold a whole file, which the fold must drop.
 		if messageTokens(c.Agent)(reply) <= m.MaxNotesTokens(c.Agent) && c.leavesRoom(memory, firstKept, 0) {
 			return memory
 		}
@@ -80,7 +85,8 @@ func (m *Summarize) guidedMemory(c *Compaction, notes string, asUser []rollout.M
 	return asUser
 }
 
-// callAnsweredBefore returns the last call of the reply whose results end at a position.
+// callAnsweredBefore returns the last tool call of the reply whose results end just before a position in
+// the conversation.
 func (c *Compaction) callAnsweredBefore(end int) (rollout.ToolCall, bool) {
 	for _, m := range slices.Backward(c.Messages[c.SeedLen():end]) {
 		if n := len(m.ToolCalls); n > 0 {

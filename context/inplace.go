@@ -9,11 +9,12 @@ import (
 	"focus/rollout"
 )
 
-// errNotInPlace says that a fold must retell the conversation. Nothing was sampled.
+// errNotInPlace says that the notes cannot be asked for at the end of the task's conversation, so the fold must quote a
+// transcript instead. Nothing was sampled.
 var errNotInPlace = errors.New("the notes cannot be asked for in place")
 
-// askInPlace appends a request to the conversation of the task. It returns [errNotInPlace] unless the fold has room
-// for this many tokens.
+// askInPlace asks for notes by appending a request to the conversation of the task. It returns [errNotInPlace] unless
+// the training sequence has room for the given number of tokens.
 func (q *inquiry) askInPlace(ctx context.Context, request string, tokens int) (rollout.State, error) {
 	c := q.c
 	last, live := c.liveConversation()
@@ -33,15 +34,16 @@ func (q *inquiry) askInPlace(ctx context.Context, request string, tokens int) (r
 	q.inPlace = true
 	end, err := q.ask(ctx, messages)
 	if err == nil && refusedAsTooLong(end) {
-		return rollout.State{}, errNotInPlace // the window is unknown, or smaller than the policy says
+		// The server has refused the request, so the context length is unknown, or smaller than the policy says.
+		return rollout.State{}, errNotInPlace
 	}
 	return end, err
 }
 
-// liveConversation returns the last turn, and the messages of its ids followed by the unread ones. The turn is nil if
-// the conversation does not go on from its reply.
+// liveConversation returns the rollout's last turn, and the conversation as that turn has read it, followed by the
+// messages since. The turn is nil if the conversation does not go on from its reply.
 //
-// An earlier manager of a list may just have masked old results. No prompt has had that conversation yet, so it
+// An earlier manager of a list may just have masked old results. No prompt has had the masked conversation yet, so it
 // would cost a prefill and a training sequence only for the notes. The model has read those results anyway.
 func (c *Compaction) liveConversation() (*rollout.Turn, []rollout.Message) {
 	var last *rollout.Turn
@@ -52,7 +54,8 @@ func (c *Compaction) liveConversation() (*rollout.Turn, []rollout.Message) {
 	if last == nil || last.Covers == 0 || len(last.Sampled()) == 0 {
 		return nil, c.Messages
 	}
-	// Another rewrite may have removed something that the notes must not have.
+	// After any rewrite except masking, the old conversation is not used: that rewrite may have removed something that
+	// the notes must not have.
 	turns := len(c.Rollout.Given) + c.Rollout.Len()
 	for r := range c.Rollout.Rewrites.Backward() {
 		if r.At == turns && r.Effect != effectMasked {
@@ -63,11 +66,11 @@ func (c *Compaction) liveConversation() (*rollout.Turn, []rollout.Message) {
 	return last, append(read.Truncate(last.Covers).AppendTo(nil), c.Messages[last.Covers:]...)
 }
 
-// appending makes the prompts of a fold in place.
+// appending is the context manager of a fold whose prompts continue the ids of the task's conversation.
 type appending struct {
 	Base
 	first policy.Prompt
-	// after counts the turns that the fold has before that prompt.
+	// after counts the turns that the fold already has when its first prompt is sent.
 	after int
 }
 
@@ -78,8 +81,8 @@ func (m appending) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema
 	return appendTo(continued(rs), rs.Messages.AppendTo(nil), tools, a)
 }
 
-// appendTo continues the ids of a turn, also where the template would drop old reasoning. Without a turn it renders
-// all messages.
+// appendTo renders a prompt that continues the exact ids of a turn, also where the template would drop old reasoning.
+// Without a turn it renders all messages.
 func appendTo(last *rollout.Turn, messages []rollout.Message, tools []rollout.ToolSchema, a Agent) (policy.Prompt, error) {
 	can := a.Abilities()
 	switch {

@@ -8,31 +8,35 @@ import (
 	"focus/rollout"
 )
 
-// inquiry is the one way in which a manager asks the policy. The agent's own loop plays it as a short rollout, within
-// the budget of the one that is compacted.
+// inquiry is a conversation in which a context manager asks the policy, for notes or for anything else. The agent's own
+// loop plays it as a short rollout, within the budget of the rollout that is compacted.
 type inquiry struct {
 	c         *Compaction
 	env       foldEnv
 	workspace rollout.Workspace
 	sampling  *rollout.SamplingParams
-	// maxTokens limits each reply.
+	// maxTokens is the token limit of each reply in the inquiry.
 	maxTokens int
-	// steps is how many replies may come before the notes are demanded. With 0, the first reply ends it, whatever it has.
+	// steps is the number of replies that may come before the notes are demanded. With 0, the first reply ends the
+	// inquiry, whatever it says.
 	steps int
-	// prompts makes the prompts of the conversation. inPlace says that it continues the training sequence of the task.
+	// prompts is the context manager that renders the inquiry's prompts. inPlace says that the inquiry continues the
+	// training sequence of the task.
 	prompts Manager
 	inPlace bool
-	// question has the beginning and the stop texts of each reply.
+	// question has the prefill and the stop strings of each reply.
 	question Question
-	// skipped and variant move the seeds away from those of other requests of the compaction.
+	// skipped and variant make the inquiry's seeds differ from the seeds of the compaction's other requests.
 	skipped int
 	variant string
-	// spent and callsAfter are as in [Derivation], but spent leaves out the ids of the rollout.
+	// spent counts the ids of the budget that are used besides the rollout's own. callsAfter is the state whose ids of
+	// tool calls must not be repeated; see [Derivation].
 	spent      int
 	callsAfter *rollout.State
 }
 
-// ask plays a conversation to its end. earlier has the turns that the compaction has sampled before.
+// ask plays the inquiry's conversation to its end, and returns its last state. earlier has the turns that the
+// compaction has sampled before.
 func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier ...*rollout.Turn) (rollout.State, error) {
 	rs := &q.c.Rollout
 	runner, err := q.c.Agent.Derive(q.env, Derivation{
@@ -44,7 +48,7 @@ func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier .
 		return rollout.State{}, fmt.Errorf("fold task %s: %w", rs.Task.ID, err)
 	}
 	start := rollout.NewState(rs.Task, messages, env.Episode[foldState]{State: foldState{Final: q.steps == 0}}, q.workspace)
-	// No other fold has this name, so two folds never sample with the same random numbers.
+	// The branch name is unique to this fold, so two folds never sample with the same random numbers.
 	start.Branch = fmt.Sprintf("%s/fold-%d-%d%s", rs.Branch, rs.Len(), rs.Compactions, q.variant)
 	end, err := runner.Run(ctx, start.WithTurn(earlier...))
 	if err != nil {

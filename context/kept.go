@@ -7,9 +7,9 @@ import (
 	"focus/rollout"
 )
 
-// This file tells managers where they may cut a conversation, and what fits.
+// This file tells context managers where they may cut a conversation, and whether the rest fits the context length.
 
-// replies returns the positions of the model's replies after the seed.
+// replies returns the positions of the model's replies in the conversation, after the task's first messages.
 func (c *Compaction) replies() (positions []int) {
 	for i := c.SeedLen(); i < len(c.Messages); i++ {
 		if m := &c.Messages[i]; m.Role == rollout.RoleAssistant && !m.Summary {
@@ -34,7 +34,8 @@ func (c *Compaction) afterLastReply() int {
 	return at
 }
 
-// unreadFrom returns the latest cut that keeps all unread messages. Results need the reply with their calls.
+// unreadFrom returns the latest position at which the conversation can be cut without losing a message that the model
+// has not read. Unread tool results keep the reply with their calls.
 func (c *Compaction) unreadFrom() int {
 	at := c.afterLastReply()
 	if at > c.SeedLen() && len(c.Messages[at-1].ToolCalls) > 0 {
@@ -43,7 +44,8 @@ func (c *Compaction) unreadFrom() int {
 	return at
 }
 
-// cutFrom returns the first position from at on that lies after the seed, and not between a call and its results.
+// cutFrom returns the first position, from at on, at which the conversation may be cut. It lies after the task's first
+// messages, and not between a call and its results.
 func (c *Compaction) cutFrom(at int) int {
 	at = max(at, c.SeedLen())
 	for at < len(c.Messages) && c.Messages[at].Role == rollout.RoleTool {
@@ -52,19 +54,21 @@ func (c *Compaction) cutFrom(at int) int {
 	return at
 }
 
-// leavesRoom reports whether a reply has room after the seed, middle, the messages from a position on, and extra tokens.
+// leavesRoom reports whether a new conversation would leave room for a reply. That conversation has the task's first
+// messages, then middle, then the old messages from a position on, and extra further tokens.
 func (c *Compaction) leavesRoom(middle []rollout.Message, from, extra int) bool {
 	return c.MaxPrompt == 0 || c.promptTokens(middle, from)+extra <= c.MaxPrompt
 }
 
-// fitsWindow is like leavesRoom, but room for one token is enough.
+// fitsWindow reports whether a new conversation would leave room for at least one token. That conversation has the
+// task's first messages, then middle, then the old messages from a position on.
 func (c *Compaction) fitsWindow(middle []rollout.Message, from int) bool {
 	window := windowOf(c.Agent)
 	return window == 0 || c.promptTokens(middle, from) < window
 }
 
 func (c *Compaction) promptTokens(middle []rollout.Message, from int) int {
-	// What the template refuses counts as fitting. The next turn reports the error.
+	// A conversation that the template refuses counts as fitting. The next turn reports the error.
 	p, _ := c.Agent.Policy().Prepare(slices.Concat(c.Seed, middle, c.Messages[from:]), c.Tools)
 	return p.Tokens.Len()
 }

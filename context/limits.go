@@ -2,7 +2,8 @@ package contexts
 
 import "cmp"
 
-// The defaults for a long context. In a short one, they follow its length.
+// These are the default limits for a long context. In a short context, the limits of tokens shrink to a
+// share of its length.
 const (
 	defaultPromptTokens     = 8192
 	defaultNotesTokens      = 2048
@@ -11,7 +12,8 @@ const (
 	defaultKeptObservations = 3
 )
 
-// atMost lowers a default to its share of the window. The share of an unknown window is not positive.
+// atMost returns a default number of tokens, lowered to a share of the context length. A share of 0 or less stands for
+// an unknown length, and lowers nothing.
 func atMost(tokens, share int) int {
 	if share <= 0 {
 		return tokens
@@ -19,7 +21,8 @@ func atMost(tokens, share int) int {
 	return min(tokens, share)
 }
 
-// windowOf returns the context length, or 0. A caller that only tries a trigger need not have an agent.
+// windowOf returns the context length of an agent's policy, or 0 if it is unknown. The agent may be nil, because a
+// caller that only tries a trigger need not have one.
 func windowOf(a Agent) int {
 	if a == nil {
 		return 0
@@ -27,16 +30,18 @@ func windowOf(a Agent) int {
 	return a.Abilities().Window
 }
 
-// tokenLimits are those of a trigger on tokens. Both are 0 if there is none.
+// tokenLimits has the two lengths that matter for a trigger on the length of the prompt. Both are 0 if
+// there is no such trigger.
 type tokenLimits struct {
-	// trigger is the length of a prompt above which it fires.
+	// trigger is the length of a prompt above which a compaction is due.
 	trigger int
 	// target is the length to which a compaction must bring the prompt to have made room.
 	target int
 }
 
-// limitsOf takes a written trigger at its word. Under a default, a compaction must leave a quarter free: a context
-// just below the trigger would be rewritten in each turn, and nobody has asked for that.
+// limitsOf returns the limits for a trigger on tokens. If the user has set the trigger, a compaction need only get
+// below it. Under a default, a compaction must leave a quarter free: a context just below the trigger would be
+// rewritten in each turn, and nobody has asked for that.
 func limitsOf(trigger, written int) tokenLimits {
 	if written > 0 {
 		return tokenLimits{trigger, trigger}
@@ -44,8 +49,8 @@ func limitsOf(trigger, written int) tokenLimits {
 	return tokenLimits{trigger, trigger * 3 / 4}
 }
 
-// tokenLimits returns those of the lowest [PromptTokens]. Its default leaves half of a short window free: a quarter
-// for the turn that passes it, and one for the notes.
+// tokenLimits returns the limits of the manager's lowest [PromptTokens] trigger. Its default leaves half of a short
+// context free: a quarter for the turn that passes the trigger, and a quarter for the notes.
 func (b Base) tokenLimits(a Agent) (lowest tokenLimits) {
 	for each := range leaves(b.Trigger) {
 		t, ok := each.(PromptTokens)
@@ -60,20 +65,23 @@ func (b Base) tokenLimits(a Agent) (lowest tokenLimits) {
 	return lowest
 }
 
-// TokenLimit returns the value for [rollout.Rewrite].TokenLimit.
+// TokenLimit returns the length to which a compaction must bring the prompt to have made room; see
+// [rollout.Rewrite].TokenLimit.
 func (b Base) TokenLimit(a Agent) int { return b.tokenLimits(a).target }
 
-// MaxNotesTokens returns the most tokens of the notes. The agent puts a fold off that could leave
+// MaxNotesTokens returns the token limit of the notes. The agent puts a fold off if its notes could leave
 // no tokens for a reply.
 func (m *Summarize) MaxNotesTokens(a Agent) int {
 	share := windowOf(a) / 4
 	if m.cfg.InPlace {
-		share /= 2 // a call of the workspace or a repair can come before the notes, and both must fit
+		// In place, the notes get only half of their share. A call of the workspace or a repair can come before them,
+		// and both must fit.
+		share /= 2
 	}
 	return cmp.Or(m.written.MaxReplyTokens, atMost(defaultNotesTokens, share))
 }
 
-// fitted returns the options with the defaults for a window. The longest summary and the kept messages then
+// fitted returns the options with the defaults for a context length. The longest summary and the kept messages then
 // leave almost a third of the trigger's tokens free.
 func (c PrefixSummaryConfig) fitted(window int) PrefixSummaryConfig {
 	c.Window = window
@@ -88,18 +96,21 @@ func (m *PrefixSummary) configFor(a Agent) PrefixSummaryConfig {
 
 func (m *PrefixSummary) tokenLimits(a Agent) tokenLimits {
 	c := m.configFor(a)
-	// Whoever writes background_tokens has asked for a longer context after each fold.
+	// Setting background_tokens counts as setting the trigger, because it asks for a longer context after each fold.
 	return limitsOf(c.Window-c.ReserveTokens, m.cfg.ReserveTokens+c.BackgroundTokens)
 }
 
-// TokenLimit is as [Base.TokenLimit].
+// TokenLimit returns the length to which a summary must bring the prompt to have made room; see
+// [rollout.Rewrite].TokenLimit.
 func (m *PrefixSummary) TokenLimit(a Agent) int { return m.tokenLimits(a).target }
 
-// MaxNotesTokens is as [Summarize.MaxNotesTokens].
+// MaxNotesTokens returns the token limit of a summary. The agent puts a fold off if its summary could
+// leave no tokens for a reply.
 func (m *PrefixSummary) MaxNotesTokens(a Agent) int {
 	c := m.configFor(a)
 	if c.InPlace && c.MaxReplyTokens == 0 {
-		// The reserve must also hold the request, and the turn that has passed the limit.
+		// A summary in place gets only half of the reserve, which must also hold the request, and the turn that has
+		// passed the limit.
 		return max(1, c.ReserveTokens/2)
 	}
 	return atMost(max(1, c.ReserveTokens*4/5), c.MaxReplyTokens)

@@ -10,15 +10,15 @@ import (
 	"focus/rollout"
 )
 
-// List is several managers as one. Before a reply, the agent asks them in order whether to compact, each with the
-// prompt that the earlier ones have left. Prompts, replies and actions go to the first manager, whose [Base] hands
-// them to the next.
+// List combines several context managers into one. Before a reply, the agent asks them in order whether to compact,
+// each with the prompt that the earlier ones have left. Prompts, replies and actions go to the first manager, whose
+// [Base] hands them to the next.
 type List struct{ members []Member }
 
 // Member is a manager of a [List].
 type Member struct {
 	Manager Manager
-	// NoStep says that its compactions use none of the agent's steps.
+	// NoStep says that the manager's compactions do not count against the agent's MaxSteps.
 	NoStep bool
 }
 
@@ -33,7 +33,7 @@ func Members(m Manager) []Member {
 	return []Member{{Manager: m, NoStep: noStep}}
 }
 
-// Combine returns the managers as one. At most one of them may cut replies into segments.
+// Combine returns several context managers as one [List]. At most one of them may cut replies into segments.
 func Combine(managers ...Manager) (*List, error) {
 	l := &List{}
 	segmenter := -1
@@ -53,7 +53,7 @@ func Combine(managers ...Manager) (*List, error) {
 	return l, nil
 }
 
-// WithoutStep returns m as a list whose compactions and segments cost no step.
+// WithoutStep returns a context manager as a list whose compactions and segments cost no step.
 func WithoutStep(m Manager) *List {
 	members := Members(m)
 	for i := range members {
@@ -62,16 +62,18 @@ func WithoutStep(m Manager) *List {
 	return &List{members}
 }
 
-// Members returns the managers in order.
+// Members returns the context managers of the list, in order.
 func (l *List) Members() []Member { return slices.Clone(l.members) }
 
-// inList is the agent in Prepare, RecordReply and Apply of a list. [Base] finds the next manager in it.
+// inList wraps the agent while a [List] passes Prepare, RecordReply or Apply from manager to manager. It carries the
+// remaining managers, so that [Base] can call the next one.
 type inList struct {
 	Agent
 	rest []Member
 }
 
-// nextInList returns the manager after the one that has got a, or nil, and the agent for it.
+// nextInList returns the next manager of a list, and the agent to pass to it. It returns nil outside a list, and after
+// the last manager.
 func nextInList(a Agent) (Manager, Agent) {
 	l, ok := a.(inList)
 	if !ok || len(l.rest) == 0 {
@@ -80,22 +82,22 @@ func nextInList(a Agent) (Manager, Agent) {
 	return l.rest[0].Manager, inList{l.Agent, l.rest[1:]}
 }
 
-// Prepare implements [Manager].
+// Prepare passes the request for the next prompt through the managers of the list, from the first.
 func (l *List) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
 	return Base{}.Prepare(rs, inList{a, l.members}, tools)
 }
 
-// RecordReply implements [Manager].
+// RecordReply passes a reply through the managers of the list, from the first, to add it to the conversation.
 func (l *List) RecordReply(rs rollout.State, p policy.Prompt, reply rollout.Message, a Agent) rollout.State {
 	return Base{}.RecordReply(rs, p, reply, inList{a, l.members})
 }
 
-// Apply implements [Manager].
+// Apply passes an action through the managers of the list, from the first, and then to the environment.
 func (l *List) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a Agent, turn Ending) (Applied, error) {
 	return Base{}.Apply(ctx, rs, action, inList{a, l.members}, turn)
 }
 
-// implementing returns the managers that implement an interface.
+// implementing returns the managers of a list that implement an interface.
 func implementing[T any](l *List) (all []T) {
 	for _, each := range l.members {
 		if m, ok := each.Manager.(T); ok {
@@ -105,8 +107,8 @@ func implementing[T any](l *List) (all []T) {
 	return all
 }
 
-// Defaults has the lowest limit of the managers, a final answer if all want one, and the branch points of
-// [BranchPointsOf]. Segments choose only the branch points.
+// Defaults combines the defaults of the list's managers: the lowest token limit, a final answer if all want one, and
+// the branch points of [BranchPointsOf]. A manager that cuts segments affects only the branch points.
 func (l *List) Defaults() Defaults {
 	all := AppendOnly{}.Defaults()
 	if points, chosen := BranchPointsOf(l); chosen || points != (rollout.SparseCheckpoints{}) {
@@ -132,7 +134,7 @@ func (l *List) Defaults() Defaults {
 	return all
 }
 
-// Segmentation implements [Segmenter].
+// Segmentation returns where the list cuts replies into segments, and false if none of its managers does.
 func (l *List) Segmentation() (Segmentation, bool) {
 	for _, m := range implementing[Segmenter](l) {
 		if cut, ok := m.Segmentation(); ok {
@@ -142,7 +144,7 @@ func (l *List) Segmentation() (Segmentation, bool) {
 	return Segmentation{}, false
 }
 
-// Schemas returns the tools of all managers.
+// Schemas returns the tools that the managers of the list offer to the model.
 func (l *List) Schemas() (all []rollout.ToolSchema) {
 	for _, m := range implementing[Schemer](l) {
 		all = append(all, m.Schemas()...)
@@ -150,7 +152,7 @@ func (l *List) Schemas() (all []rollout.ToolSchema) {
 	return all
 }
 
-// CheckPolicy returns the errors of all managers.
+// CheckPolicy asks each manager of the list whether it can work with a policy, and joins their errors.
 func (l *List) CheckPolicy(p policy.Policy) (err error) {
 	for _, m := range implementing[PolicyChecker](l) {
 		err = errors.Join(err, m.CheckPolicy(p))
@@ -169,7 +171,7 @@ func (l *List) Initialize(ctx context.Context, rs rollout.State, a Agent) (_ rol
 	return rs, nil
 }
 
-// Rehearse returns the errors of all managers.
+// Rehearse lets each manager of the list check before the run that its compactions can start, and joins their errors.
 func (l *List) Rehearse(ctx context.Context, rs rollout.State, a Agent) (err error) {
 	for _, m := range implementing[Rehearser](l) {
 		err = errors.Join(err, m.Rehearse(ctx, rs, a))

@@ -30,7 +30,8 @@ func (m *Summarize) constructed() *Summarize {
 	if m.withStore != nil {
 		return m
 	}
-	made, _ := NewSummarize(SummarizeConfig{Trigger: m.Trigger}) // the default options are valid
+	// The error is ignored, because the default options are valid.
+	made, _ := NewSummarize(SummarizeConfig{Trigger: m.Trigger})
 	return made
 }
 
@@ -38,7 +39,8 @@ func (m *MaskObservations) constructed() *MaskObservations {
 	if m.cfg.Batch > 0 {
 		return m
 	}
-	made, _ := NewMaskObservations(MaskConfig{Trigger: m.Trigger}) // the default options are valid
+	// The error is ignored, because the default options are valid.
+	made, _ := NewMaskObservations(MaskConfig{Trigger: m.Trigger})
 	return made
 }
 
@@ -46,7 +48,8 @@ func (m *ContextTools) constructed() *ContextTools {
 	if m.operations != nil {
 		return m
 	}
-	made, _ := NewContextTools() // the default operations are valid
+	// The error is ignored, because the default operations are valid.
+	made, _ := NewContextTools()
 	made.Base = m.Base
 	return made
 }
@@ -55,6 +58,7 @@ func (m *Workspace) constructed() *Workspace {
 	if m.tools != nil {
 		return m
 	}
-	made, _ := NewWorkspace(env.MemoryConfig{}) // the default options are valid
+	// The error is ignored, because the default options are valid.
+	made, _ := NewWorkspace(env.MemoryConfig{})
 	return made
 }

@@ -12,7 +12,7 @@ import (
 	"focus/rollout"
 )
 
-// maskedText takes the place of an observation.
+// maskedText is the placeholder that replaces a masked observation.
 const maskedText = "[old output removed]"
 
 // MaskConfig configures a [MaskObservations]. The zero value works. KeepTools is a pointer, so that == still compiles.
@@ -69,10 +69,11 @@ func NewMaskObservations(c MaskConfig) (*MaskObservations, error) {
 
 func (*MaskObservations) costsNoStep() {}
 
-// CompactsOnOverflow implements [OverflowCompactor].
+// CompactsOnOverflow reports whether a full context masks observations even if the trigger has not fired. It does so
+// for any manager with a trigger.
 func (m *MaskObservations) CompactsOnOverflow() bool { return m.HasTrigger() }
 
-// Rehearse refuses a name in KeepTools that no tool has. If rows bring their own tools, any name can be right.
+// Rehearse refuses a name in KeepTools that no tool has. If the tasks bring their own tools, any name is accepted.
 func (m *MaskObservations) Rehearse(_ context.Context, _ rollout.State, a Agent) error {
 	if a.Env().Abilities().RowTools {
 		return nil
@@ -89,9 +90,11 @@ func (m *MaskObservations) Rehearse(_ context.Context, _ rollout.State, a Agent)
 	return nil
 }
 
-// Compact clears the old observations.
+// Compact replaces the old observations with a placeholder. It returns [ErrDeclined] if that would free too little.
 func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, error) {
-	m = m.constructed() // a user's manager can embed a literal
+	// The defaults are filled in here, because a user's manager can embed a MaskObservations that no
+	// constructor has made.
+	m = m.constructed()
 	keep := m.cfg.keep()
 	old := m.selectOld(&c, keep)
 	for m.cfg.Keep == nil && c.Reason == ReasonOverflow && keep > 0 && !c.leavesRoom(maskedAt(c.Messages, old)[c.SeedLen():], len(c.Messages), 0) {
@@ -119,9 +122,9 @@ func masked(m rollout.Message) rollout.Message {
 	return m
 }
 
-// selectOld returns the positions of the observations to clear.
+// selectOld returns the positions of the observations to mask, so that the last keep of them stay.
 func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
-	// Beside tools, a message of the user is a request, which the model must not lose.
+	// In an environment with tools, a user message is no observation but a request, which the model must not lose.
 	hasTools := c.hasTaskTools()
 	var observations []int
 	for i := c.SeedLen(); i < len(c.Messages); i++ {
@@ -131,7 +134,9 @@ func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 		}
 	}
 	if c.Reason != ReasonOverflow {
-		keep += (len(observations) + 1) % m.cfg.Batch // SWE-agent counts the task as the first observation
+		// Observations are masked in whole batches. The 1 stands for the task, which SWE-agent counts as
+		// the first observation.
+		keep += (len(observations) + 1) % m.cfg.Batch
 	}
 	unread := c.afterLastReply()
 	old := observations[:max(0, len(observations)-keep)]
@@ -139,13 +144,14 @@ func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	return slices.DeleteFunc(old, func(i int) bool { return i >= unread || c.Messages[i].Masked || c.Messages[i].Summary })
 }
 
-// spares reports whether the last of these messages is a result of a tool in KeepTools.
+// spares reports whether the last of the given messages is a result of a tool in KeepTools, and so is never masked.
 func (m *MaskObservations) spares(messages []rollout.Message) bool {
 	tools := m.cfg.keepTools()
 	return len(tools) > 0 && slices.Contains(tools, toolOfLast(messages))
 }
 
-// toolOfLast returns the tool whose result is the last message. The result of an environment need not name it.
+// toolOfLast returns the name of the tool whose result is the last message. It looks the name up in the call if the
+// result lacks it.
 func toolOfLast(messages []rollout.Message) string {
 	result := messages[len(messages)-1]
 	if result.Name != "" {
@@ -164,7 +170,8 @@ func toolOfLast(messages []rollout.Message) string {
 	return ""
 }
 
-// isWorthClearing reports whether these observations justify a rewrite, which begins a new training sequence.
+// isWorthClearing reports whether masking the given observations frees enough to justify a rewrite, which begins a new
+// training sequence.
 func (m *MaskObservations) isWorthClearing(c *Compaction, old []int) bool {
 	if len(old) == 0 {
 		return false
@@ -180,7 +187,8 @@ func (m *MaskObservations) isWorthClearing(c *Compaction, old []int) bool {
 	if freed <= 0 {
 		return false
 	}
-	// If what stays is above the limit, the trigger fires in each turn. Then a batch must gather first.
+	// If the prompt stays above the limit after masking, the trigger fires in each turn. Then masking waits until it
+	// frees as many tokens as the trigger's limit.
 	limits := m.tokenLimits(c.Agent)
 	return c.Reason == ReasonOverflow || c.Prompt.Len()-freed <= limits.target || freed >= limits.trigger
 }

@@ -5,16 +5,19 @@ import (
 	"runtime"
 )
 
-// decidesItself reports whether m has its own ShouldCompact, but still the HasTrigger of [Base], which cannot know that.
+// decidesItself reports whether a context manager has its own ShouldCompact, but still the HasTrigger of [Base]. That
+// inherited method cannot know that the manager decides when to compact.
 func decidesItself(m Manager) bool {
-	// With a name that is not a constant, the linker would have to keep every method of the program.
+	// Each method name is a constant in its call of MethodByName. Otherwise the linker would have to keep every method
+	// of the program.
 	shouldCompact := func(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("ShouldCompact") }
 	hasTrigger := func(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("HasTrigger") }
 	v := reflect.ValueOf(m)
 	return overrides(v, shouldCompact) && !overrides(v, hasTrigger)
 }
 
-// overrides reports whether a type from outside this package declares a method. It looks at v and all that v embeds.
+// overrides reports whether a user's type declares a method itself, and does not just inherit it from this package. It
+// looks at the value and at all that it embeds.
 func overrides(v reflect.Value, find func(reflect.Type) (reflect.Method, bool)) bool {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
@@ -38,7 +41,8 @@ func overrides(v reflect.Value, find func(reflect.Type) (reflect.Method, bool)) 
 	return false
 }
 
-// isInherited reports whether the compiler has written a method, as it does for those of an embedded type.
+// isInherited reports whether a method is promoted from an embedded type. The compiler writes such methods, so they
+// have no source file.
 func isInherited(m reflect.Method) bool {
 	entry := m.Func.Pointer()
 	file, _ := runtime.FuncForPC(entry).FileLine(entry)

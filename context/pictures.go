@@ -16,7 +16,8 @@ func pictureTokens(a Agent) func(rollout.Picture) int {
 			return bySize[size]
 		}
 		bySize[size] = summary.GuessPictureTokens(p)
-		// After an error the guess stays. The prompt that has the picture reports the error.
+		// If the picture cannot be rendered, its size is only guessed. The real prompt with that picture
+		// reports the error.
 		prompt, _ := a.Policy().Prepare([]rollout.Message{rollout.User("").WithPicture(p)}, nil)
 		if spans := prompt.Tokens.Pictures(0); len(spans) == 1 {
 			bySize[size] = spans[0].End - spans[0].Start

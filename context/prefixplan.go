@@ -13,8 +13,9 @@ import (
 // Branches share the plan of their checkpoint. The agent gets it from [PrefixSummary.Plan], so a manager that embeds
 // PrefixSummary and edits the argument of Compact must do the same in Plan.
 type Plan struct {
-	// Ask returns the result for the compaction from which the plan was made. It can run in another goroutine, more than
-	// once, or never. Its argument has the agent and the seeds of the branch that asks, and no session.
+	// Ask requests the planned summary, and returns the result of the compaction as it was planned. It can run in
+	// another goroutine, more than once, or never. Its argument has the agent and the seeds of the branch that asks,
+	// and no session.
 	Ask func(context.Context, Compaction) (Result, error)
 	// Fits reports whether the plan still serves the compaction that has become due.
 	Fits func(Compaction) bool
@@ -45,7 +46,8 @@ func (m *PrefixSummary) ShouldPlan(rs rollout.State, p policy.Prompt, a Agent) b
 	return tokens <= due && firesOnTokens(&rs, tokens, due-m.cfg.BackgroundTokens, a)
 }
 
-// Plan chooses the messages that stay and calls the hooks. It samples nothing. It returns [ErrDeclined] as Compact does.
+// Plan chooses the messages that a later summary will replace, and calls the hooks. It samples nothing. It returns
+// [ErrDeclined] as Compact does.
 func (m *PrefixSummary) Plan(ctx context.Context, c Compaction) (Plan, error) {
 	at, ofHook, err := m.prepare(ctx, c, PrefixCheckpoint{Phase: PhaseSelect, Reason: c.Reason})
 	if err != nil {
@@ -53,8 +55,8 @@ func (m *PrefixSummary) Plan(ctx context.Context, c Compaction) (Plan, error) {
 	}
 	ask := func(ctx context.Context, c Compaction) (Result, error) { return m.complete(ctx, c, at, ofHook) }
 	fits := func(now Compaction) bool {
-		// A long result can have come since. The summary is not read here: if its text decided whether it is used, the
-		// trained summaries would be a biased sample.
+		// The plan fits if the kept messages still leave room, although a long result can have come since. The summary
+		// is not read here: if its text decided whether it is used, the trained summaries would be a biased sample.
 		kept := now.promptTokens(nil, at.FirstKept)
 		return kept <= m.tokenLimits(now.Agent).trigger && now.leavesRoom(nil, at.FirstKept, m.MaxNotesTokens(now.Agent))
 	}

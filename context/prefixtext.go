@@ -12,7 +12,7 @@ import (
 
 // This file has the texts that a [PrefixSummary] shows to the model.
 
-// checkTexts reports the texts of the user that cannot work.
+// checkTexts returns an error for each template or instruction of the user that cannot work.
 func (c PrefixSummaryConfig) checkTexts() error {
 	var errs []error
 	if c.TranscriptTemplate != "" && !strings.Contains(c.TranscriptTemplate, "{transcript}") {
@@ -21,7 +21,8 @@ func (c PrefixSummaryConfig) checkTexts() error {
 	if c.SummaryTemplate != "" && !strings.Contains(c.SummaryTemplate, "{summary}") {
 		errs = append(errs, errors.New("summary_template: must contain {summary}, or the model cannot see its summary"))
 	}
-	// The two keys differ in one letter, and a slip would replace the system message unseen.
+	// The keys `instruction` and `instructions` differ in one letter, and a slip would replace the system
+	// message unseen.
 	if c.Instruction != "" && c.TranscriptTemplate == "" {
 		errs = append(errs, errors.New("instruction: replaces the system message, and needs transcript_template. To add to the built-in request, use `instructions`"))
 	}
@@ -36,15 +37,15 @@ func (m *PrefixSummary) instructionsFor(c *Compaction) string {
 	return paragraphs(m.cfg.Instructions, c.Instructions)
 }
 
-// paragraphs joins the texts that are not empty.
+// paragraphs joins the texts that are not empty, with a blank line between them.
 func paragraphs(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "\n\n")
 }
 
-// request returns the request that quotes the older messages in a conversation of its own.
+// request builds the request for a summary, which quotes the older messages in a conversation of its own.
 func (m *PrefixSummary) request(c *Compaction, older []rollout.Message, maxTokens int) *foldRequest {
-	// The record includes the seed, although the seed also stays in the conversation. The
-	// model needs to know the task to decide what matters.
+	// The transcript includes the task's first messages, although they also stay in the conversation. The model needs
+	// to know the task to decide what matters.
 	quoted := slices.Concat(c.Seed, older)
 	instructions := m.instructionsFor(c)
 	user := func(record string) string { return summary.Prompt(record, instructions) }
@@ -53,7 +54,9 @@ func (m *PrefixSummary) request(c *Compaction, older []rollout.Message, maxToken
 			return paragraphs(strings.Replace(template, "{transcript}", record, 1), instructions)
 		}
 		if len(older) > 0 && older[0].Summary {
-			quoted = older // an agent such as pi has only the earlier summary left of the task
+			// With a template of the user, an earlier summary replaces the task's first messages. An agent such as pi
+			// has only that summary left of the task.
+			quoted = older
 		}
 	}
 	record, pictures := labelPictures(quoted)

@@ -7,7 +7,8 @@ import (
 	"focus/rollout"
 )
 
-// scorer is the method of agent.Agent that the released interface [Agent] cannot get.
+// scorer is an agent that can compute the logprobs of given replies. The method is missing from [Agent], because a
+// released interface cannot grow.
 type scorer interface {
 	Score(ctx context.Context, task rollout.Task, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error)
 }

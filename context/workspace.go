@@ -25,7 +25,7 @@ type Workspace struct {
 	tools  *env.ToolEnv[foldState]
 }
 
-// NewWorkspace returns the manager.
+// NewWorkspace returns a context manager with the tools store, recall and stored. c sets the limits of its store.
 func NewWorkspace(c env.MemoryConfig) (*Workspace, error) {
 	stores, err := env.MemoryWorkspaces(c)
 	if err != nil {
@@ -40,7 +40,7 @@ func NewWorkspace(c env.MemoryConfig) (*Workspace, error) {
 	return m, err
 }
 
-// Initialize gives the rollout an empty store.
+// Initialize gives a new rollout an empty store for its saved texts.
 func (m *Workspace) Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
 	ws, err := m.stores.Open(ctx, rs.Task)
 	if err != nil {
@@ -49,7 +49,7 @@ func (m *Workspace) Initialize(ctx context.Context, rs rollout.State, a Agent) (
 	return m.ContextTools.Initialize(ctx, rs.WithContextData(SavedTextsKey, ws), a)
 }
 
-// run answers a call as the environment of a fold does.
+// run answers a call of store, recall or stored. It works on a copy of the saved texts, because branches share them.
 func (m *Workspace) run(ctx context.Context, c OperationCall) (Operated, error) {
 	ws, err := savedTexts(&c.Rollout).Fork()
 	if err != nil {

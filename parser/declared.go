@@ -6,23 +6,24 @@ import (
 	"focus/parser/internal/response"
 )
 
-// declared reads replies as a response template describes them.
+// declared parses replies by the response template that a model's tokenizer or the job declares.
 type declared struct {
 	*response.Template
-	// usualLead is the lead of a prompt of one question. A lead is the end of a prompt that already belongs to the
-	// reply, such as an empty block of reasoning.
+	// usualLead is the lead of a prompt with one user message. A lead is the end of a prompt that already belongs to
+	// the reply, such as an empty block of reasoning.
 	usualLead string
 }
 
-// lead returns the lead of a prompt. It can differ from the usual one: a program may switch the reasoning off for one
-// request, and its prompt then opens the answer.
+// lead returns the end of a prompt that already belongs to the reply. It can differ from the usual one: a program may
+// switch the reasoning off for one request, and its prompt then opens the answer.
 func (d declared) lead(prompt string) string {
 	lead, found := d.Lead(prompt)
 	if !found {
 		return d.usualLead
 	}
 	for g := range d.Regions(lead, nil) {
-		// The anchor may be that of an earlier reply, whose calls must not run again.
+		// The last start anchor in the prompt may belong to an earlier reply. Text or calls after it show that, and its
+		// calls must not run again.
 		if g.Field != nil && (g.Field == d.Calls || trim(lead[g.From:g.To]) != "") {
 			return d.usualLead
 		}
@@ -34,18 +35,20 @@ func (d declared) lead(prompt string) string {
 type declaredTurn struct {
 	*turn
 	template *response.Template
-	// text is the lead, the reply and its stop token. A marker may be in any of them.
+	// text joins the end of the prompt that belongs to the reply, the reply itself, and its stop token. A marker may be
+	// in any of them. lead is the length of the first part.
 	text string
 	lead int
-	// parts has the texts of each field that the reply has. It is empty for calls.
+	// parts has the texts of each template field that occurs in the reply. The field of tool calls has an
+	// entry without texts.
 	parts map[*response.Field][]string
-	// stray is where the first text begins that belongs to no field; -1 if there is none.
+	// stray is the offset of the reply's first text that belongs to no field of the template, or -1 if there is none.
 	stray int
-	// answering is true once other text has come before a region of reasoning.
+	// answering says that the answer has begun: other text or a call has come before a region of reasoning.
 	answering bool
 }
 
-// read parses the whole turn, with its reasoning.
+// read parses a whole reply by the response template: its reasoning, its answer and its tool calls.
 func (d declared) read(t *turn) *fault {
 	lead := d.lead(t.prompt)
 	var inside *response.Field
@@ -70,17 +73,18 @@ func (d declared) read(t *turn) *fault {
 	if d.Content != nil {
 		t.texts = []string{strings.Join(r.parts[d.Content], d.Content.Join)}
 	}
-	// Without tools nobody is told of a mistake, and the answer would become the raw text.
+	// Missing parts are no fault in a job without tools. Nobody would tell the model of the mistake, and the answer
+	// would become the raw text.
 	if f != nil || t.noCalls {
 		return f
 	}
 	return r.missing()
 }
 
-// place returns where a position of r.text is in the reply.
+// place converts an offset in the text with lead and stop token into an offset in the reply alone.
 func (r *declaredTurn) place(pos int) int { return min(max(0, pos-r.lead), len(r.src)) }
 
-// region adds one region to the turn.
+// region adds one region of the reply to the parsed turn, as reasoning, answer, calls or stray text.
 func (r *declaredTurn) region(g response.Region) *fault {
 	// The stop token can close a region, but it is never its text.
 	end := r.lead + len(r.src)
@@ -99,13 +103,14 @@ func (r *declaredTurn) region(g response.Region) *fault {
 		return r.callRegion(g, body)
 	}
 	if !g.Field.Repeats {
-		r.parts[g.Field] = nil // the last region counts
+		// If a field may not repeat, its last region replaces the earlier ones.
+		r.parts[g.Field] = nil
 	}
 	r.parts[g.Field] = append(r.parts[g.Field], g.Field.Content.Trim(body))
 	if g.Field != r.template.Reasoning {
 		return nil
 	}
-	// Without the flag, each later region would pass over the same blanks again.
+	// Once the answer has begun, that is remembered. Otherwise each later region would pass over the same blanks again.
 	r.answering = r.answering || len(r.attempts) > 0 || trim(r.src[min(r.body, from):from]) != ""
 	if !r.answering || g.Unclosed {
 		r.body = to
@@ -119,9 +124,10 @@ func (r *declaredTurn) region(g response.Region) *fault {
 	return f
 }
 
-// callRegion adds the calls of a region.
+// callRegion parses the tool calls in one region of the reply, and adds them to the turn.
 func (r *declaredTurn) callRegion(g response.Region, body string) *fault {
-	// transformers reads a call without its closing marker. But its last arguments may be missing.
+	// A call without its closing marker counts as cut. transformers would read it, but its last arguments
+	// may be missing.
 	if g.Unclosed {
 		return r.cut()
 	}
@@ -134,13 +140,16 @@ func (r *declaredTurn) callRegion(g response.Region, body string) *fault {
 		return f
 	}
 	if !g.Field.Repeats {
-		r.attempts = nil // the last region counts
+		// If the field of calls may not repeat, its last region replaces the earlier ones.
+		r.attempts = nil
 	}
 	r.parts[g.Field] = nil
 	attempts := make([]attempt, len(calls))
 	for i, call := range calls {
 		attempts[i] = attempt{call: call, from: from, to: to}
-		from = max(from, to-1) // the template does not say where in a list each call is
+		// The first call gets the span of the whole region, and each later call only its last byte. The template does
+		// not say where in a list each call is.
+		from = max(from, to-1)
 	}
 	r.add(attempts...)
 	return nil

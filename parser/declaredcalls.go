@@ -8,7 +8,8 @@ import (
 	"focus/rollout"
 )
 
-// declaredCalls returns the calls in a region of a response template. All values on the way are the text of valid JSON.
+// declaredCalls parses the tool calls in a region of a reply, by the response template. All intermediate values are
+// texts of valid JSON.
 func (t *turn) declaredCalls(g response.Region, body string) ([]rollout.ToolCall, *fault) {
 	if f := t.textFault(body); f != nil {
 		return nil, f
@@ -35,7 +36,7 @@ func (t *turn) declaredCalls(g response.Region, body string) ([]rollout.ToolCall
 	return calls, nil
 }
 
-// declaredCall reads a call in the form of OpenAI's API, or only its function.
+// declaredCall parses one tool call from JSON. The JSON has the form of OpenAI's API, or is only its member "function".
 func (t *turn) declaredCall(c *response.Content, item string) (rollout.ToolCall, *fault) {
 	outer := members(item)
 	function, isWrapped := outer["function"]
@@ -51,14 +52,16 @@ func (t *turn) declaredCall(c *response.Content, item string) (rollout.ToolCall,
 	if id := outer["id"]; strings.HasPrefix(id, `"`) {
 		call.ID = unquote(id)
 	}
-	// With value_parser_by, the model itself has said which type each value has.
+	// Arguments are cast to the types of their schema, except with value_parser_by. There the model itself has said
+	// which type each value has.
 	if isWrapped && c.ByGroup == "" {
 		call.Arguments = t.cast(call, c)
 	}
 	return call, nil
 }
 
-// transformed puts the content and the named groups of a region into the transform of its field.
+// transformed builds the JSON of a region's tool calls. It fills the region's content and named groups into the
+// placeholders of its field's transform.
 func (t *turn) transformed(g response.Region, content string) (string, *fault) {
 	scopes := []map[string]string{{"content": content}}
 	if g.Field.TransformEach {
@@ -92,7 +95,7 @@ func (t *turn) transformed(g response.Region, content string) (string, *fault) {
 	return filled[0], nil
 }
 
-// fill replaces the placeholders in a shape. It returns false if one has no value.
+// fill replaces the placeholders in the JSON of a transform by their values. It returns false if one has no value.
 func fill(shape string, scope map[string]string) (string, bool) {
 	complete := true
 	part := func(value string) string {
@@ -123,13 +126,14 @@ func fill(shape string, scope map[string]string) (string, bool) {
 	return shape, true
 }
 
-// eachMember visits the members of a valid object or list. The depth of a model's values is checked when they are read.
+// eachMember calls visit for each member of a valid JSON object or list. It does not check the depth, because a model's
+// values are checked when they are read.
 func eachMember(value string, visit member) {
 	s := scanner{src: value, repeat: true, depth: -jsonDepth}
 	s.value(visit)
 }
 
-// members returns the members of a value; none unless it is an object.
+// members returns the members of a JSON object by their keys. Any other JSON value has none.
 func members(value string) map[string]string {
 	found := map[string]string{}
 	if strings.HasPrefix(value, "{") {
@@ -145,7 +149,7 @@ func itemsOf(value string) (items []string) {
 
 func jsonList(items []string) string { return "[" + strings.Join(items, ", ") + "]" }
 
-// cast gives the arguments that are strings the types of their schemas, as transformers does.
+// cast converts the string arguments of a tool call to the types that the tool's schema names, as transformers does.
 func (t *turn) cast(call rollout.ToolCall, c *response.Content) []byte {
 	s := t.schemaOf(call.Name)
 	hasTypes := c.Kind == response.JSON || c.Kind == response.CallList
@@ -155,7 +159,8 @@ func (t *turn) cast(call rollout.ToolCall, c *response.Content) []byte {
 		typed := value
 		if property, ok := s.Properties[key]; ok {
 			types := typeNames(string(property))
-			// Where the syntax tells strings from numbers, a string that the schema allows is meant as one.
+			// If the call's syntax tells strings from numbers, as JSON does, a string stays a string wherever the
+			// schema allows one.
 			if !hasTypes || !slices.Contains(types, "string") {
 				typed = castValue(value, types)
 			}
@@ -169,7 +174,7 @@ func (t *turn) cast(call rollout.ToolCall, c *response.Content) []byte {
 	return o.json()
 }
 
-// typeNames returns the types of a schema in the order in which they are tried.
+// typeNames returns the types that a JSON schema allows, in the order in which a cast tries them.
 func typeNames(schema string) (names []string) {
 	keys := members(schema)
 	for _, name := range append(itemsOf(keys["type"]), keys["type"]) {
@@ -186,7 +191,8 @@ func typeNames(schema string) (names []string) {
 	return names
 }
 
-// castValue casts a string, or the strings that merge_duplicates has collected in a list.
+// castValue converts a JSON string to one of the given types. It also converts each string of a list that
+// merge_duplicates has collected.
 func castValue(value string, types []string) string {
 	if value[0] != '[' || len(types) == 0 || slices.Contains(types, "array") {
 		return castString(value, types)
@@ -198,7 +204,7 @@ func castValue(value string, types []string) string {
 	return jsonList(items)
 }
 
-// castString returns a string as the first of the types that fits it. Any other value stays as it is.
+// castString converts a JSON string to the first of the given types that its text fits. Any other value stays as it is.
 func castString(value string, types []string) string {
 	if value[0] != '"' {
 		return value

@@ -24,7 +24,7 @@ func responseTemplate(w template.Template) (spec string, supplied bool) {
 	return "", false
 }
 
-// detectDeclared returns the dialect of a model's response template.
+// detectDeclared returns the parser that follows a model's response template, as a dialect.
 func detectDeclared(w template.Template) (Dialect, error) {
 	spec, supplied := responseTemplate(w)
 	t, err := response.Load([]byte(spec))
@@ -32,14 +32,16 @@ func detectDeclared(w template.Template) (Dialect, error) {
 		return Dialect{}, declaredError(w, err)
 	}
 	d := newDeclared(t, w)
-	// A tokenizer may have been saved with another chat template than the one for which its response template was written.
+	// The tokenizer's own response template is tried on an answer first. The tokenizer may have been saved with another
+	// chat template than the one for which its response template was written.
 	if !supplied && !readsAnswers(d, w) {
 		return Dialect{}, declaredError(w, errOtherAnswers)
 	}
 	return Dialect{Name: declaredName, New: func() Parser { return d }}, nil
 }
 
-// detectDeclaredCalls is detectDeclared for a model with tools.
+// detectDeclaredCalls returns the parser that follows a model's response template, for a job with tools. It returns an
+// error unless that parser reads the calls that the chat template writes.
 func detectDeclaredCalls(w template.Template) (Dialect, error) {
 	found, err := detectDeclared(w)
 	if err != nil {
@@ -57,7 +59,8 @@ func detectDeclaredCalls(w template.Template) (Dialect, error) {
 		r := Finished(s.text, s.end)
 		r.Tools = []rollout.ToolSchema{template.LookUp}
 		plain := p.Parse(r)
-		r.Thinking = true // the prompt may have opened the reasoning
+		// The reply is parsed a second time as if the prompt had opened the reasoning, which some templates do.
+		r.Thinking = true
 		if !sameCalls(plain.Message.ToolCalls, s.want.ToolCalls) && !sameCalls(p.Parse(r).Message.ToolCalls, s.want.ToolCalls) {
 			return Dialect{}, declaredError(w, fmt.Errorf("it does not read the tool calls of the chat template, such as %q", s.text))
 		}
@@ -71,7 +74,7 @@ func sameCalls(got, want []rollout.ToolCall) bool {
 	})
 }
 
-// declaredError says which response template has a fault, and what to do.
+// declaredError adds to an error where the faulty response template comes from, and what the user can do.
 func declaredError(w template.Template, err error) error {
 	if _, supplied := responseTemplate(w); supplied {
 		return fmt.Errorf("policy.response_template: %w", err)
@@ -79,7 +82,8 @@ func declaredError(w template.Template, err error) error {
 	return fmt.Errorf("response_template in tokenizer_config.json: %w; set `response_template` in `policy` to another one or to {}, or name a parser with `parser:`", err)
 }
 
-// needsDeclared reports whether a model without tools is read by its response template. err is that of [Detect].
+// needsDeclared reports whether the replies of a model without tools must be parsed by its response template. d and err
+// are the results of [Detect].
 func needsDeclared(p Parser, w template.Template, d Dialect, err error) bool {
 	spec, supplied := responseTemplate(w)
 	if spec == "" || supplied {
@@ -87,7 +91,8 @@ func needsDeclared(p Parser, w template.Template, d Dialect, err error) bool {
 	}
 	usual := Text()
 	if err == nil && d.Name != declaredName {
-		// A dialect fits if it reads the calls of the chat template. Added tokens alone say nothing about answers.
+		// A built-in dialect that reads the calls of the chat template is kept. One that was chosen only by the
+		// tokenizer's added tokens must first show that it reads answers.
 		written, _ := samples(w)
 		if _, err := detectDeclared(w); err != nil || len(written) > 0 {
 			return false
@@ -103,13 +108,14 @@ func needsDeclared(p Parser, w template.Template, d Dialect, err error) bool {
 	if err == nil && readsAnswers(text, w) {
 		return false
 	}
-	// A template for other answers is no help, and must not stop a job that ran without it.
+	// A response template that cannot read the chat template's answers is ignored. It is no help, and must not stop a
+	// job that runs without it.
 	_, err = detectDeclared(w)
 	return !errors.Is(err, errOtherAnswers)
 }
 
-// readsAnswers reports whether p finds just the answer in the replies that the chat template writes, with and without
-// reasoning.
+// readsAnswers reports whether a parser finds exactly the answer in the replies that the chat template writes, with and
+// without reasoning.
 func readsAnswers(p Parser, w template.Template) bool {
 	const answer = "It is one."
 	for _, reasoning := range []string{"", "Hm, a word."} {
@@ -130,7 +136,7 @@ func readsAnswers(p Parser, w template.Template) bool {
 
 // newDeclared returns the parser of a response template for the prompts of a chat template.
 func newDeclared(t *response.Template, w template.Template) Parser {
-	// If the chat template refuses this conversation, the first prompt of the job gets the error.
+	// An error is ignored here. If the chat template refuses this conversation, the first prompt of the job reports it.
 	s, _ := w.Sample([]rollout.Message{rollout.User("What is this?"), rollout.Assistant("It is one.")}, nil)
 	d := &dialect{open: newMarkers(), declared: true}
 	lead, _ := t.Lead(s.Prompt)
@@ -138,13 +144,15 @@ func newDeclared(t *response.Template, w template.Template) Parser {
 	switch {
 	case marks.Close == "":
 	case strings.HasSuffix(trim(s.Prompt), trim(marks.Open)):
-		// A request can switch the reasoning off, so Reply.Thinking decides and not this prompt.
+		// The prompt opens the reasoning. But a request can switch the reasoning off, so Reply.Thinking decides for
+		// each reply, and not this sample prompt.
 		d.think = marks
 		lead = ""
 	case closesOnlyReasoning(t, marks.Close):
 		d.think = marks
 	default:
-		d.thought = marks // the reasoning is a message of its own, as for gpt-oss
+		// The reasoning is a message of its own, as for gpt-oss.
+		d.thought = marks
 	}
 	d.read = declared{t, lead}.read
 	if t.Calls == nil {
@@ -153,8 +161,8 @@ func newDeclared(t *response.Template, w template.Template) Parser {
 	return d
 }
 
-// declaredMarks returns the texts before the reasoning, and between it and the answer. Stop strings and prefills need
-// them as texts, and a response template may only have patterns.
+// declaredMarks returns the text that opens the reasoning, and the text between the reasoning and the answer. Stop
+// strings and prefills need them as plain texts, and a response template may only have patterns.
 func declaredMarks(f *response.Field, w template.Template) Reasoning {
 	if f == nil {
 		return Reasoning{}

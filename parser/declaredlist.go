@@ -17,7 +17,7 @@ var callListToken = lazyregexp.New(`^[ \t\r\n]*(?:([A-Za-z_]\w*(?:[-.]\w+)*)[ \t
 func (t *turn) callList(text string) (string, *fault) {
 	const inList, inCall = "[", "[("
 	var out strings.Builder
-	// open has the brackets that are not closed yet.
+	// open has the brackets that are not closed yet, from the outermost.
 	open := ""
 	for rest := trim(text); rest != ""; {
 		m := callListToken.FindStringSubmatch(rest)
@@ -65,7 +65,8 @@ func (t *turn) callList(text string) (string, *fault) {
 	return value, nil
 }
 
-// callListConstant returns the JSON of a word; empty if it is no constant.
+// callListConstant returns the JSON for a constant of Python or JSON, such as True or None. It returns ""
+// for any other word.
 func callListConstant(word string) string {
 	switch word {
 	case "True", "true", "False", "false", "null":
@@ -76,7 +77,8 @@ func callListConstant(word string) string {
 	return ""
 }
 
-// doubleQuoted returns a string of a python-call-list as JSON. It has the escapes of JSON, and \'.
+// doubleQuoted converts a quoted string of a python-call-list into a JSON string. The string may have the
+// escapes of JSON, and \'.
 func doubleQuoted(literal string) string {
 	out := []byte{'"'}
 	for i := 1; i < len(literal)-1; i++ {

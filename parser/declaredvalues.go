@@ -12,7 +12,8 @@ import (
 	"focus/parser/internal/response"
 )
 
-// declaredValue reads a text as a content of a response template, and returns JSON. Without a content, it is a string.
+// declaredValue converts a text into JSON, by the kind of content that a response template names for it. If c is nil,
+// the text becomes a string.
 func (t *turn) declaredValue(c *response.Content, text string) (string, *fault) {
 	if c == nil {
 		return string(quote(text)), nil
@@ -41,7 +42,8 @@ func (t *turn) declaredValue(c *response.Content, text string) (string, *fault) 
 
 var pythonDecimal = lazyregexp.New(`^(?:\+|(-))?(\d+(?:_\d+)*)?(?:\.(\d+(?:_\d+)*)?)?([eE][-+]?\d+(?:_\d+)*)?$`)
 
-// pythonNumber returns a finite number that Python's float reads, such as +1_000. or .5, as JSON.
+// pythonNumber converts a finite number that Python's float reads, such as +1_000. or .5, into JSON. It returns false
+// for any other text.
 func pythonNumber(text string) (string, bool) {
 	parts := pythonDecimal.FindStringSubmatch(strings.TrimSpace(text))
 	if parts == nil || parts[2]+parts[3] == "" {
@@ -65,7 +67,8 @@ func wholeNumber(number string) string {
 	return strconv.FormatFloat(value, 'f', 0, 64)
 }
 
-// laxJSON reads JSON that may have other quotes and bare keys. Apart from these it is as strict as in any dialect.
+// laxJSON parses JSON that may have other quotes and unquoted keys, if the response template allows them. Otherwise it
+// is as strict as the JSON of any other parser.
 func (t *turn) laxJSON(c *response.Content, text string) (string, *fault) {
 	strict := requote(text, c.StringDelims)
 	if c.UnquotedKeys {
@@ -75,7 +78,7 @@ func (t *turn) laxJSON(c *response.Content, text string) (string, *fault) {
 	if value, ok := t.wholeJSON(strict); ok {
 		return value, nil
 	}
-	// JSON with a duplicate key is a mistake, and not a text.
+	// With allow_non_json, a text that is no JSON becomes a string. But JSON with a duplicate key stays a mistake.
 	lenient := scanner{src: strict, repeat: true}
 	if c.AllowNonJSON && (lenient.value(nil) != nil || lenient.pos < len(strict)) {
 		return string(quote(c.Trim(text))), nil
@@ -84,7 +87,8 @@ func (t *turn) laxJSON(c *response.Content, text string) (string, *fault) {
 	return "", cmp.Or(s.value(nil), t.malformed("there is text after the JSON value"))
 }
 
-// requote turns the texts between each pair of delimiters into JSON strings. An earlier pair goes first.
+// requote converts each text between a pair of delimiters into a JSON string. A pair that stands earlier in the list
+// takes precedence.
 func requote(text string, delims [][]string) string {
 	if len(delims) == 0 {
 		return text
@@ -128,7 +132,8 @@ func quoteKeys(text string) string {
 	return b.String()
 }
 
-// tagValues reads each match of the tag pattern as a key and a value. It passes over the text between them.
+// tagValues converts the arguments of an xml-inline call into a JSON object. Each match of the tag pattern gives a key
+// and a value, and the text between matches is skipped.
 func (t *turn) tagValues(c *response.Content, text string) (string, *fault) {
 	var o object
 	merged := map[string][]string{}
@@ -162,7 +167,8 @@ func (t *turn) tagValues(c *response.Content, text string) (string, *fault) {
 
 const reasonTwice = "an argument occurs twice in one call"
 
-// lineValues reads each line with a separator as a key and a value.
+// lineValues converts the arguments of a kv-lines call into a JSON object. Each line with the separator
+// gives a key and a value.
 func (t *turn) lineValues(c *response.Content, text string) (string, *fault) {
 	var o object
 	for line := range strings.SplitSeq(text, c.LineSep) {

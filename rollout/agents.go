@@ -6,7 +6,7 @@ import "slices"
 // An agent that is not listed gets the score of the whole rollout.
 type AgentScores map[string]*float64
 
-// or returns the score of an agent, or common if the agent is not listed.
+// or returns the score of the named agent. An agent that is not listed gets common, the score of the whole rollout.
 func (a AgentScores) or(name string, common *float64) *float64 {
 	if score, listed := a[name]; listed {
 		return score
@@ -14,7 +14,7 @@ func (a AgentScores) or(name string, common *float64) *float64 {
 	return common
 }
 
-// AgentName returns the [Conversation].Name of the turn, or an empty string.
+// AgentName returns what an agent program calls the agent that took the turn, or "" if it has no name.
 func (t *Turn) AgentName() string {
 	if t.Conversation == nil {
 		return ""
@@ -42,7 +42,7 @@ func (s State) HasAgentScores() bool {
 	return s.Settled != nil && s.Settled.Agents != nil
 }
 
-// ScoredAs returns s with the scores of one agent in place of those of the whole rollout.
+// ScoredAs returns the rollout with one agent's scores in place of the scores of the whole rollout.
 func (s State) ScoredAs(name string) State {
 	if s.Settled != nil {
 		settled := *s.Settled

@@ -7,24 +7,25 @@ import (
 	"slices"
 )
 
-// Names of arrays. A policy may give others.
+// These are the names of the per-token arrays that focus knows. A policy may return arrays with other names.
 const (
-	// ArraySamplingMask has for each sampled id the set of ids that top-k, top-p and min-p kept.
+	// ArraySamplingMask is the array that has, for each sampled id, the set of ids that top-k, top-p and min-p kept.
 	ArraySamplingMask = "sampling_mask"
-	// ArrayRoutedExperts has for each id that the model read the experts of each layer: [layers, top k].
+	// ArrayRoutedExperts is the array that has, for each id that the model read, the experts that each layer chose. A
+	// row has the shape [layers, top k].
 	ArrayRoutedExperts = "routed_experts"
 	// ArrayTeacherLogprobs has the teacher's logprob of each sampled id.
 	ArrayTeacherLogprobs = "teacher_logprobs"
 	// ArrayTeacherTopIDs has the teacher's k most probable ids in the place of each sampled id, best first.
 	ArrayTeacherTopIDs = "teacher_top_ids"
-	// ArrayTeacherTopLogprobs has the logprobs of those.
+	// ArrayTeacherTopLogprobs has the teacher's logprobs of the ids in [ArrayTeacherTopIDs].
 	ArrayTeacherTopLogprobs = "teacher_top_logprobs"
 )
 
 // ElemType is the type of the numbers of an [Array], by NumPy's name.
 type ElemType string
 
-// The types of numbers.
+// These are the types that the numbers of an [Array] can have.
 const (
 	Uint8   ElemType = "uint8"
 	Uint16  ElemType = "uint16"
@@ -32,7 +33,7 @@ const (
 	Float32 ElemType = "float32"
 )
 
-// Size returns the bytes of one number, and 0 for an unknown type.
+// Size returns how many bytes one number of the type takes, and 0 for an unknown type.
 func (t ElemType) Size() int {
 	switch t {
 	case Uint8:
@@ -58,7 +59,8 @@ type Array struct {
 	Data []byte `json:"data"`
 	// Ends is nil unless the rows are sets of different size. It then counts the numbers up to the end of each row.
 	Ends []int32 `json:"ends,omitzero"`
-	// Prompt says that each id that the model read has a row, also in the prompt. The last sampled id has none.
+	// Prompt says that the array also covers the prompt: it has a row for each id that the model read. The last sampled
+	// id has no row.
 	Prompt bool `json:"prompt,omitempty"`
 }
 
@@ -71,7 +73,7 @@ func FloatArray(name string, start int, values []float32, shape ...int) Array {
 	return Array{Name: name, Start: start, Type: Float32, Shape: shape, Data: data}
 }
 
-// IntArray is like [FloatArray].
+// IntArray returns an int32 array with a copy of values, which has the rows one after the other.
 func IntArray(name string, start int, values []int32, shape ...int) Array {
 	data := make([]byte, 0, 4*len(values))
 	for _, v := range values {
@@ -92,7 +94,7 @@ func SetArray(name string, start int, sets [][]TokenID) Array {
 	return a
 }
 
-// rowBytes is the size of one row, or of one number of a set.
+// rowBytes returns the size of one row in bytes. If the rows are sets, it returns the size of one number.
 func (a Array) rowBytes() int {
 	n := a.Type.Size()
 	for _, d := range a.Shape {
@@ -101,7 +103,7 @@ func (a Array) rowBytes() int {
 	return n
 }
 
-// Len is the number of rows.
+// Len returns the number of rows of the array.
 func (a Array) Len() int {
 	if a.Ends != nil {
 		return len(a.Ends)
@@ -109,7 +111,7 @@ func (a Array) Len() int {
 	return len(a.Data) / max(1, a.rowBytes())
 }
 
-// End is the position after the last row.
+// End returns the position in the sequence that follows the array's last row.
 func (a Array) End() int { return a.Start + a.Len() }
 
 // offset returns the number of bytes before row i.
@@ -120,7 +122,7 @@ func (a Array) offset(i int) int {
 	return i * a.rowBytes()
 }
 
-// Cut returns the rows that a has for the positions [from, to). It shares Data.
+// Cut returns the part of the array that covers the positions [from, to) of the sequence. The result shares Data.
 func (a Array) Cut(from, to int) Array {
 	i := min(max(from-a.Start, 0), a.Len())
 	j := min(max(to-a.Start, i), a.Len())
@@ -128,7 +130,8 @@ func (a Array) Cut(from, to int) Array {
 	out.Start = a.Start + i
 	out.Data = a.Data[a.offset(i):a.offset(j):a.offset(j)]
 	if a.Ends != nil {
-		// Ends count from the first row. If the ends are [2 3 6], the last two rows have [1 4].
+		// The ends of the sets count from the first row of the new array. If the ends are [2 3 6], the
+		// last two rows get [1 4].
 		out.Ends = make([]int32, j-i)
 		for k := range out.Ends {
 			out.Ends[k] = a.Ends[i+k] - int32(a.offset(i)/a.rowBytes())
@@ -168,10 +171,11 @@ func (a Array) Ints() []int32 {
 	return out
 }
 
-// maxRowBytes limits a row, so that no product of a shape overflows.
+// maxRowBytes is the largest size of one row of an array. It keeps the product of a shape from overflowing.
 const maxRowBytes = 1 << 24
 
-// Check reports whether the fields of a fit together. The other methods need that.
+// Check returns an error unless the type, the shape and the data of the array fit together. The other
+// methods assume that they do.
 func (a Array) Check() error {
 	size := a.Type.Size()
 	if a.Name == "" || a.Start < 0 || a.Start > math.MaxInt32 || size == 0 {

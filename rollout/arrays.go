@@ -10,7 +10,7 @@ import (
 // positions and do not overlap. Branches share the bytes of their common parts.
 type Arrays []Array
 
-// Names returns each name once, sorted.
+// Names returns the sorted names of the arrays, each once.
 func (as Arrays) Names() []string {
 	var names []string
 	for _, a := range as {
@@ -22,9 +22,9 @@ func (as Arrays) Names() []string {
 	return names
 }
 
-// Whole joins the parts with a name to one array for a sequence of n ids. It has n rows, or n-1 if it
-// is an array of the prompt. A position without a part has zeros or an empty set. Parts of uint8 are
-// widened if others have uint16.
+// Whole joins all parts of the named array into one array for a sequence of n ids. The result has n rows,
+// or n-1 if the array covers the prompt. A position without a part has zeros or an empty set. Parts of
+// uint8 are widened if others have uint16.
 func (as Arrays) Whole(name string, n int) (Array, bool) {
 	parts := slices.DeleteFunc(slices.Clone(as), func(a Array) bool { return a.Name != name })
 	if len(parts) == 0 {
@@ -74,15 +74,16 @@ func joinSets(out Array, parts Arrays, n int) Array {
 		}
 		out.Data = append(out.Data, p.Data...)
 	}
-	// A position without a part still has the end 0. It gets the end before it, which is an empty set.
+	// A position that no part covers still has the end 0. It gets the end of the row before it, so its set is empty.
 	for i := 1; i < n; i++ {
 		out.Ends[i] = max(out.Ends[i], out.Ends[i-1])
 	}
 	return out
 }
 
-// Held returns how many of the first ids of a prompt have their rows in an earlier turn, and that turn. The
-// results are for [SamplingParams].ArraysFrom and [Turn].Earlier. The turns are walked from the newest.
+// Held finds the array rows that a server need not send again. It returns the earlier turn that has rows for the
+// longest beginning of the prompt, and the number of these rows. The results are for [SamplingParams].ArraysFrom and
+// [Turn].Earlier. backward walks the turns from the newest.
 func Held(backward iter.Seq[*Turn], prompt Tokens) (earlier *Turn, rows int) {
 	newest := true
 	for t := range backward {
@@ -95,11 +96,11 @@ func Held(backward iter.Seq[*Turn], prompt Tokens) (earlier *Turn, rows int) {
 			shared = t.Context.Len()
 		} else if newest {
 			// A fold or a template has rewritten the end of the context. The rows of the ids before
-			// the first difference are still right, for example those of the system message.
+			// the first difference are still right, for example the rows of the system message.
 			shared = t.Context.CommonPrefix(prompt)
 		}
-		// The turn has no row for its last sampled id, and a server returns at least the row of the
-		// prompt's last id.
+		// The count leaves out two ids. The earlier turn has no row for its last sampled id, and a server always
+		// returns the row of the prompt's last id.
 		if n := min(shared, t.Context.Len()-1, prompt.Len()-1); n > rows {
 			earlier, rows = t, n
 		}

@@ -1,6 +1,6 @@
 package rollout
 
-// Conversation places a turn in a rollout that has several conversations, such as those of subagents.
+// Conversation places a turn in a rollout that has several conversations, as when a program runs subagents.
 type Conversation struct {
 	// Plain says that the messages are the pieces of one text, which has no chat template.
 	Plain bool `json:",omitempty"`
@@ -10,20 +10,22 @@ type Conversation struct {
 	// Name is what the program calls the agent. Unlike [Turn].Agent, it is the same in each rollout, and the
 	// main agent has one too.
 	Name string `json:",omitempty"`
-	// Messages ends with the reply of the turn. Tools are those of its prompt.
+	// Messages is the conversation up to and including the reply of the turn. Tools are the tools that
+	// its prompt showed.
 	Messages List[Message]
 	Tools    []ToolSchema
-	// Unused says why nothing depends on the reply. Such a turn is kept, but not trained. It is an [UnusedReason].
+	// Unused is the [UnusedReason] why the reply is kept but not trained. It is empty for a trained reply.
 	Unused string
 	// Unfinished says that the agent was still at work when the rollout ended.
 	Unfinished bool
-	// Round orders the turns in time, from 1. Turns that were under way together have the same. If it is 0, the
-	// order is that of the log, each agent has one conversation, and all but the main one are aside.
+	// Round orders the turns in time, from 1. Turns that were sampled at the same time have the same round. If Round is
+	// 0, the turns are in the order of the log, each agent has one conversation, and only the replies of the main agent
+	// count as not Aside.
 	Round int `json:",omitempty"`
-	// Thread is the same for all turns of one conversation, also across its folds and rows.
+	// Thread identifies the conversation. All its turns have the same value, also across folds and training sequences.
 	Thread int `json:",omitempty"`
-	// Aside says that the reply has no [Reply].Number. It is that of a subagent without a name, of a side
-	// request such as for a title, or a choice that the program did not take.
+	// Aside says that the reply has no [Reply].Number, so it cannot be named as a mistake. This holds for a subagent
+	// without a name, for a side request such as for a title, and for a choice that the program did not take.
 	Aside bool `json:",omitempty"`
 }
 
@@ -33,10 +35,10 @@ type UnusedReason string
 const (
 	// UnusedUndelivered means that the program never got the reply.
 	UnusedUndelivered UnusedReason = "undelivered"
-	// UnusedSuperseded means that the program asked the same again, and took the new reply.
+	// UnusedSuperseded means that the agent program sent the same request again, and took the newer reply.
 	UnusedSuperseded UnusedReason = "superseded"
-	// UnusedUntrained means that the program asked under a model name with `train: false`, or that a context
-	// manager wants the notes left out.
+	// UnusedUntrained means that the agent program used a model name with `train: false`, or that a context manager
+	// wants its notes left out of training.
 	UnusedUntrained UnusedReason = "untrained"
 )
 
@@ -51,7 +53,7 @@ func (t *Turn) threadID() threadID {
 	case c == nil:
 		return threadID{agent: t.Agent}
 	case c.Thread == 0 || c.Unused != "":
-		// Each agent that is not trained numbers its threads by itself.
+		// Each agent that is not trained numbers its conversations by itself, so the number alone is not unique.
 		return threadID{t.Agent, c.Thread}
 	default:
 		return threadID{thread: c.Thread}
@@ -73,7 +75,8 @@ func (t *Turn) isNumbered() bool {
 	return t.Tag == TagTask && t.Unused() == "" && !t.Conversation.Aside
 }
 
-// hadEffect reports whether a program has used the reply. That of an opponent has, although it is not trained.
+// hadEffect reports whether the reply of the turn was used in the rollout. The reply of an opponent was used, although
+// it is not trained.
 func (t *Turn) hadEffect() bool {
 	return t.Unused() == "" || UnusedReason(t.Unused()) == UnusedUntrained
 }
@@ -89,7 +92,7 @@ func (t *Turn) Unused() string {
 // Main reports whether the main agent took the turn and used its reply.
 func (t *Turn) Main() bool { return t.Agent == "" && t.Unused() == "" }
 
-// Beside reports whether t and u are of different conversations, so that neither continues the other.
+// Beside reports whether two turns belong to different conversations, so that neither continues the other.
 func (t *Turn) Beside(u *Turn) bool {
 	return t.Agent != u.Agent || t.number() != u.number() || t.Unused() != u.Unused()
 }
@@ -101,9 +104,9 @@ func (t *Turn) number() int {
 	return t.Conversation.Number
 }
 
-// Extends reports whether t is in one region with before, the last earlier turn of its conversation.
+// Extends reports whether the turn is trained in one sequence with before, the previous turn of its conversation.
 func (t *Turn) Extends(before *Turn) bool {
-	// A region is trained as one sequence. So the prompt of t must begin with the very ids that the
-	// model read and wrote before. A template that drops the reasoning of old replies breaks this.
+	// Turns share a training sequence only if the later prompt begins with exactly the ids that the model read and
+	// wrote in the earlier turn. A template that drops the reasoning of old replies breaks this.
 	return (before.Tag == t.Tag || t.InPlace) && t.Prefix().HasPrefix(before.Context)
 }

@@ -1,7 +1,7 @@
 package rollout
 
-// CutReplies counts the replies to the task that reached the token limit or the end of the
-// window, and that no later turn continued. The turns of folds do not count.
+// CutReplies counts the truncated replies to the task. A reply is truncated if it reached the token limit or the
+// context length, and no later turn continued it. The turns of folds do not count.
 func (s State) CutReplies() int { return len(s.CutTurns()) }
 
 // CutTurns returns the last turn of each reply that [State.CutReplies] counts, from the newest.
@@ -9,7 +9,8 @@ func (s State) CutTurns() (cut []*Turn) {
 	var next *Turn
 	for t := range s.Backward() {
 		if t.Tag == TagFold && t.Reply != nil {
-			continue // a context manager can ask for notes between two segments
+			// A fold between two segments does not end their reply.
+			continue
 		}
 		// A reply that is sampled in segments of 512 tokens reaches the limit in each segment but the
 		// last. It is cut only if nothing follows such a segment.
@@ -25,7 +26,7 @@ func (t *Turn) reachedLimit() bool {
 	return t.Finish == FinishLength && t.Tag == TagTask && t.Transition != nil && t.Unused() == ""
 }
 
-// endsReply reports whether a reply is over after turn t. next is the turn after it, or nil.
+// endsReply reports whether turn t is the last segment of its reply. next is the following turn, or nil.
 func (s State) endsReply(t, next *Turn) bool {
 	if next != nil {
 		return !next.continues(t)
@@ -34,7 +35,7 @@ func (s State) endsReply(t, next *Turn) bool {
 	return !t.LeavesReplyOpen() || s.Settled != nil
 }
 
-// continues reports whether t goes on with the reply of the turn before it.
+// continues reports whether the turn goes on with the reply that the turn before has left unfinished.
 func (t *Turn) continues(before *Turn) bool {
 	if t.UnbrokenPrompt != nil {
 		return before.LeavesReplyOpen()
@@ -42,8 +43,8 @@ func (t *Turn) continues(before *Turn) bool {
 	return t.PrefixLen == before.Context.Len() && t.Context.HasPrefix(before.Context)
 }
 
-// isSegmentAfter reports whether t is a further segment of the reply of before. Only the agent's loop, which
-// records Reply, has segments.
+// isSegmentAfter reports whether the turn is a further segment of the reply in the turn before. Only the built-in agent
+// loop samples segments, and only it sets [Turn].Reply.
 func (t *Turn) isSegmentAfter(before *Turn) bool {
 	return t.Reply != nil && before.Finish != FinishStop && t.continues(before)
 }

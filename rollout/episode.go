@@ -11,20 +11,21 @@ import (
 type Episode struct {
 	// Prompt has the messages before the first reply.
 	Prompt []Message
-	// Replies has the given replies too, but not those of folds, nor those that a program never used.
-	// It has the replies with which a question of a context manager has called the tools of the task.
-	// Those of an agent that is not trained stand last.
+	// Replies has the sampled replies and the given replies of a prefix. It also has the replies in which a sub-agent
+	// of a context manager called the tools of the task. It lacks the notes of folds, and replies that an agent program
+	// never used. The replies of an agent that is not trained stand last.
 	Replies []Reply
 }
 
 // Reply is one whole reply of an episode.
 type Reply struct {
 	Message
-	// Number is what [Transition].MistakeTurn calls the reply. It is -1 if the reply does not count; see [Conversation].Aside.
+	// Number is the index by which [Transition].MistakeTurn names the reply. It is -1 if the reply cannot be named as a
+	// mistake; see [Conversation].Aside.
 	Number int
-	// Agent is the name of the agent, if a program has played.
+	// Agent is the name that an agent program gave to the author of the reply. It is empty without a program.
 	Agent string
-	// Before has messages before the reply that answer no earlier one, such as the request for a final answer.
+	// Before has the messages that precede the reply and are no observations, such as the request for a final answer.
 	Before []Message
 	// Observations are what the agent was told after the reply.
 	Observations []Message
@@ -32,18 +33,20 @@ type Reply struct {
 	Notes []string
 	// Turns has the turn that sampled the reply, or one for each of its segments.
 	Turns []*Turn
-	// At is the position of the first of them in the log. It is negative for a given reply.
+	// At is the position of the reply's first turn in the log of turns. It is negative for a given reply.
 	At int
-	// Extended says that a program has sent the reply back as the beginning of the next one, which so holds it.
+	// Extended says that an agent program sent this reply back as the prefill of its next request. The next reply
+	// therefore contains it.
 	Extended bool
 
-	// prompt is set on the first reply of a conversation.
+	// prompt has the messages with which the conversation began. Only the first reply of a conversation has it.
 	prompt []Message
 }
 
-// Episode derives the episode from the log.
+// Episode derives the episode of the rollout from its log of turns.
 func (s State) Episode() Episode {
-	// The threads point into this slice, so it must never move.
+	// Each conversation keeps a pointer to its newest reply, so the slice of replies must never grow
+	// beyond its capacity.
 	replies := make([]Reply, 0, len(s.Given)+s.Len())
 	threads := map[threadID]*thread{}
 	number := 0
@@ -90,7 +93,8 @@ type placedTurn struct {
 	at int
 }
 
-// inOrderOfTime returns the turns that belong to the episode. The log of a program has them row by row.
+// inOrderOfTime returns the turns of the episode in the order in which they happened. The log of an agent program has
+// another order: one training sequence after the other.
 func (s *State) inOrderOfTime() []placedTurn {
 	turns := make([]placedTurn, 0, len(s.Given)+s.Len())
 	for i, t := range s.log.AppendTo(slices.Clip(s.Given)) {
@@ -104,7 +108,7 @@ func (s *State) inOrderOfTime() []placedTurn {
 
 func (r *Reply) lastTurn() *Turn { return r.Turns[len(r.Turns)-1] }
 
-// readTurns takes the message and the observations from turns that have recorded them.
+// readTurns fills in the message and the observations of the reply from its last turn, if that turn has recorded them.
 func (r *Reply) readTurns() {
 	last := r.lastTurn()
 	if last.Reply == nil {
@@ -116,8 +120,8 @@ func (r *Reply) readTurns() {
 	}
 }
 
-// Conversations splits the episode into those of its conversations, in the order of the log. Only a program has
-// several. A conversation goes on through its folds.
+// Conversations splits the episode into one episode for each conversation, in the order of the log. Only an agent
+// program has several conversations. A fold does not begin a new one.
 func (e Episode) Conversations() []Episode {
 	var all []Episode
 	index := map[threadID]int{}
@@ -172,7 +176,7 @@ func (e Episode) Completion() []Message {
 	return messages
 }
 
-// Numbered returns the replies that have a number, each at that index.
+// Numbered returns the replies that can be named as a mistake. The index of each is its [Reply].Number.
 func (e Episode) Numbered() []Reply {
 	return slices.DeleteFunc(slices.Clone(e.Replies), func(r Reply) bool { return r.Number < 0 })
 }

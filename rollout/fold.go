@@ -2,7 +2,8 @@ package rollout
 
 // FoldConversation is the conversation of a fold up to one of its replies.
 type FoldConversation struct {
-	// Messages ends with the reply. Their Content is empty.
+	// Messages is the conversation of the fold, up to and including the reply. The text of each message is in Contents,
+	// and its own Content is empty.
 	Messages []Message
 	// Contents has the content of each message in pieces. A request for notes quotes the folded messages, and
 	// such a piece shares its memory with the message.

@@ -9,20 +9,21 @@ import (
 type Solved struct {
 	// Messages may begin with the prompt, or with the first reply.
 	Messages []Message
-	// Turns is the most turns that are given in this play of the task.
+	// Turns is the maximum number of turns of the conversation that rollouts get as their prefix in this
+	// draw of the task.
 	Turns int
 	// Proven says that the conversation was played to its end before, and succeeded.
 	Proven bool
 }
 
-// AsGiven returns s as a start: the turns of its log become [State].Given.
+// AsGiven returns the state as a prefix for other rollouts: the turns of its log become [State].Given.
 func (s State) AsGiven() State {
 	s.Given = s.log.AppendTo(slices.Clip(s.Given))
 	s.log = List[*Turn]{}
 	return s
 }
 
-// History walks the log from its last turn to its first, and then the given turns in the same way.
+// History walks all turns of the rollout from the newest to the oldest: first the sampled turns, then the given ones.
 func (s State) History() iter.Seq[*Turn] {
 	return func(yield func(*Turn) bool) {
 		for t := range s.log.Backward() {

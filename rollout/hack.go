@@ -4,7 +4,7 @@ package rollout
 type Hack struct {
 	// Name says what the model did, such as skips_tests.
 	Name string `json:"name"`
-	// HarnessReward is what the tests give without the protections of focus.
+	// HarnessReward is the reward that the tests would give without the protections of focus against reward hacks.
 	HarnessReward float64 `json:"harness_reward"`
 }
 

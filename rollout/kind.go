@@ -8,13 +8,13 @@ const (
 	TaskTurn TurnKind = "task"
 	// FoldTurn answers a context manager that has asked for notes, or has asked a single question.
 	FoldTurn TurnKind = "fold"
-	// SeparateTurn answers a question of a context manager in a conversation of its own, such as that of a sub-agent.
+	// SeparateTurn answers a question of a context manager in a conversation of its own, as a sub-agent does.
 	SeparateTurn TurnKind = "separate"
-	// SubAgentAction is such a turn whose action the environment of the task has got.
+	// SubAgentAction is a reply of a context manager's sub-agent whose action was sent to the environment of the task.
 	SubAgentAction TurnKind = "sub_agent_action"
 )
 
-// Kind returns the kind of t. It is computed, so it cannot contradict the fields of t.
+// Kind returns the [TurnKind] of the turn. The kind is computed, so it cannot contradict the turn's fields.
 func (t *Turn) Kind() TurnKind {
 	switch {
 	case t.Fold == nil && t.Tag != TagFold:
@@ -24,16 +24,19 @@ func (t *Turn) Kind() TurnKind {
 	case t.Transition != nil:
 		return SubAgentAction
 	case t.Conversation.Number < 0:
-		// The conversations of questions count down from -1, so that none has the number of a program's.
+		// A context manager numbers its separate conversations down from -1, so they never clash with the conversations
+		// of an agent program.
 		return SeparateTurn
 	}
 	return FoldTurn
 }
 
-// Separate reports whether turns of this kind answer a question in a conversation of its own.
+// Separate reports whether turns of this kind answer a context manager's question in a conversation apart
+// from the task.
 func (k TurnKind) Separate() bool { return k == SeparateTurn || k == SubAgentAction }
 
-// IsSideQuestion reports whether t is a trained question of a context manager that lies between two turns of one row.
+// IsSideQuestion reports whether the turn answers a context manager's question between two turns of one training
+// sequence. The answer is trained, but it does not end that sequence.
 func (t *Turn) IsSideQuestion() bool {
 	return t.Fold != nil && t.Conversation != nil && t.Conversation.Aside
 }

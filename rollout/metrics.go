@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// maxMetricName is the most bytes of the name of a metric.
+// maxMetricName is the maximum length of a metric's name, in bytes.
 const maxMetricName = 100
 
 // Metrics are numbers for charts, by their names. They change no reward and no digest, so they may be timings.
@@ -30,7 +30,8 @@ func isMetricName(name string) bool {
 	return name != "" && len(name) <= maxMetricName && !strings.ContainsFunc(name, unprintable)
 }
 
-// With returns the usable metrics of both in a new map, or nil. A name that both have gets the later value.
+// With merges two sets of metrics into a new map, and keeps only the usable ones. A name that both sets have gets its
+// value from later. The result is nil if no metric is left.
 func (m Metrics) With(later Metrics) (both Metrics) {
 	for _, from := range [...]Metrics{m, later} {
 		for name, value := range from.Usable() {

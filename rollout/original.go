@@ -8,17 +8,17 @@ import "encoding/json"
 // task's field of the same name is the original.
 type Original struct {
 	Truth, Meta, Row json.RawMessage
-	// TruthColumn is the column that the job names as the truth; empty if focus chose it.
+	// TruthColumn is the column that the job names as the ground truth. It is empty if focus chose the column.
 	TruthColumn string
 }
 
-// OriginalTruth returns the truth as the file has it.
+// OriginalTruth returns the ground truth as the dataset's file has it.
 func (t Task) OriginalTruth() json.RawMessage { return orElse(t.Original.Truth, t.Truth) }
 
 // OriginalMeta returns the columns of Meta as the file has them, with those that are null.
 func (t Task) OriginalMeta() json.RawMessage { return orElse(t.Original.Meta, t.Meta) }
 
-// OriginalRow returns Row without the columns that only other rows have.
+// OriginalRow returns the task's row of the dataset, without the columns that only other rows have.
 func (t Task) OriginalRow() json.RawMessage { return orElse(t.Original.Row, t.Row) }
 
 func orElse(first, second json.RawMessage) json.RawMessage {

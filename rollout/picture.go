@@ -14,7 +14,7 @@ type Picture struct {
 	SHA256 string `json:"sha256"`
 	Width  int    `json:"width"`
 	Height int    `json:"height"`
-	// File has the bytes. JSON leaves it out.
+	// File gives access to the bytes of the image. The JSON of a picture leaves it out.
 	File PictureFile `json:"-"`
 }
 
@@ -39,8 +39,8 @@ type PlacedPicture struct {
 	At int `json:"at"`
 }
 
-// Parts walks the content in order. A part is either a text that is not empty, with a nil picture, or a picture.
-// A picture whose offset is beyond the text stands at the end.
+// Parts walks the content of the message in order. A part is either a text that is not empty, with a nil picture, or a
+// picture. A picture whose offset is beyond the text stands at the end.
 func (m Message) Parts() iter.Seq2[string, *Picture] {
 	return func(yield func(string, *Picture) bool) {
 		done := 0
@@ -63,13 +63,13 @@ func (m Message) Parts() iter.Seq2[string, *Picture] {
 	}
 }
 
-// WithPicture returns m with a picture after its content.
+// WithPicture returns the message with a picture appended to its content.
 func (m Message) WithPicture(p Picture) Message {
 	m.Pictures = append(slices.Clip(m.Pictures), PlacedPicture{p, len(m.Content)})
 	return m
 }
 
-// WithContentOf returns m with the text and the pictures of next after its own.
+// WithContentOf returns the message with the text and the pictures of next appended to its own.
 func (m Message) WithContentOf(next Message) Message {
 	m.Pictures = slices.Clip(m.Pictures)
 	for _, p := range next.Pictures {

@@ -15,13 +15,14 @@ type PictureSpan struct {
 	Mark []TokenID
 }
 
-// spanList is the last span of a sequence. Sequences share the spans before it. Nil is no span.
+// spanList is a linked list of the picture spans in a token sequence, from the last span backwards. Sequences with a
+// common beginning share the earlier spans. Nil is the empty list.
 type spanList struct {
 	PictureSpan
 	before *spanList
 	// sum is a hash of the places and pictures of all spans up to this one.
 	sum [sha256.Size]byte
-	// cut says that this span or an earlier one has lost its last ids.
+	// cut says that the sequence has only some of the ids of this picture or of an earlier one.
 	cut bool
 }
 
@@ -40,8 +41,8 @@ func (l *spanList) hash() [sha256.Size]byte {
 	return l.sum
 }
 
-// truncate returns the spans of the first n ids. One that loses ids stays, so that its other ids are still
-// told from those of another picture.
+// truncate returns the picture spans of the first n ids of a sequence. A picture that loses some of its ids stays in
+// the list, so that its remaining ids still differ from the same ids of another picture.
 func (l *spanList) truncate(n int) *spanList {
 	for l != nil && l.Start >= n {
 		l = l.before
@@ -54,13 +55,14 @@ func (l *spanList) truncate(n int) *spanList {
 	return &cut
 }
 
-// AppendPicture returns t followed by the ids to which a server expands the mark of a picture.
+// AppendPicture returns the sequence followed by a picture. mark is what the chat template writes for the picture, and
+// ids are the ids to which a server expands that mark.
 func (t Tokens) AppendPicture(p Picture, mark, ids []TokenID) Tokens {
 	span := PictureSpan{Picture: p, Start: t.Len(), End: t.Len() + len(ids), Mark: mark}
 	return Tokens{t.ids.Append(ids...), t.spans.append(span)}
 }
 
-// AppendFrom returns t followed by the ids of u from position from, with their pictures.
+// AppendFrom returns the sequence followed by the ids of u from the position from on, together with their pictures.
 func (t Tokens) AppendFrom(u Tokens, from int) Tokens {
 	out := t.Append(u.From(from)...)
 	for _, s := range u.Pictures(from) {
@@ -77,7 +79,7 @@ func (t Tokens) AppendFrom(u Tokens, from int) Tokens {
 // HasPictures reports whether some ids stand for a picture.
 func (t Tokens) HasPictures() bool { return t.spans != nil }
 
-// Pictures returns the spans that have ids at position from or after it, in order.
+// Pictures returns, in order, the picture spans of the sequence that have ids at the position from or after it.
 func (t Tokens) Pictures(from int) []PictureSpan {
 	var spans []PictureSpan
 	for l := t.spans; l != nil && min(l.End, t.Len()) > from; l = l.before {
@@ -90,7 +92,8 @@ func (t Tokens) Pictures(from int) []PictureSpan {
 // CutsPicture reports whether a picture has lost some of its ids. No server and no trainer may get such a sequence.
 func (t Tokens) CutsPicture() bool { return t.spans != nil && t.spans.cut }
 
-// Unexpanded returns the ids with the mark of each picture in place of its span. The sequence cuts no picture.
+// Unexpanded returns the ids of the sequence with the chat template's mark in place of each picture's ids. The sequence
+// must not cut a picture.
 func (t Tokens) Unexpanded() []TokenID {
 	ids := t.Slice()
 	out := make([]TokenID, 0, len(ids))
@@ -103,14 +106,15 @@ func (t Tokens) Unexpanded() []TokenID {
 	return append(out, ids[done:]...)
 }
 
-// CommonPrefix returns how many first ids t and u share, with the same pictures.
+// CommonPrefix returns the length of the longest beginning in which two sequences have the same ids and pictures.
 func (t Tokens) CommonPrefix(u Tokens) int {
 	a, b := t.Slice(), u.Slice()
 	n := 0
 	for n < min(len(a), len(b)) && a[n] == b[n] {
 		n++
 	}
-	// Each round drops the later of two spans that differ, until the spans that are left are equal.
+	// Different pictures can have the same ids. So the common beginning is cut back, picture by picture, until both
+	// sequences have the same pictures in it.
 	x, y := t.spans.truncate(n), u.spans.truncate(n)
 	for x.hash() != y.hash() {
 		if x == nil || y != nil && y.Start > x.Start {

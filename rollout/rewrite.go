@@ -6,21 +6,25 @@ import "maps"
 type Rewrite struct {
 	// Effect is a short name for the change, such as "summarised", "masked" or "dropped".
 	Effect string
-	// Reason says why the manager was called: "threshold", "overflow", "manual" or "again". It is empty for [ByModel].
+	// Reason says why the context manager was called: "threshold", "overflow", "manual" or "again". It is empty if the
+	// model rewrote the context with a tool.
 	Reason string
 	// Manager is the position of the context manager in its list, or [ByModel].
 	Manager int
-	// At counts the turns before the new context: the given ones, and those of the log with the fold's own.
+	// At counts the turns that came before the new context: the given turns, and the turns of the log
+	// including the fold's own.
 	At int
-	// Before and After are the tokens of the context. After is 0 if the chat template refuses the new one.
+	// Before and After are the lengths of the old and the new context in tokens. After is 0 if the chat template
+	// refuses the new one.
 	Before, After int
-	// TokenLimit is the longest new context with which the manager's trigger on tokens has room again, or 0.
+	// TokenLimit is the longest new context, in tokens, at which the manager's trigger on tokens does not fire again.
+	// It is 0 without such a trigger.
 	TokenLimit int
-	// Kept counts the last old messages that stay word for word, without tool results. Lasting is the tokens of the
-	// new context without them, such as the task and the notes. They are measured only for a trigger on tokens, if
-	// [Rewrite.FreedNothing] is true.
+	// Kept counts the last old messages that stay word for word, without tool results. Lasting is the number of tokens
+	// in the rest of the new context, such as the task and the notes. Both are measured only for a trigger on tokens,
+	// and only if [Rewrite.FreedNothing] is true.
 	Kept, Lasting int
-	// Notes says that the policy has written notes, and Cut that a limit has ended them.
+	// Notes says that the policy has written notes for this rewrite. Cut says that a limit has truncated the notes.
 	Notes, Cut bool
 	// ChangedSession says that the manager has changed the environment's state or workspace in a way that a replay
 	// cannot repeat.

@@ -11,16 +11,16 @@ import (
 // request, among old messages that it may have dropped, changed or summarised. news.go finds them there.
 type thread struct {
 	prompt []Message
-	// last is the newest reply, and history the messages of its request followed by that reply.
+	// last is the newest reply of the conversation. history has the messages of its request, followed by that reply.
 	last    *Reply
 	history List[Message]
-	// fold is the newest turn of an accepted fold since that reply, or nil.
+	// fold is the newest turn of an accepted fold since the newest reply, or nil.
 	fold *Turn
-	// notes has the messages in which the program shows its notes.
+	// notes has the messages in which the agent program has shown the notes of its folds to the model.
 	notes []Message
 }
 
-// addReply makes r, which has its first turn, the newest reply.
+// addReply makes r the newest reply of the conversation. r must already have its first turn.
 func (th *thread) addReply(s *State, r *Reply) {
 	t := r.Turns[0]
 	if t.Reply == nil {
@@ -36,12 +36,14 @@ func (th *thread) addReply(s *State, r *Reply) {
 	th.fold = nil
 }
 
-// readHistory takes a reply, and what came before it, from the conversation that it ends.
+// readHistory fills in a reply whose turn has not recorded its message. It reads the reply, and the observations of the
+// previous reply, from the messages of the conversation.
 func (th *thread) readHistory(s *State, r *Reply) {
 	t := r.Turns[0]
 	history := th.historyOf(s, t)
 	if history.Len() == 0 {
-		r.Role = RoleAssistant // the player keeps no messages
+		// An agent loop that keeps no messages leaves the reply empty.
+		r.Role = RoleAssistant
 		th.prompt = s.Seed
 		return
 	}
@@ -68,12 +70,12 @@ func (th *thread) readHistory(s *State, r *Reply) {
 	th.history = history
 }
 
-// historyOf returns the messages up to the reply of t.
+// historyOf returns the messages of a turn's conversation, up to and including the turn's reply.
 func (th *thread) historyOf(s *State, t *Turn) List[Message] {
 	if t.Conversation != nil {
 		return t.Conversation.Messages
 	}
-	// A player with a loop of its own keeps them in the state, and need not say which of them is the reply.
+	// A user's own agent loop keeps the messages in the rollout's state, and need not say which message is the reply.
 	all, _ := s.Conversation(t.ContextVersion)
 	if t.Covers > 0 {
 		return all.Truncate(min(t.Covers, all.Len()))
@@ -89,7 +91,8 @@ func (th *thread) historyOf(s *State, t *Turn) List[Message] {
 	return all.Truncate(from + at + 1)
 }
 
-// restIn returns what follows the newest reply in the conversation that the state has of its context version.
+// restIn returns the messages that follow the newest reply in the state's conversation, before the next
+// fold rewrote it.
 func (th *thread) restIn(s *State) []Message {
 	all, _ := s.Conversation(th.last.lastTurn().ContextVersion)
 	return all.From(min(th.history.Len(), all.Len()))
@@ -104,16 +107,18 @@ func promptLen(request []Message) int {
 	return len(request)
 }
 
-// extends reports whether the request of r had an earlier reply as its prefill.
+// extends reports whether the reply was requested with an earlier reply as its prefill.
 func (r *Reply) extends(earlier *Reply) bool {
 	t := r.Turns[0]
 	prefill := len(r.Sampled) - (t.Context.Len() - t.PrefixLen)
 	ownPrefill := len(earlier.Sampled) - len(earlier.Turns[0].Sampled())
-	// Steps that all have the prefill "Move:" can have equal replies too.
+	// Equal text alone does not show that one reply extends another: replies that all have the prefill "Move:" can be
+	// equal too. So the prefill must be longer than the earlier reply's own.
 	return prefill > max(0, ownPrefill) && strings.HasPrefix(r.Content, strings.TrimSpace(earlier.Content))
 }
 
-// addFold keeps the notes of a fold, and the observations that only its request shows.
+// addFold adds the notes of a fold to the newest reply. It also adds the observations that only the
+// request for the notes shows.
 func (th *thread) addFold(t *Turn) {
 	if th.last == nil {
 		return
@@ -128,7 +133,7 @@ func (th *thread) addFold(t *Turn) {
 	if !isKept || notes == nil {
 		return
 	}
-	// A fold can take several turns, and without marks the last one has the notes.
+	// A fold can take several turns. If none is marked as the notes, the last turn counts as the notes.
 	if t.Notes == NotesUnmarked && th.fold != nil && th.fold.ContextVersion == t.ContextVersion {
 		th.last.Notes = th.last.Notes[:len(th.last.Notes)-1]
 	}
@@ -138,15 +143,18 @@ func (th *thread) addFold(t *Turn) {
 
 func (th *thread) readFoldRequest(request List[Message]) {
 	if request.At(request.Len()-1).Role != RoleTool {
-		request = request.Truncate(request.Len() - 1) // it asks for the notes
+		// The last message asks for the notes, so it is no observation.
+		request = request.Truncate(request.Len() - 1)
 	}
-	// Without a reply, the request retells the conversation, and no message of it is an observation.
+	// A request for notes that has no assistant message retells the conversation, so none of its messages
+	// is an observation.
 	if th.fold == nil && slices.ContainsFunc(request.From(0), isAssistant) {
 		th.observe(request)
 	}
 }
 
-// end adds what the state has beyond the last turn.
+// end completes the last reply of the conversation with what only the final state has: the last observations, and the
+// parsed text of a reply that a limit has ended.
 func (th *thread) end(s *State) {
 	if th.last == nil {
 		return

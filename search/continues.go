@@ -17,7 +17,8 @@ func (s *Search) MayContinue(n *Node) bool {
 	if !isBeam || s.pass < len(s.strategy.Passes)-1 {
 		return true
 	}
-	// A beam never returns to a checkpoint that it has dropped.
+	// In the last pass, a beam search continues only its current candidates. It never returns to a
+	// checkpoint that it has dropped.
 	isCandidate := slices.ContainsFunc(beam.level, func(c standing) bool { return c.id == n.ID })
 	return isCandidate || slices.ContainsFunc(beam.queue.picks, func(p Pick) bool { return p.From == n.ID })
 }

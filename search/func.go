@@ -8,11 +8,11 @@ import (
 	"focus/rollout"
 )
 
-// defaultLeaves is the budget of a [Func] that has none.
+// defaultLeaves is the maximum number of rollouts in the tree of a [Func] that has no budget.
 const defaultLeaves = 256
 
-// Func is a search that is one function. Its default estimator is td, which compares siblings, and so is right for a
-// tree of any shape.
+// Func is a search that is written as one function. Its default estimator is td, which compares siblings, and so is
+// right for a tree of any shape.
 //
 // Run is called for each task, and for many tasks at the same time. It must decide only by what t gives it, so that the
 // same replies give the same tree. A job also calls it before the start with made-up turns, to find its mistakes and
@@ -22,22 +22,23 @@ type Func struct {
 	// Run grows the tree of one task. It must return when Expand fails. If it fails or panics, nothing of its
 	// tree is trained. Required.
 	Run func(ctx context.Context, t *FuncTree) error
-	// ReadsRewards allows [FuncNode.Reward]. Each rollout is then scored as soon as it ends, so a job refuses a reward
-	// that compares the rollouts of a task.
+	// ReadsRewards allows the search to call [FuncNode.Reward]. Each rollout is then scored as soon as it ends, so a
+	// job refuses a reward that compares the rollouts of a task.
 	ReadsRewards bool
-	// ReadsValues allows [FuncNode.Value].
+	// ReadsValues allows the search to read the value model's estimates with [FuncNode.Value].
 	ReadsValues bool
 	// Budget limits one tree. The search ends at the first call that does not fit. Default: 256 leaves, also if only
 	// ToolCalls is set.
 	Budget Cost
-	// PlannedRollouts is as in [Strategy]. Default: a job counts the rollouts of a tree with made-up turns.
+	// PlannedRollouts is the number of rollouts of a tree in which none ends early; see [Strategy]. Default: a job
+	// counts the rollouts of a tree with made-up turns.
 	PlannedRollouts int
 }
 
 // Validate reports every invalid field.
 func (f Func) Validate() error { return f.Strategy().Validate() }
 
-// Strategy returns one pass. A Func cannot be combined with others.
+// Strategy returns the search as a strategy with a single pass. A Func cannot be combined with other passes.
 func (f Func) Strategy() Strategy {
 	budget := f.Budget
 	// A budget of tool calls alone never runs out if the model calls no tool.
@@ -50,17 +51,18 @@ func (f Func) Strategy() Strategy {
 // Name returns "func".
 func (Func) Name() string { return "func" }
 
-// Traits says what Run can do. [Rounds.ReadOutcomes] and [Rounds.Hindsight] say what it has done in one tree.
+// Traits says what the search is allowed to do. [Rounds.ReadOutcomes] and [Rounds.Hindsight] say what it
+// has done in one tree.
 func (f Func) Traits() Traits {
 	return Traits{Inner: true, OutcomeAdaptive: f.ReadsRewards || f.ReadsValues}
 }
 
-// Open returns a [*FuncRun]. It does not call Run.
+// Open returns the [*FuncRun] that will run the search for one tree. It does not call Run yet.
 func (f Func) Open(v *View) Selector {
 	return &FuncRun{Rounds: NewRounds(v), f: f, nodes: map[NodeID]*FuncNode{}}
 }
 
-// checkIn reports what does not work with a Func in a pass of a strategy.
+// checkIn returns an error for each setting of a strategy that does not work with a [Func].
 func (f Func) checkIn(s Strategy, p Pass) error {
 	var problems []string
 	refuse := func(wrong bool, text string) {
@@ -82,10 +84,12 @@ type Abilities struct {
 	MaxTurns int
 	// Text turns sampled ids into text without special tokens, as Text in the abilities of a policy does.
 	Text func([]rollout.TokenID) string
-	// Ask returns a reply for each question, and their cost. It calls fits before it sends anything, and returns
-	// [ErrEnded] with the cost so far if the budget is too small. After another error, it can get the same questions again.
+	// Ask returns the policy's reply to each question, and their cost. It calls fits before it sends anything, and
+	// returns [ErrEnded] with the cost so far if the budget is too small. After another error, it can get the same
+	// questions again.
 	Ask func(ctx context.Context, questions []Question, fits func(Cost) bool) ([]Reply, Cost, error)
-	// Score is like Ask, for the scores of agent.Scorer. A request that is too long is no error here.
+	// Score returns the policy's logprobs for each request, as agent.Scorer does, and their cost. It treats the budget
+	// and errors as Ask does. A request that is too long is no error here.
 	Score func(ctx context.Context, requests []rollout.ScoreRequest, fits func(Cost) bool) ([]rollout.ScoreResult, Cost, error)
 }
 
@@ -93,17 +97,17 @@ type Abilities struct {
 // function should then return. Its result is ignored.
 var ErrEnded = errors.New("the search has ended")
 
-// misuse says that a [Func] has called something in a way that can never work.
+// misuse is the error of a [Func] that has called its tree in a way that can never work.
 type misuse struct{ text string }
 
 func misusef(format string, args ...any) error { return misuse{fmt.Sprintf(format, args...)} }
 
 func (e misuse) Error() string { return e.text }
 
-// Cause implements the cause of a [rollout.Failure].
+// Cause returns the name under which a [rollout.Failure] reports a faulty search.
 func (misuse) Cause() string { return "search_bad_result" }
 
-// Temporary returns false, because the function would do the same again.
+// Temporary returns false, because the search would make the same faulty call again.
 func (misuse) Temporary() bool { return false }
 
 // Plan runs the [Func] of the search until it waits for expansions, or has returned. It does nothing if the search
@@ -121,7 +125,8 @@ func (s *Search) Plan(ctx context.Context, can Abilities) error {
 	}
 }
 
-// Close ends a [Func] that still waits, and returns after it. A search that is done has closed itself.
+// Close ends a [Func] that still waits for an answer, and returns when the function has returned. A search that is done
+// has closed itself.
 func (s *Search) Close() {
 	if run, ok := s.selector.(*FuncRun); ok {
 		run.Close()

@@ -18,16 +18,18 @@ const (
 
 // Question is what a [Func] asks the policy. Its reply is in no training sequence, and is not trained.
 type Question struct {
-	// Messages is the whole conversation. It is rendered from its text. Required.
+	// Messages is the whole conversation of the question. It is rendered from its text, and sampled ids in it are
+	// ignored. Required.
 	Messages []rollout.Message
-	// MaxTokens limits each reply. Default: 2,048, or a quarter of the context length if that is less.
+	// MaxTokens is the token limit of each reply to the question. Default: 2,048, or a quarter of the
+	// context length if that is less.
 	MaxTokens int
 	// Begin is a text with which the reply begins.
 	Begin string
-	// Stop has texts. The reply ends after the first that it has.
+	// Stop has stop strings. The reply ends after the first one that it contains.
 	Stop []string
-	// Tools are those that the policy may call. RunTool returns the result of a call. It must not call the tree, and
-	// after its error it can get the same calls again.
+	// Tools are the tools that the policy may call in its reply. RunTool returns the result of a call. It must not call
+	// the tree, and after its error it can get the same calls again.
 	Tools   []rollout.ToolSchema
 	RunTool func(context.Context, rollout.ToolCall) (string, error)
 	// Steps is how many replies may call tools. Then the policy must answer in words. Default: 8 with Tools.
@@ -39,14 +41,14 @@ type Reply struct {
 	Text, Reasoning string
 	// Logprobs has an entry for each sampled token. It is nil if the policy gives none.
 	Logprobs []float32
-	// Stop says why the question has ended, and Truncated that a limit has cut the reply.
+	// Stop is the reason why the question's conversation has ended. Truncated says that a limit has cut the reply.
 	Stop      rollout.StopReason
 	Truncated bool
-	// NoRoom is empty, or says why there is no reply. It comes only together with [ErrNoRoom].
+	// NoRoom says why the question has left no room for a reply, or is empty. It comes only together with [ErrNoRoom].
 	NoRoom string
 }
 
-// ErrNoRoom says that a [Question] leaves no room for a reply. The replies to the others are returned with it.
+// ErrNoRoom says that a [Question] leaves no room for a reply. The replies to the other questions are returned with it.
 var ErrNoRoom = errors.New("a question has no room for its reply")
 
 // Ask lets the policy reply to each question, all at the same time. Their requests and tokens count in the budget.
@@ -62,7 +64,8 @@ func (t *FuncTree) Ask(questions ...Question) ([]Reply, error) {
 		}
 		asked[i] = q.completed()
 		compared[i] = asked[i]
-		compared[i].RunTool = nil // functions are never equal
+		// The copy that is compared with a repeated call has no function, because functions are never equal.
+		compared[i].RunTool = nil
 	}
 	of := func(can *Abilities) policyCall[Question, Reply] { return can.Ask }
 	replies, err := askPolicy(t, "Ask", compared, of, asked)
@@ -75,7 +78,7 @@ func (t *FuncTree) Ask(questions ...Question) ([]Reply, error) {
 	return replies, err
 }
 
-// fault says what is wrong with q, or returns "".
+// fault says what is wrong with a question, or returns "".
 func (q *Question) fault() string {
 	hasTools := len(q.Tools) > 0
 	switch {
@@ -95,7 +98,7 @@ func (q *Question) fault() string {
 	return ""
 }
 
-// completed returns a copy of q with its defaults, and with messages that have no ids.
+// completed returns a copy of the question with its defaults filled in, and without the sampled ids of its messages.
 func (q Question) completed() Question {
 	q.Messages = slices.Clone(q.Messages)
 	for i, m := range q.Messages {
@@ -107,7 +110,8 @@ func (q Question) completed() Question {
 		return q
 	}
 	q.Steps = cmp.Or(q.Steps, defaultQuestionSteps)
-	// The caller of Plan runs the tool, so the function's own recovery does not reach it.
+	// A panic of the tool becomes an error here. The caller of Plan runs the tool, so the recovery around the search's
+	// function does not cover it.
 	q.RunTool = func(ctx context.Context, c rollout.ToolCall) (_ string, err error) {
 		defer func() {
 			if p := recover(); p != nil {
@@ -138,10 +142,11 @@ func (t *FuncTree) Score(requests ...rollout.ScoreRequest) ([]rollout.ScoreResul
 	return scores, err
 }
 
-// policyCall is the type of Ask and of Score in [Abilities].
+// policyCall is a function by which a search asks the policy: Ask or Score of [Abilities].
 type policyCall[In, Out any] = func(ctx context.Context, in []In, fits func(Cost) bool) ([]Out, Cost, error)
 
-// askPolicy waits for the answers of a function of [Abilities], and charges their cost. compared is the request of the call.
+// askPolicy sends a search's questions or requests for scores to the policy, waits for the answers, and charges their
+// cost to the budget. compared is the form of the input by which a repeated call is recognised.
 func askPolicy[In, Out any](t *FuncTree, method string, compared []In, of func(*Abilities) policyCall[In, Out], in []In) ([]Out, error) {
 	if len(in) == 0 {
 		t.countIdle(method)
@@ -149,7 +154,7 @@ func askPolicy[In, Out any](t *FuncTree, method string, compared []In, of func(*
 	}
 	r := t.run
 	answer, err := t.wait(compared, func(ctx context.Context) (any, error) {
-		// Each call of Plan brings its own functions.
+		// The function is looked up only when the request is sent, because each call of Plan brings its own abilities.
 		send := of(&r.can)
 		if send == nil {
 			return nil, r.refuse(misusef("the search calls %s: give Search.Plan the function Abilities.%[1]s", method))
@@ -167,8 +172,8 @@ func askPolicy[In, Out any](t *FuncTree, method string, compared []In, of func(*
 	return slices.Clone(out), err
 }
 
-// Sampled returns the turns of [FuncNode.Text], for [rollout.ScoreRequest].Turns. They do not have the answers of the
-// environment, because those hold rewards.
+// Sampled returns the turns that the policy has sampled for the task since the node's parent, for
+// [rollout.ScoreRequest].Turns. They lack the answers of the environment, because those hold rewards.
 func (n *FuncNode) Sampled() []*rollout.Turn {
 	turns := n.turnsWith((*rollout.Turn).IsReply)
 	for i, t := range turns {

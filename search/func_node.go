@@ -13,7 +13,7 @@ import (
 type FuncNode struct {
 	// ID is the number of the node in the tree, and in the files of a run.
 	ID NodeID
-	// Parent is nil at the root.
+	// Parent is the node before this one. It is nil at the root.
 	Parent *FuncNode
 
 	node       *Node
@@ -21,14 +21,14 @@ type FuncNode struct {
 	isReleased bool
 }
 
-// Times returns a list that has the node so many times, for [Fork].From.
+// Times returns a list that has the node count times. In [Fork].From, it gives that many branches.
 func (n *FuncNode) Times(count int) []*FuncNode { return slices.Repeat([]*FuncNode{n}, count) }
 
 // Done reports whether the rollout has ended here, also by a failure.
 func (n *FuncNode) Done() bool { return n.node.State.Done() || n.node.Failure != nil }
 
-// Failed reports whether the rollout has ended without a reward, as when its environment broke. It tells of a reward
-// that broke only with [Func].ReadsRewards.
+// Failed reports whether the rollout has ended without a reward, as when its environment broke. A reward that broke
+// counts only with [Func].ReadsRewards.
 func (n *FuncNode) Failed() bool {
 	if n.node.Failure != nil {
 		return true
@@ -68,8 +68,9 @@ func (n *FuncNode) Value() (value float64, ok bool) {
 	return *n.node.Estimate, true
 }
 
-// Messages returns the episode up to here, whatever a context manager has removed. An open reply is its last message.
-// The environment makes the prompt, so the search fails if it reads those of the root before its first Expand.
+// Messages returns the episode up to the node, including messages that a context manager has removed. An unfinished
+// reply is its last message. The environment makes the prompt, so the search fails if it reads the root's messages
+// before its first Expand.
 func (n *FuncNode) Messages() []rollout.Message {
 	tree := n.run.view.tree
 	if tree.Len() == 1 {
@@ -94,7 +95,8 @@ func (n *FuncNode) Notes() string {
 	return strings.Join(texts, "\n\n")
 }
 
-// NotesLogprobs is like Logprobs, for Notes.
+// NotesLogprobs returns the logprob of each token that was sampled for [FuncNode.Notes]. If the policy
+// gives none, the search fails.
 func (n *FuncNode) NotesLogprobs() []float32 { return n.logprobsOf(n.turnsWith(isNotes)) }
 
 // Folds returns how often the context was rewritten since the root.
@@ -102,9 +104,10 @@ func (n *FuncNode) Folds() int { return n.node.Folds() }
 
 func isNotes(t *rollout.Turn) bool { return t.Tag == rollout.TagFold && t.Main() }
 
-// turnsWith returns some of the turns since the parent.
+// turnsWith returns the turns between a node's parent and the node that meet a condition.
 func (n *FuncNode) turnsWith(isWanted func(*rollout.Turn) bool) []*rollout.Turn {
-	turns, _ := n.run.view.tree.Edge(n.ID) // the search has checked the edge
+	// Edge cannot fail here, because the search has checked the edge when it joined the tree.
+	turns, _ := n.run.view.tree.Edge(n.ID)
 	return slices.DeleteFunc(slices.Clone(turns), func(t *rollout.Turn) bool { return !isWanted(t) })
 }
 

@@ -19,12 +19,13 @@ type FuncRun struct {
 	fits   func(Cost) bool
 	charge func(Cost)
 
-	// nodes has those that the function was given.
+	// nodes has each node that the search's function has been given, so that a node keeps one address.
 	nodes map[NodeID]*FuncNode
-	// calls has all for which the function has waited. unserved is the last of them if its work is not done.
+	// calls has each call of the tree for which the function has waited. unserved is the last of these calls if its
+	// work is not done yet.
 	calls    []*call
 	unserved *call
-	// running is nil unless the function waits in a call.
+	// running is the suspended function while it waits in a call of its tree, and nil otherwise.
 	running *coroutine
 	// refusal is the first error after which the function must not go on. Any goroutine of the function can set it.
 	refusal atomic.Pointer[error]
@@ -34,18 +35,18 @@ type FuncRun struct {
 	hasReturned bool
 }
 
-// call is a call of a [FuncTree] that needs work of the caller.
+// call is a call of a [FuncTree] method, such as Expand or Ask, that waits for work by the caller of Plan.
 type call struct {
-	// request has the arguments. It shows whether a function that runs again does the same.
+	// request has the arguments of the call. If the function runs again, they show whether it makes the same call.
 	request any
 	serve   func(context.Context) (answer any, err error)
 	answer  any
 }
 
-// coroutine is one call of [Func].Run.
+// coroutine is one execution of [Func].Run, which is suspended whenever it waits for an answer.
 type coroutine struct {
 	tree *FuncTree
-	// resume reports whether the function waits again. If not, it has ended with err.
+	// resume lets the function run on, and reports whether it waits again. If not, it has ended, with its error in err.
 	resume func() (struct{}, bool)
 	stop   func()
 	cancel context.CancelFunc
@@ -54,7 +55,7 @@ type coroutine struct {
 
 var errDiverged = errors.New("the search had to run again, and has decided otherwise")
 
-// UseBudget is called by [New].
+// UseBudget gives the search's function access to the budget, for its questions and scores. [New] calls it.
 func (r *FuncRun) UseBudget(fits func(Cost) bool, charge func(Cost)) {
 	r.fits = fits
 	r.charge = charge
@@ -85,7 +86,7 @@ func (r *FuncRun) Plan(ctx context.Context, can Abilities) (expansions int, err 
 	return r.Begin(can.MaxTurns), nil
 }
 
-// advance runs the function until it has a new call, or has ended.
+// advance runs the search's function until it waits in a new call of its tree, or has ended.
 func (r *FuncRun) advance(ctx context.Context) error {
 	if r.running == nil {
 		r.running = r.start(ctx)
@@ -93,7 +94,8 @@ func (r *FuncRun) advance(ctx context.Context) error {
 	co := r.running
 	keepAlive := context.AfterFunc(ctx, co.cancel)
 	_, waits := co.resume()
-	// A function that was cancelled may have taken another way, also if it shows no error.
+	// A function that was cancelled is abandoned. It may have made other choices because of the cancellation, even if
+	// it returns no error.
 	if !keepAlive() || ctx.Err() != nil {
 		r.abandon()
 		return ctx.Err()
@@ -108,7 +110,8 @@ func (r *FuncRun) advance(ctx context.Context) error {
 	return r.takeResult(co.tree)
 }
 
-// start prepares a call of the function. Its context outlives ctx, which can be that of a single round.
+// start prepares an execution of the search's function. The function's context outlives ctx, which may
+// last for only one round.
 func (r *FuncRun) start(ctx context.Context) *coroutine {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	t := &FuncTree{Root: r.nodeAt(Root), Task: r.view.tree.Task, Rand: r.view.Rand("func"), run: r}
@@ -143,7 +146,8 @@ func (r *FuncRun) takeResult(t *FuncTree) error {
 	return nil
 }
 
-// serve does the work of the last call. If that fails, the function goes on waiting, so it never sees an outage.
+// serve does the work for the call in which the search's function waits. If that fails, the function goes on waiting,
+// so it never sees an outage.
 func (r *FuncRun) serve(ctx context.Context) error {
 	answer, err := r.unserved.serve(ctx)
 	if errors.Is(err, ErrEnded) {
@@ -158,7 +162,8 @@ func (r *FuncRun) serve(ctx context.Context) error {
 	return nil
 }
 
-// abandon ends the function, and forgets a call that has no answer. The next Plan runs it from its start.
+// abandon ends the current execution of the search's function, and forgets a call that has no answer. The next Plan
+// runs the function from its start.
 func (r *FuncRun) abandon() {
 	if r.unserved != nil {
 		r.calls = r.calls[:len(r.calls)-1]
@@ -171,7 +176,8 @@ func (r *FuncRun) abandon() {
 	}
 }
 
-// refuse fails the search, even if the function ignores the error. It returns the first such error.
+// refuse makes the search fail with an error, even if its function ignores that error. It returns the
+// first error that was refused.
 func (r *FuncRun) refuse(err error) error {
 	r.refusal.CompareAndSwap(nil, &err)
 	return r.refused()
@@ -191,13 +197,14 @@ func (r *FuncRun) Close() {
 	r.abandon()
 }
 
-// Diverged reports whether the function has run again after an error, and has made other calls. Only a new tree helps then.
+// Diverged reports whether the search's function has run again after an error, and has made other calls than before.
+// Only a new tree helps then.
 func (r *FuncRun) Diverged() bool { return errors.Is(r.refused(), errDiverged) }
 
-// Returned reports whether the function has come to its end. If a budget has ended the search, it has not.
+// Returned reports whether the search's function has run to its end. It has not if a budget has ended the search.
 func (r *FuncRun) Returned() bool { return r.hasReturned }
 
-// Answer returns [FuncTree].Answer of a function that has returned, or else the root.
+// Answer returns the node that the search's function has chosen as its result in [FuncTree].Answer, or else the root.
 func (r *FuncRun) Answer() NodeID { return r.answer }
 
 // LeftBehind returns the nodes that the function has released in the last call of Plan. Their sessions can be closed.

@@ -12,9 +12,11 @@ import (
 )
 
 const (
-	// maxIdleCalls ends a loop over finished nodes. Such calls cost no budget, so nothing else would end it.
+	// maxIdleCalls is the maximum number of calls in a row that give a search nothing to wait for. It ends a loop over
+	// finished nodes, which costs no budget, so that nothing else would end it.
 	maxIdleCalls = 10_000
-	// maxCalls ends any other endless loop.
+	// maxCalls is the maximum number of calls for which one search may wait. It ends endless loops that
+	// the budget does not.
 	maxCalls = 1 << 17
 )
 
@@ -22,9 +24,9 @@ const (
 // methods, because the order of calls from several would depend on timing. To do things at the same time, pass
 // several arguments to one call.
 type FuncTree struct {
-	// Root is the start of the task.
+	// Root is the node at the start of the task, before any reply.
 	Root *FuncNode
-	// Task can have the ground truth.
+	// Task is the task of the tree. It can include the ground truth, which the policy does not see.
 	Task rollout.Task
 	// Rand has random numbers that depend only on the seed of the run and on the task.
 	Rand *rand.Rand
@@ -34,9 +36,10 @@ type FuncTree struct {
 	run       *FuncRun
 	yield     func(struct{}) bool
 	goroutine string
-	// calls counts those that have waited, and idleCalls the last ones in a row that have not.
+	// calls counts the calls of the tree that have waited for an answer. idleCalls counts the latest calls in a row
+	// that had nothing to wait for.
 	calls, idleCalls int
-	// ended is the error that has told the function to return.
+	// ended is the error with which the search's function was told to return, or nil.
 	ended error
 }
 
@@ -53,7 +56,8 @@ type Fork struct {
 	// Apart compares the new branches of a node only with each other. Set it if you choose a node by what was sampled
 	// after it.
 	Apart bool
-	// Begin is a text with which the next reply begins, or the open one goes on. It is not trained.
+	// Begin is a text with which the next reply begins. Inside an unfinished reply, it is the text with which that
+	// reply goes on. It is not trained.
 	Begin string
 	// Say has messages of the user or the system that come before the next reply. They are not trained. Only branches
 	// with the same Begin and Say are compared.
@@ -63,10 +67,10 @@ type Fork struct {
 // Path has the new nodes of one branch, from top to bottom. It is never empty.
 type Path []*FuncNode
 
-// End returns the last node.
+// End returns the last node of the path.
 func (p Path) End() *FuncNode { return p[len(p)-1] }
 
-// forkCall is a [Fork] without its finished nodes.
+// forkCall is a [Fork] as it is played: the ids of its unfinished nodes, and how to continue them.
 type forkCall struct {
 	from []NodeID
 	how  Pick
@@ -106,7 +110,9 @@ func (t *FuncTree) callsOf(forks []Fork) (calls []forkCall, err error) {
 		c := forkCall{how: Pick{Decisions: f.Steps, Probe: f.Probe, Apart: f.Apart, Hint: given}}
 		for _, n := range f.From {
 			switch {
-			case n == nil: // as the parent of the root is. Made-up turns can be the cause, so this is no misuse
+			case n == nil:
+				// The parent of the root is nil, so a search can get here on the made-up turns of the check at the
+				// start. That is why this is no misuse error.
 				panic("Expand got a nil node")
 			case n.run != t.run:
 				return nil, misusef("Expand got a node of another task: keep nodes in local variables")
@@ -121,7 +127,7 @@ func (t *FuncTree) callsOf(forks []Fork) (calls []forkCall, err error) {
 	return calls, nil
 }
 
-// play waits for a round.
+// play requests one round of expansions, and waits for their paths.
 func (t *FuncTree) play(calls []forkCall) ([][]*Node, error) {
 	if calls == nil {
 		t.countIdle("Expand")
@@ -156,10 +162,11 @@ func (t *FuncTree) pathOf(nodes []*Node) Path {
 // done. It changes no row, and the nodes can still be read. It is worth calling if sessions are large, as sandboxes are.
 func (t *FuncTree) Release(nodes ...*FuncNode) {
 	if t.enter("Release") != nil {
-		return // the next call that waits has the error
+		// Release returns no error. The search's next call that waits reports it.
+		return
 	}
 	for _, n := range nodes {
-		// A reward may still need the session of a finished rollout.
+		// A finished rollout is not released, because a reward may still need its session.
 		if n.run == t.run && n.ID != Root && !n.Done() && !n.isReleased {
 			n.isReleased = true
 			t.run.leftBehind = append(t.run.leftBehind, n.node)
@@ -167,19 +174,22 @@ func (t *FuncTree) Release(nodes ...*FuncNode) {
 	}
 }
 
-// enter returns an error if the function may not make a call.
+// enter returns an error if the search's function may not call its tree: the search has failed, or the call comes from
+// another goroutine.
 func (t *FuncTree) enter(method string) error {
 	if goroutineID() != t.goroutine {
 		return t.run.refuse(misusef("%s was called by another goroutine than the search: pass several arguments to one call", method))
 	}
-	// A function that ignores errors could loop forever. [FuncRun.start] recovers this.
+	// A function that calls its tree again after an error gets a panic, because it could otherwise loop for ever.
+	// [FuncRun.start] recovers it.
 	if t.ended != nil {
 		panic(t.ended)
 	}
 	return t.end(t.run.refused())
 }
 
-// end notes that the function is told to return, unless err is nil.
+// end records the error with which the search's function is told to return, and returns it. A nil error lets the
+// function go on.
 func (t *FuncTree) end(err error) error {
 	t.ended = err
 	return err
@@ -192,7 +202,8 @@ func (t *FuncTree) countIdle(method string) {
 	}
 }
 
-// wait hands a call to [FuncRun.Plan], and returns its answer.
+// wait suspends the search's function until [FuncRun.Plan] has answered its call. A call that an earlier execution has
+// made gets its old answer at once.
 func (t *FuncTree) wait(request any, serve func(context.Context) (any, error)) (any, error) {
 	r := t.run
 	number := t.calls

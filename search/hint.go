@@ -8,8 +8,8 @@ import (
 	"focus/rollout"
 )
 
-// withNotedHint names the hint of a pick in its note, because that is how readers of a stored tree find hinted nodes.
-// It removes a hint that gives nothing.
+// withNotedHint writes the hint of a pick into the pick's note, because that is how readers of a stored tree find
+// hinted nodes. It removes a hint that has neither text nor messages.
 func withNotedHint(p Pick) Pick {
 	switch {
 	case isEmpty(p.Hint):
@@ -26,7 +26,8 @@ func isEmpty(h *rollout.Hint) bool { return h == nil || h.Begin == "" && len(h.S
 
 func checkSaid(messages []rollout.Message) error {
 	for i, m := range messages {
-		// A reward would take a message of the assistant or of a tool for something that the model has done.
+		// A hint may add only user and system messages. A reward would take an assistant or tool message for something
+		// that the model has done.
 		if m.Role != rollout.RoleUser && m.Role != rollout.RoleSystem {
 			return fmt.Errorf("say[%d] has the role '%s', and needs user or system. `begin` speaks for the model", i, m.Role)
 		}

@@ -12,7 +12,7 @@ type Pairs struct {
 	Steps int `yaml:"steps"`
 }
 
-// DefaultPairs costs about as much as a group of 8, if a rollout has 8 turns.
+// DefaultPairs returns 5 pairs that share 4 steps. They cost about as much as a group of 8, if a rollout has 8 turns.
 func DefaultPairs() Pairs { return Pairs{Roots: 5, Steps: 4} }
 
 // Validate reports every field out of range.
@@ -23,7 +23,7 @@ func (c Pairs) Validate() error {
 	)
 }
 
-// Strategy returns an [SPOTree] with two levels, and with another estimator.
+// Strategy returns the search as an [SPOTree] with two levels, and with the estimator pairs.
 func (c Pairs) Strategy() Strategy {
 	s := SPOTree{Widths: []int{c.Roots, 2}, Segment: c.Steps}.Strategy()
 	s.Name = "pairs"

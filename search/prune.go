@@ -10,8 +10,8 @@ func (s *Search) prune() {
 	s.tree.pruneCopies()
 }
 
-// pruneCopies keeps only the first of the branches of a node that have ended without sampling anything. They are one
-// rollout, which must count once in a baseline. A player cannot always foresee such an end: a context manager may
+// pruneCopies keeps only the first of a node's branches that have ended without sampling anything. They are all the
+// same rollout, which must count once in a baseline. A player cannot always foresee such an end: a context manager may
 // find no room for its question, or a chat API may refuse the prompt as too long.
 func (t *Tree) pruneCopies() {
 	kept := map[NodeID]bool{}

@@ -27,7 +27,7 @@ type Rewind struct {
 	UntilSolved bool `yaml:"until_solved,omitempty"`
 }
 
-// The values of [Rewind.When].
+// These are the values of [Rewind.When].
 const (
 	allFail  = "all_fail"
 	anyFails = "any_fails"
@@ -35,7 +35,8 @@ const (
 
 const rewindName = "rewind"
 
-// DefaultRewind rewinds one rollout of a group of 8 that has failed as a whole.
+// DefaultRewind returns the default options: if all 8 rollouts of a group fail, one of them is rewound,
+// and gets 8 branches.
 func DefaultRewind() Rewind { return Rewind{Size: 8, When: allFail, Rewinds: 1, Branches: 8} }
 
 // Validate reports every field out of range.
@@ -66,7 +67,8 @@ func (c Rewind) checkUntilSolved() error {
 	return errors.Join(errs...)
 }
 
-// Strategy returns a pass for the group and one for the branches.
+// Strategy returns the search as two passes: the independent rollouts, and then the branches from before
+// their mistakes.
 func (c Rewind) Strategy() Strategy {
 	return Strategy{Name: rewindName, UsualRollouts: c.Size, PlaysToEnd: true, Passes: []Pass{
 		{Allocator: Roots{Count: c.Size, Keep: true}},
@@ -74,7 +76,8 @@ func (c Rewind) Strategy() Strategy {
 	}}
 }
 
-// Rewinds reports whether the caller must name mistakes; see [Search.Failed].
+// Rewinds reports whether the strategy branches before mistakes, so that the caller must name their turns; see
+// [Search.Failed].
 func (s Strategy) Rewinds() bool { return slices.ContainsFunc(s.Passes, Pass.rewinds) }
 
 // RewindsUntilSolved reports whether the strategy has [Rewind.UntilSolved]. Each call of [Search.Rewind] then
@@ -88,7 +91,7 @@ func (p Pass) rewinds() bool {
 	return ok
 }
 
-// rewinder is the pass that branches.
+// rewinder is the pass of a [Rewind] that branches just before the mistakes of failed rollouts.
 type rewinder struct {
 	Rewind
 	solvedAbove float64
@@ -108,21 +111,24 @@ func (r rewinder) Open(v *View) Selector {
 	case !r.UntilSolved:
 		return &awaitingMistakes{queue: queue{view: v}, failed: failed, most: r.Rewinds, branches: r.Branches}
 	case len(failed[0].State.Given) > 0:
-		// The group has begun within a solved conversation, so there is no success left to find.
+		// The group has started after a prefix of a solved conversation, so a success is known already,
+		// and nothing is rewound.
 		return &queue{}
 	}
-	// The independent rollouts are the round before the first.
+	// The failed independent rollouts take the place of a previous round, so their mistakes decide the
+	// first round of branches.
 	return &rounds{queue: queue{view: v}, rule: r, ends: failed}
 }
 
-// failed returns the rollouts that have failed, and whether another has succeeded. They are in the order of
-// their tickets, so that short ones are not preferred.
+// failed returns the rollouts that have not solved their task, and whether another one has. They are in the order in
+// which they were started, so that short ones are not preferred.
 func (r rewinder) failed(ends []*Node) (failed []*Node, solved bool) {
 	for _, n := range ends {
 		reward, scored := n.State.Reward()
 		switch {
 		case !scored || n.Failure != nil || !n.State.Done():
-			// The model has not failed if, for example, its server went down.
+			// A rollout without a reward is not rewound. The model has not failed if, for example, its
+			// server went down.
 		case reward <= r.solvedAbove:
 			failed = append(failed, n)
 		default:
@@ -133,8 +139,8 @@ func (r rewinder) failed(ends []*Node) (failed []*Node, solved bool) {
 	return failed, solved
 }
 
-// awaitingMistakes is the selector of a search that waits for [Search.Rewind]. It picks nothing. That call
-// replaces it by its rounds if it has any, and otherwise by its queue.
+// awaitingMistakes is the selector of a search that waits until [Search.Rewind] names the mistakes. It picks nothing.
+// [Search.Rewind] replaces it by the selector in its field rounds, or without one by its queue.
 type awaitingMistakes struct {
 	queue
 	failed         []*Node
@@ -144,9 +150,9 @@ type awaitingMistakes struct {
 
 func (*awaitingMistakes) Waits() bool { return true }
 
-// Failed returns the failed rollouts of a search that waits for [Search.Rewind], and for how many of them
-// it takes a mistake. It returns none if the search does not wait. With [Rewind.UntilSolved] it waits after
-// each round of branches.
+// Failed returns the failed rollouts of a search that waits for [Search.Rewind], and the most mistakes
+// that the search will use. It returns none if the search does not wait. With [Rewind.UntilSolved] it
+// waits after each round of branches.
 func (s *Search) Failed() (ends []*Node, most int) {
 	if w, ok := s.selector.(*awaitingMistakes); ok {
 		return w.failed, w.most
@@ -156,11 +162,11 @@ func (s *Search) Failed() (ends []*Node, most int) {
 
 // Mistake is the turn at which a failed rollout went wrong.
 type Mistake struct {
-	// End is one of [Search.Failed].
+	// End is the last node of the failed rollout, as [Search.Failed] has returned it.
 	End NodeID
-	// Turn is as in [rollout.Transition].MistakeTurn.
+	// Turn is the index of the reply with the mistake, from 0; see [rollout.Transition].MistakeTurn.
 	Turn int
-	// Note says for people why it is this turn.
+	// Note explains to a person why this turn counts as the mistake.
 	Note string
 }
 
@@ -187,8 +193,8 @@ func (s *Search) Rewind(mistakes []Mistake) {
 	s.fill()
 }
 
-// branchPointBefore returns the last branch point on the way to end from which a turn is sampled anew. For
-// turn 3, counted from 0, that is the last one with at most 3 replies.
+// branchPointBefore returns the last branch point on a rollout's path from which the given turn is sampled anew. For
+// turn 3, counted from 0, that is the last branch point with at most 3 replies.
 func (t *Tree) branchPointBefore(end NodeID, turn int) NodeID {
 	for n := range t.Path(end) {
 		if n.Branchable && n.State.Replies() <= turn {

@@ -9,7 +9,7 @@ import (
 	"focus/rollout"
 )
 
-// maxExpansions limits a tree of [Rounds], whatever its budget is.
+// maxExpansions is the maximum number of expansions in a tree of [Rounds], whatever its budget is.
 const maxExpansions = 1 << 16
 
 // Rounds is a [Waiter] for code that asks for some expansions, waits for all of them, and then decides again. It has
@@ -19,17 +19,18 @@ const maxExpansions = 1 << 16
 // [Search.Resume]. The strategy must have the order [Tickets] and no [Gate].Width.
 type Rounds struct {
 	view *View
-	// picks are those of this round that have not begun, and paths its results in order.
+	// picks are the expansions of the current round that have not begun. paths has the new nodes of each expansion that
+	// has ended, in order.
 	picks []Pick
 	paths [][]*Node
-	// expansions counts the picks of all rounds.
+	// expansions counts the expansions of all rounds so far.
 	expansions int
 
 	hasRead                atomic.Bool
 	hasHindsight, hasEnded bool
 }
 
-// NewRounds returns the selector for [Allocator].Open.
+// NewRounds returns the selector for one tree. Return it from [Allocator].Open.
 func NewRounds(v *View) *Rounds { return &Rounds{view: v} }
 
 // Add puts one expansion from each node into the next round. It uses Decisions, Probe, Apart and Hint of how. An
@@ -64,7 +65,7 @@ func checkedPick(how Pick) (Pick, error) {
 	if how.Probe && (how.Decisions > 0 || how.Apart) {
 		return Pick{}, errors.New("an untrained rollout runs to the end, and gives its node a value: a probe (train=False) takes neither `steps` nor `apart`")
 	}
-	// Nothing goes on from within a probe, so it needs no checkpoints.
+	// A probe keeps no checkpoints, because no branch starts from within it.
 	pick := Pick{Decisions: how.Decisions, Keep: !how.Probe, Probe: how.Probe, Apart: how.Apart}
 	if isEmpty(how.Hint) {
 		return pick, nil
@@ -85,7 +86,8 @@ func isInReply(s *rollout.State) bool {
 	return false
 }
 
-// hasSampledPast reports whether a new branch from a node below the root would be compared with one that the code has seen.
+// hasSampledPast reports whether a node below the root already has a continuation with which a new branch would be
+// compared. The search's code may have seen that continuation.
 func (r *Rounds) hasSampledPast(id NodeID) bool {
 	tree := r.view.tree
 	return id != Root && slices.ContainsFunc(tree.Node(id).children, func(child NodeID) bool {
@@ -94,7 +96,8 @@ func (r *Rounds) hasSampledPast(id NodeID) bool {
 	})
 }
 
-// Begin closes the round, and returns the number of its expansions. turns is the most that a rollout can have, or 0.
+// Begin closes the round, and returns the number of its expansions. turns is the most turns that a
+// rollout can have, or 0.
 //
 // It ends a search that expands more often than the leaves of its budget can have turns. A loop over single steps from
 // the root never makes a leaf, so the budget itself would never end it.
@@ -111,7 +114,7 @@ func (r *Rounds) Begin(turns int) int {
 	return len(r.picks)
 }
 
-// End says that no further round follows.
+// End says that the search is over, so that no further round follows.
 func (r *Rounds) End() { r.hasEnded = true }
 
 // TakePaths returns the new nodes of each expansion since its last call, in the order of [Rounds.Add].
@@ -121,16 +124,18 @@ func (r *Rounds) TakePaths() [][]*Node {
 	return paths
 }
 
-// MarkRead says that the code has read a reward or a value.
+// MarkRead records that the search's code has read a reward or a value.
 func (r *Rounds) MarkRead() { r.hasRead.Store(true) }
 
-// ReadOutcomes reports whether the code has read a reward or a value. The rows of its tree are then outcome-adaptive.
+// ReadOutcomes reports whether the search's code has read a reward or a value. The rows of its tree are then marked as
+// outcome-adaptive.
 func (r *Rounds) ReadOutcomes() bool { return r.hasRead.Load() }
 
-// Hindsight reports whether it has then forked a rollout that had gone on already; see [Traits].Hindsight.
+// Hindsight reports whether the search's code has read an outcome, and then forked a rollout that had already gone on;
+// see [Traits].Hindsight.
 func (r *Rounds) Hindsight() bool { return r.hasHindsight }
 
-// Next implements [Selector].
+// Next returns the next expansion of the current round, and false if all have begun. It implements [Selector].
 func (r *Rounds) Next() (Pick, bool) {
 	if len(r.picks) == 0 {
 		return Pick{}, false
@@ -140,8 +145,8 @@ func (r *Rounds) Next() (Pick, bool) {
 	return next, true
 }
 
-// Applied implements [Selector].
+// Applied records the new nodes of an expansion for [Rounds.TakePaths]. It implements [Selector].
 func (r *Rounds) Applied(_ Expansion, nodes []*Node) { r.paths = append(r.paths, nodes) }
 
-// Waits implements [Waiter].
+// Waits reports whether another round can follow. It implements [Waiter].
 func (r *Rounds) Waits() bool { return !r.hasEnded }

@@ -26,14 +26,14 @@ type Spread struct {
 
 var defaultSolvedAbove = *defaults.Fill(Spread{}).SolvedAbove
 
-// The names of the passes of [Spread].
+// These are the names of the passes that [Spread] adds to a strategy.
 const (
 	pilotName = "pilot"
 	untilName = "until-spread"
 )
 
-// On returns the strategy with these rules. It must begin with [Roots]. Rollout i from the root has the
-// same seed as without them.
+// On returns a strategy with the pilot, the further rollouts and the threshold of the Spread. The strategy must begin
+// with [Roots]. Rollout i from the root keeps the seed that it has without the Spread.
 func (c Spread) On(s Strategy) (Strategy, error) {
 	if c.SolvedAbove != nil {
 		if math.IsNaN(*c.SolvedAbove) {
@@ -51,17 +51,18 @@ func (c Spread) On(s Strategy) (Strategy, error) {
 	if err := c.check(roots.Count); err != nil {
 		return s, err
 	}
-	// The number of rollouts depends on their returns, so it is only the usual number.
+	// The number of rollouts depends on their returns, so the strategy's fixed number becomes only its usual number.
 	s.UsualRollouts = cmp.Or(s.Rollouts, s.UsualRollouts)
 	s.Rollouts = 0
 	s.Passes = slices.Concat(c.rootPasses(s.Passes[0], roots), c.laterPasses(s.Passes[1:]))
 	return s, nil
 }
 
-// SolvedAbove returns [Spread].SolvedAbove or its default.
+// SolvedAbove returns the reward above which a task counts as solved: [Spread].SolvedAbove, or its default.
 func (s Strategy) SolvedAbove() float64 { return *cmp.Or(s.solvedAbove, &defaultSolvedAbove) }
 
-// withSolvedAbove returns the strategy with this threshold, also in its pass that rewinds.
+// withSolvedAbove returns the strategy with another reward above which a task counts as solved. Its pass that rewinds
+// gets that threshold too.
 func (s Strategy) withSolvedAbove(threshold float64) Strategy {
 	s.solvedAbove = &threshold
 	if i := slices.IndexFunc(s.Passes, Pass.rewinds); i >= 0 {
@@ -71,10 +72,10 @@ func (s Strategy) withSolvedAbove(threshold float64) Strategy {
 	return s
 }
 
-// rootPasses returns what replaces the first pass of a strategy, whose allocator is roots.
+// rootPasses returns the passes that replace a strategy's first pass, which plays the independent rollouts.
 //
-// Take a group of 8 with pilot 2 and until_spread 12. It plays 2 rollouts, and then 2 more at a time, up
-// to 12, while all fail alike. If the returns differ in the end, the group is filled up to 8.
+// Take a group of 8 with pilot 2 and until_spread 12. It plays 2 rollouts, and then 2 more at a time, up to 12, while
+// all fail alike. If the returns differ in the end, the group is filled up to 8.
 func (c Spread) rootPasses(first Pass, roots Roots) []Pass {
 	step := Roots{Count: cmp.Or(c.Pilot, roots.Count), Keep: roots.Keep}
 	allocators := []Allocator{step}
@@ -96,11 +97,13 @@ func (c Spread) rootPasses(first Pass, roots Roots) []Pass {
 	return passes
 }
 
-// laterPasses returns the other passes of a strategy. After a pilot, they are played only if its returns differ.
+// laterPasses returns the passes of a strategy after its first. If there is a pilot, they are played only if the
+// pilot's returns differ.
 func (c Spread) laterPasses(later []Pass) []Pass {
 	later = slices.Clone(later)
 	for i, p := range later {
-		// Rewind is the exception, because it exists for the pilot in which every rollout has failed.
+		// A rewind is played even after a pilot with equal returns, because it exists for the case that
+		// every rollout has failed.
 		if c.Pilot > 0 && !p.rewinds() {
 			later[i].Allocator = unlessZeroSpread{p.Allocator}
 		}
@@ -122,9 +125,10 @@ func (c Spread) check(roots int) error {
 
 // SpreadResult says what [Spread] did with a task.
 type SpreadResult struct {
-	// Stopped says that the pilot had no spread, and was all that was played.
+	// Stopped says that the task got only its pilot, because the pilot's returns were all equal.
 	Stopped bool
-	// Extended says that the task got more rollouts because it had no spread, and Found that it has some now.
+	// Extended says that the task got more rollouts because its returns were all equal. Found says that
+	// they differ after that.
 	Extended, Found bool
 }
 
@@ -132,7 +136,7 @@ type SpreadResult struct {
 func SpreadOf(t *Tree) SpreadResult {
 	onlyPilot, extended := true, false
 	for n := range t.Leaves() {
-		// The branches of a rewind follow a pilot that has stopped, so they do not count as more play.
+		// A pilot counts as stopped even if a rewind has added branches to it.
 		onlyPilot = onlyPilot && (n.Expansion.Allocator == pilotName || n.Expansion.Apart)
 		extended = extended || n.Expansion.Allocator == untilName
 	}

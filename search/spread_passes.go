@@ -13,8 +13,8 @@ func commonReturn(t *Tree) (common float64, same bool) {
 	}
 	ofAgents := map[string]float64{}
 	for n := range t.Leaves() {
-		// A rollout that broke or has not ended says nothing about its task: 1, broken, 1 has no
-		// spread. The branches of a rewind have a baseline of their own, so they do not count either.
+		// A rollout that broke or has not ended says nothing about its task: the returns 1, broken, 1 count as equal.
+		// The branches of a rewind have a baseline of their own, so they do not count either.
 		if n.Failure != nil || !n.State.Done() || n.Expansion.Apart {
 			continue
 		}
@@ -22,7 +22,8 @@ func commonReturn(t *Tree) (common float64, same bool) {
 		if !ok {
 			continue
 		}
-		// In a game where one wins what the other loses, only the returns of the agents show spread.
+		// If agents have their own scores, each agent's returns are compared. In a game where one wins what the other
+		// loses, the total is always the same.
 		if ownScores && agentsDiffer(n.State, ofAgents) || !ownScores && scored > 0 && r != common {
 			return 0, false
 		}
@@ -31,11 +32,12 @@ func commonReturn(t *Tree) (common float64, same bool) {
 		}
 		scored++
 	}
-	// One return cannot show that a task has no spread. If two of a pilot of three break, the group goes on.
+	// A single return does not count as zero variance. If two rollouts of a pilot of three break, the group goes on.
 	return common, scored >= 2
 }
 
-// agentsDiffer reports whether an agent of a rollout has another return than in earlier ones, and adds its return to them.
+// agentsDiffer reports whether some agent's return in a rollout differs from its return in earlier rollouts. It records
+// the returns in the map earlier.
 func agentsDiffer(s rollout.State, earlier map[string]float64) bool {
 	for _, name := range s.AgentNames() {
 		r, scored := s.ScoredAs(name).Return()
@@ -50,7 +52,7 @@ func agentsDiffer(s rollout.State, earlier map[string]float64) bool {
 	return false
 }
 
-// pilot plays the first rollouts.
+// pilot is the pass that plays the first few rollouts of a task, to see whether their returns differ.
 type pilot struct{ Roots }
 
 func (pilot) Name() string { return pilotName }
@@ -63,7 +65,7 @@ func (r remainingRoots) Open(v *View) Selector {
 	return r.Roots.Open(v)
 }
 
-// unlessZeroSpread leaves out a pass if the returns so far are the same.
+// unlessZeroSpread wraps a pass, and skips it if all returns so far are equal.
 type unlessZeroSpread struct{ Allocator }
 
 func (u unlessZeroSpread) Traits() Traits {
@@ -79,7 +81,8 @@ func (u unlessZeroSpread) Open(v *View) Selector {
 	return u.Allocator.Open(v)
 }
 
-// untilSpread repeats a step while the returns are the same and do not solve the task.
+// untilSpread is the pass that adds batches of independent rollouts while all returns are equal and none
+// solves the task.
 type untilSpread struct {
 	step        Roots
 	limit       int
@@ -99,10 +102,11 @@ type untilSelector struct {
 	tree *Tree
 }
 
-// Next decides only between whole steps, so that short rollouts do not decide before long ones.
+// Next returns the next rollout to add. It decides on another batch only when the last one has ended, so that short
+// rollouts do not decide before long ones.
 func (s *untilSelector) Next() (Pick, bool) {
 	if root := s.tree.Node(Root); s.left == 0 && root.Pending == 0 {
-		// With the threshold 0.5, the returns 0 0 0 0 get another step. The returns 1 1 1 1 get none,
+		// With the threshold 0.5, the returns 0 0 0 0 get another batch of rollouts. The returns 1 1 1 1 get none,
 		// because the task is solved.
 		if r, same := commonReturn(s.tree); same && r <= s.rule.solvedAbove {
 			s.left = min(s.rule.step.Count, s.rule.limit-len(root.Children()))

@@ -12,22 +12,26 @@ type Waiter interface {
 // does not change before [Search.Resume].
 func (s *Search) Waiting() Waiter {
 	w, ok := s.selector.(Waiter)
-	// A held pick with nothing in flight will never fit the budget, so no further round could be played.
+	// If a pick waits for budget while nothing is in flight, it will never fit. The search then does not wait, because
+	// no further round could be played.
 	if !ok || s.done || s.flying > 0 || s.held != nil || !w.Waits() {
 		return nil
 	}
 	return w
 }
 
-// Resume asks the selector for its new picks. The pass ends if it has none, and waits no longer.
+// Resume lets a search go on after the caller has done the work that its [Waiter] needed. The pass ends if the selector
+// has no new picks and does not wait again.
 func (s *Search) Resume() { s.fill() }
 
-// spender is a [Waiter] whose slow work costs tokens. It may use the functions while the search waits for it.
+// spender is a [Waiter] whose slow work costs tokens of the search's budget. It may check and charge the budget while
+// the search waits for it.
 type spender interface {
 	UseBudget(fits func(Cost) bool, charge func(Cost))
 }
 
-// affords looks only at the limits that c uses. A search that has all its leaves can still choose among them.
+// affords reports whether the budget has room for a cost. It checks only the limits that the cost uses, so a search
+// that has all its leaves can still ask the policy to choose among them.
 func (s *Search) affords(c Cost) bool {
 	for _, b := range []*budget{&s.budget, &s.spent} {
 		limit, used := b.limit.axes(), b.used.axes()

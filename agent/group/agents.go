@@ -27,10 +27,11 @@ func scoredAgents(t *search.Tree) []string {
 	return slices.Compact(names)
 }
 
-// creditAgents replaces the credit of a described tree by one for each agent, if the agents have their own scores.
-// numbers are those of the whole rollouts.
+// creditAgents computes separate advantages for each agent of a converted tree, if the agents have their own scores.
+// numbers is the estimator's input for the whole rollouts.
 //
-// The first player of a game may win nine times in ten. Compared with the second one, each of its moves would look good.
+// The first player of a game may win nine times in ten. Compared with the second one, each of its moves
+// would look good.
 func (c Converter) creditAgents(t *search.Tree, numbers credit.Tree, out *dataset.Tree) error {
 	names := scoredAgents(t)
 	if names == nil {
@@ -39,7 +40,8 @@ func (c Converter) creditAgents(t *search.Tree, numbers credit.Tree, out *datase
 	for i := range out.Nodes {
 		at := &out.Nodes[i]
 		at.Agents = map[string]dataset.AgentCredit{}
-		// In a game where one wins what the other loses, the rollouts all have the same reward.
+		// The mark for zero variance of the whole rollouts is removed. In a game where one agent wins what the other
+		// loses, all rollouts have the same reward.
 		if at.LeftOut == dataset.InvalidZeroSpread {
 			at.LeftOut = ""
 		}
@@ -50,26 +52,27 @@ func (c Converter) creditAgents(t *search.Tree, numbers credit.Tree, out *datase
 		if err != nil {
 			return err
 		}
-		worth, err := c.Estimate(name, own)
+		credits, err := c.Estimate(name, own)
 		if err != nil {
 			return fmt.Errorf("credit of the agent %q: %w", name, err)
 		}
 		for n := range t.Nodes() {
-			got := dataset.AgentCredit{LeftOut: leftOut(n, worth)}
-			got.Advantages, got.Weight = worth.Turns(int(n.ID))
-			got.Weights = c.turnWeights(t, n, worth)
+			got := dataset.AgentCredit{LeftOut: leftOut(n, credits)}
+			got.Advantages, got.Weight = credits.Turns(int(n.ID))
+			got.Weights = c.turnWeights(t, n, credits)
 			out.Nodes[n.ID].Agents[name] = got
 		}
-		isScored := slices.ContainsFunc(worth.Nodes, func(n credit.NodeCredit) bool { return n.Leaves > 0 })
+		isScored := slices.ContainsFunc(credits.Nodes, func(n credit.NodeCredit) bool { return n.Leaves > 0 })
 		someAreScored = someAreScored || isScored
-		someHaveSpread = someHaveSpread || isScored && !worth.ZeroSpread
+		someHaveSpread = someHaveSpread || isScored && !credits.ZeroSpread
 	}
-	// A task teaches something, and must not rest, as long as the rewards of one agent differ.
+	// A group has zero variance only if no agent's rewards differ. Otherwise its task still teaches something, and must
+	// not be skipped.
 	out.ZeroSpread = someAreScored && !someHaveSpread
 	return nil
 }
 
-// numbersOfAgent returns the numbers of a tree as one agent has them: with its rewards and its tokens.
+// numbersOfAgent returns the estimator's input for one agent: the tree with only that agent's rewards and tokens.
 func (c Converter) numbersOfAgent(t *search.Tree, whole credit.Tree, name string) (credit.Tree, error) {
 	own := credit.Tree{Task: whole.Task, Nodes: slices.Clone(whole.Nodes), Planned: whole.Planned}
 	for n := range t.Nodes() {
@@ -78,7 +81,7 @@ func (c Converter) numbersOfAgent(t *search.Tree, whole credit.Tree, name string
 			return own, err
 		}
 		node := &own.Nodes[n.ID]
-		// The penalty for length must not fall on a player whose opponent talks too much.
+		// Only the agent's own tokens count, so that it gets no length penalty for an opponent that talks too much.
 		node.Tokens = 0
 		for _, turn := range turns {
 			if turn.AgentName() == name && turn.Unused() == "" {
@@ -87,7 +90,8 @@ func (c Converter) numbersOfAgent(t *search.Tree, whole credit.Tree, name string
 		}
 		node.Reward = nil
 		node.Filter = nil
-		// The mistake of one player must not spare its opponent.
+		// A mistake counts only for the agent that made it. Otherwise the opponent's turns before the
+		// mistake would be spared too.
 		if node.Mistake != nil && slices.Collect(n.State.Turns())[*node.Mistake].AgentName() != name {
 			node.Mistake = nil
 		}

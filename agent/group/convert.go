@@ -19,24 +19,27 @@ type Converter struct {
 	// Estimate computes the advantages, as [credit.Estimator.Estimate] does. It is called with an empty agent for the
 	// whole rollouts. If the agents of a program have their own scores, it is then called once for each of them.
 	Estimate func(agent string, numbers credit.Tree) (*credit.Credit, error)
-	// Amend may change the nodes before each call of Estimate, for example to set [credit.Node].Mistake. The nodes of an
-	// agent begin as a copy of the amended ones of the whole rollouts.
+	// Amend may change the nodes before each call of Estimate, for example to set [credit.Node].Mistake. The nodes of a
+	// single agent begin as a copy of the nodes that Amend has made for the whole rollouts.
 	Amend func(agent string, numbers credit.Tree) error
 	// Seed is the seed of the run, in decimal digits. The ids of the group and of its rollouts follow from it.
 	Seed string
 	// Planned is the weight of the root; see [RootWeight] and [credit.Tree].
 	Planned int
-	// FoldRules are for [credit.FoldShape]. Default: none.
+	// FoldRules are the rules by which [credit.FoldShape] rewards and penalises single turns. Default: none.
 	FoldRules FoldRules
-	// Judged says that the rewards in [rollout.State].Parts replace those of the environment.
+	// Judged says that the rewards in [rollout.State].Parts replace the environment's rewards.
 	Judged bool
-	// ComparesHints lets Estimate compare branches that were given different hints. Default: they are apart.
+	// ComparesHints lets Estimate compare branches that were given different hints. By default, only branches with the
+	// same hint are compared.
 	ComparesHints bool
-	// UnscoredKeepLoss leaves the loss mask on the own turns of a branch without a reward, as older runs have it.
+	// UnscoredKeepLoss keeps the loss mask on the turns that only a branch without a reward has, as runs of earlier
+	// releases do. By default these turns are masked.
 	UnscoredKeepLoss bool
 }
 
-// Convert returns the tree as package dataset takes it. Tools and Text are left to the caller.
+// Convert computes the advantages of a searched tree, and returns the input of [dataset.Build]. The caller sets its
+// fields Tools and Text.
 func (c Converter) Convert(t *search.Tree) (dataset.Tree, error) {
 	numbers, err := c.numbersOf(t)
 	if err == nil {
@@ -45,24 +48,24 @@ func (c Converter) Convert(t *search.Tree) (dataset.Tree, error) {
 	if err != nil {
 		return dataset.Tree{}, err
 	}
-	worth, err := c.Estimate("", numbers)
+	credits, err := c.Estimate("", numbers)
 	if err != nil {
 		return dataset.Tree{}, fmt.Errorf("credit: %w", err)
 	}
 	seed := runseed.Seed(c.Seed)
-	out := dataset.Tree{ID: t.ID, Group: seed.Group(t.Task), Task: t.Task, OutcomeAdaptive: t.OutcomeAdaptive(), ZeroSpread: worth.ZeroSpread}
+	out := dataset.Tree{ID: t.ID, Group: seed.Group(t.Task), Task: t.Task, OutcomeAdaptive: t.OutcomeAdaptive(), ZeroSpread: credits.ZeroSpread}
 	for n := range t.Nodes() {
 		at := dataset.Checkpoint{
-			Parent: n.Parent, State: n.State, Visits: n.Visits, Value: cmp.Or(worth.Nodes[n.ID].Value, n.Estimate), Prior: n.Expansion.Prior,
+			Parent: n.Parent, State: n.State, Visits: n.Visits, Value: cmp.Or(credits.Nodes[n.ID].Value, n.Estimate), Prior: n.Expansion.Prior,
 			Proposal: n.Expansion.Sampling.Name, Allocator: n.Expansion.Allocator, Pass: n.Expansion.Pass,
 			Rollout: seed.Rollout(t.Task, n.State.Branch),
-			Attempt: n.Attempt, Probe: n.Probe(), LeftOut: leftOut(n, worth), Apart: numbers.Nodes[n.ID].Apart, Estimate: n.Estimate,
+			Attempt: n.Attempt, Probe: n.Probe(), LeftOut: leftOut(n, credits), Apart: numbers.Nodes[n.ID].Apart, Estimate: n.Estimate,
 		}
 		if n.Parent == n.Expansion.From {
 			at.Note = n.Expansion.Note
 		}
-		at.Advantages, at.Weight = worth.Turns(int(n.ID))
-		at.Weights = c.turnWeights(t, n, worth)
+		at.Advantages, at.Weight = credits.Turns(int(n.ID))
+		at.Weights = c.turnWeights(t, n, credits)
 		out.Nodes = append(out.Nodes, at)
 	}
 	err = c.creditAgents(t, numbers, &out)
@@ -77,22 +80,22 @@ func (c Converter) amend(agent string, numbers credit.Tree) error {
 }
 
 // turnWeights returns the weight of each turn of an edge, where 0 masks a turn. It is nil if none is masked.
-func (c Converter) turnWeights(t *search.Tree, n *search.Node, worth *credit.Credit) []float64 {
-	if c.UnscoredKeepLoss || worth.Nodes[n.ID].Advantage != nil {
-		return worth.TurnWeights(int(n.ID))
+func (c Converter) turnWeights(t *search.Tree, n *search.Node, credits *credit.Credit) []float64 {
+	if c.UnscoredKeepLoss || credits.Nodes[n.ID].Advantage != nil {
+		return credits.TurnWeights(int(n.ID))
 	}
-	// A branch whose reward broke has the advantages of its shared turns, so a trainer takes its row. Its own
-	// tokens would then count in a KL term and in a mean over tokens.
+	// A branch without a reward still has the advantages of its shared turns, so a trainer takes its sequence. Its own
+	// turns get the weight 0, or their tokens would count in a KL term and in a mean over tokens.
 	for above := range t.Path(n.ID) {
-		if worth.Nodes[above.ID].Advantage != nil {
+		if credits.Nodes[above.ID].Advantage != nil {
 			return make([]float64, n.State.Len()-t.Node(n.Parent).State.Len())
 		}
 	}
-	return worth.TurnWeights(int(n.ID))
+	return credits.TurnWeights(int(n.ID))
 }
 
 // leftOut says why a rollout is not trained. It is empty if the rollout is trained.
-func leftOut(n *search.Node, worth *credit.Credit) string {
+func leftOut(n *search.Node, credits *credit.Credit) string {
 	switch {
 	case n.Pruned:
 		return dataset.InvalidPruned
@@ -100,11 +103,11 @@ func leftOut(n *search.Node, worth *credit.Credit) string {
 		return ""
 	case n.State.Reason() == rollout.StopPictureToken:
 		return dataset.InvalidPictureToken
-	case worth.Nodes[n.ID].Masked:
+	case credits.Nodes[n.ID].Masked:
 		return dataset.InvalidOverlong
-	case worth.Dropped:
+	case credits.Dropped:
 		return dataset.InvalidZeroSpread
-	case worth.Nodes[n.ID].Skipped:
+	case credits.Nodes[n.ID].Skipped:
 		return dataset.InvalidMasked
 	}
 	return ""
@@ -136,7 +139,8 @@ func (c Converter) numbersOf(t *search.Tree) (credit.Tree, error) {
 	return out, nil
 }
 
-// nodeOf returns the numbers that follow from one node and the turns of its edge.
+// nodeOf returns the estimator's input for one node: its tokens, its rewards and its place in the tree. turns are the
+// turns of the edge that leads to the node.
 func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 	out := credit.Node{Parent: int(n.Parent), Subtree: int(n.TreeOf()), Probe: n.Probe(), Apart: n.BeginsApart(), Turns: len(turns)}
 	for _, turn := range turns {
@@ -146,7 +150,7 @@ func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 		out.EdgeReward += turn.Penalty
 		out.EdgeReward += c.shares().Step(turn)
 	}
-	// The estimator may compare only branches that were given the same.
+	// A hinted branch is set apart, because the estimator may compare only branches that were given the same hint.
 	if h := n.Hint(); h != nil && !c.ComparesHints {
 		out.Apart = true
 		out.Hint = hint.Key(h)
@@ -161,7 +165,8 @@ func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 
 func (c Converter) setReward(leaf *credit.Node, end rollout.State) {
 	leaf.Reward = c.shares().Outcome(end)
-	// The filter for groups without spread must not take a penalty for a difference of the rewards.
+	// The filter for zero-variance groups gets the reward without penalties, so that a penalty does not count as a
+	// difference between rewards.
 	if reward, scored := end.Reward(); scored {
 		leaf.Filter = &reward
 	}
@@ -169,9 +174,9 @@ func (c Converter) setReward(leaf *credit.Node, end rollout.State) {
 
 func (c Converter) shares() returns.Shares { return returns.Shares{Judged: c.Judged} }
 
-// Compared reports whether a node is the end of a rollout whose reward counts for the advantages of its group. One that
-// has failed or was pruned does not count. Nor does one that has sampled a token of pictures, because it is not trained:
-// with the rewards 1, 1 and its 0, the other two would both be pushed up.
+// Compared reports whether a node is the end of a rollout whose reward counts for the advantages of its group. A
+// rollout that has failed or was pruned does not count. Nor does a rollout that has sampled an image token, because it
+// is not trained: with the rewards 1, 1 and its 0, the other two would both be pushed up.
 func Compared(n *search.Node) bool {
 	return n.Failure == nil && n.State.Done() && !n.Pruned && n.State.Reason() != rollout.StopPictureToken
 }

@@ -10,7 +10,7 @@
 //	err = writer.Write(rows)
 //
 // Use it for a loop of your own. [focus/cmd.Job] does the same for a whole run, and adds retries, the log of replies,
-// rewards beside those of the environment, teachers and judges.
+// rewards beside the environment's own, teachers and judges.
 //
 // Invariants:
 //

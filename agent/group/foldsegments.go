@@ -7,16 +7,17 @@ import (
 	"focus/search"
 )
 
-// shapeTree returns Q for each turn of each edge, by the node at which the edge ends.
+// shapeTree returns the shaping reward Q of [credit.FoldShape] for each turn of each edge, indexed by the node at which
+// the edge ends.
 //
-// The rules judge whole replies, so each segment gets the Q of its reply. If branches finish a reply in
-// several ways, the segments that they share get the mean.
+// The rules judge whole replies, so each segment gets the Q of its reply. If branches finish a reply in several ways,
+// the segments that they share get the mean.
 func (r FoldRules) shapeTree(t *search.Tree) ([][]float64, error) {
 	folded := folding(t)
 	all := make([][]float64, t.Len())
-	// first has the Q of the first task turn in or below an edge.
+	// first maps each edge to the shaping reward of the first task turn in that edge or below it.
 	first := map[search.NodeID]float64{}
-	// A child comes after its parent.
+	// A child has a higher id than its parent, so this order visits the children first.
 	for id := t.Len() - 1; id >= 0; id-- {
 		n := t.Node(search.NodeID(id))
 		turns, err := t.Edge(n.ID)
@@ -27,7 +28,8 @@ func (r FoldRules) shapeTree(t *search.Tree) ([][]float64, error) {
 		next, known := meanOf(first, n.Children())
 		for i, turn := range slices.Backward(turns) {
 			if turn.Tag == rollout.TagFold {
-				continue // notes between two segments are no part of the reply
+				// Notes between two segments are no part of the reply.
+				continue
 			}
 			if turn.LeavesReplyOpen() && turn.Transition.ByManager {
 				all[id][i] = next

@@ -35,7 +35,7 @@ func (p *Player) Play(ctx context.Context, task rollout.Task) (*search.Tree, err
 	if err != nil {
 		return nil, fmt.Errorf("search task %s: %w", task.ID, err)
 	}
-	// A Func asks for its first expansion only while it runs.
+	// The budget is checked after the search, because a [search.Func] asks for its first expansion only while it runs.
 	if axis, _ := s.Starved(); axis != "" {
 		return nil, fmt.Errorf("group: search %s: the budget of %s is too small for one expansion", p.strategy.Name, axis)
 	}
@@ -47,8 +47,8 @@ func (p *Player) bound(from *search.Node, pick search.Pick) search.Cost {
 	return search.Cost{Leaves: 1, Turns: turns, GeneratedTokens: tokens}
 }
 
-// played is the result of an expansion, and what has broken in it.
-type played struct {
+// expansionOutcome is the result of an expansion, together with the error that has ended it, if any.
+type expansionOutcome struct {
 	search.Result
 	err error
 }
@@ -56,8 +56,9 @@ type played struct {
 // grow plays expansions until the search is done. It returns when none is running.
 func (p *Player) grow(ctx context.Context, s *search.Search) error {
 	ctx, cancel := context.WithCancel(ctx)
-	results := make(chan played)
-	// running has the tickets without a result. held has the results that the tree does not own yet.
+	results := make(chan expansionOutcome)
+	// running counts the expansions that have no result yet. held keeps the results by their tickets, so that the
+	// sessions of those that never join the tree are released.
 	running, held := 0, map[int]search.Result{}
 	defer func() {
 		cancel()
@@ -105,16 +106,17 @@ func release(path []search.Checkpoint) {
 }
 
 // expand plays one expansion, and asks for the values of its checkpoints.
-func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Node, x search.Expansion) played {
+func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Node, x search.Expansion) expansionOutcome {
 	began := time.Now()
 	request := agent.Expansion{Task: task, Branch: x.Branch, Decisions: x.Decisions, Keep: x.Keep, Sampling: x.Sampling.Params, Hint: x.Hint}
 	if x.From != search.Root {
 		request.From = &from.State
 	}
-	var scored atomic.Int64 // a manager can score in several goroutines
+	// The count of scored tokens is atomic, because a context manager can score in several goroutines.
+	var scored atomic.Int64
 	request.Scored = func(tokens int) { scored.Add(int64(tokens)) }
 	path, err := p.agent.Play(ctx, request)
-	out := played{Result: search.Result{Ticket: x.Ticket, Attempt: 1}, err: err}
+	out := expansionOutcome{Result: search.Result{Ticket: x.Ticket, Attempt: 1}, err: err}
 	for _, c := range path {
 		out.Path = append(out.Path, search.Checkpoint{State: c.State, Branchable: c.Branchable, Replay: c.Replay})
 	}
@@ -147,7 +149,8 @@ func costOf(turns []*rollout.Turn) (cost search.Cost) {
 	return cost
 }
 
-// estimate sets the value of each checkpoint, except for the end of a rollout that has failed.
+// estimate sets the value model's estimate on each checkpoint of an expansion, except for the end of a
+// rollout that has failed.
 func (p *Player) estimate(ctx context.Context, path []search.Checkpoint) error {
 	if p.value == nil {
 		return nil

@@ -22,9 +22,9 @@ type Config struct {
 	// Agent has the policy, the environment, the context manager, the limits and the seed. The environment must give
 	// rewards. Tool calls always get unique ids, as in a job.
 	Agent agent.Config
-	// Search decides where rollouts branch. It is a configuration such as [search.TreeGRPO], or a [search.Strategy].
-	// A [search.Func] or a strategy of your own must set PlannedRollouts. Only a job lets a Func ask and score.
-	// Default: groups of 8.
+	// Search decides where rollouts branch. It is a configuration such as [search.TreeGRPO], or a [search.Strategy]. A
+	// [search.Func] or a strategy of your own must set PlannedRollouts. A Func can ask the policy and score rollouts
+	// only in a job, and not here. Default: groups of 8.
 	Search interface {
 		Validate() error
 		Strategy() search.Strategy
@@ -33,7 +33,7 @@ type Config struct {
 	Value value.Func
 }
 
-// Player plays the groups of tasks. [New] makes one. It is safe for concurrent use.
+// Player generates the group of rollouts for a task. [New] makes one. It is safe for concurrent use.
 type Player struct {
 	agent    *agent.Agent
 	strategy search.Strategy
@@ -72,7 +72,8 @@ func New(ctx context.Context, c Config) (*Player, error) {
 // version of their weights, and nothing would have checked its logprobs.
 func probe(ctx context.Context, a agent.Config) error {
 	if a.Policy == nil || a.Env == nil {
-		return nil // agent.New names what is missing
+		// There is nothing to probe. agent.New reports the missing policy or environment.
+		return nil
 	}
 	if err := errors.Join(unmade.Check(a.Policy), unmade.Check(a.Env)); err != nil {
 		return err
@@ -90,8 +91,8 @@ func probe(ctx context.Context, a agent.Config) error {
 	return nil
 }
 
-// branchPoints returns those that the caller names, or else those that its own manager has chosen, or else every
-// decision if the strategy branches. Nil leaves them to the agent.
+// branchPoints chooses where a search may branch. The choice of the strategy comes first, then the agent's, then the
+// context manager's. Without any, a strategy that branches gets every decision. Nil leaves the choice to the agent.
 func branchPoints(s search.Strategy, a agent.Config) rollout.BranchPoints {
 	if s.BranchPoints != nil {
 		return s.BranchPoints
@@ -123,7 +124,8 @@ func (p *Player) check() error {
 	refuse(s.Inner() && can.Branching() == env.RootOnly, "it branches within a rollout, but the environment can only start at the beginning")
 	refuse(s.Segments() && !cutsReplies(p.agent.Context()), "it branches within a reply, so it needs contexts.Segments")
 	model := p.agent.Abilities()
-	// A score is a logprob at temperature 1. With other parameters, the ratios of a trainer would be wrong.
+	// Turns that are sampled with other parameters get their target logprobs from a score at temperature 1. If the
+	// job's own parameters were different from that, the importance ratios of a trainer would be wrong.
 	if sp := p.agent.Sampling(); s.OffAnchor() {
 		const needs = "it changes the sampling parameters, so it needs "
 		refuse(model.Score == nil, needs+"a policy that can score tokens")

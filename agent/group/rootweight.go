@@ -9,8 +9,9 @@ import (
 	"focus/search/credit"
 )
 
-// RootWeight returns the [credit.Tree].Planned that follows from a strategy, or 0 if the strategy does not tell its size.
-// Any constant gives an unbiased gradient. With the planned size, the mean weight of a rollout is 1, as in a group.
+// RootWeight returns the weight of a tree's root, [credit.Tree].Planned, from the planned size of a strategy. It
+// returns 0 if the strategy does not tell its size. Any constant gives an unbiased gradient. With the planned size, the
+// mean weight of a rollout is 1, as in a group.
 func RootWeight(s search.Strategy) int {
 	switch {
 	case !s.Inner(), s.Rewinds(), trainsOnlyRoots(s):
@@ -25,14 +26,15 @@ func RootWeight(s search.Strategy) int {
 	return 0
 }
 
-// trainsOnlyRoots reports whether all that a strategy plays from other nodes than the root are probes.
+// trainsOnlyRoots reports whether all trained rollouts of a strategy start at the root, so that each branch is a probe.
 func trainsOnlyRoots(s search.Strategy) bool {
 	return !slices.ContainsFunc(s.Passes, func(p search.Pass) bool {
 		return p.Allocator.Traits().Inner && p.Allocator.Name() != search.Probes{}.Name()
 	})
 }
 
-// rootWeight adds to [RootWeight] what a job knows of its agent.
+// rootWeight returns the weight of a tree's root as a job would choose it. Unlike [RootWeight], it also considers a
+// [search.Func], and rollouts that have only one turn.
 func (p *Player) rootWeight() int {
 	switch {
 	case isFunc(p.strategy) && p.strategy.PlannedRollouts > 0:
@@ -47,7 +49,7 @@ func isFunc(s search.Strategy) bool {
 	return s.Passes[0].Allocator.Name() == search.Func{}.Name()
 }
 
-// hasOneTurn reports whether each rollout is known to end with its first turn, so that none can share one.
+// hasOneTurn reports whether each rollout is known to end with its first turn, so that rollouts cannot share a turn.
 func (p *Player) hasOneTurn() bool {
 	// Segments and folds give even a single reply places to branch.
 	if _, isWhole := p.agent.Context().(contexts.AppendOnly); !isWhole {

@@ -64,7 +64,7 @@ func (m Combine) Validate() error {
 }
 
 func (m Combine) apply(t *compressed, o Options) applied {
-	out := applied{masked: map[passage]bool{}}
+	out := applied{masked: map[pathNode]bool{}}
 	for i, x := range m.Terms {
 		got := x.Method.apply(t, o)
 		if got.err != nil {

@@ -28,7 +28,7 @@ type applied struct {
 	values []float64
 	err    error
 	// masked has the turns that a [TurnFunc] has masked.
-	masked map[passage]bool
+	masked map[pathNode]bool
 }
 
 // Estimator is a method with its options.
@@ -58,7 +58,7 @@ type Credit struct {
 	// weight is the sum of the weights of the rows.
 	weight int
 	// masked has the edges of rows that give no advantage and no weight.
-	masked map[passage]bool
+	masked map[pathNode]bool
 	// byTurn says that the method has a [TurnFunc].
 	byTurn bool
 }
@@ -138,7 +138,7 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), masked: map[passage]bool{}, byTurn: isByTurn(e.Method)}
+	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), masked: map[pathNode]bool{}, byTurn: isByTurn(e.Method)}
 	all, err := comparisons(cut, t)
 	if err != nil {
 		return nil, err
@@ -238,7 +238,7 @@ func (c *Credit) join() {
 	as, ws := make([][]float64, len(c.parts)), make([][]float64, len(c.parts))
 	for _, r := range c.rows {
 		for i, n := range r.branch {
-			if c.masked[passage{r.branch[len(r.branch)-1], n}] {
+			if c.masked[pathNode{r.branch[len(r.branch)-1], n}] {
 				c.parts[n].Advantage = new(0.0) // with the weight 0, unless another rollout trains the turn
 				continue
 			}

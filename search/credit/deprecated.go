@@ -21,7 +21,7 @@ func DefaultGRPO() GRPO {
 // Validate returns an error that names every invalid field.
 func (g GRPO) Validate() error { return g.options().Validate() }
 
-// Advantages returns one advantage for each reward, and nil for nil.
+// Advantages returns the GRPO advantage for each reward of a group. A nil reward gets a nil advantage.
 func (g GRPO) Advantages(rewards []*float64) []*float64 { return g.options().grpo(rewards) }
 
 func (g GRPO) options() Options {

@@ -1,6 +1,6 @@
 package credit
 
-// DropByReturn is the value of [Options.DropBy] with which all penalties count.
+// DropByReturn is the value of [Options.DropBy] that compares rollouts by their returns, including all penalties.
 const DropByReturn = "return"
 
 // drops reports whether [Options.DropZeroSpread] leaves a tree out. t is the same tree after
@@ -12,13 +12,13 @@ func (o Options) drops(tree Tree, t *compressed) bool {
 	if o.DropBy == DropByReturn {
 		return equal(t.outcomes())
 	}
-	// These values are from before the penalty for length. Two wrong answers, one of them too long,
-	// have different returns, but are dropped: they would teach only to be short.
+	// The compared values do not include the penalty for length. Two wrong answers, one of them too long, have
+	// different returns, but are dropped: they would teach only to be short.
 	values := make([]float64, len(t.leaves))
 	for i, l := range t.leaves {
 		values[i] = tree.filter(t.origin(l))
 	}
-	// The rewards of edges are added up, and 0.1 + 0.2 is not exactly 0.3. That must not count as spread.
+	// Nearly equal values count as equal. The rewards of edges are added up, and 0.1 + 0.2 is not exactly 0.3.
 	return equal(snap(values))
 }
 

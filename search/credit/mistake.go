@@ -20,10 +20,10 @@ type Mistake struct {
 	Penalty float64 `yaml:"penalty"`
 }
 
-// ID returns turn.mistake{grpo}(1) and so on.
+// ID returns the estimator's name with its parameters, such as turn.mistake{grpo}(1).
 func (m Mistake) ID() string { return fmt.Sprintf("turn.mistake{%s}(%v)", m.Base, m.Penalty) }
 
-// Validate reports parameters out of range.
+// Validate returns an error that names each parameter that is out of range.
 func (m Mistake) Validate() error {
 	err := m.Base.Validate()
 	if !(m.Penalty > 0 && m.Penalty <= maxParameter) {
@@ -56,7 +56,7 @@ func (m Mistake) apply(t *compressed, o Options) applied {
 	return applied{rows: rows}
 }
 
-// mistakeEnd returns the first turn after the mistake.
+// mistakeEnd returns the index of the first turn after a rollout's mistake.
 func (n Node) mistakeEnd() int { return *n.Mistake + max(1, n.MistakeTurns) }
 
 // hasMistake reports whether a scored rollout has a [Node.Mistake].
@@ -64,7 +64,7 @@ func (t *compressed) hasMistake() bool {
 	return slices.ContainsFunc(t.leaves, func(l int) bool { return t.nodes[t.origin(l)].Mistake != nil })
 }
 
-// edgeTurn is a turn of the edge that leads to a node.
+// edgeTurn identifies a turn by the node to which its edge leads, and by its index in that edge.
 type edgeTurn struct{ node, turn int }
 
 // mistakes returns the turns that are the mistake of some rollout.
@@ -88,7 +88,7 @@ func (t Tree) mistakes() (map[edgeTurn]bool, error) {
 	return found, nil
 }
 
-// turnAt finds a turn on the way from the root to a leaf, counted from 0.
+// turnAt finds the edge that has a rollout's turn with a given index. The index counts from 0 at the root.
 func (t Tree) turnAt(leaf, turn int) (edgeTurn, bool) {
 	var path []int
 	for at := leaf; at != NoParent; at = t.Nodes[at].Parent {

@@ -9,10 +9,10 @@ package credit
 // It does not discount.
 type Pairs struct{}
 
-// ID returns tree.pairs.
+// ID returns the estimator's name, tree.pairs.
 func (Pairs) ID() string { return "tree.pairs" }
 
-// Validate returns nil.
+// Validate returns nil, because the estimator has no parameters.
 func (Pairs) Validate() error { return nil }
 
 func (Pairs) apply(t *compressed, o Options) applied {
@@ -23,11 +23,13 @@ func (Pairs) apply(t *compressed, o Options) applied {
 	for p, fork := range t.edges {
 		rivals, _ := t.gains(p, values, o.Gamma)
 		if isCompared[p] {
-			// This is the baseline of the edge above, less the rewards of that edge, which the gains lack too.
+			// The baseline of the edge above joins the siblings as one more rival. The rewards of that edge are left
+			// out of it, as they are left out of the siblings' gains.
 			rivals = append(rivals, values[p]-advantages[p])
 		}
 		if len(rivals) < 2 {
-			continue // the only trunk of a tree has nothing to be compared with
+			// A single edge without a baseline above it has nothing to be compared with.
+			continue
 		}
 		gaps := BaseRLOO.advantages(snap(rivals), o)
 		for i, child := range fork.children {

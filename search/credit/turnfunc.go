@@ -7,20 +7,20 @@ import (
 	"slices"
 )
 
-// TurnFunc is a method of your own that gives each turn of a rollout its own advantage, or masks it.
+// TurnFunc is an estimator of your own that gives each turn of a rollout its own advantage, or masks it.
 //
 // A shared turn gets the weight and the ω-mean of the rollouts that have not masked it; see [Credit.TurnWeights]. A
-// rollout whose turns are all masked gives its weight to the others. Equal rewards can have advantages here, so a
-// tree is only without spread if all its advantages are 0 too.
+// rollout whose turns are all masked gives its weight to the others. Equal rewards can have advantages here, so a tree
+// has zero variance only if all its advantages are 0 too.
 type TurnFunc struct {
-	// Name is its ID.
+	// Name is the name of the estimator, which its method ID returns.
 	Name string
-	// Advantages returns for each leaf one number for each of the Turns along its Branch. Nil masks a turn, or
-	// the whole rollout. The last node of a Branch has its index of the [Tree]. The others can be parts of edges.
+	// Advantages returns, for each leaf, one advantage for each turn along its Branch. Nil masks a turn, or the whole
+	// rollout. The last node of a Branch has the same index as in the [Tree]. The other nodes can be parts of edges.
 	Advantages func(leaves []Leaf, nodes []Node) ([][]*float64, error)
 }
 
-// ID returns the name.
+// ID returns the name of the estimator.
 func (m TurnFunc) ID() string { return m.Name }
 
 // Validate reports a missing name or function.
@@ -37,14 +37,14 @@ func (m Combine) byTurn() bool {
 	return slices.ContainsFunc(m.Terms, func(x Term) bool { return isByTurn(x.Method) })
 }
 
-// isByTurn reports whether a method needs each turn as an edge of its own.
+// isByTurn reports whether an estimator gives advantages to single turns, and so needs each turn as an edge of its own.
 func isByTurn(m Method) bool {
 	own, ok := m.(interface{ byTurn() bool })
 	return ok && own.byTurn()
 }
 
-// passage is a node on the way to a leaf.
-type passage struct{ leaf, node int }
+// pathNode identifies a node on the path of one rollout. The rollout is named by its leaf.
+type pathNode struct{ leaf, node int }
 
 func (m TurnFunc) apply(t *compressed, _ Options) applied {
 	leaves := t.ownLeaves()
@@ -58,7 +58,7 @@ func (m TurnFunc) apply(t *compressed, _ Options) applied {
 	if len(lists) != len(leaves) {
 		return applied{err: fmt.Errorf("%d lists of advantages for %d leaves", len(lists), len(leaves))}
 	}
-	out := applied{masked: map[passage]bool{}}
+	out := applied{masked: map[pathNode]bool{}}
 	for i, l := range leaves {
 		list := lists[i]
 		row := l.Same(0)
@@ -68,7 +68,7 @@ func (m TurnFunc) apply(t *compressed, _ Options) applied {
 			if hasTurn && turns < len(list) && list[turns] != nil {
 				row[at] = *list[turns]
 			} else if hasTurn || list == nil {
-				out.masked[passage{t.origin(t.leaves[i]), n}] = true
+				out.masked[pathNode{t.origin(t.leaves[i]), n}] = true
 			}
 			turns += t.nodes[n].Turns
 		}
@@ -82,7 +82,7 @@ func (m TurnFunc) apply(t *compressed, _ Options) applied {
 
 // skipMasked takes the rollouts whose own turns are all masked out of the weights. So the other 7 of a group of 8
 // keep the weight 1, as they do beside a rollout that [Options.Overlong] masks.
-func (c *Credit) skipMasked(t comparison, masked map[passage]bool) {
+func (c *Credit) skipMasked(t comparison, masked map[pathNode]bool) {
 	if len(masked) == 0 {
 		return
 	}
@@ -90,8 +90,8 @@ func (c *Credit) skipMasked(t comparison, masked map[passage]bool) {
 		leaf := t.origin(l)
 		masks, trains := false, false
 		for n := leaf; n != t.start; n = t.nodes[n].Parent {
-			masks = masks || masked[passage{leaf, n}]
-			trains = trains || t.nodes[n].Turns > 0 && !masked[passage{leaf, n}]
+			masks = masks || masked[pathNode{leaf, n}]
+			trains = trains || t.nodes[n].Turns > 0 && !masked[pathNode{leaf, n}]
 		}
 		if !masks || trains || t.edges[l].trained == 0 {
 			continue
@@ -103,16 +103,18 @@ func (c *Credit) skipMasked(t comparison, masked map[passage]bool) {
 	}
 }
 
-// leastAdvantage is above what rounding leaves of (R − mean)/(std + 1e-6) if all rewards are 0.1, or 100.1.
+// leastAdvantage is the smallest advantage that does not count as 0. It is above the rounding error of (R − mean)/(std
+// + 1e-6) if all rewards are 0.1, or 100.1.
 const leastAdvantage = 1e-6
 
-// settleSpread corrects what the rewards have said about the spread of a tree, after a [TurnFunc] has run.
+// settleSpread decides again whether a tree has zero variance and is dropped, from the advantages that a
+// [TurnFunc] has given.
 func (c *Credit) settleSpread(o Options) {
 	teaches := slices.ContainsFunc(c.rows, func(r row) bool {
 		return slices.ContainsFunc(r.advantages, func(a float64) bool { return !(math.Abs(a) < leastAdvantage) })
 	})
-	// All rollouts can win, and the method can still prefer the moves of the quick ones. But with DropBy, the
-	// user has named the value that decides.
+	// A group with equal rewards is kept if it has advantages: all rollouts can win, and the estimator can still prefer
+	// the moves of the quick ones. But with DropBy, the user has named the value that decides.
 	if teaches && o.DropBy == "" {
 		c.Dropped = false
 	}
@@ -138,8 +140,9 @@ func (c *Credit) TurnWeights(node int) (weights []float64) {
 	return weights
 }
 
-// isUnscoredBranch reports whether a node has no reward below it, and follows a turn that is trained. Its row has the
-// advantages of that turn, so a trainer takes it, and its own tokens would count in a KL term and in a mean.
+// isUnscoredBranch reports whether a node has no reward below it, and follows a turn that is trained. Its
+// sequence has the advantages of that turn, so a trainer takes it. Its own tokens would then count in a
+// KL term and in a mean over tokens.
 func (c *Credit) isUnscoredBranch(node int) bool {
 	if c.parts[node].Leaves > 0 {
 		return false
@@ -152,14 +155,15 @@ func (c *Credit) isUnscoredBranch(node int) bool {
 	return false
 }
 
-// noteShares keeps ω_ℓ/ω_e for each turn of each row, so that numbers for tokens get the same mean as those for turns.
+// noteShares records each rollout's share ω_ℓ/ω_e in the weight of each of its turns. Advantages for single tokens are
+// then averaged over a shared turn in the same way as advantages for turns.
 func (c *Credit) noteShares() {
 	all := make(map[int][]float64, len(c.rows))
 	for _, r := range c.rows {
 		for _, n := range r.branch {
 			leaf := r.branch[len(r.branch)-1]
 			share := 0.0
-			if r.omega > 0 && !c.masked[passage{leaf, n}] {
+			if r.omega > 0 && !c.masked[pathNode{leaf, n}] {
 				share = r.omega / c.parts[n].Omega
 			}
 			for range c.tree.Nodes[n].Turns {

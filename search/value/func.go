@@ -15,8 +15,8 @@ import (
 // what the policy does not know.
 type Func func(ctx context.Context, s rollout.State) (float64, error)
 
-// Values returns the value of each state. It returns an error if f does, if f panics, or if a value is not finite.
-// In a job, the rollout then has no reward.
+// Values returns the value of each state. It returns an error if the function does, if it panics, or if a value is not
+// finite. In a job, the rollout then has no reward.
 func (f Func) Values(ctx context.Context, states []rollout.State) (values []*float64, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -37,13 +37,13 @@ func (f Func) Values(ctx context.Context, states []rollout.State) (values []*flo
 	return values, nil
 }
 
-// A value function in Python fails with the same causes.
+// These are the causes with which a value function fails. A value function in Python has the same ones.
 const (
 	causeRaised    = "value_raised"
 	causeBadResult = "value_bad_result"
 )
 
-// funcError names its cause for a [rollout.Failure].
+// funcError is the error of a value function, with the cause under which a [rollout.Failure] reports it.
 type funcError struct {
 	error
 	cause string

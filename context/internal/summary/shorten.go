@@ -7,14 +7,14 @@ import (
 	"unicode/utf8"
 )
 
-// shortestPart is the size in bytes below which a part is not cut, because the rest would say nothing.
+// shortestPart is the size in bytes below which a part of a transcript is not cut, because the rest would say nothing.
 const shortestPart = 256
 
-// Join returns the parts of a record as one text.
+// Join returns the parts of a transcript as one text.
 func Join(parts []string) string { return strings.Join(parts, "\n\n") }
 
-// Shorten returns the parts of a record as one text of about size bytes. The longest parts lose their
-// middle first. If that is not enough, the whole text does. A mark stands where text is missing.
+// Shorten returns the parts of a transcript as one text of about size bytes. The longest parts lose their middle first.
+// If that is not enough, the whole text does. A mark stands where text is missing.
 func Shorten(parts []string, size int) string {
 	sizes := make([]int, len(parts))
 	for i, p := range parts {
@@ -41,7 +41,8 @@ func Shorten(parts []string, size int) string {
 	return withoutMiddle(Join(cut), size)
 }
 
-// withoutMiddle keeps size bytes of the beginning and the end of a text.
+// withoutMiddle shortens a text to about size bytes of its beginning and its end. A mark says how many
+// characters are left out.
 func withoutMiddle(text string, size int) string {
 	if len(text) <= size {
 		return text

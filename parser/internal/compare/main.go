@@ -1,4 +1,5 @@
-// Command compare is the side of focus in compare.py. It answers each line of JSON with what focus reads.
+// Command compare lets compare.py check the parsers of focus against Python's. It reads one JSON question from each
+// line, and answers with what focus parses or matches.
 package main
 
 import (
@@ -15,14 +16,16 @@ import (
 	"focus/rollout"
 )
 
-// question has either a response template or a pattern.
+// question is one request of compare.py: some texts, and either a response template to parse them with or
+// a pattern to match.
 type question struct {
 	Template, Prompt, Pattern string
 	Tools                     []rollout.ToolSchema
 	Texts                     []string
 }
 
-// model has a supplied response template, and a chat template that shows only its prompt.
+// model is a stand-in for a model. It has a given response template, and a chat template that returns
+// only a given prompt.
 type model struct{ spec, prompt string }
 
 func (m model) ResponseTemplate() (string, bool)   { return m.spec, true }
@@ -59,7 +62,8 @@ func (q question) answers() (all []any, err error) {
 	return all, nil
 }
 
-// matches returns the match at each character and at the end; nil where there is none.
+// matches tries a pattern at each character of a text and at its end. The result has nil where the
+// pattern does not match.
 func matches(p *pyregex.Pattern, text string) (all []any) {
 	m := p.In(text)
 	for pos := 0; pos <= len(text); pos = pyregex.After(text, pos) {

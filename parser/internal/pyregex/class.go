@@ -20,7 +20,7 @@ func union(all []class) class {
 	}
 }
 
-// IsWord reports whether \w matches r.
+// IsWord reports whether a character belongs to the class \w of Python's module regex.
 func IsWord(r rune) bool {
 	if r < 0x80 {
 		return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r)
@@ -28,7 +28,7 @@ func IsWord(r rune) bool {
 	return unicode.In(r, unicode.L, unicode.M, unicode.Nd, unicode.Nl, unicode.Pc, unicode.Other_Alphabetic, unicode.Join_Control)
 }
 
-// namedClass returns the class of an escape such as \w; nil if the letter names none.
+// namedClass returns the set of characters that an escape such as \w stands for, or nil if the letter names no set.
 func namedClass(letter rune) class {
 	switch letter {
 	case 'w':

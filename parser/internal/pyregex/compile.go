@@ -7,13 +7,13 @@ import (
 	"unicode/utf8"
 )
 
-// Pattern is a compiled expression. It is safe for concurrent use.
+// Pattern is a compiled regular expression. It is safe for concurrent use.
 type Pattern struct {
-	// Names are the named groups.
+	// Names has the names of the pattern's named groups.
 	Names []string
 	steps []step
 	start int
-	// first says with which bytes a match may begin.
+	// first is true for each byte with which a match may begin, so that other positions are skipped quickly.
 	first [256]bool
 }
 
@@ -22,16 +22,18 @@ type op uint8
 const (
 	opMatch op = iota
 	opCharacter
-	// opFork tries next, and then other.
+	// opFork is a choice: the match goes on with the step next, and if that fails with the step other.
 	opFork
-	// opSave records the position as capture number other.
+	// opSave records the current position as the start or the end of a named group. The field other is
+	// the index of that capture.
 	opSave
 	opAnchor
-	// opLook runs the steps from other on, back characters before the position.
+	// opLook is a lookahead or lookbehind. Its inner pattern begins at the step other, and is tried back characters
+	// before the current position.
 	opLook
 )
 
-// step is one instruction of a pattern.
+// step is one instruction of a compiled pattern.
 type step struct {
 	op          op
 	next, other int
@@ -39,7 +41,7 @@ type step struct {
 	node        *node
 }
 
-// maxSteps bounds the size of a pattern after its counted repeats are written out.
+// maxSteps is the maximum number of instructions of a pattern, after its counted repeats are written out.
 const maxSteps = 20_000
 
 // Compile reads a pattern in Python's syntax.
@@ -80,7 +82,8 @@ func (p *Pattern) add(s step) int {
 	return len(p.steps) - 1
 }
 
-// compile adds the steps of n, which go on with the step next, and returns the first of them.
+// compile appends the instructions for one part of a pattern, and returns the index of the first. After that part has
+// matched, the match goes on with the instruction next.
 func (p *Pattern) compile(n *node, next int) int {
 	switch n.kind {
 	case character:
@@ -133,7 +136,7 @@ func (p *Pattern) compileRepeat(n *node, after int) int {
 	return first
 }
 
-// findFirst marks the bytes with which the steps from at on may begin. It may mark too many.
+// findFirst marks the bytes with which a match can begin from a given instruction on. It may mark too many.
 func (p *Pattern) findFirst(at int, seen []bool) {
 	if seen[at] {
 		return

@@ -9,17 +9,18 @@ import (
 type Matcher struct {
 	pattern *Pattern
 	text    string
-	// failed and passed have, for each fork, a bit for each position. Without backreferences, what follows a fork
-	// does not depend on how it was reached. passed is only for forks inside a lookahead or lookbehind.
+	// failed records the positions at which each choice of the pattern has failed, so that it is not tried there again.
+	// Without backreferences, the result of a choice does not depend on how it was reached. passed records successes,
+	// but only inside a lookahead or lookbehind.
 	failed, passed positions
 	path           []frame
 	captures       []int
 }
 
-// frame is a fork on the current path, or a capture that must be restored.
+// frame is an entry of the stack for backtracking: a choice that was made, or a capture that must be restored.
 type frame struct {
 	step, pos int32
-	// second is true once the fork has taken its other way.
+	// second says that the choice has already switched to its second alternative.
 	second bool
 }
 
@@ -39,11 +40,11 @@ func (m *Matcher) mark(p positions, f frame) {
 // Match is a place where a pattern has matched.
 type Match struct {
 	Start, End int
-	// Groups has the text of each named group that took part.
+	// Groups has the text of each named group that took part in the match.
 	Groups map[string]string
 }
 
-// In returns the matcher for a text.
+// In returns a matcher that tries the pattern at positions of one text.
 func (p *Pattern) In(text string) *Matcher {
 	return &Matcher{
 		pattern:  p,
@@ -99,7 +100,8 @@ func After(text string, pos int) int {
 	return pos + max(1, n)
 }
 
-// run returns where the steps from at on end their match, or -1. After a match, its frames are still on the path.
+// run matches the pattern from an instruction and a position on, and returns the end of the match, or -1. After a
+// match, its frames are still on the stack for backtracking.
 func (m *Matcher) run(at, pos int) int {
 	base := len(m.path)
 	for {
@@ -114,7 +116,9 @@ func (m *Matcher) run(at, pos int) int {
 			pos += n
 		case opFork:
 			if m.passed.has(at, pos) {
-				return pos // a lookahead only asks whether there is a match
+				// This choice has matched here before. A lookahead only asks whether there is a match, so
+				// its end does not matter.
+				return pos
 			}
 			ok = !m.failed.has(at, pos)
 			if ok {
@@ -138,7 +142,8 @@ func (m *Matcher) run(at, pos int) int {
 	}
 }
 
-// backtrack returns the other way of the latest fork above base that has one left. at is -1 if none has.
+// backtrack undoes the match up to the latest choice that has an untried alternative, and returns that alternative's
+// instruction and position. It looks only at frames above base. at is -1 if no choice is left.
 func (m *Matcher) backtrack(base int) (at, pos int) {
 	for len(m.path) > base {
 		f := &m.path[len(m.path)-1]
@@ -169,7 +174,8 @@ func (m *Matcher) looks(s *step, pos int) bool {
 	if m.run(s.other, pos) < 0 {
 		return false
 	}
-	// Without this, each marker of a reply would search again for the same far end of the lookahead.
+	// The successful choices of the lookahead are remembered. Otherwise each marker of a reply would search again for
+	// the same far end of the lookahead.
 	for _, f := range m.path[base:] {
 		m.mark(m.passed, f)
 	}

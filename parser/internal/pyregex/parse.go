@@ -24,12 +24,12 @@ const (
 	look
 )
 
-// node is a part of a pattern.
+// node is a node in the syntax tree of a pattern.
 type node struct {
 	kind  kind
 	parts []*node
 	class class
-	// least and most bound a repeat. most is negative if there is no bound.
+	// least and most are the minimum and the maximum count of a repeat. most is negative if there is no maximum.
 	least, most int
 	lazy        bool
 	// index is the number of a named group.
@@ -42,12 +42,12 @@ type node struct {
 // maxDepth is how deep groups may be nested.
 const maxDepth = 100
 
-// reader reads the text of a pattern. After the first error it reads nothing more.
+// reader parses the text of a pattern into a syntax tree. After the first error it reads nothing more.
 type reader struct {
 	rest         string
 	names        []string
 	depth, looks int
-	// inside has the numbers of the named groups that are open.
+	// inside has the numbers of the named groups that enclose the current position.
 	inside []int
 	err    error
 }
@@ -159,7 +159,7 @@ func (r *reader) atom() *node {
 	}
 }
 
-// group reads what follows an opening parenthesis.
+// group parses a group of a pattern, after its opening parenthesis.
 func (r *reader) group() *node {
 	n := &node{kind: sequence}
 	switch {
@@ -175,7 +175,8 @@ func (r *reader) group() *node {
 		n = &node{kind: group, index: r.name()}
 	case r.take("?:"), r.take("?s:"):
 	case r.take("?s)"):
-		return n // DOTALL is always on
+		// The flag (?s) changes nothing, because DOTALL is always on.
+		return n
 	case r.take("?P="):
 		r.lacks("a backreference, such as (?P=name)")
 	case r.take("?>"):
@@ -200,7 +201,8 @@ func (r *reader) group() *node {
 		r.looks++
 	}
 	n.parts = []*node{r.choice()}
-	r.next() // the closing parenthesis
+	// This consumes the closing parenthesis of the group.
+	r.next()
 	r.looks, r.inside = outer, outerGroups
 	r.depth--
 	if shortest, longest := n.parts[0].width(); n.behind && shortest != longest {
@@ -225,7 +227,7 @@ func (r *reader) name() int {
 	return slices.Index(r.names, name)
 }
 
-// class reads what follows an opening bracket.
+// class parses a set of characters such as [a-z], after its opening bracket.
 func (r *reader) class() class {
 	negated := r.take("^")
 	var members []class
@@ -246,7 +248,8 @@ func (r *reader) class() class {
 	return union(members)
 }
 
-// member reads a character or an escape in a class. single is -1 if it stands for several characters.
+// member parses one character or escape inside the brackets of a set. single is that character, or -1 for
+// an escape such as \w.
 func (r *reader) member() (set class, single rune) {
 	if r.take("[:") {
 		r.lacks("a POSIX class, such as [:alpha:]")
@@ -258,7 +261,8 @@ func (r *reader) member() (set class, single rune) {
 	return only(c), c
 }
 
-// escape reads what follows a backslash. single is -1 if it stands for several characters.
+// escape parses an escape after its backslash. single is the character that it stands for, or -1 for an
+// escape such as \w.
 func (r *reader) escape() (set class, single rune) {
 	c := r.next()
 	if set := namedClass(c); set != nil {
@@ -289,10 +293,10 @@ func (r *reader) hex(digits int) rune {
 	return rune(code)
 }
 
-// wide stands for any width that has no bound or is very large.
+// wide stands for the length of a match that has no bound or is very long.
 const wide = 1 << 15
 
-// width returns how many characters the shortest and the longest match have.
+// width returns the number of characters in the shortest and the longest match of a part of a pattern.
 func (n *node) width() (shortest, longest int) {
 	switch n.kind {
 	case character:

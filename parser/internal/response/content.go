@@ -12,7 +12,7 @@ import (
 	"focus/parser/internal/pyregex"
 )
 
-// The kinds of content.
+// These are the kinds of content that a field of a response template can have.
 const (
 	Text     = "text"
 	Int      = "int"
@@ -24,31 +24,34 @@ const (
 	CallList = "python-call-list"
 )
 
-// Content says how the text of a region, or of a value in it, is read.
+// Content says how the text of a reply's region, or of one value in it, is parsed: as text, a number,
+// JSON or another form.
 type Content struct {
 	Kind  string `json:"-"`
 	Strip bool   `json:"strip"`
 
-	// These are for JSON.
+	// UnquotedKeys, StringDelims and AllowNonJSON relax the syntax of content of the kind JSON.
 	UnquotedKeys bool       `json:"unquoted_keys"`
 	StringDelims [][]string `json:"string_delims"`
 	AllowNonJSON bool       `json:"allow_non_json"`
 
-	// These are for Tags. The text of the group ByGroup chooses the content of a value from ByText.
+	// Tag and the fields after it apply to content of the kind Tags. Tag matches one key with its value. The text of
+	// its group ByGroup chooses from ByText how that value is parsed.
 	Tag             *pyregex.Pattern    `json:"-"`
 	MergeDuplicates bool                `json:"merge_duplicates"`
 	ByGroup         string              `json:"-"`
 	ByText          map[string]*Content `json:"-"`
 
-	// These are for Lines.
+	// LineSep separates the lines, and KVSep a key from its value, in content of the kind Lines.
 	LineSep string `json:"line_sep"`
 	KVSep   string `json:"kv_sep"`
 
-	// Value reads the values of Tags and Lines. If it is nil, they stay as they are.
+	// Value says how the values in content of the kinds Tags and Lines are parsed. If it is nil, they stay strings.
 	Value *Content `json:"-"`
 }
 
-// Trim removes what Python's str.strip removes, unless the template keeps it.
+// Trim removes the white space around a text as Python's str.strip does, unless the response template
+// sets strip to false.
 func (c *Content) Trim(text string) string {
 	if !c.Strip {
 		return text
@@ -56,12 +59,13 @@ func (c *Content) Trim(text string) string {
 	return Strip(text)
 }
 
-// Strip is Python's str.strip, which also removes the four separators of ASCII.
+// Strip removes the white space around a text as Python's str.strip does. That includes the four
+// separator characters of ASCII.
 func Strip(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || 0x1c <= r && r <= 0x1f })
 }
 
-// valueParser names a content inside another one.
+// valueParser is the key value_parser of a response template. It says how the values inside a content are parsed.
 type valueParser struct {
 	Name *string         `json:"name"`
 	Args json.RawMessage `json:"args"`

@@ -7,15 +7,17 @@ import (
 	"focus/parser/internal/pyregex"
 )
 
-// Region is a stretch of a reply. All positions are byte offsets.
+// Region is a part of a reply that belongs to one field of the response template, or to none. All
+// positions are byte offsets.
 type Region struct {
-	// Field is nil for text that belongs to no field.
+	// Field is the template's field that the region belongs to. It is nil for text that belongs to no field.
 	Field *Field
-	// Start and End include the markers. From and To are the text between them.
+	// Start and End are the bounds of the region with its markers. From and To are the bounds of the text
+	// between the markers.
 	Start, From, To, End int
 	// Unclosed says that the text ended before the closing marker of a region that a marker has opened.
 	Unclosed bool
-	// Groups are the named groups of both markers.
+	// Groups has the texts of the named groups in the region's opening and closing markers.
 	Groups map[string]string
 }
 
@@ -29,23 +31,23 @@ func (t *Template) Lead(prompt string) (lead string, found bool) {
 	return prompt[anchors[len(anchors)-1].End:], true
 }
 
-// watch is a marker that may come next.
-type watch struct {
+// markerMatcher looks for one opening or closing marker in a reply.
+type markerMatcher struct {
 	matcher *pyregex.Matcher
-	// opens is nil for a closing marker.
+	// opens is the field that the marker opens. It is nil for a closing marker.
 	opens *Field
 }
 
-// Regions divides a reply. inside is the field in which the reply begins, or nil. Inside a region, only its closing
-// marker counts. Text outside of marked regions is left out if it is empty.
+// Regions divides a reply into the regions of the template's fields. inside is the field in which the reply begins, or
+// nil. Inside a region, only its closing marker counts. Text outside of marked regions is left out if it is empty.
 func (t *Template) Regions(text string, inside *Field) iter.Seq[Region] {
 	return func(yield func(Region) bool) {
-		outside, closing := t.watches(text)
+		outside, closing := t.markerMatchers(text)
 		pos := 0
 		for open := (Region{Field: inside}); ; {
 			if open.Field != nil && open.Field != t.implicit {
 				r := closeRegion(open, text, closing[open.Field])
-				// Two empty markers at one place would match for ever.
+				// The walk ends at an empty region, because two empty markers at one place would match for ever.
 				if !yield(r) || r.End == r.Start && r.Field != inside {
 					return
 				}
@@ -61,7 +63,8 @@ func (t *Template) Regions(text string, inside *Field) iter.Seq[Region] {
 			if between.From < between.To && !yield(between) {
 				return
 			}
-			// An empty marker at the end opens nothing, and one that closes nothing would match for ever.
+			// The walk also ends at an empty marker that makes no progress: at the end of the text it opens nothing,
+			// and one that closes nothing would match for ever.
 			if !found || m.Start == len(text) || opens == nil && m.End == pos {
 				return
 			}
@@ -71,22 +74,22 @@ func (t *Template) Regions(text string, inside *Field) iter.Seq[Region] {
 	}
 }
 
-// watches returns the markers that count outside of a region, and the closing marker of each field.
-func (t *Template) watches(text string) (outside []watch, closing map[*Field][]watch) {
-	closing = map[*Field][]watch{}
+// markerMatchers returns the markers that count outside of a region, and the closing marker of each field.
+func (t *Template) markerMatchers(text string) (outside []markerMatcher, closing map[*Field][]markerMatcher) {
+	closing = map[*Field][]markerMatcher{}
 	for _, f := range t.Fields {
 		if f.Open != nil {
-			outside = append(outside, watch{f.Open.In(text), f})
+			outside = append(outside, markerMatcher{f.Open.In(text), f})
 		}
 		if f.Close != nil {
-			closing[f] = []watch{{matcher: f.Close.In(text)}}
+			closing[f] = []markerMatcher{{matcher: f.Close.In(text)}}
 		}
 	}
 	return append(outside, closing[t.implicit]...), closing
 }
 
 // closeRegion finds the end of a region that has been opened.
-func closeRegion(r Region, text string, closing []watch) Region {
+func closeRegion(r Region, text string, closing []markerMatcher) Region {
 	m, _, found := firstMarker(text, r.From, closing)
 	r.To = m.Start
 	r.End = m.End
@@ -104,7 +107,7 @@ func closeRegion(r Region, text string, closing []watch) Region {
 //
 // All markers are tried at each place before the next place. A search for each one alone would pass over the same
 // text again for each region.
-func firstMarker(text string, pos int, watches []watch) (m pyregex.Match, opens *Field, found bool) {
+func firstMarker(text string, pos int, watches []markerMatcher) (m pyregex.Match, opens *Field, found bool) {
 	for ; pos <= len(text); pos = pyregex.After(text, pos) {
 		for _, w := range watches {
 			other, ok := w.matcher.At(pos)

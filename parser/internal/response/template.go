@@ -13,34 +13,40 @@ import (
 	"focus/parser/internal/pyregex"
 )
 
-// Template is a response template. It is safe for concurrent use.
+// Template is a response template: it says how a model's reply divides into reasoning, answer and tool calls. It is
+// safe for concurrent use.
 type Template struct {
-	// Reasoning, Content and Calls are nil if the template has no such field.
+	// Reasoning, Content and Calls are the fields for the reasoning, the answer and the tool calls. Each is nil if the
+	// template has no such field.
 	Reasoning, Content, Calls *Field
-	// Fields are sorted by name. That order decides between two markers that match the same text.
+	// Fields has all fields of the template, sorted by name. That order decides between two markers that
+	// match the same text.
 	Fields []*Field
 	// implicit is the field without an opening marker. It gets the text outside of all other regions.
 	implicit *Field
 	anchor   *pyregex.Pattern
 }
 
-// Field describes one part of a message.
+// Field describes how one part of a message, such as its reasoning or its tool calls, is marked and parsed in a reply.
 type Field struct {
 	Name string
-	// Open and Close are nil if the field has no such marker.
+	// Open and Close are the patterns of the markers around the field's text. Each is nil if the field
+	// has no such marker.
 	Open, Close *pyregex.Pattern
-	// OpenText and CloseText are empty unless the marker is given as one text.
+	// OpenText and CloseText are the field's markers as plain texts. Each is empty unless the template
+	// gives the marker as one text.
 	OpenText, CloseText string
 	Content             *Content
 	Repeats, Required   bool
-	// Join stands between the texts of a field that repeats.
+	// Join is the separator between the texts of a field that occurs several times in a reply.
 	Join string
-	// Transform is the shape of a call, with placeholders. It is nil if the content has that shape itself.
+	// Transform is the JSON of a tool call, with placeholders for the parsed content. It is nil if the
+	// content is that JSON already.
 	Transform     json.RawMessage
 	TransformEach bool
 }
 
-// Load reads a template from its JSON.
+// Load reads a response template from its JSON.
 func Load(spec []byte) (*Template, error) {
 	keys := struct {
 		Version  float64                    `json:"version"`
@@ -88,7 +94,7 @@ func lacks(feature string, args ...any) error {
 	return fmt.Errorf("focus does not support "+feature, args...)
 }
 
-// decode refuses the keys that v does not have.
+// decode reads the JSON of a response template into v, and refuses each key that v does not have.
 func decode(spec []byte, v any) error {
 	decoder := json.NewDecoder(bytes.NewReader(spec))
 	decoder.DisallowUnknownFields()
@@ -105,7 +111,8 @@ func decode(spec []byte, v any) error {
 	return err
 }
 
-// add reads a field and gives it its part of the message.
+// add reads one field of a response template, and assigns it to the reasoning, the answer or the tool
+// calls by its name.
 func (t *Template) add(name string, spec []byte) error {
 	var part **Field
 	switch name {
@@ -205,7 +212,7 @@ func marker(key string, texts json.RawMessage, pattern *string) (p *pyregex.Patt
 	if len(list) == 0 || slices.Contains(list, "") {
 		return nil, "", fmt.Errorf("%s must be a text or a list of texts, and not empty", key)
 	}
-	// If one text begins with another, the longer one wins.
+	// The longer texts of a marker are tried first, so that they win over a text with which they begin.
 	slices.SortStableFunc(list, func(a, b string) int { return len(b) - len(a) })
 	for i := range list {
 		list[i] = pyregex.Quote(list[i])

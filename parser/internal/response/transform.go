@@ -22,7 +22,8 @@ func Path(text string) []string {
 	return strings.Split(found[1], ".")
 }
 
-// checkTransform finds the mistakes that would fail each call, so that the model is not blamed for them.
+// checkTransform returns an error for a transform that would make every tool call fail, so that the model
+// is not blamed for it.
 func (f *Field) checkTransform() error {
 	known := []string{"content"}
 	for _, p := range []*pyregex.Pattern{f.Open, f.Close} {

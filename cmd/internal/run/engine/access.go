@@ -9,24 +9,26 @@ import (
 	"focus/search"
 )
 
-// Access is what a user's search, value or credit can use while its task is played. In a rehearsal, it has only
-// Task and Player.
+// Access is what a user's search, value model or estimator can use while the rollouts of its task are generated. In a
+// rehearsal, it has only Task and Player.
 type Access struct {
 	Task   *rollout.Task
 	Player Player
 	Log    *replies.Answers
-	// Replies answers from the log of the run, or asks the policy.
+	// Replies answers a request from the run's log of replies, or else asks the policy.
 	Replies agent.Replies
-	// Policy is that of the engine, which a trainer can pause.
+	// Policy is the model that samples the replies. A trainer can pause it.
 	Policy policy.Policy
-	// Count counts for the group of the task.
+	// Count has the counters of the task's group, for the summary of the run.
 	Count *tally.Counters
 
-	// cost is that of the expansion whose values are asked for, or nil.
+	// cost is the cost of the expansion whose values are asked for, to which scored tokens are added. It is nil outside
+	// a value model.
 	cost *search.Cost
 }
 
-// Scorer returns one that logs its scores, and counts their tokens. It cannot be used in a rehearsal.
+// Scorer returns a scorer of logprobs that keeps its results in the log, and counts their tokens. It
+// cannot be used in a rehearsal.
 func (a Access) Scorer() agent.Scorer {
 	s := agent.Scorer{Policy: a.Policy, Task: *a.Task, Log: a.Log, Count: a.countScores}
 	if toolsOf := a.Player.Abilities().Tools; toolsOf != nil {
@@ -44,6 +46,6 @@ func (a Access) countScores(tokens int) {
 	}
 }
 
-func (e *engine) accessTo(a *active, log *replies.Answers) Access {
+func (e *engine) accessTo(a *openGroup, log *replies.Answers) Access {
 	return Access{Task: &a.search.Tree().Task, Player: a.Player, Log: log, Replies: e.replies, Policy: e.Policy, Count: a.count}
 }

@@ -59,7 +59,7 @@ func forAllAgents(e credit.Estimator) estimator {
 func rowsOfTree(t *testing.T, estimator credit.Estimator, tree *search.Tree) []*dataset.Sample {
 	t.Helper()
 	e := &engine{filter: newFilter("", nil)}
-	described, err := e.describe(&source{Source: &Source{}}, tree, nil, forAllAgents(estimator))
+	described, err := e.withAdvantages(&source{Source: &Source{}}, tree, nil, forAllAgents(estimator))
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)
 	require.NoError(t, err)
@@ -242,7 +242,7 @@ func TestARewardReadsEachAgent(t *testing.T) {
 	// The last row of x continues its second one.
 	turns[3].Conversation.Messages = turns[2].Conversation.Messages.Append(rollout.User("on"), rollout.Assistant("end"))
 	turns[3].Conversation.Thread = turns[2].Conversation.Thread
-	got, err := new(judge).sample(state)
+	got, err := new(rewardScorer).sample(state)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"x", "o", "x", "x"}, got.TurnAgents)
 	assert.Equal(t, 2, got.FirstTurn)
@@ -254,7 +254,7 @@ func TestARewardReadsEachAgent(t *testing.T) {
 		}
 	}
 	assert.Equal(t, map[string][]string{"x": {"board 0", "move", "board 2", "move", "on", "end"}, "o": {"board 1", "move"}}, texts)
-	got, err = new(judge).sample(logOf(sent(3, nil)))
+	got, err = new(rewardScorer).sample(logOf(sent(3, nil)))
 	require.NoError(t, err)
 	assert.Nil(t, got.Agents, "the built-in loop has no agents")
 }
@@ -265,7 +265,7 @@ func TestTheMistakeOfOnePlayerDoesNotSpareTheOther(t *testing.T) {
 	won.Branch = "1"
 	estimator := credit.Estimator{Method: credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
 	e := &engine{Config: Config{CreditsMistakes: true}, filter: newFilter("", nil)}
-	described, err := e.describe(&source{Source: &Source{}}, chainsOf(t, lost, won), findings{1: {Turn: 2}}, forAllAgents(estimator))
+	described, err := e.withAdvantages(&source{Source: &Source{}}, chainsOf(t, lost, won), findings{1: {Turn: 2}}, forAllAgents(estimator))
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)
 	require.NoError(t, err)

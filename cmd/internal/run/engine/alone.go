@@ -6,24 +6,26 @@ import (
 	"focus/internal/notice"
 )
 
-// occasion says which rollouts are scored together. Its text tells the user why such a call can have only one.
-type occasion string
+// scoringReason says why rollouts are scored in one call of the rewards. Its text tells the user why such a call can
+// have only one rollout.
+type scoringReason string
 
 const (
-	ofWholeGroup occasion = "its task had no other rollout to be scored with it"
-	ofSearch     occasion = "this search needs each rollout to be scored as soon as it ends"
-	ofHint       occasion = "no other rollout had the same `begin` or `say`"
-	ofSolved     occasion = "tasks.start checks each solved conversation by itself"
+	ofWholeGroup scoringReason = "its task had no other rollout to be scored with it"
+	ofSearch     scoringReason = "this search needs each rollout to be scored as soon as it ends"
+	ofHint       scoringReason = "no other rollout had the same `begin` or `say`"
+	ofSolved     scoringReason = "tasks.start checks each solved conversation by itself"
 )
 
 // warnIfAlone warns of each reward that compares rollouts and gets only one. For example, a bonus for the shortest
 // answer then goes to every answer.
-func (j *judge) warnIfAlone(why occasion, rollouts int) {
+func (j *rewardScorer) warnIfAlone(why scoringReason, rollouts int) {
 	if rollouts != 1 {
 		return
 	}
 	for _, p := range j.rewards {
-		// Its own trainer would give the function such a group too, as in an evaluation with one completion.
+		// A reward that is only assumed to compare gets no warning for a group of one. Its own trainer would give it
+		// such a group too, as in an evaluation with one completion.
 		if !p.Compares || p.ComparesAssumed && why == ofWholeGroup {
 			continue
 		}

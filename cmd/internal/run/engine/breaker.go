@@ -12,17 +12,19 @@ import (
 	"focus/rollout"
 )
 
-// Breaker decides when a job gives up, and holds back groups with a failure until it is clear that it
-// does not. If it gives up they are dropped, so that a resumed run plays them again. It does no I/O.
+// Breaker decides when a job gives up after failures. It holds back each group with a failure until it is
+// clear that the job goes on. If the job gives up, these groups are dropped, so that a resumed run plays
+// them again. It does no I/O.
 type Breaker[G any] struct {
 	// limit is the number of failures in a row after which the job gives up; 0 or less is never.
 	limit int
-	// grownLimit takes its place if it is higher, once something has worked.
+	// grownLimit is a higher limit of failures in a row, for a job whose concurrency has grown. It applies only after a
+	// first good result.
 	grownLimit int
-	// minGroups is the number of groups that those failures must come from.
+	// minGroups is the number of different groups that the failures in a row must come from before the job gives up.
 	minGroups int
 	Results
-	// Judge counts the questions to the judge that names mistakes.
+	// Judge counts the answered and the failed requests to the judge that names the turns of mistakes.
 	Judge Streak
 	// Groups counts the groups that have ended.
 	Groups int
@@ -36,35 +38,41 @@ type GiveUp struct {
 	IsDefault bool
 }
 
-// NewBreaker returns the breaker of a source. before has its counts from before the run was resumed.
+// NewBreaker returns the breaker of a source. before has the source's counts from before the run was resumed.
 func NewBreaker[G any](limit GiveUp, before *tally.Tally) *Breaker[G] {
 	ended := before.Finished - before.Failed
 	b := &Breaker[G]{limit: limit.After, Results: Results{Plays: Streak{Good: ended}, Rewards: Streak{Good: ended - before.RewardBroke}}}
 	b.Searches.Good = ended
-	b.Credit.Good = ended // or a resumed run could never get past one odd group
-	// With run.concurrency: 2 the default is 4, which the one group of a bad row would reach.
+	// Earlier groups count as good results of the estimator. Otherwise a resumed run could never get past
+	// one odd group.
+	b.Credit.Good = ended
+	// Under the default limit, the failures must come from several groups. With run.concurrency: 2 that limit is 4,
+	// which the one group of a bad row would reach.
 	if limit.IsDefault {
-		b.minGroups = brokenSource
+		b.minGroups = minBrokenGroups
 	}
 	return b
 }
 
-// heldGroup is a group, with the numbers of good results after which it is written.
+// heldGroup is a group with a failure that is held back. It is written when the counts of good rollouts and good
+// rewards reach plays and rewards.
 type heldGroup[G any] struct {
 	group          G
 	plays, rewards int
 }
 
-// Results say how rollouts have ended. Rewards counts only those that can have a reward.
+// Results counts the good and the failed results of rollouts, rewards, searches and the estimator. Rewards counts only
+// rollouts that can have a reward.
 type Results struct {
 	Plays, Rewards Streak
-	// Searches counts the searches of a user's code. Their rollouts can end well while each of them fails.
+	// Searches counts the searches that a user's code has run. They have their own count, because each search can fail
+	// although all its rollouts end well.
 	Searches Streak `json:",omitzero"`
-	// Credit counts the groups that the credit was asked about.
+	// Credit counts the groups for which the advantage estimator has worked or failed.
 	Credit Streak `json:",omitzero"`
 }
 
-// Add appends the results of the group of a task. f is its failure, or nil.
+// Add adds the results of one task's group to the counts. f is a failure of that group, or nil.
 func (r *Results) Add(task rollout.TaskID, group Results, f *rollout.Failure) {
 	r.Plays.join(task, group.Plays, f)
 	r.Rewards.join(task, group.Rewards, f)
@@ -75,18 +83,20 @@ func (r *Results) Add(task rollout.TaskID, group Results, f *rollout.Failure) {
 // Streak counts the good results, and the failures since the last one.
 type Streak struct {
 	Good, Failed int
-	// LeftOut counts the rollouts of bad tasks, which are neither.
+	// LeftOut counts the rollouts of bad tasks, such as a task whose reference solution fails. They count neither as
+	// good nor as failed.
 	LeftOut int `json:",omitempty"`
-	// Refused counts the rollouts with a refused request, which are neither too.
+	// Refused counts the rollouts in which the gateway refused a request of the agent program. They count neither as
+	// good nor as failed.
 	Refused Refusals `json:",omitzero"`
-	// Mixed is [GaveUpError].Mixed.
+	// Mixed says that the failures in a row differ in whether a resume helps; see [GaveUpError].Mixed.
 	Mixed bool `json:",omitempty"`
 	last  *rollout.Failure
-	// groups has the keys of the first tasks that the failures come from.
+	// groups has the keys of the first few tasks that the failures in a row come from.
 	groups []rollout.TaskID
 }
 
-// succeed counts good results, which end the failures in a row.
+// succeed counts good results, and resets the count of failures in a row.
 func (s *Streak) succeed(count int) {
 	s.Good += count
 	s.Failed = 0
@@ -94,19 +104,19 @@ func (s *Streak) succeed(count int) {
 	s.Mixed = false
 }
 
-// fail counts failures of a task.
+// fail adds failed results of a task to the failures in a row.
 func (s *Streak) fail(task rollout.TaskID, count int, f *rollout.Failure) {
 	if s.Failed > 0 && blame.ResumeAfter(f) != blame.ResumeAfter(s.last) {
 		s.Mixed = true
 	}
 	s.Failed += count
 	s.last = f
-	if len(s.groups) < brokenSource && !slices.Contains(s.groups, task) {
+	if len(s.groups) < minBrokenGroups && !slices.Contains(s.groups, task) {
 		s.groups = append(s.groups, task)
 	}
 }
 
-// gaveUp returns the error for the failures in a row.
+// gaveUp returns the error with which a job gives up after the current failures in a row.
 func (s *Streak) gaveUp() error {
 	return &GaveUpError{InARow: s.Failed, Last: s.last, Mixed: s.Mixed}
 }
@@ -126,14 +136,14 @@ func (s *Streak) join(task rollout.TaskID, next Streak, f *rollout.Failure) {
 	}
 }
 
-// add counts a result of a task; f is nil for a good one.
+// add counts one result of a task. f is its failure, or nil for a good result.
 func (s *Streak) add(task rollout.TaskID, f *rollout.Failure) {
 	if f == nil {
 		s.succeed(1)
 		return
 	}
-	// A published set can have hundreds of tasks in a row whose reference fails. They fail long before the first
-	// good rollout ends, and no server is gone.
+	// A bad task does not count as a failure. A published dataset can have hundreds of tasks in a row whose reference
+	// solution fails. They fail long before the first good rollout ends, although no server is gone.
 	if f.Cause == blame.CauseBadTask {
 		s.LeftOut++
 		s.last = cmp.Or(s.last, f)
@@ -146,13 +156,13 @@ func (s *Streak) add(task rollout.TaskID, f *rollout.Failure) {
 	s.fail(task, 1, f)
 }
 
-// Hold holds back a group with a failure until margin more results are good. When a server goes down, the
-// rollouts that play at this moment can still end well.
+// Hold holds back a group with a failure until margin more results are good. One good result proves nothing: when a
+// server goes down, the rollouts that play at that moment can still end well.
 func (b *Breaker[G]) Hold(g G, margin int) {
 	b.held = append(b.held, heldGroup[G]{g, b.Plays.Good + margin, b.Rewards.Good + margin})
 }
 
-// Due takes out the groups that have waited long enough.
+// Due removes and returns the held groups that may be written, because enough good results have followed their failure.
 func (b *Breaker[G]) Due() (out []G) {
 	for len(b.held) > 0 && b.isDue(b.held[0]) {
 		out = append(out, b.held[0].group)
@@ -163,19 +173,22 @@ func (b *Breaker[G]) Due() (out []G) {
 
 func (b *Breaker[G]) isDue(h heldGroup[G]) bool {
 	if b.limit <= 0 {
-		return true // the job never gives up, so there is nothing to wait for
+		// The job never gives up, so no group need be held back.
+		return true
 	}
-	// Rollouts go on ending well while their judge fails, so they do not show that it works.
+	// A held group also waits while the judge, a user's search or the estimator is failing. Rollouts go on ending well
+	// then, so they do not show that these work.
 	return h.plays <= b.Plays.Good && h.rewards <= b.Rewards.Good && b.Judge.Failed == 0 && b.Searches.Failed == 0 && b.Credit.Failed == 0
 }
 
-// brokenJudge is how many failed questions in a row are taken for a fault of the judge, and not of their rollouts.
-const brokenJudge = 3
+// maxJudgeFailures is the number of failed requests in a row after which the judge of mistakes counts as broken, and not the
+// rollouts that it read.
+const maxJudgeFailures = 3
 
-// brokenCredit is the same for groups and the user's estimator.
-const brokenCredit = 16
+// maxEstimatorFailures is the number of groups in a row for which a user's estimator must fail before the job gives up.
+const maxEstimatorFailures = 16
 
-// All takes out all groups.
+// All removes and returns all groups that are held back.
 func (b *Breaker[G]) All() (out []G) {
 	for _, h := range b.held {
 		out = append(out, h.group)
@@ -184,25 +197,28 @@ func (b *Breaker[G]) All() (out []G) {
 	return out
 }
 
-// maxLeftOut is how many rollouts of bad tasks stop a source that has no good one. With endless epochs it would
-// never come to rest, and its groups would be held back until the memory is full.
+// maxLeftOut is the number of rollouts of bad tasks that stops a source without any good rollout. With endless epochs
+// such a source would never be idle, and its groups would be held back until the memory is full.
 const maxLeftOut = 10_000
 
-// Cover raises the limit to twice a number of rollouts in flight, because one short fault can fail them all.
+// Cover raises the limit of failures in a row to twice the number of rollouts in flight, because one short fault can
+// fail them all.
 func (b *Breaker[G]) Cover(inFlight int) { b.grownLimit = max(b.grownLimit, 2*inFlight) }
 
-// Tripped returns an error after too many failures in a row.
+// Tripped returns an error if the job must give up, because too many results in a row have failed.
 func (b *Breaker[G]) Tripped() error {
 	for _, s := range []Streak{b.Plays, b.Rewards, b.Judge, b.Searches} {
 		limit := b.limit
-		if s.Good > 0 { // otherwise the job itself is broken, and more failures would only cost time
+		// The higher limit needs a good result first. Without one, the job itself is broken, and more failures would
+		// only cost time.
+		if s.Good > 0 {
 			limit = max(limit, b.grownLimit)
 		}
 		if b.limit > 0 && s.Failed >= limit && (len(s.groups) >= b.minGroups || isOfServer(s.last)) {
 			return s.gaveUp()
 		}
 	}
-	if s := b.Credit; b.limit > 0 && s.Failed >= brokenCredit {
+	if s := b.Credit; b.limit > 0 && s.Failed >= maxEstimatorFailures {
 		return &GaveUpError{Last: s.last}
 	}
 	if s := b.Plays; b.limit > 0 && s.LeftOut >= maxLeftOut && s.Good == 0 {
@@ -211,20 +227,22 @@ func (b *Breaker[G]) Tripped() error {
 	return nil
 }
 
-// isOfServer reports whether the model's server has failed, which is no sign of a bad row. Each further rollout of
-// a large group would wait for it.
+// isOfServer reports whether a failure comes from the model's server, and so not from a bad row of the dataset. Each
+// further rollout of a large group would wait for that server.
 func isOfServer(f *rollout.Failure) bool {
 	_, request := errors.AsType[*policy.Error](f)
 	return request && blame.Of(f) != blame.Refused
 }
 
-// brokenSource is how many groups without a good result are taken for a fault of their source, and not of their rows.
-const brokenSource = 4
+// minBrokenGroups is the number of groups without a good result after which their source counts as broken,
+// and not just their rows.
+const minBrokenGroups = 4
 
 // AtRest decides whether the job gives up while nothing plays but more tasks can come, as between two batches.
 func (b *Breaker[G]) AtRest() error {
-	// A batch can have just one task of a small source. If its row is bad, the next task takes its place.
-	if b.Groups >= brokenSource {
+	// A source gives up only after several groups. A batch can have just one task of a small source, and if that row is
+	// bad, the next task takes its place.
+	if b.Groups >= minBrokenGroups {
 		if err := b.nothingWorks(); err != nil {
 			return err
 		}
@@ -233,19 +251,20 @@ func (b *Breaker[G]) AtRest() error {
 	return b.brokenSetup(2)
 }
 
-// brokenSetup returns an error for the failures that no row explains: those of the program's requests, and those
-// of the judge if they come from so many groups.
+// brokenSetup returns an error for failures that no row of the dataset explains. These are refused requests of an agent
+// program without any good rollout, and failures of the judge in at least the given number of groups.
 func (b *Breaker[G]) brokenSetup(groups int) error {
 	if s := b.Plays; s.Refused.Count > 0 && s.Good == 0 {
 		return s.Refused.gaveUp()
 	}
-	if s := b.Judge; b.limit > 0 && s.Failed >= brokenJudge && len(s.groups) >= groups {
+	if s := b.Judge; b.limit > 0 && s.Failed >= maxJudgeFailures && len(s.groups) >= groups {
 		return &GaveUpError{Last: s.last}
 	}
 	return nil
 }
 
-// nothingWorks returns an error if all rollouts have failed or were left out, or if all rewards, searches or credits have failed.
+// nothingWorks returns an error if all rollouts have failed or were left out, or if all rewards, all searches or all
+// calls of the estimator have failed.
 func (b *Breaker[G]) nothingWorks() error {
 	if s := b.Plays; s.Good == 0 && s.Failed+s.LeftOut > 0 {
 		return s.gaveUp()
@@ -266,7 +285,8 @@ func (b *Breaker[G]) nothingWorks() error {
 // are more than the rollouts of one task, because then a server is gone.
 func (b *Breaker[G]) AtEnd(rolloutsOfATask int) error {
 	s := b.Plays
-	// A user's search does not tell its size. One bad last task must not keep its job from ever ending.
+	// Failures of a single task do not count if the size of a group is unknown, as under a user's search. One bad last
+	// task must not keep the job from ever ending.
 	oneBadTask := rolloutsOfATask == 0 && len(s.groups) == 1 && !isOfServer(s.last)
 	if b.limit > 0 && s.Failed > max(1, rolloutsOfATask) && !oneBadTask {
 		return s.gaveUp()
@@ -281,10 +301,11 @@ type GaveUpError struct {
 	InARow int
 	// Lost is the number of groups that an outage has cost, if the job went on to its last task.
 	Lost int
-	// Refused is the number of rollouts with a refused request, if they are the reason.
+	// Refused is the number of rollouts in which a request of the agent program was refused. It is 0 unless the job
+	// stopped for that reason.
 	Refused int
 	Last    *rollout.Failure
-	// Mixed says that a resume would not do the same for all those failures, so Last does not stand for them.
+	// Mixed says that the failures in a row differ in whether a resume helps, so Last does not stand for all of them.
 	Mixed bool
 }
 
@@ -294,7 +315,8 @@ func (e *GaveUpError) Resume() blame.Resume {
 	case e.Mixed:
 		return blame.ResumeUnknown
 	case e.Refused > 0:
-		return blame.ResumeAfterFix // the program would send the same requests
+		// A resume alone does not help, because the agent program would send the same requests.
+		return blame.ResumeAfterFix
 	}
 	return blame.ResumeAfter(e.Last)
 }
@@ -303,7 +325,8 @@ func (e *GaveUpError) Error() string {
 	if errors.Is(e.Last, policy.ErrEcho) {
 		return fmt.Sprintf("stopped, because the replies of the policy cannot be trusted: %v", e.Last)
 	}
-	last := blame.Headline(e.Last.Error()) // a warning had the traceback of the first error
+	// Only the headline of the error is shown, because a warning has already shown the traceback of the first error.
+	last := blame.Headline(e.Last.Error())
 	if e.Lost > 0 {
 		return fmt.Sprintf("%d of the groups lost a rollout to an outage and are not written; with run.outage_wait: -1s they are written with their failed rollouts. The last error: %s", e.Lost, last)
 	}

@@ -137,7 +137,7 @@ func TestTheDefaultLimitNeedsFailuresOfFourGroups(t *testing.T) {
 
 func TestAJudgeThatFailsForOneRowDoesNotEndATraining(t *testing.T) {
 	b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{Finished: 8})
-	for range brokenJudge {
+	for range maxJudgeFailures {
 		b.Judge.add("a", &rollout.Failure{})
 	}
 	require.NoError(t, b.AtRest())

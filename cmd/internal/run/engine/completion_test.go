@@ -17,7 +17,7 @@ func TestRewardsGetTheLastReplyOfACompletionTrimmed(t *testing.T) {
 	s := rollout.State{Messages: pieces}.WithTurn(turn)
 
 	want := append(pieces.Truncate(3).AppendTo(nil), rollout.Assistant("Lima"))
-	got, err := new(judge).sample(s)
+	got, err := new(rewardScorer).sample(s)
 	require.NoError(t, err)
 	require.Equal(t, "Lima", got.Answer())
 	require.Equal(t, want, got.Agents["policy"])

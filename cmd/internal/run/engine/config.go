@@ -24,70 +24,78 @@ type Feed interface {
 	// Next waits for a task. It is called only when another rollout may start, and not again before it has
 	// returned. io.EOF ends the run. So does another error, after the tasks that have begun.
 	Next(ctx context.Context) (rollout.Task, error)
-	// Done gets the key of a task, and nil if its group is durable. Otherwise the task is handed
-	// back. Done is called from several goroutines and must not wait.
+	// Done gets the key of a task, with a nil error if the task's group is stored durably. With an error, the task is
+	// handed back unfinished. Done is called from several goroutines and must not wait.
 	Done(key rollout.TaskID, err error)
 }
 
-// Sink takes finished groups. An error ends the run at once.
+// Sink takes the finished groups of a run. An error of the sink ends the run at once.
 type Sink interface {
 	Write(Group) error
-	// Flush makes all groups so far durable.
+	// Flush makes all groups that were written so far durable.
 	Flush() error
 }
 
-// Group is a finished task. The sessions of its tree are closed.
+// Group has the rollouts of a finished task, with their training sequences. The sessions of its tree are closed.
 type Group struct {
 	Task  rollout.Task
 	Tree  *search.Tree
 	Rows  dataset.Rows
 	Count tally.Tally
-	// Results and Failure are what a [Breaker] needs. Failure is one of a rollout or of a reward, or nil.
+	// Results counts the good and the failed results of the group, for a [Breaker]. Failure is a failure of one of its
+	// rollouts or rewards, or nil.
 	Results Results
 	Failure *rollout.Failure
-	// FirstValues is what [ConstantRewards] needs. It is empty after the first groups of an engine.
+	// FirstValues has the values that each reward gave to the group, for [ConstantRewards]. Only the first groups of an
+	// engine have it.
 	FirstValues []RewardValues
-	// Scored is when the group had its rewards and advantages. It is zero if another machine has played it.
+	// Scored is the time at which the group had its rewards and advantages. It is zero if another machine
+	// has played the group.
 	Scored time.Time
 }
 
-// Config is what the engine needs beside tasks.
+// Config has the parts and the settings with which the engine plays tasks.
 type Config struct {
 	Seed Seed
-	// Sources play the tasks, by [rollout.Task].Source.
+	// Sources has the player and the rewards of each source of a mixture, by the name in [rollout.Task].Source.
 	Sources  map[string]*Source
 	Strategy search.Strategy
-	// Credit computes advantages. Fold has the rewards of single turns, or is nil.
+	// Credit is the advantage estimator. Fold has the rules that reward single turns around folds, or is nil.
 	Credit Credit
 	Fold   *shaping.FoldRules
-	// CreditState returns [CreditCall].State for a task that plays. It can be nil, and is called from any goroutine.
+	// CreditState returns the state that the estimator has kept for a task; see [CreditCall].State. It can be nil, and
+	// is called from any goroutine.
 	CreditState func(rollout.Task) string
-	// DropBy is [credit.Options.DropBy].
+	// DropBy names the value by which the filter for zero-variance groups compares rollouts; see
+	// [credit.Options.DropBy].
 	DropBy string
 	// OnlyDistill says that advantages come from the teachers alone.
 	OnlyDistill bool
-	// UnscoredKeepLoss leaves the loss mask on the own turns of a branch without a reward, as older runs have it.
+	// UnscoredKeepLoss keeps the loss mask on the turns that only a branch without a reward has, as runs
+	// of earlier releases do.
 	UnscoredKeepLoss bool
-	// Verify returns an error if the user's methods may have spoiled the group of a task. It can be nil, and is
-	// called from any goroutine.
+	// Verify returns an error if the user's context manager, search or estimator may have spoiled the group of a task.
+	// It can be nil, and is called from any goroutine.
 	Verify func(context.Context, rollout.Task) error
 	// Values is the value model, or nil.
 	Values *Values
-	// Judge names the mistakes that no reward names. It can be nil. JudgeKey is its key in the job.
+	// Judge is a model that finds the turn at which a failed rollout went wrong, if no reward names that turn. It can
+	// be nil. JudgeKey is its key in the job, for error messages.
 	Judge    *rewind.Judge
 	JudgeKey string
-	// CreditsMistakes says that Credit reads [credit.Node].Mistake.
+	// CreditsMistakes says that the estimator reads the turn of each rollout's mistake, [credit.Node].Mistake.
 	CreditsMistakes bool
-	// ComparesHints says that Credit gets branches with different hints together.
+	// ComparesHints says that the estimator may compare branches that were given different hints.
 	ComparesHints bool
 	// Policy is asked for the replies that Log does not have.
 	Policy policy.Policy
 	// Sampling has the sampling parameters of the job.
 	Sampling rollout.SamplingParams
-	// Bind gives the policy the context of the engine; see [policy.Abilities]. It can be nil.
+	// Bind makes the policy's waits for a server, while it renders pictures, end with the engine's context; see
+	// [policy.Abilities]. It can be nil.
 	Bind func(context.Context) (release func())
 	Log  *replies.Log
-	// Count has the counts of the run so far, and goes on counting.
+	// Count has the counts for the summary of the run. The engine adds to the counts that it already has.
 	Count *tally.Totals
 	// Concurrency, Retries, GiveUp and Drain are the keys of a job's section `run`.
 	Concurrency, Retries int
@@ -95,9 +103,10 @@ type Config struct {
 	Drain                time.Duration
 	// LimitsSessions says that idle sessions count against Concurrency too, because a user has chosen that number.
 	LimitsSessions bool
-	// Growth is nil if Concurrency is fixed.
+	// Growth lets the number of rollouts that play at once grow beyond Concurrency. It is nil if that number is fixed.
 	Growth *Growth
-	// Demand is called often while the concurrency grows. It can be nil.
+	// Demand tells how many groups a trainer waits for, and how many workers share the servers. It is called often if
+	// the concurrency can grow. It can be nil.
 	Demand func() Demand
 	// OutageWait is how long a server that is gone is waited for. Unless its limit is negative, a group that
 	// lost a rollout to an outage is handed back to the feed.
@@ -105,22 +114,24 @@ type Config struct {
 	// NeverScored reports whether a task was played before and never got a reward. Its failures are then no
 	// sign that the job should give up. It can be nil.
 	NeverScored func(rollout.Task) bool
-	// Worker says that the engine sees only a part of the run. It still gives up after failures in
-	// a row, but holds no group back: its sink runs a [Breaker] for the whole run.
+	// Worker says that the engine runs on a worker, and so sees only a part of the run. It still gives up after
+	// failures in a row, but holds no group back: its sink runs a [Breaker] for the whole run.
 	Worker bool
 	// Warnings takes the warnings for the user. It can be nil.
 	Warnings *notice.Channel
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
-	// FlushAfter returns how long a group waits until the sink is flushed.
+	// FlushAfter returns how long a written group may wait before the sink is flushed.
 	FlushAfter func() time.Duration
 	// Starved reports whether the process needs more cores than it has. It can be nil.
 	Starved func() bool
-	// Sample is told what the run does, and for how long that stands. It can be nil.
+	// Sample is called again and again with what the run is doing at that moment, and with the time since the previous
+	// sample. It can be nil.
 	Sample func(tally.Moment, time.Duration)
 }
 
-// Before returns the counts of a source so far.
+// Before returns the counts that a source has so far, which at the start are its counts from before the
+// run was resumed.
 func (c Config) Before(source string) *tally.Tally {
 	all := c.Count.Tally()
 	if all.Sources == nil && source == "" {
@@ -129,23 +140,25 @@ func (c Config) Before(source string) *tally.Tally {
 	return cmp.Or(all.Sources[source], &tally.Tally{})
 }
 
-// Credit computes the advantages of a tree. agent is empty unless numbers has the scores of that agent. After an
-// error no row of the group is valid.
+// Credit is an advantage estimator: it computes the advantages of a tree. agent is empty for whole rollouts, or names
+// the agent whose scores numbers has. After an error no training sequence of the group is valid.
 type Credit = func(ctx context.Context, c *CreditCall, agent string, numbers credit.Tree) (*credit.Credit, error)
 
-// defectError is an error of a [Credit] that the text of no rollout can have caused. It ends the run.
+// defectError is an error of an estimator that no rollout's text can have caused, and so shows a defect.
+// It ends the run.
 type defectError struct{ error }
 
 func (d defectError) Unwrap() error { return d.error }
 
-// CreditOf returns the credit of an estimator that reads only numbers.
+// CreditOf makes a [Credit] of an estimator that reads only the numbers of a tree, and no text. Each error of such an
+// estimator ends the run.
 func CreditOf(estimate func(credit.Tree) (*credit.Credit, error)) Credit {
 	return func(_ context.Context, _ *CreditCall, _ string, numbers credit.Tree) (*credit.Credit, error) {
-		worth, err := estimate(numbers)
+		credits, err := estimate(numbers)
 		if err != nil {
 			return nil, defectError{err}
 		}
-		return worth, nil
+		return credits, nil
 	}
 }
 

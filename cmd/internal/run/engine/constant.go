@@ -16,42 +16,44 @@ import (
 )
 
 const (
-	// firstGroups is how many groups must have one value until the user is told. If half of all groups are
-	// unsolved, that happens by chance in one job of 256.
+	// firstGroups is the number of groups to which a reward must give one and the same value before the user is warned.
+	// If half of all groups are unsolved, that happens by chance in one job of 256.
 	firstGroups = 8
-	// shownEnd is how many characters of each end of a long text are shown.
+	// shownEnd is the number of characters that a warning shows of each end of a long text.
 	shownEnd = 200
-	// triedRollouts is how many rollouts of a group are scored again in the other form, within trialTime.
+	// triedRollouts is the number of rollouts of a group that a constant reward scores again, with its input in another
+	// form. trialTime limits that trial.
 	triedRollouts = 4
 	trialTime     = 20 * time.Second
 )
 
 // RewardValues says what one reward has given to the rollouts of a group.
 type RewardValues struct {
-	// Reward is the name, and Key the value of its key `text`.
+	// Reward is the name of the reward. Key is the value of its key `text`, which chooses the text that it reads.
 	Reward, Key string
 	Rollouts    int
-	// Works says that the values differ, or that one of them shows that the text is the right one. Otherwise all
-	// rollouts have Value, and Text is what the reward has read of the first.
+	// Works says that the reward's values differ, or that one value proves that it reads the right text. Otherwise all
+	// rollouts have got Value, and Text is what the reward has read of the first rollout.
 	Works bool
 	Value float64
 	Text  string
-	// OtherForm is the result of [reward.Reward].OtherForm.
+	// OtherForm describes the scores that the reward gives if it gets messages in place of a text, or the other way
+	// round. It is empty unless they differ; see [reward.Reward].OtherForm.
 	OtherForm string
-	// TakesEpisode says that no key chooses its text.
+	// TakesEpisode says that the reward reads the whole episode, so the key `text` does not apply to it.
 	TakesEpisode bool
 	// OfEnv says that the values come from the environment or the agent program. They have no Text.
 	OfEnv bool
 }
 
-// earlyReward is a reward for which a group is one of the first.
+// earlyReward names a reward that is still watched for constant values, because it has scored only a few groups.
 type earlyReward struct {
 	index int
-	// constant says that all its groups so far have one value.
+	// constant says that the reward has given one and the same value to all its groups so far.
 	constant bool
 }
 
-// isOfEnv reports whether a part of the rewards comes from the environment. The part after the last reward stands
+// isOfEnv reports whether the reward with an index comes from the environment. The index after the last reward stands
 // for the environment's own score.
 func (s *source) isOfEnv(part int) bool {
 	return part == len(s.Rewards) || s.Rewards[part].Input == nil && s.Rewards[part].ReadsEnv
@@ -59,12 +61,15 @@ func (s *source) isOfEnv(part int) bool {
 
 func (s *source) isWatched(part int) bool {
 	if part == len(s.Rewards) {
-		return !s.Judged() && s.Teacher == nil // a game without rewards still returns 0 from `step`, and a teacher needs none
+		// The environment's score is watched only if the job depends on it. A game without rewards still returns 0 from
+		// `step`, and a job with a teacher needs no reward.
+		return !s.Judged() && s.Teacher == nil
 	}
 	return s.Rewards[part].Input != nil || s.isOfEnv(part)
 }
 
-// partOf returns one part of the rewards of a rollout. It has no value if the rollout has none.
+// partOf returns what the reward with an index has given to a rollout. The result has no value if the
+// rollout was not scored.
 func (s *source) partOf(end *rollout.State, part int) rollout.Part {
 	if part < len(end.Parts) {
 		return end.Parts[part]
@@ -80,22 +85,23 @@ func (s *source) partOf(end *rollout.State, part int) rollout.Part {
 	return got
 }
 
-// countValued counts a group, and returns the rewards for which it is one of the first.
-func (s *source) countValued(t *search.Tree) (rewards []earlyReward) {
-	for i := range s.valued {
-		if !s.isWatched(i) || s.valued[i].groups >= firstGroups {
+// recordFirstValues records the values of a group for each reward that is still watched for constant values, and returns
+// these rewards.
+func (s *source) recordFirstValues(t *search.Tree) (rewards []earlyReward) {
+	for i := range s.firstValues {
+		if !s.isWatched(i) || s.firstValues[i].groups >= firstGroups {
 			continue
 		}
 		if v, _ := s.valuesIn(t, i); v.Rollouts > 0 {
-			s.valued[i].add(v)
-			rewards = append(rewards, earlyReward{index: i, constant: !s.valued[i].Works})
+			s.firstValues[i].add(v)
+			rewards = append(rewards, earlyReward{index: i, constant: !s.firstValues[i].Works})
 		}
 	}
 	return rewards
 }
 
-// valuesOf returns what these rewards have given to a group. It can wait for a reward, and for a server that renders
-// the chat template.
+// valuesOf returns what the watched rewards have given to a group. It can wait for a reward, and for a server that
+// renders the chat template.
 func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardValues) {
 	for _, r := range rewards {
 		v, first := s.valuesIn(t, r.index)
@@ -107,7 +113,8 @@ func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardVa
 		if !v.Works {
 			sample, err := s.scorer.sample(first[0])
 			if err != nil {
-				continue // the group has its rewards, and a warning is no reason to lose it
+				// The error is ignored: the group has its rewards, and the text for a warning is no reason to lose it.
+				continue
 			}
 			v.Text = p.Input(s.scorer.samplesFor(p, []reward.Sample{sample})[0])
 		}
@@ -120,7 +127,9 @@ func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardVa
 	return all
 }
 
-// tryOtherForm has a context of its own, because that of the engine ends before the last groups are written.
+// tryOtherForm lets a constant reward score some rollouts with messages in place of a text or the other
+// way round, and returns its report. It has a context.Context of its own, because the engine's ends
+// before the last groups are written.
 func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
 	var samples []reward.Sample
 	for _, state := range states {
@@ -135,7 +144,7 @@ func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
 	return p.OtherForm(ctx, s.scorer.samplesFor(p, samples))
 }
 
-// valuesIn reads one part of the rewards in a tree, and returns the first few rollouts that have a value.
+// valuesIn returns what one reward has given to the rollouts of a tree, and the first few rollouts that have a value.
 func (s *source) valuesIn(t *search.Tree, part int) (v RewardValues, first []rollout.State) {
 	var p Reward
 	if part < len(s.Rewards) {
@@ -146,7 +155,8 @@ func (s *source) valuesIn(t *search.Tree, part int) (v RewardValues, first []rol
 	for n := range t.Leaves() {
 		got := s.partOf(&n.State, part)
 		if got.Value == nil || got.Failure != nil {
-			continue // a broken reward has a warning of its own
+			// A reward that broke is skipped, because it gets a warning of its own.
+			continue
 		}
 		if v.Rollouts == 0 {
 			v.Value = *got.Value
@@ -155,14 +165,15 @@ func (s *source) valuesIn(t *search.Tree, part int) (v RewardValues, first []rol
 			first = append(first, n.State)
 		}
 		v.Rollouts++
-		// If one agent wins what the other loses, all rollouts have the same value.
+		// A reward with scores for single agents counts as working. If one agent wins what the other loses, all
+		// rollouts have the same total.
 		v.Works = v.Works || *got.Value != v.Value || len(got.Agents) > 0 || findsAnswer && v.Value > 0
 	}
 	return v, first
 }
 
-// ConstantRewards finds the rewards that give one value to all of their first groups. Such a reward often looks
-// for a mark that its text does not have. It is safe for concurrent use.
+// ConstantRewards finds the rewards that give one and the same value to all of their first groups. Such a reward often
+// looks for a tag or marker that is missing from the text that it reads. It is safe for concurrent use.
 type ConstantRewards struct {
 	mu      sync.Mutex
 	watched []*watchedReward
@@ -173,11 +184,12 @@ type watchedReward struct {
 	source string
 	task   rollout.TaskID
 	groups int
-	// count adds up the counts of these groups.
+	// count is the sum of the counts of the watched groups. It can show another cause of a constant reward, such as a
+	// limit that most rollouts reach.
 	count tally.Tally
 }
 
-// add counts one more group.
+// add records the values that the reward has given to one more group.
 func (w *watchedReward) add(v RewardValues) {
 	w.groups++
 	if w.groups == 1 {
@@ -189,7 +201,7 @@ func (w *watchedReward) add(v RewardValues) {
 	w.OtherForm = cmp.Or(w.OtherForm, v.OtherForm)
 }
 
-// Add takes a group of the run.
+// Add records the values that the rewards have given to a finished group.
 func (c *ConstantRewards) Add(g Group) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,13 +218,13 @@ func (c *ConstantRewards) Add(g Group) {
 	}
 }
 
-// Warn warns of each reward that has had all of its first groups.
+// Warn warns of each reward that has given one and the same value to all of its first groups.
 func (c *ConstantRewards) Warn(to *notice.Channel) {
 	c.warn(to, func(w *watchedReward) bool { return w.groups == firstGroups })
 }
 
-// WarnAtEnd is Warn for a run that has ended with fewer groups. A few tasks that all get 1 are just easy,
-// unless the other form gives other values.
+// WarnAtEnd warns of constant rewards in a run that has ended with too few groups for [ConstantRewards.Warn]. A few
+// tasks that all get 1 are just easy, unless another form of the reward's input gives other values.
 func (c *ConstantRewards) WarnAtEnd(to *notice.Channel) {
 	c.warn(to, func(w *watchedReward) bool { return w.Rollouts > 1 && (w.Value != 1 || w.OtherForm != "") })
 }
@@ -242,7 +254,8 @@ func (w *watchedReward) warning() string {
 	if w.source != "" {
 		name += " of " + w.source
 	}
-	// Another form with other values proves a fault of the reward, and no obstacle explains a success.
+	// An obstacle such as a full context can explain a constant reward. It does not explain a constant success, nor a
+	// reward that gives other values for another form of its input.
 	if obstacle := w.count.Obstacle(); obstacle != "" && w.OtherForm == "" && w.Value <= 0 {
 		return fmt.Sprintf("%s gave %g to each of the first %d rollouts, but need not be the cause: %s", name, w.Value, w.Rollouts, obstacle)
 	}
@@ -263,7 +276,8 @@ func (w *watchedReward) warning() string {
 		name, w.Value, w.Rollouts, w.task, quotedEnds(w.Text), key)
 }
 
-// quotedEnds leaves out the middle of a long text, because rewards look for marks at both ends.
+// quotedEnds quotes a text for a warning. It leaves out the middle of a long text, because rewards look
+// for markers at both ends.
 func quotedEnds(text string) string {
 	all := []rune(text)
 	if len(all) <= 2*shownEnd {

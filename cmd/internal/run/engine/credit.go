@@ -8,11 +8,12 @@ import (
 	"focus/search/credit"
 )
 
-// estimator gives one tree its credit. agent is as in [Credit].
+// estimator computes the advantages of one tree. agent is empty for whole rollouts, or names the agent
+// whose scores numbers has.
 type estimator func(agent string, numbers credit.Tree) (*credit.Credit, error)
 
-// describe converts a finished tree, with its advantages, for the data set.
-func (e *engine) describe(s *source, t *search.Tree, found findings, estimate estimator) (dataset.Tree, error) {
+// withAdvantages computes the advantages of a finished tree, and converts it into the input of [dataset.Build].
+func (e *engine) withAdvantages(s *source, t *search.Tree, found findings, estimate estimator) (dataset.Tree, error) {
 	c := group.Converter{
 		Estimate: estimate, Seed: string(e.Seed), Planned: s.RootWeight.of(t, e.ComparesHints),
 		Judged: s.Judged(), ComparesHints: e.ComparesHints, UnscoredKeepLoss: e.UnscoredKeepLoss,
@@ -24,21 +25,23 @@ func (e *engine) describe(s *source, t *search.Tree, found findings, estimate es
 	c.Amend = func(agent string, numbers credit.Tree) error {
 		if agent != "" {
 			e.filter.fillAgent(t, numbers, agent)
-			e.needsNoReward(s, t, numbers)
+			e.addStandInRewards(s, t, numbers)
 			return nil
 		}
 		err := e.filter.fill(t, numbers)
 		e.markMistakes(t, found, numbers)
-		invented = e.needsNoReward(s, t, numbers)
+		invented = e.addStandInRewards(s, t, numbers)
 		return err
 	}
 	out, err := c.Convert(t)
 	out.Tools = s.tools(t.Task)
 	out.Text = s.scorer.text
-	out.OutcomeAdaptive = e.Strategy.OutcomeAdaptive() // also if one failed rollout stands for the tree
+	// The strategy decides whether the tree counts as adaptive, also if one failed rollout stands in for the real tree.
+	out.OutcomeAdaptive = e.Strategy.OutcomeAdaptive()
 	out.ZeroSpread = out.ZeroSpread && !s.distills()
 	if invented {
-		// The values of invented rewards mean nothing.
+		// Rollouts without a reward were given a stand-in, so that a teacher can train them. The values of nodes that
+		// follow from it mean nothing.
 		for i := range out.Nodes {
 			out.Nodes[i].Value = out.Nodes[i].Estimate
 		}
@@ -49,5 +52,5 @@ func (e *engine) describe(s *source, t *search.Tree, found findings, estimate es
 // finished reports whether a node is the end of a rollout that did not fail.
 func finished(n *search.Node) bool { return n.Failure == nil && n.State.Done() }
 
-// Shares divides the returns of the source's rollouts.
+// Shares returns the rule that divides the return of a source's rollout into rewards of steps and an outcome.
 func (s *Source) Shares() returns.Shares { return returns.Shares{Judged: s.Judged()} }

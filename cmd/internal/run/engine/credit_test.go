@@ -84,7 +84,7 @@ func described(t *testing.T, tree *search.Tree, c Config) dataset.Tree {
 	ask := func(agent string, n credit.Tree) (*credit.Credit, error) {
 		return c.Credit(t.Context(), &CreditCall{Tree: tree}, agent, n)
 	}
-	out, err := (&engine{filter: newFilter("", nil), Config: c}).describe(&source{Source: &Source{}}, tree, nil, ask)
+	out, err := (&engine{filter: newFilter("", nil), Config: c}).withAdvantages(&source{Source: &Source{}}, tree, nil, ask)
 	require.NoError(t, err)
 	return out
 }

@@ -6,11 +6,12 @@ import (
 	"focus/search"
 )
 
-// CreditCall is a group as its [Credit] gets it. A credit changes it only when it has worked.
+// CreditCall is what an advantage estimator gets of a group. The estimator changes it only after it has succeeded.
 type CreditCall struct {
 	Access
 	Tree *search.Tree
-	// State is what the credit keeps for the task, or empty. The first row of the group stores it.
+	// State is what the estimator keeps for the task between its groups, or empty. The first training sequence of the
+	// group stores it.
 	State string
 
 	tokens map[TurnPlace][]float64
@@ -22,7 +23,7 @@ type TurnPlace struct {
 	Turn int
 }
 
-// AddToTokens adds share times a number to the advantage of each sampled token of a turn.
+// AddToTokens adds to the advantage of each sampled token of a turn. Token i gets share times numbers[i].
 func (c *CreditCall) AddToTokens(at TurnPlace, share float64, numbers []float64) {
 	if c.tokens == nil {
 		c.tokens = map[TurnPlace][]float64{}
@@ -35,7 +36,8 @@ func (c *CreditCall) AddToTokens(at TurnPlace, share float64, numbers []float64)
 	}
 }
 
-// fill writes the state and the advantages of tokens into the rows of the group.
+// fill writes the estimator's state, and the advantages that it gave to single tokens, into the training
+// sequences of the group.
 func (c *CreditCall) fill(rows []*dataset.Sample) {
 	if len(rows) > 0 {
 		rows[0].Info.CreditState = c.State
@@ -52,7 +54,7 @@ func (c *CreditCall) fill(rows []*dataset.Sample) {
 	}
 }
 
-// CreditStateOf returns the state with which the credit of a task begins.
+// CreditStateOf returns the state that the estimator has kept for a task, or "".
 func (c *Config) CreditStateOf(t rollout.Task) string {
 	if c.CreditState == nil {
 		return ""

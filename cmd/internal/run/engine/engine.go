@@ -21,10 +21,11 @@ var ErrDropped = errors.New("the group was not finished")
 const (
 	// cancelGrace is how long rollouts may take to end after they were cancelled.
 	cancelGrace = 4 * time.Second
-	// RestTime is how long nothing plays and the feed has no task, until held groups are written or dropped: the
-	// feed may be waiting for them.
+	// RestTime is how long the engine may be idle, with no rollout and no new task, before it writes or drops the
+	// groups that it holds back. The feed may be waiting for these groups.
 	RestTime = 2 * time.Second
-	// maxBuilt is how many groups may wait for the sink. Their rows are several times as large as their trees.
+	// maxBuilt is the number of finished groups that may wait for the sink. It is small, because their training
+	// sequences take several times the memory of their trees.
 	maxBuilt = 4
 )
 
@@ -34,34 +35,42 @@ type engine struct {
 	Config
 	feed    Feed
 	sources map[string]*source
-	filter  *filter
-	replies logged
+	filter  *dropFilter
+	replies loggedPolicy
 	decode  func([]rollout.TokenID) (string, []int)
 	cancel  context.CancelFunc
-	results chan played
-	// groups goes to the writer. Each group is built on a goroutine of its own, and written in order.
+	results chan workResult
+	// groups passes the finished groups to the writer. Each group is built on a goroutine of its own, and
+	// written in order.
 	groups chan chan builtGroup
 
-	ready    []*active        // searches that may have an expansion to play
-	inFlight int              // rollouts that play, and the slots of trees that wait for their rewards
-	open     map[*active]bool // searches that have begun, until their group is complete
-	gaveUp   error
+	// ready has the searches that may have an expansion to play.
+	ready []*openGroup
+	// inFlight counts the used slots of the concurrency: rollouts that play, and trees that wait for their rewards.
+	inFlight int
+	// open has each search that has begun, until its group is complete.
+	open   map[*openGroup]bool
+	gaveUp error
 	// highestLimit is the highest concurrency so far.
 	highestLimit int
-	// firstRound is the number of expansions with which the last planner has begun.
+	// firstRound is the number of expansions in the first round of the latest search by a user's code. It predicts the
+	// first round of the next search.
 	firstRound int
-	// reserved is the part of inFlight that stands for such rounds. It holds back new tasks, but no tree that has begun.
+	// reserved is the part of inFlight that is set aside for the first rounds of users' searches. It holds back new
+	// tasks, but no tree that has begun.
 	reserved int
-	// admitted counts the trees that have begun, and waiting the expansions that wait for a place; see [sessions].
+	// admitted counts the trees that have begun. waiting counts the expansions that wait for a session of the
+	// environment; see [sessions].
 	admitted, waiting int
 	crowding          crowding
-	// lost has the last group that an outage has cost, and their number.
+	// lost has the number of groups that were not written because of an outage, and the last such failure.
 	lost GaveUpError
 
-	// successes counts the expansions that did not fail. The rollouts that play read it.
+	// successes counts the expansions that did not fail. The goroutines of rollouts read it, to see
+	// whether the machine still works.
 	successes atomic.Int64
 	gauges    gauges
-	// governor is nil if the concurrency is fixed.
+	// governor adjusts the concurrency to the load. It is nil if the concurrency is fixed.
 	governor *governor
 }
 
@@ -75,10 +84,10 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	}
 	e := &engine{
 		Config: c, feed: feed, sources: map[string]*source{}, decode: c.Policy.Abilities().Decode, cancel: cancel,
-		results: make(chan played, c.Concurrency), groups: make(chan chan builtGroup, maxBuilt), open: map[*active]bool{},
+		results: make(chan workResult, c.Concurrency), groups: make(chan chan builtGroup, maxBuilt), open: map[*openGroup]bool{},
 		filter: newFilter(c.DropBy, c.Sources),
 	}
-	e.replies = logged{c.Log, c.Policy, &e.gauges.asking}
+	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking}
 	defer e.govern(ctx)()
 	defer e.sample()()
 	for name, s := range c.Sources {
@@ -103,18 +112,19 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	return cmp.Or(writer.Wait(), e.gaveUp, err)
 }
 
-// nextTask is an answer of the feed.
+// nextTask is the result of one call of [Feed.Next]: a task or an error.
 type nextTask struct {
 	task rollout.Task
 	err  error
 }
 
-// run returns when no task will come and no rollout plays. Its error is that of the feed.
+// run is the engine's main loop. It returns when no task will come and no rollout plays. Its error comes from the feed.
 func (e *engine) run(ctx context.Context) (err error) {
 	feeding, endFeed := context.WithCancel(ctx)
 	defer endFeed()
 	var (
-		next               chan nextTask // nil unless the feed was asked
+		// next is nil unless a call of Feed.Next is under way.
+		next               chan nextTask
 		drained, abandoned <-chan time.Time
 		stop, done         = e.Stop, ctx.Done()
 	)
@@ -160,7 +170,7 @@ func (e *engine) run(ctx context.Context) (err error) {
 			e.evictOld()
 		case <-raised:
 		case <-rest:
-			e.releaseHeld((*Breaker[*active]).AtRest)
+			e.releaseHeld((*Breaker[*openGroup]).AtRest)
 		case <-stop:
 			stop = nil
 			drained = time.After(e.Drain)
@@ -170,7 +180,8 @@ func (e *engine) run(ctx context.Context) (err error) {
 			done = nil
 			abandoned = time.After(cancelGrace)
 		case <-abandoned:
-			// The rollouts that do not end still use their trees, so these are not released.
+			// Some rollouts have ignored their cancellation. They still use their trees, so the tasks are handed back
+			// without closing any session.
 			for a := range e.open {
 				e.handBack(a)
 			}
@@ -218,17 +229,19 @@ func (e *engine) start(ctx context.Context) {
 		x, ok := a.search.Next()
 		if !ok || a.stale {
 			a.queued = false
-			e.ready[0] = nil // or the array would keep a finished tree alive
+			// The entry is cleared, or the slice's array would keep a finished tree in memory.
+			e.ready[0] = nil
 			e.ready = e.ready[1:]
 			continue
 		}
 		a.playing++
-		// Only this goroutine may read the tree, so the start of the rollout is read here.
+		// Only the engine's goroutine may read the tree, so it copies all that the rollout needs before
+		// the rollout starts.
 		tree := a.search.Tree()
 		from := tree.Node(x.From)
-		at := &start{source: a.source, group: a, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
+		at := &expansionRun{source: a.source, group: a, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
 		at.origin = originOf(tree, x)
-		at.way = a.times.wayTo(from)
+		at.elapsed = a.times.elapsedUntil(from)
 		at.needsSession = a.tries.forEnv > 0
 		if e.handOver(at, from) {
 			e.play(ctx, at)
@@ -239,26 +252,28 @@ func (e *engine) start(ctx context.Context) {
 	for _, s := range e.sources {
 		e.sharePlaces(ctx, s)
 	}
-	// Nothing will continue the idle sessions then, and Run must not return before they are closed.
+	// When nothing plays or the run is cancelled, no expansion will take over an idle session. Run must not return
+	// before all are closed.
 	if e.inFlight == 0 || ctx.Err() != nil {
 		e.evictWhere(func(*idleSession) bool { return true })
 	}
 	e.countInFlight()
 }
 
-// play starts an expansion that has a place.
-func (e *engine) play(ctx context.Context, at *start) {
+// play starts an expansion on a goroutine of its own. The expansion must already be allowed a session.
+func (e *engine) play(ctx context.Context, at *expansionRun) {
 	e.inFlight++
 	at.openings.moved = time.Now()
 	go func() {
-		result, way := e.timedAttempts(ctx, at)
-		e.results <- played{group: at.group, origin: at.origin, result: *result, way: way, kept: at.handover.End.Load()}
+		result, elapsed := e.timedAttempts(ctx, at)
+		e.results <- workResult{group: at.group, origin: at.origin, result: *result, elapsed: elapsed, kept: at.handover.End.Load()}
 	}()
 }
 
-// countInFlight tells the others how many rollouts are in flight.
+// countInFlight publishes the number of rollouts in flight, for the counts of the run and for the governor.
 func (e *engine) countInFlight() {
-	// The slots of trees that wait for their rewards can exceed any limit.
+	// The published number is capped, because trees that wait for their rewards can take more slots than
+	// any limit allows.
 	e.highestLimit = max(e.highestLimit, e.concurrency())
 	n := min(e.inFlight, e.highestLimit)
 	e.Count.InFlight.Store(int64(n))

@@ -13,27 +13,30 @@ import (
 
 // Values is a value model.
 type Values struct {
-	// Ask returns a value or nil for each of some states of a path that begins after from.
+	// Ask returns the estimated value of each state in path, or nil where it has none. The states belong to one
+	// expansion, which starts at from.
 	Ask func(ctx context.Context, with Access, from *rollout.State, path []rollout.State) ([]*float64, error)
-	// EveryNode says that Ask gets whole paths, with their ends, of the attempts that have worked. Otherwise it
-	// gets only the checkpoints from which a search can go on.
+	// EveryNode says that Ask gets every state of a successful expansion, including its end. Otherwise it gets only the
+	// checkpoints from which a search can go on.
 	EveryNode bool
 	// ReadsPictures says that Ask may get states with pictures.
 	ReadsPictures bool
 }
 
-// estimates are the values of some places of a path. why counts those that were not numbers.
+// estimates has the value model's results for some checkpoints of an expansion. places has their indexes in the path,
+// and why counts the unusable results by their cause.
 type estimates struct {
 	places []int
 	values []*float64
 	why    map[string]int
 }
 
-// askValues sets the estimates of an attempt, before the job's rewards run. An error fails the attempt and leaves
-// no path: without its values, a beam would rank the nodes by confidence, and the rows would not show that.
+// askValues asks the value model about the checkpoints of an attempt, before the job's rewards run. An
+// error fails the attempt and leaves no path: without its values, a beam would rank the nodes by
+// confidence, and the rows would not show that.
 //
 //go:noinline
-func (e *engine) askValues(ctx context.Context, at *start, log *replies.Answers, cost *search.Cost) error {
+func (e *engine) askValues(ctx context.Context, at *expansionRun, log *replies.Answers, cost *search.Cost) error {
 	var states []rollout.State
 	var got estimates
 	for i, c := range at.path {
@@ -59,8 +62,9 @@ func (e *engine) askValues(ctx context.Context, at *start, log *replies.Answers,
 	return nil
 }
 
-// estimated returns the path of the last attempt with its estimates, and counts them.
-func (at *start) estimated() []search.Checkpoint {
+// estimated returns the checkpoints of the last attempt with the value model's estimates. It also adds the estimates to
+// the counts of the run.
+func (at *expansionRun) estimated() []search.Checkpoint {
 	out := make([]search.Checkpoint, len(at.path))
 	for i, c := range at.path {
 		out[i] = search.Checkpoint{State: c.State, Branchable: c.Branchable, Replay: c.Replay}
@@ -72,14 +76,15 @@ func (at *start) estimated() []search.Checkpoint {
 	return out
 }
 
-// Causes of missing values that the value model does not count itself.
+// These are the causes of missing values that the engine detects, and that the value model does not count itself.
 const (
 	causePanic     = "panic"
 	causeLength    = "wrong_length"
 	causeNotFinite = "not_finite"
 )
 
-// fill sets one value for each place, or nil if it is missing or not a number.
+// fill calls the value model, and stores one value for each checkpoint. A value that is missing or not
+// finite is stored as nil.
 func (s *estimates) fill(ask func() ([]*float64, error)) error {
 	s.values, s.why = make([]*float64, len(s.places)), map[string]int{}
 	defer func() {

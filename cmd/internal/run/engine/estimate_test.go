@@ -17,7 +17,7 @@ import (
 // Two attempts have their values when they are shed. The run is stopped while the third one waits for memory.
 func TestAnAttemptThatNeverPlaysHasNoEarlierEstimates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, stop := context.WithTimeout(throttle.With(t.Context(), nil), 3*between.First/2)
+		ctx, stop := context.WithTimeout(throttle.With(t.Context(), nil), 3*retryWait.First/2)
 		defer stop()
 		e := &engine{governor: &governor{tries: tries{onSettled: func() {}}}}
 		e.Growth = &Growth{Weight: InPython}
@@ -29,7 +29,7 @@ func TestAnAttemptThatNeverPlaysHasNoEarlierEstimates(t *testing.T) {
 		player := foreign(func(_ context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
 			return []agent.Checkpoint{{State: x.From.WithTurn(sent(5, nil))}}, nil
 		})
-		r := e.attempts(ctx, &start{source: &source{Source: &Source{Player: player}}, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}})
+		r := e.attempts(ctx, &expansionRun{source: &source{Source: &Source{Player: player}}, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}})
 		require.Equal(t, 3, r.Attempt)
 		require.Zero(t, r.End().State.Len())
 		require.Nil(t, r.End().Estimate)

@@ -8,12 +8,13 @@ import (
 	"focus/search"
 )
 
-// originOf returns what an expansion says about the role of the rollout that it ends.
+// originOf returns the role of the rollout that an expansion ends: whether it is a probe, and whether it is compared
+// apart from its group.
 func originOf(t *search.Tree, x search.Expansion) figures.Rollout {
 	return figures.Rollout{Probe: x.Probe, Apart: apartStart(t, x) != nil}
 }
 
-// taskOf returns what a whole tree shows about its task.
+// taskOf sums up the rewards of a whole tree by the roles of its rollouts, for the figures of the run.
 func taskOf(t *search.Tree, solvedAbove float64) (task figures.Task) {
 	for n := range t.Nodes() {
 		if !n.State.Done() {
@@ -28,8 +29,8 @@ func taskOf(t *search.Tree, solvedAbove float64) (task figures.Task) {
 	return task
 }
 
-// markAnswer marks the last row of the rollout that the search has returned.
-func (a *active) markAnswer(rows dataset.Rows) {
+// markAnswer marks the last training sequence of the rollout that a user's search has returned as its answer.
+func (a *openGroup) markAnswer(rows dataset.Rows) {
 	answering, ok := a.planner.(interface{ Answer() search.NodeID })
 	if !ok {
 		return

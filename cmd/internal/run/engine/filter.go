@@ -15,32 +15,33 @@ import (
 	"focus/search/credit"
 )
 
-// filter finds the value of each rollout that credit.drop_by names. It is safe for concurrent use.
-type filter struct {
+// dropFilter finds, for each rollout, the value that the key credit.drop_by names. A group in which all these values
+// are equal has zero variance. It is safe for concurrent use.
+type dropFilter struct {
 	name    string
 	sources int
 
 	mu sync.Mutex
-	// exists says that some source has the value. Until then, without has the sources that have shown
-	// that they do not.
+	// exists says that the rewards of some source have the named value. Until then, without lists the sources whose
+	// rewards have shown that they lack it.
 	exists  bool
 	without map[string]bool
 }
 
-func newFilter(name string, sources map[string]*Source) *filter {
+func newFilter(name string, sources map[string]*Source) *dropFilter {
 	if name == credit.DropByReturn {
 		name = ""
 	}
-	f := &filter{name: name, sources: len(sources), exists: name == "", without: map[string]bool{}}
+	f := &dropFilter{name: name, sources: len(sources), exists: name == "", without: map[string]bool{}}
 	for _, s := range sources {
 		f.exists = f.exists || slices.ContainsFunc(s.Rewards, func(r Reward) bool { return r.Name == name })
 	}
 	return f
 }
 
-// fill sets [credit.Node.Filter] of the leaves that have the named value. A rollout without it
+// fill sets [credit.Node.Filter] of each rollout to the value that credit.drop_by names. A rollout without that value
 // counts with its reward. It returns an error if the name is ambiguous, or if no source has it.
-func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
+func (f *dropFilter) fill(t *search.Tree, numbers credit.Tree) error {
 	if f.name == "" {
 		return nil
 	}
@@ -59,7 +60,8 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 		case has:
 			numbers.Nodes[n.ID].Filter, found = v, true
 		case n.State.BrokenEnd() == nil && !slices.ContainsFunc(n.State.Parts, func(p rollout.Part) bool { return p.Failure != nil }):
-			// A reward that broke returns no keys. Only one that worked shows that the name is wrong.
+			// A reward that broke returns no keys. So only a rollout whose rewards all worked shows that the name in
+			// credit.drop_by is wrong.
 			lacksValue = true
 			maps.Copy(others, values)
 		}
@@ -71,7 +73,7 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 		return nil
 	}
 	f.without[t.Task.Source] = true
-	// In a mixture, one source with the value is enough. The others count with their rewards.
+	// In a mixture, it is enough that one source has the named value. The other sources are filtered by their rewards.
 	if len(f.without) < f.sources {
 		return nil
 	}
@@ -79,8 +81,9 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 	return blame.Mark(blame.Job, fmt.Errorf("credit.drop_by: no reward has the name %q or returns a number under this key: use one of %s", f.name, strings.Join(names, ", ")))
 }
 
-// fillAgent is fill for the numbers of one agent.
-func (f *filter) fillAgent(t *search.Tree, numbers credit.Tree, agent string) {
+// fillAgent sets [credit.Node.Filter] of each rollout to the value that credit.drop_by names, from the
+// scores of one agent.
+func (f *dropFilter) fillAgent(t *search.Tree, numbers credit.Tree, agent string) {
 	for n := range t.Nodes() {
 		leaf := &numbers.Nodes[n.ID]
 		if f.name == "" || leaf.Reward == nil {
@@ -110,7 +113,8 @@ func valuesOf(parts []rollout.Part, reward float64) map[string]*float64 {
 			reward = *parts[0].Value
 		}
 		if len(values) == 0 {
-			values["acc"] = &reward // verl's reward manager for DAPO calls a bare score so
+			// verl's reward manager for DAPO gives a bare score the name "acc".
+			values["acc"] = &reward
 		}
 		if values["score"] == nil {
 			values["score"] = &reward
@@ -127,7 +131,8 @@ func valuesOf(parts []rollout.Part, reward float64) map[string]*float64 {
 // numbersIn returns the keys of a JSON object that have a number, or a truth value as 0 or 1.
 func numbersIn(object json.RawMessage) map[string]float64 {
 	var keys map[string]any
-	_ = json.Unmarshal(object, &keys) // anything else has no keys
+	// A JSON value that is no object has no keys, so the error is ignored.
+	_ = json.Unmarshal(object, &keys)
 	numbers := map[string]float64{}
 	for key, v := range keys {
 		switch v := v.(type) {

@@ -12,7 +12,7 @@ import (
 )
 
 // filtered returns the value that the filter compares for a rollout with these rewards and a fold penalty.
-func filtered(t *testing.T, f *filter, source string, parts ...rollout.Part) (float64, error) {
+func filtered(t *testing.T, f *dropFilter, source string, parts ...rollout.Part) (float64, error) {
 	t.Helper()
 	s := logOf(sent(3, func(t *rollout.Turn) { t.Penalty = -0.1 }), sent(3, answers(7)))
 	s.Parts = parts

@@ -15,14 +15,15 @@ import (
 	"focus/search/credit"
 )
 
-// finish takes a whole tree through its rewards, its judge, its credit and its teacher.
-func (e *engine) finish(ctx context.Context, a *active) {
+// finish scores a complete tree in the background: it runs the rewards, the judge of mistakes, the
+// estimator and the teacher.
+func (e *engine) finish(ctx context.Context, a *openGroup) {
 	tree := a.search.Tree()
 	if cancelled(tree) {
 		e.complete(a)
 		return
 	}
-	e.beside(slotsOf(tree), func() func() {
+	e.inBackground(slotsOf(tree), func() func() {
 		timed := account.With(ctx, &a.times.shared)
 		if f := e.verify(timed, tree.Task); f != nil {
 			return func() { e.refuse(ctx, a, f) }
@@ -46,7 +47,7 @@ func (e *engine) finish(ctx context.Context, a *active) {
 	})
 }
 
-// slotTokens is how many tokens that wait for a reward take the slot of one rollout.
+// slotTokens is the number of tokens that count as one rollout of the concurrency while they wait for a reward.
 const slotTokens = 4096
 
 // slotsOf returns how much of the concurrency a tree takes while it waits for its rewards. So slow
@@ -61,41 +62,46 @@ func slotsOf(t *search.Tree) int {
 	return max(1, tokens/slotTokens)
 }
 
-// askCredit describes a scored tree.
-func (e *engine) askCredit(ctx context.Context, a *active) {
+// askCredit runs the advantage estimator on a scored tree, and stores the converted tree. If the estimator fails, the
+// group is kept, but not trained.
+func (e *engine) askCredit(ctx context.Context, a *openGroup) {
 	defer account.Begin(ctx, account.Methods).End()
 	t := a.search.Tree()
 	a.creditCall = CreditCall{Access: e.accessTo(a, e.Log.Answers(ctx, t.Task.Key(), "")), Tree: t, State: e.CreditStateOf(t.Task)}
 	var broken error
-	ask := func(agent string, numbers credit.Tree) (worth *credit.Credit, _ error) {
+	ask := func(agent string, numbers credit.Tree) (credits *credit.Credit, _ error) {
 		r := retrier{limit: e.Retries, isFinal: isNoOutage}
 		broken = r.run(ctx, func(ctx context.Context) (err error) {
-			worth, err = e.Credit(ctx, &a.creditCall, agent, numbers)
+			credits, err = e.Credit(ctx, &a.creditCall, agent, numbers)
 			return err
 		})
 		if broken == nil && agent == "" {
-			e.countCredit(a, numbers, worth)
+			e.countCredit(a, numbers, credits)
 		}
-		return worth, broken
+		return credits, broken
 	}
-	a.described, a.describeErr = e.describe(a.source, t, a.findings, ask)
+	a.converted, a.convertErr = e.withAdvantages(a.source, t, a.findings, ask)
 	if _, isDefect := errors.AsType[defectError](broken); broken == nil || isDefect {
 		return
 	}
-	// The group keeps its rewards and the values of its nodes, and no row of it is valid.
+	// The estimator has failed. The group keeps its rewards and the values of its nodes, but none of its training
+	// sequences is valid.
 	a.creditFailure = failureOf(ctx, broken, "credit")
-	a.creditCall = CreditCall{} // it may have worked for another agent
+	// The estimator's state is discarded, because it may have succeeded for one agent before it failed for another.
+	a.creditCall = CreditCall{}
 	plain := credit.Estimator{Method: credit.Chain{Base: credit.BaseDrGRPO}, Options: credit.DefaultOptions()}
 	ask = func(_ string, numbers credit.Tree) (*credit.Credit, error) { return plain.Estimate(numbers) }
-	a.described, a.describeErr = e.describe(a.source, t, a.findings, ask)
-	a.described.ZeroSpread = false // or the task would rest
-	for i := range a.described.Nodes {
-		a.described.Nodes[i].LeftOut = dataset.InvalidCreditFailed
+	a.converted, a.convertErr = e.withAdvantages(a.source, t, a.findings, ask)
+	// The group must not count as having zero variance, or its task would be skipped in later epochs.
+	a.converted.ZeroSpread = false
+	for i := range a.converted.Nodes {
+		a.converted.Nodes[i].LeftOut = dataset.InvalidCreditFailed
 	}
 }
 
-// receiveScored takes a tree back from its rewards, its judge and its teacher. No group is written without them.
-func (e *engine) receiveScored(ctx context.Context, a *active, found []rewind.Finding) {
+// receiveScored takes a tree back on the engine's goroutine, after its rewards, its judge and its teacher have run. It
+// completes the group, or drops it if the judge or the teacher could not finish.
+func (e *engine) receiveScored(ctx context.Context, a *openGroup, found []rewind.Finding) {
 	if a.scorer.together() {
 		for n := range a.search.Tree().Nodes() {
 			if n.State.Done() {
@@ -111,21 +117,23 @@ func (e *engine) receiveScored(ctx context.Context, a *active, found []rewind.Fi
 	// A teacher or judge that fails because the run is being cancelled is no reason to give up.
 	if ctx.Err() == nil {
 		e.gaveUp = cmp.Or(e.gaveUp, a.teacherErr)
-		e.cancel() // the others would wait as long
+		// All rollouts are cancelled, because each other group would wait as long for the teacher.
+		e.cancel()
 	}
 	delete(e.open, a)
 	e.drop(a)
 }
 
-// recordCredit notes whether the credit has worked. It reports false if the run has ended before it could.
-func (e *engine) recordCredit(ctx context.Context, a *active) bool {
+// recordCredit tells the breaker whether the estimator has worked for a group. It reports false if the run has ended
+// before the estimator could finish.
+func (e *engine) recordCredit(ctx context.Context, a *openGroup) bool {
 	f := a.creditFailure
 	if f != nil && ctx.Err() != nil {
 		return false
 	}
-	// A group that is dropped or has no rewards has not called the credit, so it does not show that it works.
+	// A group that is dropped or has no rewards has not called the estimator, so it does not count as a success.
 	scored := hasReward(a.search.Tree())
-	if f == nil && (a.described.Nodes == nil || !scored && !a.distills()) {
+	if f == nil && (a.converted.Nodes == nil || !scored && !a.distills()) {
 		return true
 	}
 	if f != nil && !playedAgain(f) {

@@ -17,11 +17,12 @@ import (
 	"focus/rollout"
 )
 
-// givenBranch names the play of a solved conversation in the log.
+// givenBranch is the branch name under which the log keeps the replay of a solved conversation.
 const givenBranch = "given"
 
-// stepsName names the answers of the environment to a branch from s, which may be nil. A resumed run can give
-// the group another start, where the same actions have other answers.
+// stepsName returns the name under which the log keeps the environment's answers to a branch. The name has the length
+// of the prefix in s, which may be nil: a resumed run can give the group another prefix, after which the same actions
+// have other answers.
 func stepsName(branch string, s *rollout.State) string {
 	if s == nil || s.Given == nil {
 		return branch
@@ -29,22 +30,25 @@ func stepsName(branch string, s *rollout.State) string {
 	return fmt.Sprint(branch, " after ", len(s.Given))
 }
 
-// givenStart is the start of a group whose task has a solved conversation. Its first rollout finds it for all.
+// givenStart is the state after the prefix, from which all rollouts of a task with a solved conversation start. The
+// first rollout of the group computes it for all.
 type givenStart struct {
 	mu    sync.Mutex
 	found bool
-	// start has no given turns if the group starts at the root. skipped then says why.
+	// start is the state after the prefix. It has no given turns if the group starts without a prefix,
+	// and skipped then says why.
 	start   rollout.State
 	skipped string
-	// failures counts the tries that the environment has failed.
+	// failures counts the replays of the solved conversation in which the environment has failed.
 	failures int
 }
 
-// release closes the session of the start. No rollout of the group may play.
+// release closes the session of the state after the prefix. No rollout of the group may be playing.
 func (g *givenStart) release() { g.start = agent.Release(g.start) }
 
-// startOf returns where the rollouts of a group begin, or nil for the root.
-func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error) {
+// startOf returns the state after the prefix, at which the rollouts of a group begin. It returns nil if they begin
+// without a prefix.
+func (e *engine) startOf(ctx context.Context, at *expansionRun) (*rollout.State, error) {
 	if at.task.Solved == nil || at.can.Follow == nil {
 		return nil, nil
 	}
@@ -59,11 +63,12 @@ func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error)
 		case err == nil:
 			g.found, g.start = true, first
 		case ctx.Err() != nil, inFold(err), blame.Of(err) == blame.Neighbour, playedAgain(&rollout.Failure{Err: err}), errors.Is(err, policy.ErrNoPictures):
-			return nil, err // this says nothing about the conversation
+			// These errors say nothing about the solved conversation, so the prefix is not given up.
+			return nil, err
 		case !differs && e.makeRoom(ctx, at):
-			// The idle sessions of other trees may have been in the way.
+			// Idle sessions of other trees may have caused the failure. They are closed, and the replay is tried again.
 		case differs || g.failures >= e.Retries || permanent(err):
-			// The whole group starts at the root. Rollouts with different starts could not share a baseline.
+			// The whole group starts without its prefix. Rollouts with different starts could not share a baseline.
 			g.found = true
 			g.skipped = secret.Of(ctx).Scrub(err.Error())
 		default:
@@ -82,8 +87,8 @@ func inFold(err error) bool {
 	return errors.As(err, &fold) && fold.InFold()
 }
 
-// follow plays the solved conversation of a task, and returns its start if it succeeds.
-func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, err error) {
+// follow replays the solved conversation of a task, and checks that it succeeds. It returns the state after the prefix.
+func (e *engine) follow(ctx context.Context, at *expansionRun) (first rollout.State, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("panic: %v", r)
@@ -94,7 +99,8 @@ func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, er
 	}()
 	log := e.Log.Answers(at.run, at.task.Key(), givenBranch)
 	var steps *replies.Steps
-	// Logged answers come without a session, so they do not help rollouts that start from a copy of it.
+	// The environment's answers are logged only if rollouts replay the prefix. Logged answers come without a session,
+	// so they do not help rollouts that start from a copy of the session.
 	copiesSession := at.can.Branching == env.ByValue || at.can.Branching == env.ByFork
 	if at.playsOnce() && !copiesSession {
 		steps = log.RecordSteps(givenBranch)
@@ -117,14 +123,14 @@ func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, er
 	return first, nil
 }
 
-// loggingFollower is a player that takes the log for a solved conversation as an argument. The released
-// [Abilities].Follow has no place for it.
+// loggingFollower is a player that replays a solved conversation with a log that it gets as an argument. The released
+// [Abilities].Follow has no such parameter.
 type loggingFollower interface {
 	FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers, notes agent.Replies) (start, end rollout.State, err error)
 }
 
 // followWith lets the player play the solved conversation of the task.
-func (at *start) followWith(ctx context.Context, log *replies.Answers) (first, end rollout.State, err error) {
+func (at *expansionRun) followWith(ctx context.Context, log *replies.Answers) (first, end rollout.State, err error) {
 	if p, ok := at.Player.(loggingFollower); ok {
 		return p.FollowWithLog(ctx, at.task, log, at.replies)
 	}
@@ -136,7 +142,8 @@ func (s *source) checkSuccess(ctx context.Context, end *rollout.State) error {
 	s.scorer.score(ctx, ofSolved, end)
 	for _, p := range end.Parts {
 		if p.BreaksSum() {
-			// A broken reward is no proof that the conversation fails, so this error is tried again.
+			// A reward that broke does not prove that the solved conversation fails. So this is an ordinary error, and
+			// the replay is tried again.
 			return fmt.Errorf("turn %d: the reward %s broke: %w", end.Replies()-1, p.Name, p.Failure)
 		}
 	}

@@ -16,60 +16,67 @@ import (
 	"focus/search"
 )
 
-// active is a search that has begun and is not finished.
-type active struct {
+// openGroup is the state of a task whose search has begun, until its group is written or dropped.
+type openGroup struct {
 	*source
-	search      *search.Search
-	count       *tally.Counters
-	order       order
-	given       givenStart
-	times       times
-	queued      bool // in ready
-	neverScored bool // see [Config.NeverScored]
-	// playing counts its expansions without a result. stale says that it starts no more, because it will
-	// be played again from its start; see [engine.restarts].
+	search *search.Search
+	count  *tally.Counters
+	order  order
+	given  givenStart
+	times  times
+	// queued says that the group is in the engine's list of searches that may have an expansion to play.
+	queued bool
+	// neverScored says that the task was played before and never got a reward; see [Config.NeverScored].
+	neverScored bool
+	// playing counts the group's expansions that have no result yet. stale says that the group starts no more, because
+	// it will be played again from its start; see [engine.restarts].
 	playing int
 	stale   bool
-	// number is higher for a tree that began later.
+	// number orders the groups by age: a group that began later has a higher number.
 	number int
-	// idle has its idle sessions by the tickets that left them. Those of the first knownNodes nodes know their node.
+	// idle has the group's idle sessions, by the ticket of the expansion that left each. The first knownNodes nodes of
+	// the tree have been matched with their sessions.
 	idle       map[int]*idleSession
 	knownNodes int
-	// outage is the failure for which the group is handed back, or nil.
+	// outage is the failure for which the task is handed back to the feed, or nil.
 	outage error
-	// judgeOutage is the outage of the judge that names mistakes, or nil.
+	// judgeOutage is the error of an outage of the judge that names mistakes, or nil.
 	judgeOutage *rollout.Failure
-	// judgeFailure is any other failure of that judge, or nil.
+	// judgeFailure is a failure of the judge of mistakes that is no outage, or nil.
 	judgeFailure *rollout.Failure
-	// findings has the failed rollouts that were examined for their mistakes.
+	// findings says where each failed rollout went wrong, for the rollouts that were examined.
 	findings findings
-	// planner is nil unless a user's code searches. hasFailure says that a rollout or its reward has failed.
+	// planner is the user's code that runs the search, or nil for a built-in search. hasFailure says that a rollout of
+	// the group or its reward has failed.
 	planner    planner
 	tries      planTries
 	hasFailure bool
-	// results are those of its [Group].
+	// results counts the good and the failed results of the group; see [Group].Results.
 	results Results
-	// described is the finished tree with its credit, unless describeErr is set. After creditFailure it trains nothing.
-	described     dataset.Tree
-	describeErr   error
+	// converted is the finished tree with its advantages, unless convertErr is set. If the estimator has failed,
+	// creditFailure says why, and nothing of the tree is trained.
+	converted     dataset.Tree
+	convertErr    error
 	creditFailure *rollout.Failure
 	creditCall    CreditCall
-	// rows are set when a teacher has scored them, and teacherErr says why it has not.
+	// rows are the training sequences after a teacher has scored them. teacherErr says why the teacher could not.
 	rows       *dataset.Rows
 	teacherErr error
 }
 
-// played is what a goroutine reports to the engine: the result of an expansion, or the end of [engine.beside].
-type played struct {
-	group  *active
+// workResult is what a goroutine reports to the engine: the result of an expansion, or the end of background work from
+// [engine.inBackground].
+type workResult struct {
+	group  *openGroup
 	result search.Result
-	// origin is the [originOf] the expansion.
+	// origin says whether the expansion's rollout is a probe, or is compared apart from its group.
 	origin figures.Rollout
-	// way is the time from the root to its end.
-	way way
-	// kept is the session that it has left, or nil.
+	// elapsed is the wall time from the root of the tree to the end of the expansion.
+	elapsed pathTime
+	// kept is the session that the expansion has left for its continuation, or nil.
 	kept *replay.Kept
-	// then takes the place of all that, and slots is what its work has held.
+	// then is set instead of the other fields when background work has ended, and runs on the engine's goroutine. slots
+	// is how much of the concurrency that work has held.
 	then  func()
 	slots int
 }
@@ -83,7 +90,7 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 		e.feed.Done(task.Key(), ErrDropped)
 		return
 	}
-	a := &active{source: from, search: s, count: e.Count.Begin(task.Source), neverScored: e.NeverScored != nil && e.NeverScored(task)}
+	a := &openGroup{source: from, search: s, count: e.Count.Begin(task.Source), neverScored: e.NeverScored != nil && e.NeverScored(task)}
 	e.open[a] = true
 	e.admitted++
 	a.number = e.admitted
@@ -92,7 +99,7 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 		e.finish(ctx, a)
 		return
 	}
-	// Such a search grows another tree if its results arrive in another order, so the order is logged.
+	// The order of results is logged for a search that would grow another tree if they arrived in another order.
 	if e.Strategy.DependsOnTime() {
 		a.order.log = e.Log
 		a.order.task = task.Key()
@@ -103,8 +110,9 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 	e.enqueue(a)
 }
 
-// receive takes a result that has arrived.
-func (e *engine) receive(ctx context.Context, p played) {
+// receive handles what a goroutine has reported: it frees its slots, and applies the results of the tree
+// that are next in order.
+func (e *engine) receive(ctx context.Context, p workResult) {
 	a := p.group
 	e.inFlight -= max(1, p.slots)
 	if p.then != nil {
@@ -112,7 +120,7 @@ func (e *engine) receive(ctx context.Context, p played) {
 		return
 	}
 	a.openings.moved = time.Now()
-	a.times.record(p.result.Ticket, p.way)
+	a.times.record(p.result.Ticket, p.elapsed)
 	if p.kept != nil {
 		e.keep(a, p.result.Ticket, p.kept)
 	} else {
@@ -127,8 +135,8 @@ func (e *engine) receive(ctx context.Context, p played) {
 	}
 }
 
-// apply adds a result to its tree, and finishes the tree after the last one.
-func (e *engine) apply(ctx context.Context, a *active, p played) {
+// apply adds the result of an expansion to its tree, and finishes the tree after the last result.
+func (e *engine) apply(ctx context.Context, a *openGroup, p workResult) {
 	r := p.result
 	end := r.End().State
 	a.count.Rollout(end, r.Failure)
@@ -147,14 +155,15 @@ func (e *engine) apply(ctx context.Context, a *active, p played) {
 		e.countReward(a, end, p.origin)
 	}
 	if err := a.search.Apply(r); err != nil {
-		e.gaveUp = err // the search never ends, so its tree is dropped
+		// The search can never end after this error, so the job gives up and drops its tree.
+		e.gaveUp = err
 		return
 	}
 	e.advance(ctx, a)
 }
 
 // advance starts what a search needs next, or finishes its tree.
-func (e *engine) advance(ctx context.Context, a *active) {
+func (e *engine) advance(ctx context.Context, a *openGroup) {
 	e.evictUnneeded(a)
 	if !a.search.Done() {
 		e.discardSpent(ctx, a)
@@ -171,11 +180,12 @@ func (e *engine) advance(ctx context.Context, a *active) {
 }
 
 // countReward counts the reward of a rollout, if it has ended and can have one.
-func (e *engine) countReward(a *active, s rollout.State, origin figures.Rollout) {
+func (e *engine) countReward(a *openGroup, s rollout.State, origin figures.Rollout) {
 	if !s.Done() || !s.Reason().Scored() {
 		return
 	}
-	origin.Scored = true // the counters note a missing reward themselves
+	// The rollout counts as scored even without a reward, because the counters note a missing reward themselves.
+	origin.Scored = true
 	origin.Hinted = s.Hint != nil
 	if role := origin.Role(); role != figures.Counted {
 		a.count.RewardApart(role, s, e.Strategy.SolvedAbove())
@@ -194,8 +204,9 @@ func (e *engine) countReward(a *active, s rollout.State, origin figures.Rollout)
 	e.recordResult(a, &a.breaker.Rewards, &a.results.Rewards, a.rewardFailure(s))
 }
 
-// recordResult adds a result to the streaks of the source and of the group, and gives up or writes held groups.
-func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.Failure) {
+// recordResult counts a good or a failed result for the source and for the group. The job then gives up if too many
+// have failed, or writes the held groups that are due.
+func (e *engine) recordResult(a *openGroup, ofSource, ofGroup *Streak, f *rollout.Failure) {
 	a.hasFailure = a.hasFailure || f != nil
 	// A task that has never got a reward fails again in each epoch, also on healthy servers. That does not
 	// count against the job, unless nothing at all has worked yet.
@@ -204,19 +215,21 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 		ofSource.add(task, f)
 		ofGroup.add(task, f)
 	}
-	// A missing package fails every rollout, and after a wrong echo no reply can be trusted. One case is enough.
+	// One failure of these kinds stops the job. A missing package fails every rollout, and if the server has used
+	// another prompt than it was sent, no reply can be trusted.
 	if e.gaveUp == nil && f != nil && (faultOfJob(f) || errors.Is(f, policy.ErrEcho)) {
 		e.gaveUp = &GaveUpError{Last: f}
 	}
 	if f != nil && errors.Is(f, blame.ErrStillGone) {
 		e.gaveUp = cmp.Or(e.gaveUp, error(&GaveUpError{Last: f}))
-		e.cancel() // the others would wait as long
+		// All rollouts are cancelled, because each would wait as long for the server that is gone.
+		e.cancel()
 	}
 	if e.Growth != nil && e.GiveUp.IsDefault {
 		a.breaker.Cover(int(e.Count.InFlight.Load()))
 	}
 	e.gaveUp = cmp.Or(e.gaveUp, a.breaker.Tripped())
-	// The owner of a run counts the refusals of all workers.
+	// A worker does not give up for refused requests, because the coordinator counts the refusals of all workers.
 	if !e.Worker {
 		e.gaveUp = cmp.Or(e.gaveUp, a.breaker.TooManyRefusals())
 	}
@@ -225,7 +238,7 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 
 // complete writes a finished group, unless a stop or an outage has cost it a rollout. A group with
 // another failure is held back first.
-func (e *engine) complete(a *active) {
+func (e *engine) complete(a *openGroup) {
 	delete(e.open, a)
 	a.breaker.Groups++
 	tree := a.search.Tree()
@@ -240,9 +253,10 @@ func (e *engine) complete(a *active) {
 		a.outage = f
 		e.drop(a)
 	case f != nil && !a.neverScored && (!e.Worker || e.gaveUp != nil):
-		// This may be the first sign of a server that is going down. If so, the group must not be written,
-		// so that a resumed run plays it again. For a worker, the owner of the run holds it back.
-		// Trees that wait for their rewards can exceed the concurrency, and all of them may still end well.
+		// The group is held back, because its failure may be the first sign of a server that is going down. In that
+		// case it must not be written, so that a resumed run plays it again. On many machines, the coordinator holds it
+		// back. The margin includes the trees that wait for their rewards: they can exceed the concurrency, and may all
+		// still end well.
 		a.breaker.Hold(a, max(e.Concurrency, int(e.Count.InFlight.Load()), e.inFlight+1))
 		e.writeDue(a.source)
 	default:
@@ -261,7 +275,7 @@ func (e *engine) writeDue(s *source) {
 // releaseHeld writes the groups that are held back when nothing plays. If the job gave up or was stopped, it
 // drops them: their servers may have been stopped too, and a resumed run plays them again.
 // The job gives up if verdict returns an error for a source.
-func (e *engine) releaseHeld(verdict func(*Breaker[*active]) error) {
+func (e *engine) releaseHeld(verdict func(*Breaker[*openGroup]) error) {
 	for _, s := range e.sources {
 		if !e.Worker {
 			e.gaveUp = cmp.Or(e.gaveUp, verdict(s.breaker))
@@ -279,23 +293,24 @@ func (e *engine) releaseHeld(verdict func(*Breaker[*active]) error) {
 }
 
 // lastVerdict decides whether a source ends the run with an error.
-func (e *engine) lastVerdict(b *Breaker[*active]) error {
-	// A trainer can stop after any batch, also after one that had only the bad row of a source.
-	if e.stopped() && b.Groups < brokenSource {
+func (e *engine) lastVerdict(b *Breaker[*openGroup]) error {
+	// A stopped run with few groups is judged leniently. A trainer can stop after any batch, also after one that had
+	// only the bad row of a source.
+	if e.stopped() && b.Groups < minBrokenGroups {
 		return b.AtRest()
 	}
 	return b.AtEnd(max(e.Strategy.Rollouts, e.Strategy.UsualRollouts))
 }
 
-// drop releases the tree of a search that is not written.
-func (e *engine) drop(a *active) {
+// drop discards a group that is not written: it closes its sessions, and hands its task back to the feed.
+func (e *engine) drop(a *openGroup) {
 	e.countSeconds(a)
 	a.release()
 	e.handBack(a)
 }
 
-// release closes all that a search holds.
-func (a *active) release() {
+// release closes the sessions of a group, and ends the user's code that searches for it.
+func (a *openGroup) release() {
 	if a.planner != nil {
 		a.planner.Close()
 	}
@@ -305,13 +320,13 @@ func (a *active) release() {
 }
 
 // handBack counts a group that is not written, and hands its task back.
-func (e *engine) handBack(a *active) {
+func (e *engine) handBack(a *openGroup) {
 	e.Count.End(a.count)
 	e.Count.Dropped.Add(1)
 	e.feed.Done(a.search.Tree().Task.Key(), cmp.Or(a.outage, ErrDropped))
 }
 
-func (e *engine) enqueue(a *active) {
+func (e *engine) enqueue(a *openGroup) {
 	if !a.queued {
 		a.queued = true
 		a.times.ready = time.Now()
@@ -319,7 +334,8 @@ func (e *engine) enqueue(a *active) {
 	}
 }
 
-// cancelled reports whether a second stop cancelled a rollout of the tree.
+// cancelled reports whether a rollout of the tree was cancelled, as after a second Ctrl-C or at the end
+// of the time to drain.
 func cancelled(t *search.Tree) bool {
 	for n := range t.Nodes() {
 		if n.State.Stop == rollout.StopCancelled {

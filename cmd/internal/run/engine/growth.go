@@ -14,61 +14,66 @@ import (
 )
 
 const (
-	// steerEvery is how often the limit is computed, and growEvery how often it may grow by the servers' load.
+	// steerEvery is how often the limit of concurrent rollouts is computed. growEvery is how often the
+	// servers' load may raise it.
 	steerEvery = 100 * time.Millisecond
 	growEvery  = time.Second
-	// The machine is read at most every minReadPause, and at least every maxReadPause. Between these, the
-	// readings take a twentieth of the time.
+	// The time between two measurements of the machine's memory, files and processes lies between minReadPause and
+	// maxReadPause. Within these bounds, measuring takes a twentieth of the time.
 	minReadPause = 200 * time.Millisecond
 	maxReadPause = time.Second
 )
 
 // Growth lets more than [Config].Concurrency rollouts play at once.
 type Growth struct {
-	// Environment says that a rollout can have several turns.
+	// Environment says that the job has an environment, so that a rollout can have several turns.
 	Environment bool
 	Weight      Weight
 	Meter       Meter
 }
 
-// Meter reads the machine, if that is possible. FreeMemory is quick, and can be called during Read.
+// Meter measures how much of the machine's resources is used, and reports false if it cannot. FreeMemory is quick, and
+// can be called during Read.
 type Meter interface {
 	Read() (u sandbox.Usage, known bool)
 	FreeMemory() (bytes int64, known bool)
 }
 
-// Demand is what others say about the number of rollouts that an engine should play.
+// Demand has the facts from outside the engine that decide how many rollouts it should play at once.
 type Demand struct {
 	// Groups is the number of groups that a trainer waits for.
 	Groups int
-	// Workers is the number of engines that share the servers. 0 is like 1.
+	// Workers is the number of engines that share the model's servers. 0 counts as 1.
 	Workers int
 }
 
-// governor sets the limit of an engine whose concurrency grows. Its own goroutines read the servers and the
-// machine, so that the engine does not wait for that.
+// governor sets how many rollouts may play at once, in an engine whose concurrency grows. Its own goroutines measure
+// the load of the servers and the machine, so that the engine does not wait for that.
 type governor struct {
 	engine  *engine
 	servers func() []policy.Server
 	rule    concurrency.Rule
 	room    room
 	tries   tries
-	// nextGrowth and nextReading are the earliest times for these.
+	// nextGrowth is the earliest time at which the limit may grow again, and nextReading the earliest time to measure
+	// the machine again.
 	nextGrowth, nextReading time.Time
-	// lagged is when the environment last lagged, and laggedLimit the limit that followed from it.
+	// lagged is the last time at which rollouts queued up in the environment. laggedLimit is the lower limit of
+	// rollouts that followed from that.
 	lagged      time.Time
 	laggedLimit int
 
-	// ceiling is the result of the last step, and short the resource that has lowered it.
+	// ceiling is the most recently computed limit of rollouts. short is the [tally.Resource] whose
+	// shortage has lowered it, if any.
 	ceiling atomic.Int64
 	short   atomic.Value
-	// busiest is the most rollouts that were in flight since the last step.
+	// busiest is the highest number of rollouts in flight since the limit was last computed.
 	busiest atomic.Int64
 	// wake tells the engine that the limit may have risen.
 	wake chan struct{}
 }
 
-// govern starts a governor if the concurrency grows. The function that it returns ends it.
+// govern starts a governor if the concurrency can grow. It returns a function that stops the governor.
 func (e *engine) govern(ctx context.Context) (end func()) {
 	servers := e.Policy.Abilities().Servers
 	if e.Growth == nil || servers == nil {
@@ -79,7 +84,7 @@ func (e *engine) govern(ctx context.Context) (end func()) {
 		rule: concurrency.Rule{Least: e.Concurrency, Environment: e.Growth.Environment, GroupSize: e.Strategy.Rollouts},
 		room: room{weight: e.Growth.Weight, busiest: e.Concurrency},
 	}
-	g.tries.onSettled = g.ring
+	g.tries.onSettled = g.wakeEngine
 	e.governor = g
 	g.read(ctx)
 	g.steer(ctx)
@@ -87,7 +92,8 @@ func (e *engine) govern(ctx context.Context) (end func()) {
 	var running sync.WaitGroup
 	reserve := g.room.reserve
 	running.Go(func() { repeat(ctx, func() { g.steer(ctx) }) })
-	// A reading of all processes is slowest just when they take the memory, so this does not wait for one.
+	// Free memory is checked on a goroutine of its own. Measuring all processes is slowest just when they
+	// use up the memory.
 	running.Go(func() { repeat(ctx, func() { g.keepFree(reserve) }) })
 	return func() {
 		stop()
@@ -109,7 +115,7 @@ func repeat(ctx context.Context, f func()) {
 	}
 }
 
-// keepFree ends some of the rollouts that the growth has added, if less memory than the reserve is free.
+// keepFree cancels some of the rollouts beyond the initial concurrency, if less memory than the reserve is free.
 func (g *governor) keepFree(reserve int64) {
 	if g.tries.startingCount()+g.tries.settledCount() <= g.rule.Least {
 		return
@@ -125,18 +131,19 @@ func (g *governor) limit() int {
 	if g.room.weight == Light {
 		return ceiling
 	}
-	// To start is the dearest part of many rollouts. No more of them start at once than without growth.
+	// Starting is the most expensive part of many rollouts, such as a sandbox. So no more rollouts may be starting at
+	// once than the initial concurrency allows.
 	return min(ceiling, g.rule.Least+g.tries.settledCount())
 }
 
-func (g *governor) ring() {
+func (g *governor) wakeEngine() {
 	select {
 	case g.wake <- struct{}{}:
 	default:
 	}
 }
 
-// loadsOf returns what the rule of the concurrency reads of each server.
+// loadsOf converts the state of each server into the input of the rule that sets the concurrency.
 func loadsOf(servers []policy.Server) []concurrency.Server {
 	loads := make([]concurrency.Server, len(servers))
 	for i, s := range servers {
@@ -148,13 +155,14 @@ func loadsOf(servers []policy.Server) []concurrency.Server {
 	return loads
 }
 
-// steer computes the limit.
+// steer computes how many rollouts may play at once, from the load of the servers and the room on the machine.
 func (g *governor) steer(ctx context.Context) {
 	e := g.engine
 	inFlight := e.Count.InFlight.Load()
 	s := concurrency.State{
 		Servers: loadsOf(g.servers()),
-		// A rollout that has ended leaves a gap for a moment, which must not hide that the limit is used up.
+		// The peak since the last computation counts. A rollout that has just ended frees its slot for a moment, which
+		// must not hide that the limit is used up.
 		InFlight: int(max(inFlight, g.busiest.Swap(0))),
 		Asking:   int(e.gauges.asking.Load()),
 	}
@@ -182,12 +190,12 @@ func (g *governor) steer(ctx context.Context) {
 	}
 	g.short.Store(short)
 	if g.ceiling.Swap(limit) < limit {
-		g.ring()
+		g.wakeEngine()
 	}
 }
 
-// engineKeepsUp reports whether this process has time for more rollouts, and most of those in flight play. The
-// others wait for their rewards, for the writer, or for another try.
+// engineKeepsUp reports whether this process has time for more rollouts, and at least half of the rollouts in flight
+// are playing. The others wait for their rewards, for the writer, or for another try.
 func (g *governor) engineKeepsUp(inFlight int) bool {
 	e := g.engine
 	m := e.moment()
@@ -212,7 +220,8 @@ func (g *governor) read(ctx context.Context) {
 		g.lagged = began
 		g.laggedLimit = inFlight - inFlight/20
 	}
-	// A queue can be empty for a moment, as when many rollouts end together.
+	// The lower limit stays for a while after the environment has lagged. Its queue can be empty for a moment, as when
+	// many rollouts end together.
 	if began.Sub(g.lagged) <= growEvery {
 		g.room.lower(g.laggedLimit, "")
 	}
@@ -231,7 +240,7 @@ func (g *governor) environmentLags(usage sandbox.Usage, queued int) bool {
 	return usage.Runnable-starting >= usage.Cores || queued-starting > usage.Cores+settled/4
 }
 
-// shortOf returns the resource that keeps the limit lower than the servers need it.
+// shortOf returns the resource of the machine whose shortage keeps the concurrency lower than the servers could take.
 func (g *governor) shortOf() tally.Resource {
 	short, _ := g.short.Load().(tally.Resource)
 	return short

@@ -15,7 +15,8 @@ type hintAt struct {
 	key   string
 }
 
-// statesByHint divides the states of a tree by the last hint on their way.
+// statesByHint divides the states of a tree into the states without a hint, and the others by the last hint on their
+// path from the root.
 func statesByHint(t *search.Tree) (plain []*rollout.State, hinted map[hintAt][]*rollout.State) {
 	hinted = map[hintAt][]*rollout.State{}
 	last := map[search.NodeID]hintAt{}

@@ -13,28 +13,29 @@ import (
 // a cache: closing one costs a replay, and changes no row.
 
 const (
-	// maxIdleTime is how long a session is kept. A service may forget an older one without a sign.
+	// maxIdleTime is how long an idle session is kept. A service may forget an older one without a sign.
 	maxIdleTime = time.Minute
-	// A source keeps up to idlePerRollout sessions for each rollout that may play. A best-first search
-	// would otherwise keep one for its whole frontier.
+	// idlePerRollout is the number of idle sessions that a source may keep for each rollout that may play. A best-first
+	// search would otherwise keep one for each node of its frontier.
 	idlePerRollout = 4
 	// idleTick is how often the engine looks at the idle sessions.
 	idleTick = 100 * time.Millisecond
 )
 
-// idleSession is a kept session that no expansion has taken yet.
+// idleSession is a session of the environment that an expansion has left open, and that no continuation
+// has taken over yet.
 type idleSession struct {
 	*replay.Kept
-	group  *active
+	group  *openGroup
 	ticket int
 	since  time.Time
-	// node is nil until the result of the ticket has joined the tree.
+	// node is the node at which the session stands. It is nil until the result of its expansion has joined the tree.
 	node  *search.Node
 	place *list.Element
 }
 
-// keep takes the session that an expansion has left.
-func (e *engine) keep(a *active, ticket int, kept *replay.Kept) {
+// keep stores the session that an expansion has left as an idle one. It evicts a session if too many are idle.
+func (e *engine) keep(a *openGroup, ticket int, kept *replay.Kept) {
 	idle := &idleSession{Kept: kept, group: a, ticket: ticket, since: time.Now()}
 	all := &a.sessions.idle
 	idle.place = all.PushBack(idle)
@@ -52,7 +53,7 @@ func (e *engine) keep(a *active, ticket int, kept *replay.Kept) {
 }
 
 // idleAt returns the idle session of a node, or nil. Only the last node of an expansion can have one.
-func (a *active) idleAt(n *search.Node) *idleSession {
+func (a *openGroup) idleAt(n *search.Node) *idleSession {
 	if idle := a.idle[n.Expansion.Ticket]; idle != nil && n.ID != search.Root && idle.IsAt(&n.State) {
 		return idle
 	}
@@ -65,7 +66,7 @@ func (s *idleSession) remove() {
 }
 
 // handOver gives an expansion the idle session of its node, and reports whether there is one.
-func (e *engine) handOver(at *start, from *search.Node) bool {
+func (e *engine) handOver(at *expansionRun, from *search.Node) bool {
 	idle := at.group.idleAt(from)
 	if idle == nil {
 		return false
@@ -76,12 +77,13 @@ func (e *engine) handOver(at *start, from *search.Node) bool {
 	return true
 }
 
-// evict closes an idle session. That can take seconds, and its place is free only afterwards.
+// evict closes an idle session in the background. Closing can take seconds, and the session counts against the limit
+// until it is closed.
 func (e *engine) evict(idle *idleSession) {
 	idle.remove()
 	s := &idle.group.sessions
 	s.closing++
-	e.beside(1, func() func() {
+	e.inBackground(1, func() func() {
 		closeKept(idle.Kept)
 		return func() {
 			s.closing--
@@ -91,7 +93,8 @@ func (e *engine) evict(idle *idleSession) {
 	})
 }
 
-// closeKept closes a session, if there is one. Like an error, a panic of Close cannot change what the rollout did.
+// closeKept closes a kept session, which may be nil. It ignores an error or a panic of Close, which cannot change what
+// the rollout did.
 //
 //go:noinline
 func closeKept(kept *replay.Kept) {
@@ -102,8 +105,8 @@ func closeKept(kept *replay.Kept) {
 	agent.Release(kept.State)
 }
 
-// evictUnneeded closes the sessions of the nodes that a search will not continue.
-func (e *engine) evictUnneeded(a *active) {
+// evictUnneeded closes the idle sessions at the nodes that a search will not continue.
+func (e *engine) evictUnneeded(a *openGroup) {
 	for tree := a.search.Tree(); a.knownNodes < tree.Len(); a.knownNodes++ {
 		n := tree.Node(search.NodeID(a.knownNodes))
 		if idle := a.idleAt(n); idle != nil {
@@ -118,7 +121,7 @@ func (e *engine) evictUnneeded(a *active) {
 }
 
 // evictAt closes the idle sessions of some nodes.
-func (e *engine) evictAt(a *active, nodes []*search.Node) {
+func (e *engine) evictAt(a *openGroup, nodes []*search.Node) {
 	for _, n := range nodes {
 		if idle := a.idleAt(n); idle != nil {
 			e.evict(idle)
@@ -137,7 +140,7 @@ func (e *engine) evictWhere(meets func(*idleSession) bool) {
 	}
 }
 
-// evictOld closes the sessions that are too old or in the way, and those of trees that were given up.
+// evictOld closes the idle sessions that are too old, that may block new sessions, or whose tree was given up.
 func (e *engine) evictOld() {
 	e.noteStandstill()
 	all := e.crowding.keepsNone()
@@ -146,7 +149,8 @@ func (e *engine) evictOld() {
 	})
 }
 
-// whileIdle returns the channel of a ticker, or nil if no session is idle.
+// whileIdle returns the channel of a ticker while some session is idle. Otherwise it returns nil, so that
+// the engine is not woken.
 func (e *engine) whileIdle(t *time.Ticker) <-chan time.Time {
 	if !e.crowding.hasIdle() {
 		return nil

@@ -22,36 +22,40 @@ import (
 // Reward is one reward of a job file.
 type Reward struct {
 	reward.Reward
-	// Weight is multiplied with the value.
+	// Weight is the factor of the reward's value in the sum of all rewards.
 	Weight float64
-	// Uncounted says that the values are only recorded; see [rollout.Part].
+	// Uncounted says that the reward's values are only recorded, and not added to the rollout's reward; see
+	// [rollout.Part].
 	Uncounted bool
-	// OnError is [ZeroOnError] or empty.
+	// OnError says what a rollout gets if the reward breaks: 0 with [ZeroOnError], and no reward if it is empty.
 	OnError string
-	// Text is the key `text`: [TextAnswer], [TextReply], [TextPromptAndReply] or empty.
+	// Text chooses the text that the reward reads: [TextAnswer], [TextReply], [TextPromptAndReply], or
+	// empty for its default.
 	Text string
 	// FindsAnswer says that only a right answer gets a value above 0.
 	FindsAnswer bool
-	// ComparesWhole says that any other text in the answer makes it wrong.
+	// ComparesWhole says that the reward compares the whole answer with the ground truth, so any further
+	// text makes the answer wrong.
 	ComparesWhole bool
-	// NeedsSingle says that the reward would take an observation in its text for the answer.
+	// NeedsSingle says that the reward works only for rollouts of one reply, because it would take an observation in
+	// its text for the answer.
 	NeedsSingle bool
 }
 
-// Judged reports whether the rewards of the source replace those of the environment.
+// Judged reports whether the source has rewards of its own, which replace the environment's rewards.
 func (s *Source) Judged() bool {
 	return slices.ContainsFunc(s.Rewards, func(r Reward) bool { return !r.Uncounted })
 }
 
-// ZeroOnError gives the value 0 if the reward breaks because of the model's text.
+// ZeroOnError is the value of [Reward].OnError that gives a rollout 0 if the reward breaks because of the model's text.
 const ZeroOnError = "zero"
 
-// judge computes the rewards of rollouts that have ended.
-type judge struct {
+// rewardScorer computes the rewards of rollouts that have ended.
+type rewardScorer struct {
 	rewards []Reward
-	// text is that of the policy's abilities.
+	// text turns ids into text, without special tokens.
 	text func([]rollout.TokenID) string
-	// sequences gives the ids of an episode.
+	// sequences writes an episode as one sequence of ids, for the rewards that read tokens.
 	sequences *sequencer
 	seed      Seed
 	// early says that each rollout gets its rewards when it ends, because the search
@@ -59,22 +63,22 @@ type judge struct {
 	early bool
 	// single says that the job has no environment, so that each rollout is one reply.
 	single bool
-	// retries is how often a reward is asked again after an outage behind it.
+	// retries is how often a reward is called again after an outage of a service that it uses.
 	retries int
-	// decode is that of the policy's abilities, and hasTools that of the [Source].
+	// decode turns ids into text, with special tokens. hasTools says that the environment offers tools.
 	decode   func([]rollout.TokenID) (string, []int)
 	hasTools bool
-	// multiTurn is that of the [Source].
+	// multiTurn says that the source's environment can answer a reply, so that a rollout can have several turns.
 	multiTurn bool
 	warnings  *notice.Channel
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.
-func (j *judge) together() bool { return len(j.rewards) > 0 && !j.early }
+func (j *rewardScorer) together() bool { return len(j.rewards) > 0 && !j.early }
 
 // tree sets the rewards of all rollouts of a tree. A reward can compare the rollouts of a call, as a majority vote
 // does. So each hint gets a call of its own, or hinted rollouts would change the rewards of the others.
-func (j *judge) tree(ctx context.Context, t *search.Tree) {
+func (j *rewardScorer) tree(ctx context.Context, t *search.Tree) {
 	plain, hinted := statesByHint(t)
 	var wg sync.WaitGroup
 	for _, states := range hinted {
@@ -84,11 +88,11 @@ func (j *judge) tree(ctx context.Context, t *search.Tree) {
 	wg.Wait()
 }
 
-// score sets the rewards of rollouts of one task, as far as they have ended. The rewards see
-// them in this order. If ctx ends before all rewards are there, the rollouts are cancelled.
-func (j *judge) score(ctx context.Context, why occasion, states ...*rollout.State) {
+// score sets the rewards of the given rollouts of one task, and skips the rollouts that have not ended. The rewards see
+// them in the given order. If ctx ends before all rewards are there, the rollouts are cancelled.
+func (j *rewardScorer) score(ctx context.Context, why scoringReason, states ...*rollout.State) {
 	states = slices.DeleteFunc(states, func(s *rollout.State) bool {
-		// A broken environment has cut the episode short, so a reward would judge the bug and not the model.
+		// A rollout whose environment broke is not scored, because a reward would judge the bug and not the model.
 		return !s.Done() || !s.Reason().Scored() || s.BrokenEnd() != nil
 	})
 	if len(states) == 0 || len(j.rewards) == 0 {
@@ -98,7 +102,8 @@ func (j *judge) score(ctx context.Context, why occasion, states ...*rollout.Stat
 	j.warnIfAlone(why, len(states))
 	samples, unrendered := j.samples(ctx, states)
 	scores := make([][]reward.Score, len(j.rewards))
-	// Observers come last. All rewards get one object of the environment, and even to read its log can empty it.
+	// Rewards that are only recorded run last, so that they cannot change the others. All rewards get the same object
+	// of the environment, and even to read its log can empty it.
 	for _, uncounted := range []bool{false, true} {
 		var wg sync.WaitGroup
 		for i, p := range j.rewards {
@@ -124,8 +129,9 @@ func (j *judge) score(ctx context.Context, why occasion, states ...*rollout.Stat
 	}
 }
 
-// ask returns the scores of a reward. A retry sends all samples again, because a reward can compare them.
-func (j *judge) ask(ctx context.Context, p Reward, samples []reward.Sample) (scores []reward.Score) {
+// ask calls one reward, and returns its score for each sample. A retry sends all samples again, because a
+// reward can compare them.
+func (j *rewardScorer) ask(ctx context.Context, p Reward, samples []reward.Sample) (scores []reward.Score) {
 	var at int
 	r := retrier{limit: j.retries, isFinal: isNoOutage}
 	err := r.run(ctx, func(ctx context.Context) error {
@@ -146,7 +152,7 @@ func (j *judge) ask(ctx context.Context, p Reward, samples []reward.Sample) (sco
 
 func byNeighbour(f *rollout.Failure) bool { return blame.Of(f) == blame.Neighbour }
 
-// safely calls the reward. One that panics or returns too few scores has broken.
+// safely calls the reward. If it panics or returns the wrong number of scores, each sample gets a failure.
 func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []reward.Score) {
 	broken := func(cause, format string, args ...any) []reward.Score {
 		f := &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: cause, Detail: fmt.Sprintf(format, args...)}

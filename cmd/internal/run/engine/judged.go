@@ -11,8 +11,8 @@ import (
 	"focus/rollout"
 )
 
-// samples describes rollouts for the rewards. It fails if a server that renders the chat template does.
-func (j *judge) samples(ctx context.Context, states []*rollout.State) ([]reward.Sample, *rollout.Failure) {
+// samples converts rollouts into the input of the rewards. It fails if the server that renders the chat template fails.
+func (j *rewardScorer) samples(ctx context.Context, states []*rollout.State) ([]reward.Sample, *rollout.Failure) {
 	all := make([]reward.Sample, len(states))
 	for i, s := range states {
 		err := blame.Await(ctx, func() (err error) {
@@ -26,8 +26,8 @@ func (j *judge) samples(ctx context.Context, states []*rollout.State) ([]reward.
 	return all, nil
 }
 
-// sample describes the episode of a rollout for the rewards.
-func (j *judge) sample(s rollout.State) (reward.Sample, error) {
+// sample converts the episode of a rollout into the input of the rewards.
+func (j *rewardScorer) sample(s rollout.State) (reward.Sample, error) {
 	episode := s.Episode()
 	main := outline.Main(&s, episode)
 	out := reward.Sample{
@@ -54,7 +54,8 @@ func (j *judge) sample(s rollout.State) (reward.Sample, error) {
 	out.FirstTurn = main.Replies[0].Number
 	if main.Replies[0].Agent != "" {
 		out.Agents = messagesOfAgents(episode)
-		// A program that offers tools would have gone on after a call, even if this model has answered at once.
+		// A rollout of an agent program that offers tools counts as multi-turn, even if the model has answered at once.
+		// The program would have gone on after a call.
 		out.MultiTurn = slices.ContainsFunc(main.Replies[0].Turns, offersTools)
 		for _, r := range main.Replies {
 			out.Turns = append(out.Turns, r.Number)
@@ -70,7 +71,7 @@ func (j *judge) sample(s rollout.State) (reward.Sample, error) {
 	return out, err
 }
 
-func (j *judge) takesEpisodes() bool {
+func (j *rewardScorer) takesEpisodes() bool {
 	for i := range j.rewards {
 		if j.rewards[i].TakesEpisode {
 			return true
@@ -82,7 +83,7 @@ func (j *judge) takesEpisodes() bool {
 func offersTools(t *rollout.Turn) bool { return t.Conversation != nil && len(t.Conversation.Tools) > 0 }
 
 // addText gives a sample the ids and the text of its conversation.
-func (j *judge) addText(out *reward.Sample, main rollout.Episode) (err error) {
+func (j *rewardScorer) addText(out *reward.Sample, main rollout.Episode) (err error) {
 	out.PromptTokens, out.Tokens, err = j.sequences.of(out.Task, main)
 	if err != nil {
 		return err
@@ -92,7 +93,8 @@ func (j *judge) addText(out *reward.Sample, main rollout.Episode) (err error) {
 		out.PromptTokens, out.Tokens = nil, nil
 	}
 	if len(out.Completion) == 1 && out.Completion[0].Content == out.Text {
-		out.Text = out.Completion[0].Content // one copy waits for the reward
+		// Equal texts share their memory, so that only one copy is kept while the rollout waits for its reward.
+		out.Text = out.Completion[0].Content
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func TestRewardsGetTheNotesBeforeTheFirstReply(t *testing.T) {
 	turns := []*rollout.Turn{fold("draft", 0), fold("first", 0), fold("second", 1), unused, reply, fold("third", 2)}
 
 	for name, start := range map[string]rollout.State{"from the root": {}, "after a given turn": {Given: []*rollout.Turn{reply}}} {
-		got, err := new(judge).sample(start.WithTurn(turns...))
+		got, err := new(rewardScorer).sample(start.WithTurn(turns...))
 		require.NoError(t, err)
 		require.Equal(t, []string{"first", "second", "third"}, got.Notes, name)
 	}

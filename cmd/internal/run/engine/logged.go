@@ -12,7 +12,8 @@ import (
 	"focus/rollout"
 )
 
-// HeaderOf describes a policy. Its server must have been probed.
+// HeaderOf returns the description of a policy that heads the log of replies. The policy's server must
+// have been probed.
 func HeaderOf(p policy.Policy) replies.Header {
 	can := p.Abilities()
 	d := can.Description
@@ -22,15 +23,15 @@ func HeaderOf(p policy.Policy) replies.Header {
 	}
 }
 
-// logged answers requests from the log, and asks the policy for the others. It counts the open calls.
-// The [policy.Origin] of a request must name its task.
-type logged struct {
+// loggedPolicy answers requests from the log of replies, and asks the policy if the log has no answer. It counts the
+// calls under way. The [policy.Origin] of a request must name its task.
+type loggedPolicy struct {
 	log    *replies.Log
 	policy policy.Policy
 	open   *atomic.Int64
 }
 
-func (l logged) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+func (l loggedPolicy) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	defer account.Begin(ctx, account.Request).End()
 	l.open.Add(1)
 	defer l.open.Add(-1)
@@ -45,7 +46,7 @@ func (l logged) Generate(ctx context.Context, p policy.Prompt, sp rollout.Sampli
 	return c, err
 }
 
-func (l logged) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
+func (l loggedPolicy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
 	defer account.Begin(ctx, account.Request).End()
 	l.open.Add(1)
 	defer l.open.Add(-1)
@@ -56,9 +57,10 @@ func (l logged) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.
 }
 
 // Policy returns the policy that computes the scores of [agent.Agent.Score].
-func (l logged) Policy() policy.Policy { return l.policy }
+func (l loggedPolicy) Policy() policy.Policy { return l.policy }
 
-// fullOf returns what the log keeps of [policy.ErrContextFull], and nil for other errors.
+// fullOf converts a [policy.ErrContextFull] into the form that the log of replies keeps. It returns nil
+// for other errors.
 func fullOf(err error) *replies.Full {
 	e, ok := errors.AsType[*policy.Error](err)
 	if !ok || !errors.Is(err, policy.ErrContextFull) {
@@ -71,7 +73,7 @@ func fullOf(err error) *replies.Full {
 	return f
 }
 
-// fullError is [policy.ErrContextFull] with the text that it had.
+// fullError is a [policy.ErrContextFull] that was read from the log of replies, with its original text.
 type fullError string
 
 func (e fullError) Error() string { return string(e) }

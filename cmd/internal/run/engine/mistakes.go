@@ -20,9 +20,9 @@ import (
 // findings say where failed rollouts went wrong, by the nodes at which they ended.
 type findings map[search.NodeID]rewind.Finding
 
-// finder returns a function that finds the mistakes of at most limit of these rollouts. It does not read
-// the tree, so it can run beside the engine.
-func (e *engine) finder(a *active, ends []*search.Node, limit int) func(context.Context) []rewind.Finding {
+// finder returns a function that finds the turns of the mistakes in at most limit failed rollouts. That function does
+// not read the tree, so it can run on another goroutine.
+func (e *engine) finder(a *openGroup, ends []*search.Node, limit int) func(context.Context) []rewind.Finding {
 	failed := make([]rollout.State, len(ends))
 	for i, n := range ends {
 		failed[i] = n.State
@@ -41,8 +41,8 @@ func (e *engine) finder(a *active, ends []*search.Node, limit int) func(context.
 	return func(ctx context.Context) []rewind.Finding { return rewind.Find(ctx, failed, limit, judge) }
 }
 
-// remember keeps the findings of these rollouts, so that no judge reads one twice.
-func (a *active) remember(ends []*search.Node, found []rewind.Finding) {
+// remember stores where failed rollouts went wrong, so that no judge reads a rollout twice.
+func (a *openGroup) remember(ends []*search.Node, found []rewind.Finding) {
 	if a.findings == nil {
 		a.findings = findings{}
 	}
@@ -51,9 +51,9 @@ func (a *active) remember(ends []*search.Node, found []rewind.Finding) {
 	}
 }
 
-// recordJudge notes what the findings say about the health of the judge. It reports false if the run has
-// ended before the judge could answer.
-func (e *engine) recordJudge(ctx context.Context, a *active, found []rewind.Finding) bool {
+// recordJudge tells the breaker which requests to the judge of mistakes have worked or failed. It reports false if the
+// run has ended before the judge could answer.
+func (e *engine) recordJudge(ctx context.Context, a *openGroup, found []rewind.Finding) bool {
 	for _, f := range found {
 		if f.Err == nil {
 			if f.Judged {
@@ -70,24 +70,25 @@ func (e *engine) recordJudge(ctx context.Context, a *active, found []rewind.Find
 			e.recordResult(a, &a.breaker.Rewards, &a.results.Rewards, failure)
 			continue
 		}
-		// The judge answers a short request, and not this one. That costs one mistake. But it can fail on every
-		// rollout, as when max_tokens is more than its API allows, so the group is held back like any with a failure.
+		// The judge is reachable, but has failed on this rollout, which only loses its mistake. But the
+		// judge may fail on every rollout, as when max_tokens is more than its API allows. So the group
+		// is held back like any with a failure.
 		a.judgeFailure = failure
 		e.recordResult(a, &a.breaker.Judge, &Streak{}, failure)
 	}
 	return true
 }
 
-// failed reports whether a rollout counts for the advantages, and has not solved its task. One that has
-// mended its mistake by itself is not punished for it.
+// failed reports whether a rollout counts for the advantages, and has not solved its task. Only such a rollout is
+// searched for a mistake, so one that has corrected its mistake is not punished.
 func (e *engine) failed(n *search.Node) bool {
 	reward, scored := n.State.Reward()
 	return group.Compared(n) && scored && reward <= e.Strategy.SolvedAbove()
 }
 
-// findForCredit finds the mistakes of all failed rollouts of a finished tree, if the credit needs them. It
-// returns the findings that the search did not have already.
-func (e *engine) findForCredit(ctx context.Context, a *active) []rewind.Finding {
+// findForCredit finds the mistakes of all failed rollouts of a finished tree, if the estimator reads mistakes. It
+// returns only the findings that the search did not have already.
+func (e *engine) findForCredit(ctx context.Context, a *openGroup) []rewind.Finding {
 	if !e.CreditsMistakes {
 		return nil
 	}
@@ -102,8 +103,8 @@ func (e *engine) findForCredit(ctx context.Context, a *active) []rewind.Finding 
 	return found
 }
 
-// countMistakes counts what the credit knows of the failed rollouts, in the order of their nodes.
-func (e *engine) countMistakes(a *active) {
+// countMistakes adds the mistakes that were found in a group to the counts of the run, if the estimator reads them.
+func (e *engine) countMistakes(a *openGroup) {
 	if !e.CreditsMistakes {
 		return
 	}
@@ -112,7 +113,7 @@ func (e *engine) countMistakes(a *active) {
 	}
 }
 
-// markMistakes gives the estimator the turns that were named.
+// markMistakes tells the estimator in which turns each failed rollout has made its mistake.
 func (e *engine) markMistakes(t *search.Tree, found findings, numbers credit.Tree) {
 	if !e.CreditsMistakes {
 		return
@@ -125,21 +126,22 @@ func (e *engine) markMistakes(t *search.Tree, found findings, numbers credit.Tre
 		// A given reply was not sampled, so it cannot be punished.
 		if reply := n.State.Episode().Numbered()[f.Turn]; reply.At >= 0 {
 			numbers.Nodes[id].Mistake = new(reply.At)
-			// Notes between two segments lie within the reply, and are punished with it.
+			// The mistake covers all turns of the reply, including notes between two of its segments.
 			numbers.Nodes[id].MistakeTurns = lastTurnOf(reply, &n.State) - reply.At + 1
 		}
 	}
 }
 
-// sharedReplies returns how many whole replies a branch that is compared apart has taken over. A mistake in them is
-// not its own.
+// sharedReplies returns how many whole replies a branch has inherited, if it is compared only with its siblings. A
+// mistake in these replies is not the branch's own.
 func sharedReplies(t *search.Tree, end *search.Node) int {
 	from := apartStart(t, end.Expansion)
 	if from == nil {
 		return 0
 	}
 	shared := from.State.Replies()
-	// A search can branch between two segments. The branch then ends that reply, so it can make the mistake itself.
+	// A reply in which the search has branched between two segments does not count as inherited. The branch ends that
+	// reply, so it can make the mistake itself.
 	if replies := end.State.Episode().Numbered(); shared > 0 && shared <= len(replies) {
 		if last := replies[shared-1]; len(last.Turns) > 1 && lastTurnOf(last, &end.State) >= from.State.Len() {
 			return shared - 1
@@ -148,7 +150,7 @@ func sharedReplies(t *search.Tree, end *search.Node) int {
 	return shared
 }
 
-// lastTurnOf returns where the log of s has the last segment of a reply.
+// lastTurnOf returns the position of a reply's last segment in the rollout's log of turns.
 func lastTurnOf(r rollout.Reply, s *rollout.State) int {
 	return slices.Index(slices.Collect(s.Turns()), r.Turns[len(r.Turns)-1])
 }

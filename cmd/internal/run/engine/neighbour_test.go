@@ -47,7 +47,7 @@ func TestRolloutsEndInAWorkerThatKeepsDying(t *testing.T) {
 		ctx := throttle.With(t.Context(), nil)
 		for range 256 {
 			all.Go(func() {
-				at := start{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
+				at := expansionRun{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
 				assert.Nil(t, e.attempts(ctx, &at).Failure)
 			})
 		}

@@ -19,13 +19,13 @@ type order struct {
 	task    rollout.TaskID
 	history replies.History
 	// arrived are the results that the search has not got yet, in the order of their arrival.
-	arrived []played
+	arrived []workResult
 }
 
 // next returns the next result for the search. It returns false if that has not arrived yet.
-func (o *order) next(ctx context.Context, s *search.Search) (played, bool) {
+func (o *order) next(ctx context.Context, s *search.Search) (workResult, bool) {
 	if len(o.arrived) == 0 {
-		return played{}, false
+		return workResult{}, false
 	}
 	if o.log == nil {
 		return o.take(0), true
@@ -34,10 +34,10 @@ func (o *order) next(ctx context.Context, s *search.Search) (played, bool) {
 	known = known && s.Expects(logged.Ticket)
 	at := 0
 	if known {
-		at = slices.IndexFunc(o.arrived, func(p played) bool { return p.result.Ticket == logged.Ticket })
+		at = slices.IndexFunc(o.arrived, func(p workResult) bool { return p.result.Ticket == logged.Ticket })
 	}
 	if at < 0 {
-		return played{}, false
+		return workResult{}, false
 	}
 	p := o.take(at)
 	now := replies.Arrival{Ticket: p.result.Ticket, WallTime: p.result.Cost.WallTime, Result: hashOfResult(p.result)}
@@ -50,7 +50,7 @@ func (o *order) next(ctx context.Context, s *search.Search) (played, bool) {
 	return p, true
 }
 
-func (o *order) take(i int) played {
+func (o *order) take(i int) workResult {
 	p := o.arrived[i]
 	o.arrived = slices.Delete(o.arrived, i, i+1)
 	return p

@@ -14,32 +14,36 @@ import (
 	"focus/search"
 )
 
-// planner is a selector that gets each round from a user's code.
+// planner runs a search that a user has written. It gets each round of expansions from the user's code.
 type planner interface {
 	search.Waiter
-	// Plan gets the next round, and returns the number of its picks. turns is the most that a rollout can have.
-	// After an error it can be called again, unless Diverged reports that the code no longer wants this tree.
+	// Plan gets the next round from the user's code, and returns the number of its expansions. turns is the most turns
+	// that a rollout can have. After an error Plan can be called again, unless Diverged reports that the code has made
+	// other choices than the tree has.
 	Plan(ctx context.Context, with Access, turns int) (picks int, err error)
 	Diverged() bool
-	// LeftBehind returns the nodes that the code has given up in the last call of Plan.
+	// LeftBehind returns the nodes that the user's search has given up in the last call of Plan.
 	LeftBehind() []*search.Node
-	// ReadOutcomes reports whether the code has read a reward or a value.
+	// ReadOutcomes reports whether the user's search has read a reward or a value.
 	ReadOutcomes() bool
-	// Hindsight reports whether it has then forked a rollout that had gone on already, without `apart`.
+	// Hindsight reports whether the user's search has read an outcome, and then forked a rollout that had already gone
+	// on, without `apart`. Such a fork biases the advantages.
 	Hindsight() bool
-	// Finish logs the decisions for a whole tree. Close ends the code, and can be called twice. Neither waits.
+	// Finish logs the decisions of the search for a complete tree. Close ends the user's code, and can be called twice.
+	// Neither waits.
 	Finish()
 	Close()
 }
 
-// planTries counts the failures of a task's planner, over all its trees.
+// planTries counts the retries and the restarts of a task's search, over all trees that were begun for the task.
 type planTries struct {
 	retries, restarts int
-	// forEnv counts the trees that were given up because of [active.needsEnv].
+	// forEnv counts the trees that were played again because a reward needed the live environment; see
+	// [openGroup.needsEnv].
 	forEnv int
 }
 
-// planBranch names the decisions of a planner in the log.
+// planBranch is the branch name under which the log keeps the decisions of a user's search.
 const planBranch = "search"
 
 // needsEarlyRewards reports whether each rollout must get its rewards when it ends.
@@ -52,20 +56,22 @@ func needsEarlyRewards(s search.Strategy) bool {
 	})
 }
 
-// plan gets the next round of a search.
-func (e *engine) plan(ctx context.Context, a *active) {
+// plan asks a user's search for its next round of expansions, on another goroutine.
+func (e *engine) plan(ctx context.Context, a *openGroup) {
 	if ctx.Err() != nil {
-		return // the group is dropped at the end of the run
+		// The run is cancelled, and drops the group when it ends.
+		return
 	}
 	isFirst := a.search.Tree().Len() == 1
 	slots := 1
 	if isFirst {
-		// With one slot, a tree would begin for each free slot, and all would hold their sessions while they take turns.
-		// With all slots of its round, one slow search could stop the job.
+		// A new search reserves slots for its first round, but at most a quarter of the concurrency. With only one
+		// slot, a tree would begin for each free slot, and all would hold their sessions while they take turns. With
+		// all slots of its round, one slow search could stop the job.
 		slots = max(1, min(cmp.Or(e.firstRound, e.concurrency()), e.concurrency()/4))
 	}
 	e.reserved += slots - 1
-	e.beside(slots, func() func() {
+	e.inBackground(slots, func() func() {
 		picks, err := e.planAttempts(ctx, a)
 		if err == nil {
 			a.releaseLeftBehind(ctx)
@@ -81,14 +87,16 @@ func (e *engine) plan(ctx context.Context, a *active) {
 			}
 			e.evictAt(a, a.planner.LeftBehind())
 			a.search.Resume()
-			a.times.ready = time.Now() // the search may still be in the list of ready ones
+			// The time is set here, because enqueue does not set it for a search that is still in the
+			// list of ready ones.
+			a.times.ready = time.Now()
 			e.advance(ctx, a)
 		}
 	})
 }
 
-// planAttempts asks the planner, and tries again by the rules for a rollout.
-func (e *engine) planAttempts(ctx context.Context, a *active) (picks int, err error) {
+// planAttempts asks a user's search for its next round. It retries after a failure, by the same rules as for a rollout.
+func (e *engine) planAttempts(ctx context.Context, a *openGroup) (picks int, err error) {
 	ctx = account.With(ctx, &a.times.shared)
 	defer account.Begin(ctx, account.Methods).End()
 	log := e.Log.Answers(ctx, a.search.Tree().Task.Key(), planBranch)
@@ -97,7 +105,8 @@ func (e *engine) planAttempts(ctx context.Context, a *active) (picks int, err er
 	last := r.run(ctx, func(ctx context.Context) error {
 		picks, err = a.planner.Plan(ctx, e.accessTo(a, log), turns)
 		if a.planner.Diverged() {
-			return nil // only a new tree can help
+			// A retry cannot help a search that has diverged from its tree. Only a new tree can.
+			return nil
 		}
 		return err
 	})
@@ -105,9 +114,9 @@ func (e *engine) planAttempts(ctx context.Context, a *active) (picks int, err er
 	return picks, cmp.Or(last, err)
 }
 
-// releaseLeftBehind closes the sessions of the nodes that the planner has given up. After a stop or a failure their
+// releaseLeftBehind closes the sessions of the nodes that a user's search has given up. After a stop or a failure their
 // saved files stay, because a resumed run may choose otherwise.
-func (a *active) releaseLeftBehind(ctx context.Context) {
+func (a *openGroup) releaseLeftBehind(ctx context.Context) {
 	spent := takeSessions(a.planner.LeftBehind())
 	if ctx.Err() == nil && !a.hasFailure {
 		discardAll(spent)
@@ -118,12 +127,14 @@ func (a *active) releaseLeftBehind(ctx context.Context) {
 	}
 }
 
-// planFailed ends a tree whose planner cannot go on.
-func (e *engine) planFailed(ctx context.Context, a *active, err error) {
+// planFailed handles the error of a user's search: the task is handed back, gets a new tree, or ends with
+// one failed rollout.
+func (e *engine) planFailed(ctx context.Context, a *openGroup, err error) {
 	switch f := a.failure(a.search.Tree()); {
-	case ctx.Err() != nil: // the group is dropped at the end of the run
+	case ctx.Err() != nil:
+		// The run is cancelled, and drops the group when it ends.
 	case f != nil && playedAgain(f) && e.OutageWait.Limit >= 0:
-		// The code may have failed only because an outage has cost it a reward, so the task is handed back.
+		// The user's search may have failed only because an outage has cost it a reward, so the task is handed back.
 		e.complete(a)
 	case a.planner.Diverged() && a.tries.restarts < throttle.MaxFreeRetries:
 		a.tries.restarts++
@@ -133,9 +144,9 @@ func (e *engine) planFailed(ctx context.Context, a *active, err error) {
 	}
 }
 
-// failWhole puts one failed rollout in the place of a tree. Its rollouts so far are those that the code happened to
-// reach, so neither a trainer nor an evaluation may take them for the result of the search.
-func (e *engine) failWhole(ctx context.Context, old *active, f *rollout.Failure) {
+// failWhole replaces the tree of a failed search by one failed rollout. The tree has only the rollouts that the user's
+// code happened to reach, so neither a trainer nor an evaluation may take them for the result of the search.
+func (e *engine) failWhole(ctx context.Context, old *openGroup, f *rollout.Failure) {
 	e.forget(old)
 	tree := old.search.Tree()
 	end := rollout.State{Task: tree.Task, Branch: "0"}.Ended(rollout.StopFailed, f)
@@ -149,7 +160,7 @@ func (e *engine) failWhole(ctx context.Context, old *active, f *rollout.Failure)
 		e.feed.Done(tree.Task.Key(), ErrDropped)
 		return
 	}
-	a := &active{source: old.source, search: s, planner: old.planner, count: e.Count.Begin(tree.Task.Source), neverScored: old.neverScored}
+	a := &openGroup{source: old.source, search: s, planner: old.planner, count: e.Count.Begin(tree.Task.Source), neverScored: old.neverScored}
 	a.count.Failure(tree.Task, f)
 	a.count.Rollout(end, f)
 	e.recordResult(a, &a.breaker.Searches, &a.results.Searches, f)

@@ -23,51 +23,57 @@ import (
 	"focus/search"
 )
 
-// start is the beginning of an edge. A rollout holds its stack while it waits, so the functions that it
-// waits in take large values by pointer, and leave their copies to other functions, which are not inlined.
-// Go doubles a stack that is full, and that of a usual rollout just fits into 32 KiB.
-type start struct {
+// expansionRun is the state of one expansion while it plays, over all its attempts.
+//
+// A rollout holds its stack while it waits. So the functions that it waits in take large values by pointer, and leave
+// their copies to other functions, which are not inlined. Go doubles a stack that is full, and the stack of a usual
+// rollout just fits into 32 KiB.
+type expansionRun struct {
 	*source
 	task rollout.Task
-	// from is the state to continue. It is the zero State at the root.
+	// from is the state that the expansion continues. It is the zero State at the root.
 	from rollout.State
-	// replay is the number of tool calls that rebuild the environment of that state.
+	// replay is the number of tool calls that rebuild the environment at the start of the expansion.
 	replay int
 	x      search.Expansion
 	// needsSession says that a reward reads the environment, so the log cannot answer in its place.
 	needsSession bool
-	// count counts for the group of the edge.
+	// count has the counters of the expansion's group, for the summary of the run.
 	count *tally.Counters
 	given *givenStart
-	// replies answers the requests of the present attempt.
+	// replies answers the requests to the policy in the current attempt.
 	replies agent.Replies
-	// path and estimates are what the present attempt has made.
+	// path has the checkpoints that the current attempt has reached, and estimates has their values.
 	path      []agent.Checkpoint
 	estimates estimates
 	// counted is the number of turns that earlier attempts have added to the counts of the run.
 	counted int
-	// run ends when the run is stopped. The context of an attempt can end with that attempt.
+	// run is the context.Context of the whole run, which ends when the run is stopped. The context of an
+	// attempt can end earlier.
 	run context.Context
-	// group and origin are those of [played].
-	group    *active
+	// group is the group that the expansion belongs to. origin says whether its rollout is a probe, or is
+	// compared apart.
+	group    *openGroup
 	origin   figures.Rollout
 	handover replay.Handover
-	// way is the time of the rollout before this edge.
-	way way
-	// hasSession says that the present try has got one, and goneBefore is [crowding].gone at its start.
+	// elapsed is the wall time that the rollout has taken before this expansion.
+	elapsed pathTime
+	// hasSession says that the current try has got a session of the environment. goneBefore is the value of
+	// [crowding].gone when that try began.
 	hasSession atomic.Bool
 	goneBefore int64
-	// hasRoom says that [engine.makeRoom] has closed the idle sessions for this edge.
+	// hasRoom says that [engine.makeRoom] has already closed the idle sessions for this expansion.
 	hasRoom bool
-	// scoredTokens counts those of the player's scores that the tally has.
+	// scoredTokens is the number of tokens that the expansion has scored and added to the counts of the
+	// run, over all attempts.
 	scoredTokens int
-	// lost says why the session that it took over was given up, or is nil.
+	// lost says why the session that the expansion took over was given up, or is nil.
 	lost error
 }
 
-// attempts plays an edge, and again after a failure. The log of replies has what the model said before the
-// failure, so it is not asked again. The cost is that of the last attempt.
-func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
+// attempts plays an expansion, and retries it after a failure. The log of replies has what the model said before the
+// failure, so the model is not asked again. The result has the cost of the last attempt.
+func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result {
 	out := &search.Result{Ticket: at.x.Ticket, Attempt: 1}
 	at.run = ctx
 	at.handover.Opened = at.opened
@@ -83,8 +89,10 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 	}
 	began := time.Now()
 	err := r.run(ctx, func(ctx context.Context) error {
-		began = time.Now()  // the wait for a place or a server is no cost of the rollout
-		at.discardAttempt() // after the wait for a server
+		// The clock starts again, because the wait for a slot or a server is no cost of the rollout.
+		began = time.Now()
+		// An attempt that was repeated after the wait for a server can have left checkpoints.
+		at.discardAttempt()
 		out.Cost = search.Cost{}
 		return e.watch(ctx, func(ctx context.Context, from agent.Replies) error {
 			at.replies = from
@@ -103,7 +111,8 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 			}
 		})
 	})
-	closeKept(at.handover.From.Swap(nil)) // if no try has begun
+	// The session that was handed over is still open if no try has begun.
+	closeKept(at.handover.From.Swap(nil))
 	if at.hasRoom {
 		e.crowding.needRoom.Add(-1)
 	}
@@ -113,8 +122,8 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 	return out
 }
 
-// withReasonForReplay adds why a rollout was replayed, if that replay has differed. The reason can be an exception in
-// the user's code, which nothing else would show.
+// withReasonForReplay adds to the error of a replay that has differed why the rollout was replayed at all. The reason
+// can be an exception in the user's code, which nothing else would show.
 func withReasonForReplay(ctx context.Context, err, lost error) error {
 	if err == nil || lost == nil || failureOf(ctx, err, "").Cause != (&agent.ReplayError{}).Cause() {
 		return err
@@ -122,10 +131,12 @@ func withReasonForReplay(ctx context.Context, err, lost error) error {
 	return fmt.Errorf("%w. It was replayed because %s", err, lost.Error())
 }
 
-// endTry reports whether the keeping of sessions may have caused the error of a try. The next try then belongs to the
-// same attempt, so that it uses no retry and the rows do not show it. Each cause can occur once for an edge.
-func (e *engine) endTry(ctx context.Context, at *start, err error) (again bool) {
-	closeKept(at.handover.From.Swap(nil)) // if the player has not taken it
+// endTry ends one try of an expansion, and reports whether to repeat it because a kept or idle session may have caused
+// its error. The repetition belongs to the same attempt, so it uses no retry and the rows do not show it. Each cause
+// can occur once for an expansion.
+func (e *engine) endTry(ctx context.Context, at *expansionRun, err error) (again bool) {
+	// The session that was handed over is still open if the player has not taken it.
+	closeKept(at.handover.From.Swap(nil))
 	hadSession := at.hasSession.Swap(false)
 	if hadSession {
 		at.openings.open.Add(-1)
@@ -135,7 +146,8 @@ func (e *engine) endTry(ctx context.Context, at *start, err error) (again bool) 
 		return false
 	case blame.IsShortage(err) || wasShed(ctx):
 		e.makeRoom(ctx, at)
-		return false // the lane must hear of it, and that uses no retry either
+		// The error goes to the caller, because the throttle must learn of a shortage. Its retry is free too.
+		return false
 	case ctx.Err() != nil:
 		return false
 	case errors.Is(err, replay.ErrLost):
@@ -144,22 +156,24 @@ func (e *engine) endTry(ctx context.Context, at *start, err error) (again bool) 
 	return !hadSession && at.openings.reported.Load() && e.makeRoom(ctx, at)
 }
 
-func (at *start) discardAttempt() {
+func (at *expansionRun) discardAttempt() {
 	closeKept(at.handover.End.Swap(nil))
 	releaseAll(at.path)
 	at.path = nil
 	at.estimates = estimates{}
 }
 
-// settle ends the last attempt, and returns the failure of the edge or nil.
+// settle ends the last attempt of an expansion, and returns its failure or nil. It scores a finished rollout if the
+// search reads rewards.
 //
 //go:noinline
-func (at *start) settle(ctx context.Context, err error) *rollout.Failure {
+func (at *expansionRun) settle(ctx context.Context, err error) *rollout.Failure {
 	if len(at.path) == 0 {
 		at.path = at.unplayed()
 	}
 	end := &at.path[len(at.path)-1].State
-	end.Hint = cmp.Or(at.x.Hint, end.Hint) // also if it has failed before the player took the hint
+	// The rollout counts as hinted also if it has failed before the player took the hint.
+	end.Hint = cmp.Or(at.x.Hint, end.Hint)
 	end.Failure = secret.Of(ctx).Failure(end.Failure)
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -171,7 +185,8 @@ func (at *start) settle(ctx context.Context, err error) *rollout.Failure {
 		*end = end.Ended(rollout.StopFailed, f)
 		return end.Failure
 	case end.Reason() == rollout.StopFailed:
-		// The player has ended it so, as when its prompt is too long. Another attempt would end in the same way.
+		// The player itself has marked the rollout as failed, as when its prompt is too long. Another attempt would end
+		// in the same way.
 		if f := end.Failure; f != nil && !tally.Dropped(f) {
 			at.count.Failure(at.task, f)
 		}
@@ -182,7 +197,8 @@ func (at *start) settle(ctx context.Context, err error) *rollout.Failure {
 	return nil
 }
 
-// watch calls play with the source of its replies. The governor watches rollouts that are not light.
+// watch runs one attempt, and gives it the source of its replies. If rollouts use Python or processes and the
+// concurrency grows, the governor can cancel the attempt when memory is short.
 func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Replies) error) error {
 	if e.governor == nil || e.Growth.Weight == Light {
 		return play(ctx, e.replies)
@@ -190,13 +206,15 @@ func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Rep
 	return e.governor.tries.watch(ctx, e.replies, play)
 }
 
-// try plays an edge once, asks for its values, and adds its cost to cost.
-func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
+// try plays an expansion once, asks the value model about its checkpoints, and adds what it has used to cost.
+func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) error {
 	defer account.Begin(ctx, account.Player).End()
 	began := time.Now()
 	x := e.expansion(ctx, at)
 	if x.From != nil {
-		cost.ToolCalls += at.replay // also if the session is taken over, which can depend on timing
+		// The cost includes the tool calls of a replay even if a session is taken over instead, because
+		// that can depend on timing.
+		cost.ToolCalls += at.replay
 	} else {
 		var err error
 		x.Start, err = e.startOf(ctx, at)
@@ -205,11 +223,13 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 		}
 	}
 	x.Log = e.Log.Answers(at.run, at.task.Key(), at.x.Branch)
-	var scored atomic.Int64 // a manager can score in several goroutines
+	// The count of scored tokens is atomic, because a context manager can score in several goroutines.
+	var scored atomic.Int64
 	x.Scored = func(tokens int) { scored.Add(int64(tokens)) }
 	steps := at.recordSteps(x)
 	if steps != nil {
-		ctx = replies.ForLogged(ctx, steps) // for users' players that call the released env.Logged
+		// Users' players that call the released env.Logged find the log in the context.
+		ctx = replies.ForLogged(ctx, steps)
 	}
 	e.gauges.playing.Add(1)
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
@@ -218,13 +238,14 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 	if err == nil {
 		err = cmp.Or(checkHint(x, path), e.Values.checkPictures(path))
 	}
-	// Logged answers come without a session. So they are logged only if no branch will fork this one.
-	// The environment of a try that was shed may have scored the cancellation, and the next try would get that answer.
+	// The environment's answers are logged only if no branch will fork this session, because logged answers come
+	// without a session. Nor are they logged for a try that was cancelled for memory: its environment may have scored
+	// the cancellation, and the next try would get that answer.
 	if steps != nil && err == nil && at.needsNoSession(path) && !wasShed(ctx) {
 		steps.Finish()
 	}
 	at.path = path
-	// Branches can start from the checkpoints before a failure, so those need values too.
+	// Branches can start from the checkpoints before a failure, so these checkpoints need values too.
 	if e.Values != nil && (err == nil || !e.Values.EveryNode) {
 		err = cmp.Or(err, e.askValues(ctx, at, x.Log, cost))
 	}
@@ -233,7 +254,8 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 		cost.PromptTokens += t.PrefixLen
 		cost.GeneratedTokens += t.Context.Len() - t.PrefixLen
 		if t.Timing.Started.Before(began) {
-			cost.WallTime += t.Timing.Generate // the reply came from the log
+			// A reply that began before this try came from the log. The time that it first took still counts.
+			cost.WallTime += t.Timing.Generate
 		}
 		if t.Transition != nil {
 			cost.ToolCalls += t.Transition.ToolCalls
@@ -242,9 +264,9 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost) error {
 	return err
 }
 
-// countScores takes the tokens of all scores in one attempt. A retry asks for those of the earlier attempts again, and
-// they must count only once.
-func (at *start) countScores(tokens int, cost *search.Cost) {
+// countScores counts the tokens that one attempt has scored. A retry scores the tokens of the earlier attempts again,
+// and the run must count them only once.
+func (at *expansionRun) countScores(tokens int, cost *search.Cost) {
 	cost.PromptTokens += tokens
 	if tokens > at.scoredTokens {
 		at.count.Scores(tokens - at.scoredTokens)
@@ -252,8 +274,9 @@ func (at *start) countScores(tokens int, cost *search.Cost) {
 	}
 }
 
-// recordSteps makes the log of an expansion keep its steps. It returns nil if the player may play them again.
-func (at *start) recordSteps(x *agent.Expansion) *replies.Steps {
+// recordSteps makes the log keep the environment's answers in an expansion. It returns nil if the log may not answer in
+// place of the environment.
+func (at *expansionRun) recordSteps(x *agent.Expansion) *replies.Steps {
 	switch {
 	case !at.playsOnce():
 		return nil
@@ -263,8 +286,8 @@ func (at *start) recordSteps(x *agent.Expansion) *replies.Steps {
 	return x.Log.RecordStepsAfter(stepsName(x.Branch, x.From), stepsName(x.From.Branch, x.From), x.From.Len())
 }
 
-// expansion returns what the player gets in one attempt.
-func (e *engine) expansion(ctx context.Context, at *start) *agent.Expansion {
+// expansion builds the request that the player gets for one attempt.
+func (e *engine) expansion(ctx context.Context, at *expansionRun) *agent.Expansion {
 	seen := 0
 	tools := at.tools(at.task)
 	x := &agent.Expansion{
@@ -287,10 +310,11 @@ func (e *engine) expansion(ctx context.Context, at *start) *agent.Expansion {
 	return x
 }
 
-// unplayed returns the path of an edge that ends where it began. The session belongs to the checkpoint there.
+// unplayed returns the path of an expansion that has failed before it made any checkpoint. Its only state has no
+// session, because the session belongs to the checkpoint at its start.
 //
 //go:noinline
-func (at *start) unplayed() []agent.Checkpoint {
+func (at *expansionRun) unplayed() []agent.Checkpoint {
 	path := []agent.Checkpoint{{State: at.from}}
 	s := &path[0].State
 	s.Task = at.task
@@ -300,9 +324,11 @@ func (at *start) unplayed() []agent.Checkpoint {
 	return path
 }
 
-// needsNoSession reports whether an expansion has ended well and no other one needs its session.
+// needsNoSession reports whether an expansion has ended well, and no later expansion needs its session of
+// the environment.
 func (s *source) needsNoSession(path []agent.Checkpoint) bool {
-	byReplay := s.can.Branching == env.ByReplay // then checkpoints have no session
+	// If branches replay their actions, checkpoints have no session.
+	byReplay := s.can.Branching == env.ByReplay
 	if end := path[len(path)-1].State; end.Done() {
 		return end.Reason().Scored() && (len(path) == 1 || byReplay)
 	}
@@ -329,7 +355,8 @@ func playSafely(ctx context.Context, p Player, x *agent.Expansion, from *rollout
 	return withTurns(path, from, err)
 }
 
-// withTurns adds the new turns to what a player returned.
+// withTurns returns the checkpoints of an expansion together with the turns that it has added. It fails if they do not
+// continue from the expansion's start.
 func withTurns(path []agent.Checkpoint, from *rollout.State, err error) ([]agent.Checkpoint, []*rollout.Turn, error) {
 	turns, edgeErr := path[len(path)-1].State.Edge(*from)
 	if edgeErr != nil {

@@ -15,19 +15,22 @@ import (
 	"focus/rollout"
 )
 
-// between is the wait between two attempts.
-var between = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time.Second}
+// retryWait is the wait between two attempts, which doubles with each retry.
+var retryWait = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time.Second}
 
-// retrier repeats a rollout, a round of a search, a reward or a credit. Only limit and isFinal are required.
+// retrier repeats a rollout, a round of a search, a reward or a call of the estimator after a failure. Only limit and
+// isFinal are required.
 type retrier struct {
 	limit, used int
 	// isFinal reports whether another try would fail in the same way.
 	isFinal func(error) bool
-	// onRetry gets the error before each new try, or nil if that try is free.
+	// onRetry is called before each new try. It gets the error of the last try, or nil if the new try
+	// does not count as a retry.
 	onRetry func(error)
-	// work lets each try wait for a place on the host.
+	// work makes each try wait while the host is short of memory, disk or processes.
 	work *throttle.Work
-	// successes shows by its growth that the machine is not broken. That renews the free tries.
+	// successes counts the successful expansions of the run. If it has grown, the machine is not broken, and the tries
+	// that count as no retry are renewed.
 	successes *atomic.Int64
 }
 
@@ -42,34 +45,36 @@ func (r *retrier) run(ctx context.Context, try func(context.Context) error) erro
 		if r.successes != nil && r.successes.Load() > successes {
 			free, successes = 0, r.successes.Load()
 		}
-		pause := between.First
+		pause := retryWait.First
 		var counted error
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return err
 		case work.Again(err):
-			// The host has run out of memory, disk or processes. The lane ends these tries, by stopping the job.
+			// The host has run out of memory, disk or processes. Such a try uses no retry. The throttle stops the job
+			// if the shortage lasts.
 		case blame.Of(err) == blame.Neighbour && free < throttle.MaxFreeRetries:
-			// Other work has killed the worker that this one shared. If that used a retry, long rollouts
-			// would fail more often than short ones.
+			// Other work has killed a Python worker that this try shared. If that used a retry, long rollouts would
+			// fail more often than short ones.
 			free++
 		case r.used >= r.limit || r.isFinal(err):
 			return err
 		default:
 			counted = err
-			pause = between.Delay(r.used, 0)
+			pause = retryWait.Delay(r.used, 0)
 			r.used++
 		}
 		if r.onRetry != nil {
 			r.onRetry(counted)
 		}
-		if err := between.Wait(ctx, 0, pause); err != nil {
+		if err := retryWait.Wait(ctx, 0, pause); err != nil {
 			return err
 		}
 	}
 }
 
-// isNoOutage is the rule for rewards and credits, which would get the same input again.
+// isNoOutage reports whether an error is no outage. Rewards and estimators are retried only after an outage, because
+// they would get the same input again.
 func isNoOutage(err error) bool { return blame.Of(err) != blame.Outage }
 
 // permanent reports whether the expansion must not be played again. This is also so after a request
@@ -79,12 +84,13 @@ func permanent(err error) bool {
 	return request || blame.Of(err) == blame.Refused || faultOfJob(err) || errors.Is(err, blame.ErrStillGone)
 }
 
-// faultOfJob reports whether one such error stops the job.
+// faultOfJob reports whether an error comes from the job's own setup, so that a single one stops the job.
 func faultOfJob(err error) bool {
 	return blame.Of(err) == blame.Job || errors.Is(err, policy.ErrNoPictures)
 }
 
-// failureOf describes an error without the job's secrets. cause counts if the error names none.
+// failureOf converts an error into a failure without the job's secrets. cause is used if the error names
+// no cause of its own.
 func failureOf(ctx context.Context, err error, cause string) *rollout.Failure {
 	f := secret.Of(ctx).Failure(rollout.InfrastructureFailure(err, cause))
 	f.Err = err

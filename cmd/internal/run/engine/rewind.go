@@ -10,9 +10,9 @@ import (
 	"focus/search"
 )
 
-// findMistakes asks where the failed rollouts went wrong. The question takes
+// findMistakes finds, in the background, the turns at which the failed rollouts of a tree went wrong. This work takes
 // the slot of one rollout.
-func (e *engine) findMistakes(ctx context.Context, a *active) {
+func (e *engine) findMistakes(ctx context.Context, a *openGroup) {
 	ends, most := a.search.Failed()
 	if len(ends) == 0 {
 		e.gaveUp = fmt.Errorf("search %s: a job cannot answer a search.Waiter of your own: choose in Next", e.Strategy.Name)
@@ -22,16 +22,16 @@ func (e *engine) findMistakes(ctx context.Context, a *active) {
 	}
 	find := e.finder(a, ends, most)
 	spent := e.takeLeftBehind(ctx, a)
-	e.beside(1, func() func() {
+	e.inBackground(1, func() func() {
 		discardAll(spent)
 		found := find(account.With(ctx, &a.times.shared))
 		return func() { e.rewind(ctx, a, found) }
 	})
 }
 
-// rewind gives the search its mistakes. After an outage of the judge the group is handed back, so that it
-// gets its branches when it is played again.
-func (e *engine) rewind(ctx context.Context, a *active, found []rewind.Finding) {
+// rewind tells the search the turns of the mistakes, at which it branches. After an outage of the judge the group is
+// handed back, so that it gets its branches when it is played again.
+func (e *engine) rewind(ctx context.Context, a *openGroup, found []rewind.Finding) {
 	ends, _ := a.search.Failed()
 	a.remember(ends, found)
 	var mistakes []search.Mistake
@@ -47,14 +47,17 @@ func (e *engine) rewind(ctx context.Context, a *active, found []rewind.Finding) 
 		a.count.Rewound(len(mistakes))
 	}
 	if !e.recordJudge(ctx, a, found) {
-		return // the group is dropped at the end of the run
+		// The run is cancelled, and drops the group when it ends.
+		return
 	}
-	// Without its branches, the group would have fewer rollouts only because the judge was down.
+	// The task is handed back after an outage of the judge. Without its branches, the group would have fewer rollouts
+	// only because the judge was down.
 	if a.judgeOutage != nil && e.OutageWait.Limit >= 0 {
 		e.complete(a)
 		return
 	}
 	a.search.Rewind(mistakes)
-	a.times.ready = time.Now() // the search may still be in the list of ready ones
+	// The time is set here, because enqueue does not set it for a search that is still in the list of ready ones.
+	a.times.ready = time.Now()
 	e.advance(ctx, a)
 }

@@ -10,12 +10,12 @@ import (
 )
 
 // countCredit counts how well a group uses its sampling, and what can bias its gradient.
-func (e *engine) countCredit(a *active, numbers credit.Tree, worth *credit.Credit) {
+func (e *engine) countCredit(a *openGroup, numbers credit.Tree, credits *credit.Credit) {
 	t := a.search.Tree()
-	if slices.ContainsFunc(worth.Nodes, func(n credit.NodeCredit) bool { return n.Masked }) {
+	if slices.ContainsFunc(credits.Nodes, func(n credit.NodeCredit) bool { return n.Masked }) {
 		a.count.Risk(tally.RiskMasked)
 	}
-	if hasOffPolicyNotes(t, worth, e.Sampling) {
+	if hasOffPolicyNotes(t, credits, e.Sampling) {
 		a.count.Risk(tally.RiskNotes)
 	}
 	if a.search.Cut() {
@@ -27,7 +27,7 @@ func (e *engine) countCredit(a *active, numbers credit.Tree, worth *credit.Credi
 	if !e.Strategy.Inner() {
 		return
 	}
-	s := shapeOf(t, numbers, worth)
+	s := shapeOf(t, numbers, credits)
 	if s.rollouts == 0 {
 		return
 	}
@@ -65,13 +65,14 @@ func distinctReturns(t *search.Tree) int {
 // hasOffPolicyNotes reports whether a fold is trained that was not sampled with the parameters of the job.
 //
 // Greedy notes are always the most likely ones. So each good rollout pushes them up, also if other notes are better.
-func hasOffPolicyNotes(t *search.Tree, worth *credit.Credit, job rollout.SamplingParams) bool {
+func hasOffPolicyNotes(t *search.Tree, credits *credit.Credit, job rollout.SamplingParams) bool {
 	for n := range t.Nodes() {
-		if worth.Nodes[n.ID].Advantage == nil {
+		if credits.Nodes[n.ID].Advantage == nil {
 			continue
 		}
-		turns, _ := t.Edge(n.ID) // it was checked when its result was applied
-		weights := worth.TurnWeights(int(n.ID))
+		// Edge cannot fail here, because the edge was checked when its result joined the tree.
+		turns, _ := t.Edge(n.ID)
+		weights := credits.TurnWeights(int(n.ID))
 		for i, turn := range turns {
 			isTrained := turn.Unused() == "" && (weights == nil || weights[i] > 0)
 			if turn.Tag == rollout.TagFold && isTrained && !sameDistribution(turn.Sampling, job) {

@@ -5,26 +5,29 @@ import (
 	"focus/search/credit"
 )
 
-// RootWeight is the weight of the roots of a source, which is fixed before anything is sampled.
+// RootWeight is the number of rollouts that the root of each tree of a source stands for in the estimator's weights. It
+// is fixed before anything is sampled.
 type RootWeight struct {
-	// Planned is as in [credit.Tree].
+	// Planned is the number of rollouts that the search is planned to make; see [credit.Tree].Planned.
 	Planned int
-	// MayBeGroup says that the search has not forked below the root in the check at the start.
+	// MayBeGroup says that the search made only independent rollouts in the check at the start, and
+	// forked none of them.
 	MayBeGroup bool
 }
 
-// of returns the [credit.Tree].Planned of a tree.
+// of returns the weight of one tree's root, for [credit.Tree].Planned.
 func (w RootWeight) of(t *search.Tree, comparesHints bool) int {
-	// A user's search that plays only independent rollouts is a group: if one of 8 has no reward, the others keep
-	// the weight 1. A tree with a fork or with another size gets the plan, because its replies may have caused that.
+	// A user's search that plays only independent rollouts is a group: if one of 8 has no reward, the
+	// others keep the weight 1. A tree with a fork or with another size gets the planned weight, because
+	// its replies may have caused its shape.
 	if w.MayBeGroup && RootWeightOf(t, comparesHints) == w {
 		return credit.FirstRollouts
 	}
 	return w.Planned
 }
 
-// RootWeightOf returns the weight for a search that has grown this tree from made-up turns.
-// comparesHints is as in [Config].
+// RootWeightOf derives the weight of the root from a tree that a user's search has grown on made-up turns.
+// comparesHints says that hinted branches count like the others.
 func RootWeightOf(t *search.Tree, comparesHints bool) RootWeight {
 	w := RootWeight{MayBeGroup: true}
 	isBeside := make([]bool, t.Len())
@@ -48,7 +51,8 @@ func RootWeightOf(t *search.Tree, comparesHints bool) RootWeight {
 			w.Planned++
 		}
 	}
-	// A search of four single steps expects a game of four turns, and so ends none of the longer made-up rollouts.
+	// If no rollout has ended, the longest paths count. A search of four single steps expects a game of four turns, and
+	// so ends none of the longer made-up rollouts.
 	if w.Planned == 0 {
 		w.Planned = max(1, byTurns[longest])
 	}

@@ -9,11 +9,12 @@ import (
 	"focus/policy"
 )
 
-// gauges count the rollouts that play, and those of them that ask the policy.
+// gauges count the rollouts that are playing, and the requests to the policy that are under way.
 type gauges struct{ playing, asking atomic.Int64 }
 
-// sample calls Config.Sample until the function that it returns is called. The gaps grow with the
-// run up to a second, so that a short run and each batch of a long training have enough samples.
+// sample starts a goroutine that reports what the run is doing to Config.Sample, and returns a function that stops it.
+// The time between samples grows with the run up to a second, so that a short run and each batch of a long training
+// have enough samples.
 func (e *engine) sample() (end func()) {
 	if e.Sample == nil {
 		return func() {}
@@ -30,7 +31,8 @@ func (e *engine) sample() (end func()) {
 			}
 			now := time.Now()
 			if e.Count.InFlight.Load() == 0 {
-				last = now // the job waits for its trainer or for tasks
+				// No sample is taken while the job waits for its trainer or for tasks.
+				last = now
 				continue
 			}
 			asking := int(e.gauges.asking.Load())
@@ -56,7 +58,8 @@ func (e *engine) moment() tally.Moment {
 	unwritten := len(e.groups) == cap(e.groups)
 	return tally.Moment{
 		Full: int(e.Count.InFlight.Load()) >= e.concurrency(), Unwritten: unwritten,
-		Busy: !unwritten && len(e.results) > e.Concurrency/4, // the one goroutine that takes them is behind
+		// Many unread results show that the engine's one goroutine is behind.
+		Busy: !unwritten && len(e.results) > e.Concurrency/4,
 	}
 }
 
@@ -78,8 +81,9 @@ func mostArePaused(servers []policy.Server) bool {
 // fullCache is the use of a server's KV cache at which more requests do not help.
 const fullCache = 0.9
 
-// queues reports whether half of the servers are full or none is up, and whether a limit holds back a
-// tenth of the requests. Requests also wait after a server has turned them away: then that server is full.
+// queues reports where requests wait. queued says that half of the servers are full, or that none is up. held says that
+// the limit of connections holds back a tenth of the requests. Requests also wait after a server has turned them away,
+// and that server then counts as full.
 func queues(servers []policy.Server, asking int) (queued, held bool) {
 	var up, full, open int
 	for _, s := range servers {
@@ -94,7 +98,8 @@ func queues(servers []policy.Server, asking int) (queued, held bool) {
 		if s.CacheFull || s.Waiting > 0 || s.KVCache >= fullCache || unsent && s.Failed > s.Requests/10 {
 			full++
 		}
-		held = held || unsent && open >= s.Limit // policy.connections limits the sum
+		// The key policy.connections limits the open requests of all servers together.
+		held = held || unsent && open >= s.Limit
 	}
 	return asking > 0 && 2*full >= up, held
 }

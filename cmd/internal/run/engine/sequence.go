@@ -11,8 +11,8 @@ import (
 	"focus/rollout"
 )
 
-// sequencer writes an episode as one sequence of ids: the one that a loop would have that only appends, as those
-// of verl and TRL do. It takes what the prompts have, and renders the rest.
+// sequencer writes an episode as one sequence of ids, for the rewards. It is the sequence of an agent loop that only
+// appends to its context, as in verl and TRL. It reuses the ids of the real prompts where it can, and renders the rest.
 type sequencer struct {
 	policy  policy.Policy
 	can     policy.Abilities
@@ -20,15 +20,15 @@ type sequencer struct {
 	manager ManagerTrace
 }
 
-// ManagerTrace is what a context manager leaves in prompts besides its rewrites.
+// ManagerTrace says how a context manager makes prompts differ from the episode, apart from its rewrites.
 type ManagerTrace struct {
-	// Edits says that a prompt may differ from the episode, so that only the sampled ids can be taken over.
+	// Edits says that the manager may edit any prompt, so that only the sampled ids can be reused for the rewards.
 	Edits bool
-	// Tools is the number of its own tools, which stand behind those of a task.
+	// Tools is the number of the context manager's own tools. A prompt lists them after the tools of the task.
 	Tools int
 }
 
-// of returns the ids of the prompt of a conversation, and those from its first reply to its last.
+// of returns a conversation as ids: its first prompt, and everything from its first reply to its last.
 func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []rollout.TokenID, err error) {
 	q, err = q.forTask(task)
 	if err != nil {
@@ -40,7 +40,8 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 	}
 	var messages []rollout.Message
 	var pieces [][]rollout.TokenID
-	// covered counts the messages up to the reply. from is where the ids begin that its context has, and pieces lacks.
+	// covered counts the messages up to the current reply. from is the position in that reply's context of the first id
+	// that pieces does not have yet.
 	covered := len(e.Prompt)
 	from := e.Replies[0].Turns[0].PrefixLen
 	for i, r := range e.Replies[:len(e.Replies)-1] {
@@ -48,11 +49,13 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 		last := r.Turns[len(r.Turns)-1].Unbroken()
 		covered += len(r.Before)
 		if r.Extended {
-			// The context of the next reply has this one at the same place.
+			// This reply was sent back as the prefill of the next one, so the next reply's context has it
+			// at the same place.
 			continue
 		}
 		covered++
-		// The prompts of a sub-agent have more than its calls.
+		// The ids between two replies are rendered anew if the next prompt does not simply continue the episode. A
+		// manager may have edited it, and the prompts of a sub-agent have more than its calls.
 		if q.manager.Edits || last.Kind() == rollout.SubAgentAction || next.Turns[0].Kind() == rollout.SubAgentAction || !next.Turns[0].Prefix().HasPrefix(last.Context) {
 			if messages == nil {
 				messages = slices.Concat(e.Prompt, e.Completion())
@@ -69,12 +72,13 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 	turns := e.Replies[len(e.Replies)-1].Turns
 	rest := idsFrom(turns[len(turns)-1].Unbroken(), from)
 	if pieces == nil {
-		return prompt, rest, nil // most rollouts are one sequence, which needs no copy
+		// Most rollouts are one unbroken sequence, which needs no copy.
+		return prompt, rest, nil
 	}
 	return prompt, slices.Concat(append(pieces, rest)...), nil
 }
 
-// forTask returns the sequencer that renders as the prompts of a task were.
+// forTask returns a sequencer that renders with the chat template and the variables of one task.
 func (q *sequencer) forTask(task rollout.Task) (*sequencer, error) {
 	if q.can.ForTask == nil {
 		return q, nil
@@ -86,12 +90,13 @@ func (q *sequencer) forTask(task rollout.Task) (*sequencer, error) {
 	return &sequencer{policy: p, can: p.Abilities(), tools: q.tools, manager: q.manager}, nil
 }
 
-// idsFrom returns the context of a turn from a position on, and at least what it has sampled.
+// idsFrom returns the ids of a turn's context from a position on. The result always includes all ids that
+// the turn has sampled.
 func idsFrom(t *rollout.Turn, from int) []rollout.TokenID {
 	return t.Context.From(min(from, t.PrefixLen))
 }
 
-// startOf returns where a reply begins in its context, with its prefill.
+// startOf returns the position in its context at which a reply begins, including its prefill.
 func startOf(r rollout.Reply) int {
 	end := r.Turns[len(r.Turns)-1].Unbroken().Context.Len()
 	return max(0, min(r.Turns[0].PrefixLen, end-len(r.Sampled)))
@@ -110,7 +115,8 @@ func (q *sequencer) prompt(task rollout.Task, e rollout.Episode) ([]rollout.Toke
 	return append(p.Tokens.Slice(), prefill...), err
 }
 
-// gap returns the ids between the reply that last ends and the next one. The first covered messages end with that reply.
+// gap renders the ids between two replies, such as the observations and the header of the next reply. last is the last
+// turn of the first reply, and the first covered messages end with that reply.
 func (q *sequencer) gap(task rollout.Task, last *rollout.Turn, messages []rollout.Message, covered int) ([]rollout.TokenID, error) {
 	render := q.can.Append
 	if render == nil {
@@ -119,8 +125,8 @@ func (q *sequencer) gap(task rollout.Task, last *rollout.Turn, messages []rollou
 	if render == nil || outline.IsPlain(last) || len(last.Sampled()) == 0 {
 		return q.plain(messages[covered:]), nil
 	}
-	// With pictures, a renderer reads all messages for each gap. That would take quadratic time for an agent that
-	// keeps only its last screenshots.
+	// The earlier turns are left out of a conversation with pictures, because a renderer then reads all messages for
+	// each gap. That would take quadratic time for an agent that keeps only its last screenshots.
 	if covered > last.Covers && last.Context.HasPictures() {
 		first := slices.IndexFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleAssistant })
 		messages = slices.Concat(messages[:first], messages[covered-1:])
@@ -129,8 +135,8 @@ func (q *sequencer) gap(task rollout.Task, last *rollout.Turn, messages []rollou
 	before := *last
 	before.Covers = covered
 	p, err := render(&before, messages, q.toolsOf(task, last))
-	// The model never saw these messages together, and a template may refuse them: for example, each step of
-	// a program has a system message of its own. That must not cost the rollout its reward.
+	// Messages that the template refuses are written as plain text, so that the rollout keeps its reward. The model
+	// never saw them together: for example, each step of an agent program can have a system message of its own.
 	_, refused := errors.AsType[*policy.TemplateError](err)
 	if refused || err == nil && !p.Tokens.HasPrefix(last.Context) {
 		return q.plain(messages[covered:]), nil

@@ -51,7 +51,7 @@ func TestTheTextOfAProgramWhosePromptsDoNotChain(t *testing.T) {
 				got = samples[0].Text
 				return []reward.Score{{Value: new(1.0)}}
 			}}
-			j := judge{rewards: []Reward{{Reward: reads, OnError: ZeroOnError}}, text: can.Text, sequences: &sequencer{can: can}}
+			j := rewardScorer{rewards: []Reward{{Reward: reads, OnError: ZeroOnError}}, text: can.Text, sequences: &sequencer{can: can}}
 			s := logOf(c.turns...).Ended(rollout.StopAnswered, nil)
 			j.score(t.Context(), ofWholeGroup, &s)
 			require.Equal(t, c.want, got)
@@ -66,7 +66,7 @@ func TestTheTextOfAProgramWhosePromptsDoNotChain(t *testing.T) {
 func BenchmarkLongEpisode(b *testing.B) {
 	chat := scripted.NewChat()
 	noTools := func(rollout.Task) []rollout.ToolSchema { return nil }
-	j := judge{rewards: []Reward{{}}, text: chat.Text, sequences: &sequencer{can: chat.Abilities(), tools: noTools}}
+	j := rewardScorer{rewards: []Reward{{}}, text: chat.Text, sequences: &sequencer{can: chat.Abilities(), tools: noTools}}
 	states := []rollout.State{foldedGame(b, 30), foldedGame(b, 300)}
 	var took [2]time.Duration
 	for b.Loop() {

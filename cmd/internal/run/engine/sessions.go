@@ -12,32 +12,33 @@ import (
 // This file shares a known limit on sessions among the trees of a source. The oldest tree goes first, so that a few
 // trees keep all their sessions. If all took turns, each step would evict a session and replay another.
 
-// patience is how long an idle session may make others wait, beyond the time that its replay would take.
-const patience = time.Second
+// idleGrace is how long an idle session may make other expansions wait before it is evicted, beyond the time that its
+// replay would take.
+const idleGrace = time.Second
 
-// sessions has the places of a source. An expansion that plays has one, and so has a session that is idle or
-// being closed. Only the goroutine of the engine may use it.
+// sessions counts a source's open sessions of the environment against its limit. Each expansion that plays takes one
+// place, and so does each session that is idle or being closed. Only the engine's goroutine may use it.
 type sessions struct {
-	// taken counts the places, and byTree those of each tree that has any.
+	// taken counts the source's open sessions, and byTree counts them for each tree that has any.
 	taken  int
-	byTree map[*active]int
+	byTree map[*openGroup]int
 	// idle has each *idleSession, the oldest first.
 	idle    list.List
 	closing int
-	// waiting has the expansions without a place, those of the oldest tree first. They take no part of the
-	// concurrency, because the continuations of the idle sessions need that.
-	waiting []*start
+	// waiting has the expansions that wait for a session, with the oldest tree first. They do not count against the
+	// concurrency, because the expansions that continue the idle sessions need those slots.
+	waiting []*expansionRun
 }
 
-func (s *sessions) take(a *active) {
+func (s *sessions) take(a *openGroup) {
 	if s.byTree == nil {
-		s.byTree = map[*active]int{}
+		s.byTree = map[*openGroup]int{}
 	}
 	s.taken++
 	s.byTree[a]++
 }
 
-func (s *sessions) free(a *active) {
+func (s *sessions) free(a *openGroup) {
 	s.taken--
 	s.byTree[a]--
 	if s.byTree[a] == 0 {
@@ -58,13 +59,14 @@ func (s *sessions) allIdle(yield func(*idleSession) bool) {
 	}
 }
 
-// maxSessions returns the number of places of a source.
+// maxSessions returns how many sessions of the environment a source may have open at once.
 func (e *engine) maxSessions(s *source) int {
 	most := math.MaxInt
 	if e.LimitsSessions {
 		most = e.Concurrency
 	}
-	// Other searches keep no session, so their rollouts can just as well wait in the environment.
+	// The environment's own limit matters only for a search that branches. Other searches keep no idle session, so
+	// their rollouts can just as well wait in the environment.
 	if s.can.MaxSessions != nil && e.Strategy.Inner() {
 		if n := s.can.MaxSessions(); n > 0 {
 			most = min(most, n)
@@ -73,8 +75,8 @@ func (e *engine) maxSessions(s *source) int {
 	return most
 }
 
-// playOrWait plays an expansion that needs a new session, or lets it wait for a place.
-func (e *engine) playOrWait(ctx context.Context, at *start) {
+// playOrWait plays an expansion that needs a new session, or queues it if the source has reached its limit of sessions.
+func (e *engine) playOrWait(ctx context.Context, at *expansionRun) {
 	s := &at.sessions
 	if len(s.waiting) == 0 && s.taken < e.maxSessions(at.source) {
 		s.take(at.group)
@@ -86,7 +88,8 @@ func (e *engine) playOrWait(ctx context.Context, at *start) {
 	e.waiting++
 }
 
-// sharePlaces plays the expansions that wait as far as there are places, and evicts sessions for the others.
+// sharePlaces starts the waiting expansions of a source as far as its limit of sessions allows, and evicts idle
+// sessions for the others.
 func (e *engine) sharePlaces(ctx context.Context, from *source) {
 	s := &from.sessions
 	most := e.maxSessions(from)
@@ -101,7 +104,8 @@ func (e *engine) sharePlaces(ctx context.Context, from *source) {
 		var victim *idleSession
 		switch soonFree := most - s.taken + s.closing; {
 		case soonFree < 0:
-			// A server has just shown its limit, and the expansions beyond it already wait there.
+			// More sessions are open than the limit allows. The environment's server has just revealed its limit, and
+			// the expansions beyond it already wait there.
 			victim = s.idle.Front().Value.(*idleSession)
 		case soonFree < len(s.waiting):
 			victim = s.victimFor(s.waiting[soonFree].group)
@@ -113,12 +117,13 @@ func (e *engine) sharePlaces(ctx context.Context, from *source) {
 	}
 }
 
-// victimFor returns the idle session whose place a tree may have, or nil if the tree must wait. Some session is idle.
-func (s *sessions) victimFor(a *active) *idleSession {
+// victimFor chooses the idle session to evict for a tree that needs a new one. It returns nil if the tree must wait. At
+// least one session must be idle.
+func (s *sessions) victimFor(a *openGroup) *idleSession {
 	now := time.Now()
 	var youngest *idleSession
 	for idle := range s.allIdle {
-		if now.Sub(idle.since) >= patience+idle.Cost {
+		if now.Sub(idle.since) >= idleGrace+idle.Cost {
 			return idle
 		}
 		if youngest == nil || idle.group.number > youngest.group.number {
@@ -130,9 +135,10 @@ func (s *sessions) victimFor(a *active) *idleSession {
 	}
 	for other := range s.byTree {
 		if other.number < a.number {
-			return nil // that tree will end, and free its places
+			// This tree waits for an older tree, which will end and free its sessions.
+			return nil
 		}
 	}
-	// The oldest tree waits for nobody. Its idle sessions may be waiting for this very expansion.
+	// The oldest tree never waits, and evicts even its own idle sessions. They may be waiting for this very expansion.
 	return youngest
 }

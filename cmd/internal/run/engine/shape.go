@@ -6,21 +6,22 @@ import (
 	"focus/search/credit"
 )
 
-// shape is a finished tree with its credit.
+// shape has a finished tree and its advantages, to count how many of its rollouts and tokens are compared.
 type shape struct {
 	tree    *search.Tree
 	numbers credit.Tree
-	worth   *credit.Credit
-	// ended and trained count the rollouts through each node, without those that begin apart below it.
-	// ended also has probes and rollouts without a reward: the search has meant to compare them.
+	credits *credit.Credit
+	// ended counts the rollouts through each node that have ended, and trained counts the trained ones. Both leave out
+	// branches below the node that are compared apart. ended includes probes and rollouts without a reward, because the
+	// search has meant to compare them.
 	ended, trained []int
-	// rollouts counts all trained rollouts.
+	// rollouts counts all trained rollouts of the tree.
 	rollouts int
-	// rivals has the edges that lead to an ended rollout, by the fork at which they are compared.
+	// rivals lists, for each fork, the edges that are compared there and that lead to an ended rollout.
 	rivals map[fork][]int
 }
 
-// fork names the edges of a node that are compared with each other.
+// fork identifies a set of edges that leave one node and are compared with each other.
 type fork struct {
 	parent int
 	apart  bool
@@ -29,18 +30,19 @@ type fork struct {
 
 func forkOf(n credit.Node) fork { return fork{n.Parent, n.Apart, n.Hint} }
 
-func shapeOf(t *search.Tree, numbers credit.Tree, worth *credit.Credit) shape {
-	s := shape{tree: t, numbers: numbers, worth: worth, ended: make([]int, t.Len()), trained: make([]int, t.Len()), rivals: map[fork][]int{}}
+func shapeOf(t *search.Tree, numbers credit.Tree, credits *credit.Credit) shape {
+	s := shape{tree: t, numbers: numbers, credits: credits, ended: make([]int, t.Len()), trained: make([]int, t.Len()), rivals: map[fork][]int{}}
 	for n := range t.Leaves() {
 		if hasEnded(n) && !n.Pruned {
 			s.ended[n.ID] = 1
 		}
-		if worth.Nodes[n.ID].Advantage != nil {
+		if credits.Nodes[n.ID].Advantage != nil {
 			s.trained[n.ID] = 1
 			s.rollouts++
 		}
 	}
-	for id := t.Len() - 1; id > 0; id-- { // a child comes after its parent
+	// A child has a higher id than its parent, so this order visits the children first.
+	for id := t.Len() - 1; id > 0; id-- {
 		n := numbers.Nodes[id]
 		if s.ended[id] > 0 {
 			s.rivals[forkOf(n)] = append(s.rivals[forkOf(n)], id)
@@ -55,9 +57,9 @@ func shapeOf(t *search.Tree, numbers credit.Tree, worth *credit.Credit) shape {
 
 func hasEnded(n *search.Node) bool { return n.State.Done() || n.Failure != nil }
 
-// figures returns the counts of this one tree.
+// figures returns the counts of the tree's rollouts, forks and uncompared tokens, for the summary of the run.
 func (s shape) figures() tally.Shapes {
-	out := tally.Shapes{Trees: 1, Rollouts: s.rollouts, Effective: s.worth.EffectiveLeaves(), RootWeight: s.rootWeight(), RootRollouts: s.trained[search.Root]}
+	out := tally.Shapes{Trees: 1, Rollouts: s.rollouts, Effective: s.credits.EffectiveLeaves(), RootWeight: s.rootWeight(), RootRollouts: s.trained[search.Root]}
 	if out.RootWeight == out.RootRollouts {
 		out.AsPlanned = 1
 	}
@@ -93,8 +95,8 @@ func (s shape) rootWeight() (weight int) {
 	return weight
 }
 
-// isUneven reports whether the replies have decided how many rollouts follow them. A tree of the planned size
-// can be uneven by design.
+// isUneven reports whether compared edges lead to different numbers of rollouts, in a tree that lacks its planned size.
+// The replies have then decided how many rollouts follow them. A tree of the planned size can be uneven by design.
 func (s shape) isUneven() bool {
 	if s.ended[search.Root] == s.numbers.Planned {
 		return false

@@ -15,36 +15,37 @@ import (
 	"focus/search"
 )
 
-// Source plays and scores one kind of task.
+// Source is one part of a mixture: the player that generates its rollouts, and the rewards that score them.
 type Source struct {
 	Player Player
-	// Rewards replace those of the environment, if there are any.
+	// Rewards are the job's rewards. If there are any, they replace the rewards of the environment.
 	Rewards []Reward
-	// DropsEnvReward says that there are some, and that none of them reads the reward of the environment.
+	// DropsEnvReward says that the job has its own rewards, and that none of them reads the reward of the environment.
 	DropsEnvReward bool
 	// EnvFindsAnswer says that a reward above 0 proves that the environment has read the replies rightly.
 	EnvFindsAnswer bool
 	// Single says that there is no environment, so that each rollout is one reply.
 	Single bool
-	// Manager is what the context manager leaves in the prompts.
+	// Manager says how the context manager makes prompts differ from the episode.
 	Manager ManagerTrace
-	// HasTools says that the environment offers tools. Those of a context manager do not count.
+	// HasTools says that the environment offers tools. The tools of a context manager do not count.
 	HasTools bool
-	// MultiTurn is that of each [reward.Sample].
+	// MultiTurn tells the rewards that a rollout can have several turns; see [reward.Sample].MultiTurn.
 	MultiTurn bool
 	// Sandboxed says that each rollout has a sandbox.
 	Sandboxed bool
-	// RootWeight is zero in a run that counts the rollouts of each tree.
+	// RootWeight is the planned weight of each tree's root. If it is zero, the estimator counts the
+	// rollouts of each tree instead.
 	RootWeight RootWeight
 	// SolvedAbove is the reward that a solved conversation must exceed.
 	SolvedAbove float64
 	// Solution returns the reference solution of a task, for [Config.Judge]. It can be nil.
 	Solution func(rollout.Task) string
-	// Teacher scores the rows. It can be nil.
+	// Teacher is the model that gives its logprobs to the training sequences, for distillation. It can be nil.
 	Teacher *teacher.Teacher
 }
 
-// Player plays rollouts. The agent loop is one. Another player can use a different program.
+// Player generates rollouts. It is the built-in agent loop, an agent program, or a user's own loop.
 type Player interface {
 	// Play plays an expansion and returns its checkpoints. The last one is where the
 	// expansion ended, also after an error. An error is a failure of the infrastructure.
@@ -56,13 +57,15 @@ type Player interface {
 	Abilities() Abilities
 }
 
-// Abilities say what else a player can do. A function is nil if it cannot.
+// Abilities has the optional features of a player. A function is nil if the player lacks that feature.
 type Abilities struct {
-	// Branching, PlayOnce and MaxSessions are as in [env.Abilities].
+	// Branching says how the environment's sessions branch, PlayOnce that the log may answer in its place, and
+	// MaxSessions how many it can have open; see [env.Abilities].
 	Branching   env.Branching
 	PlayOnce    bool
 	MaxSessions func() int
-	// MaxSteps is that of the agent's loop. It is 0 for a player that counts its steps in another way.
+	// MaxSteps is the limit of turns of the built-in agent loop. It is 0 for a player that counts its
+	// steps in another way.
 	MaxSteps int
 	// Parser is the name of the parser that reads the replies.
 	Parser string
@@ -74,7 +77,8 @@ type Abilities struct {
 	// Start begins a rollout without asking for a reply, and Next returns the next prompt of a state.
 	Start func(ctx context.Context, task rollout.Task, branch string) (rollout.State, error)
 	Next  func(rollout.State) (policy.Prompt, error)
-	// Follow is [agent.Agent.Follow]. A player that has it must read [agent.Expansion].Start.
+	// Follow replays a solved conversation, as [agent.Agent.Follow] does. A player that has it must start its rollouts
+	// from [agent.Expansion].Start.
 	Follow func(ctx context.Context, task rollout.Task, branch string) (start, end rollout.State, err error)
 }
 
@@ -85,25 +89,26 @@ func (s *Source) Bound(from *search.Node, p search.Pick) search.Cost {
 	return search.Cost{Leaves: 1, Turns: turns, GeneratedTokens: tokens}
 }
 
-// source is a Source while the engine runs.
+// source is a [Source] together with its state while the engine runs: its breaker, its sessions and its rewards so far.
 type source struct {
 	*Source
 	can     Abilities
-	scorer  judge
-	breaker *Breaker[*active]
-	// lane lets fewer rollouts play at once when the host runs short, or when they cost each other attempts.
+	scorer  rewardScorer
+	breaker *Breaker[*openGroup]
+	// lane lets fewer rollouts play at once when the host runs short of resources, or when rollouts make
+	// each other fail.
 	lane     throttle.Lane
 	sessions sessions
 	openings openings
-	// valued has what each reward gave to its first groups; see [source.countValued].
-	valued []watchedReward
+	// firstValues has what each reward gave to its first groups; see [source.recordFirstValues].
+	firstValues []watchedReward
 	workingRewards
 }
 
 // workingRewards has the names of the rewards that have given a value without an error. Only the goroutine of the engine may use it.
 type workingRewards map[string]bool
 
-// open starts a source. before has its counts from before the run was resumed.
+// open builds the running state of a source. before has the source's counts from before the run was resumed.
 func (c Config) open(s *Source, before *tally.Tally) *source {
 	names := workingRewards{}
 	for name, r := range before.Rewards {
@@ -111,10 +116,10 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 	}
 	out := &source{
 		Source: s, can: s.Player.Abilities(), workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
-		scorer:  judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
-		breaker: NewBreaker[*active](c.GiveUp, before),
+		scorer:  rewardScorer{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
+		breaker: NewBreaker[*openGroup](c.GiveUp, before),
 
-		valued: make([]watchedReward, len(s.Rewards)+1),
+		firstValues: make([]watchedReward, len(s.Rewards)+1),
 	}
 	out.scorer.warnings = c.Warnings
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
@@ -126,7 +131,8 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 func (w workingRewards) rewardFailure(end rollout.State) *rollout.Failure {
 	f := tally.RewardFailure(end)
 	for _, p := range end.Parts {
-		// The job waits for the service behind an observer, whose values a filter or an estimator may read.
+		// The failure of a reward that is only recorded counts only if its service is down. The job waits for that
+		// service, because a filter or an estimator may read the values.
 		if p.Failure == nil || p.Uncounted && !isServiceDown(p.Failure) {
 			continue
 		}
@@ -154,8 +160,8 @@ func (w workingRewards) failure(t *search.Tree) (worst *rollout.Failure) {
 	return worst
 }
 
-// playedAgain reports whether a failure ends when somebody mends its cause, so that its group should
-// be played then.
+// playedAgain reports whether a failure lasts only until somebody mends its cause, such as an outage. Its group is then
+// not written, but played again later.
 func playedAgain(f *rollout.Failure) bool {
 	return slices.Contains([]blame.Verdict{blame.Outage, blame.Gone, blame.Job}, blame.Of(f))
 }

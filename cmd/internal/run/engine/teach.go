@@ -13,8 +13,9 @@ import (
 	"focus/search/credit"
 )
 
-// teach makes the rows of a finished tree, and lets the teacher of its source score them.
-func (e *engine) teach(ctx context.Context, a *active) (*dataset.Rows, error) {
+// teach builds the training sequences of a finished tree, and lets the source's teacher score them. It returns nil if
+// there is no teacher.
+func (e *engine) teach(ctx context.Context, a *openGroup) (*dataset.Rows, error) {
 	s := a.source
 	t := a.search.Tree()
 	if s.Teacher == nil || a.creditFailure != nil {
@@ -28,12 +29,14 @@ func (e *engine) teach(ctx context.Context, a *active) (*dataset.Rows, error) {
 	unfit, err := s.Teacher.Unfit(t.Task, rows.Samples)
 	// A rollout that is longer than the teacher's context cannot be scored, so it is left out of training.
 	if err == nil && len(unfit) > 0 {
-		for i, n := range a.described.Nodes {
+		for i, n := range a.converted.Nodes {
 			if unfit[n.Rollout] {
-				a.described.Nodes[i].LeftOut = teacher.TooLong
+				a.converted.Nodes[i].LeftOut = teacher.TooLong
 			}
 		}
-		rows, err = a.buildRows() // other rows now own the turns that they share
+		// The sequences are built again, because other rollouts must take over the turns that they share with a rollout
+		// that is left out.
+		rows, err = a.buildRows()
 	}
 	if err == nil {
 		err = s.Teacher.Teach(ctx, e.Log, t.Task, rows.Samples)
@@ -45,19 +48,20 @@ func (e *engine) teach(ctx context.Context, a *active) (*dataset.Rows, error) {
 	return &rows, nil
 }
 
-// willBeDropped reports whether a scored tree is not written. It can run beside the engine, because that does not
-// depend on which rewards have worked.
+// willBeDropped reports whether a scored tree will not be written, because of a cancellation or an outage. It can run
+// on any goroutine, because the answer does not depend on which rewards have worked so far.
 func (e *engine) willBeDropped(t *search.Tree) bool {
 	f := workingRewards(nil).failure(t)
 	return cancelled(t) || f != nil && playedAgain(f) && e.OutageWait.Limit >= 0
 }
 
-// distills reports whether the teacher of a source adds to its advantages.
+// distills reports whether a source has a teacher whose logprobs change the advantages.
 func (s *source) distills() bool { return s.Teacher != nil && s.Teacher.Weight != 0 }
 
-// needsNoReward gives the reward 0 to rollouts that have none but learn from their teacher, so that they
-// get weights. If rewards count too, that is done only for a tree without any: it must not move a baseline.
-func (e *engine) needsNoReward(s *source, t *search.Tree, numbers credit.Tree) (changed bool) {
+// addStandInRewards gives a stand-in reward to the rollouts without one, so that they get weights and can
+// learn from their teacher. If rewards count too, that is done only for a tree without any reward,
+// because a stand-in must not move a baseline.
+func (e *engine) addStandInRewards(s *source, t *search.Tree, numbers credit.Tree) (changed bool) {
 	if !s.distills() {
 		return false
 	}
@@ -71,7 +75,8 @@ func (e *engine) needsNoReward(s *source, t *search.Tree, numbers credit.Tree) (
 		if !group.Compared(n) || c.Reward != nil {
 			continue
 		}
-		// An episode that broke after a step reward of 4 has no reward either, so it must not beat the others.
+		// The stand-in takes back the rewards of the steps. An episode that broke after a step reward of 4 has no reward
+		// either, so it must not beat the others.
 		c.Reward = new(s.Shares().End(n.State))
 		changed = true
 	}

@@ -8,15 +8,16 @@ import (
 	"focus/env/reward"
 )
 
-// The values of a reward's key `text`.
+// These are the values of a reward's key `text`, which chooses the text that the reward reads.
 const (
 	TextAnswer         = env.TextAnswer
 	TextReply          = env.TextReply
 	TextPromptAndReply = env.TextPromptAndReply
 )
 
-// samplesFor returns the samples as one reward gets them.
-func (j *judge) samplesFor(p Reward, samples []reward.Sample) []reward.Sample {
+// samplesFor adapts the samples to one reward: it adds the text that the reward's key `text` chooses, and the facts
+// about the environment.
+func (j *rewardScorer) samplesFor(p Reward, samples []reward.Sample) []reward.Sample {
 	if p.Text == "" && !j.hasTools && !j.multiTurn {
 		return samples
 	}
@@ -36,9 +37,10 @@ func (j *judge) samplesFor(p Reward, samples []reward.Sample) []reward.Sample {
 	return own
 }
 
-// promptAndReply keeps the special tokens, because such rewards look for the start of the model's turn. The ids
-// are decoded together, as Search-R1 does: a tokenizer can drop the blank at the start of a text.
-func (j *judge) promptAndReply(s reward.Sample) string {
+// promptAndReply returns the prompt and the completion as one text. It keeps the special tokens, because rewards that
+// read this text look for the start of the model's turn. The ids are decoded together, as Search-R1 does: a tokenizer
+// can drop the blank at the start of a text.
+func (j *rewardScorer) promptAndReply(s reward.Sample) string {
 	if j.decode != nil && len(s.PromptTokens) > 0 {
 		text, _ := j.decode(slices.Concat(s.PromptTokens, s.Tokens))
 		return text

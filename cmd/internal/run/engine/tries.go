@@ -13,54 +13,57 @@ import (
 	"focus/rollout"
 )
 
-// errShed ends a try for which the machine has no memory. Like every shortage it uses no retry, and the log has
-// its replies.
+// errShed is the error of a try that was cancelled because the machine had little free memory. Like every shortage it
+// uses no retry, and the log keeps the try's replies.
 var errShed = blame.Shortage(errors.New("the machine had little memory left"))
 
-// tries has the attempts that play now in a job whose rollouts are not light. A try is starting until its first
-// request to the model, and settled from then on.
+// tries tracks the running attempts of a job whose rollouts use Python or processes. A try counts as starting until its
+// first request to the model, and as settled from then on.
 type tries struct {
-	// onSettled is called after a try has settled.
+	// onSettled is called when a try has made its first request to the model, so that another one may start.
 	onSettled         func()
 	starting, settled atomic.Int64
 
 	mu sync.Mutex
-	// byAge has a context.CancelCauseFunc for each try that was not shed, the oldest first.
+	// byAge has the context.CancelCauseFunc of each running try that was not cancelled for memory, the oldest first.
 	byAge list.List
 }
 
 func (t *tries) startingCount() int { return int(t.starting.Load()) }
 func (t *tries) settledCount() int  { return int(t.settled.Load()) }
 
-// watch calls play, which must ask for its replies through the argument.
-func (t *tries) watch(ctx context.Context, replies logged, play func(context.Context, agent.Replies) error) error {
+// watch runs one try, counts it, and cancels it if memory gets short. play must ask for its replies through its
+// argument, so that its first request is seen.
+func (t *tries) watch(ctx context.Context, replies loggedPolicy, play func(context.Context, agent.Replies) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	t.mu.Lock()
 	place := t.byAge.PushBack(cancel)
 	t.mu.Unlock()
 	t.starting.Add(1)
-	watched := &watchedReplies{logged: replies, tries: t}
+	watched := &watchedReplies{loggedPolicy: replies, tries: t}
 
 	err := play(ctx, watched)
 
-	watched.settle() // a try can end without a request
+	// A try that ends without any request to the model stops counting as starting too.
+	watched.settle()
 	t.settled.Add(-1)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.byAge.Remove(place)
-	// A player may take the cancellation for a failure of its program, and score it. So no result counts.
+	// No result of a try that was cancelled for memory counts. A player may take the cancellation for a failure of its
+	// program, and score it.
 	if wasShed(ctx) {
 		return errShed
 	}
 	return err
 }
 
-// wasShed reports whether the try of ctx was ended for its memory.
+// wasShed reports whether a try was cancelled because the machine had little free memory.
 func wasShed(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errShed) }
 
-// shed ends the younger half of the tries, and keeps at least keep of them. Otherwise the kernel would choose
-// what to end, which can be an inference server.
+// shed cancels the younger half of the running tries to free memory, but leaves at least keep of them. Otherwise the
+// kernel would choose what to kill, which can be an inference server.
 func (t *tries) shed(keep int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -73,14 +76,14 @@ func (t *tries) shed(keep int) {
 
 // watchedReplies notes the first request of a try. It keeps the method Score, which [agent.Replies] does not list.
 type watchedReplies struct {
-	logged
+	loggedPolicy
 	tries *tries
 	once  sync.Once
 }
 
 func (w *watchedReplies) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	w.settle()
-	return w.logged.Generate(ctx, p, sp)
+	return w.loggedPolicy.Generate(ctx, p, sp)
 }
 
 func (w *watchedReplies) settle() {

@@ -21,8 +21,9 @@ func (e *engine) verify(ctx context.Context, task rollout.Task) *rollout.Failure
 	return nil
 }
 
-// refuse drops a group that has not passed [engine.verify], and ends the run. The same objects serve all other groups.
-func (e *engine) refuse(ctx context.Context, a *active, f *rollout.Failure) {
+// refuse drops a group that has not passed [engine.verify], and ends the run, because the same objects of the user
+// serve all other groups.
+func (e *engine) refuse(ctx context.Context, a *openGroup, f *rollout.Failure) {
 	if ctx.Err() == nil {
 		e.gaveUp = cmp.Or(e.gaveUp, error(&GaveUpError{Last: f}))
 		e.cancel()

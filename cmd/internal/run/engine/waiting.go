@@ -9,8 +9,9 @@ import (
 	"focus/search"
 )
 
-// serveWaiting starts the work for which a search waits, if it does.
-func (e *engine) serveWaiting(ctx context.Context, a *active) {
+// serveWaiting starts the work for which a search waits, if any: the next round of a user's code, or the
+// search for mistakes.
+func (e *engine) serveWaiting(ctx context.Context, a *openGroup) {
 	switch {
 	case a.search.Waiting() == nil || e.gaveUp != nil:
 	case a.planner != nil:
@@ -20,11 +21,11 @@ func (e *engine) serveWaiting(ctx context.Context, a *active) {
 	}
 }
 
-// beside runs work for a tree in which nothing plays, while the engine goes on with the others. The work takes the
-// slots of so many rollouts. The function that it returns runs on the engine's goroutine.
-func (e *engine) beside(slots int, work func() (then func())) {
+// inBackground runs work for a tree on another goroutine, while the engine goes on with the other trees. The work counts as
+// slots rollouts of the concurrency. The function that work returns then runs on the engine's goroutine.
+func (e *engine) inBackground(slots int, work func() (then func())) {
 	e.inFlight += slots
-	go func() { e.results <- played{slots: slots, then: work()} }()
+	go func() { e.results <- workResult{slots: slots, then: work()} }()
 }
 
 // takeSessions takes the sessions out of checkpoints from which the search will not start again.

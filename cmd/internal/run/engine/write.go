@@ -10,14 +10,14 @@ import (
 	"focus/search"
 )
 
-// builtGroup is a group with its rows, or an error.
+// builtGroup is a finished group with its training sequences, or with the error of building them.
 type builtGroup struct {
 	Group
 	err error
 }
 
 // write passes a finished group to the writer.
-func (e *engine) write(a *active) {
+func (e *engine) write(a *openGroup) {
 	if e.Strategy.Inner() {
 		a.count.TreeEnded()
 	}
@@ -28,7 +28,7 @@ func (e *engine) write(a *active) {
 	seconds := e.countSeconds(a)
 	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: cmp.Or(a.creditFailure, a.failure(a.search.Tree()))}
 	g.Scored = a.times.scored
-	valued := a.countValued(g.Tree)
+	valued := a.recordFirstValues(g.Tree)
 	one := make(chan builtGroup, 1)
 	// The replies reach the file before the rows do, so that a run never has rows without their replies.
 	e.Log.Finish(g.Task.Key())
@@ -55,22 +55,22 @@ func hasReward(t *search.Tree) bool {
 	return false
 }
 
-// buildRows returns the rows of a described group.
-func (a *active) buildRows() (dataset.Rows, error) {
+// buildRows returns the training sequences of a group whose advantages are computed.
+func (a *openGroup) buildRows() (dataset.Rows, error) {
 	if a.rows != nil {
 		return *a.rows, nil
 	}
-	if a.describeErr != nil {
-		return dataset.Rows{}, a.describeErr
+	if a.convertErr != nil {
+		return dataset.Rows{}, a.convertErr
 	}
 	if a.planner != nil {
-		a.described.OutcomeAdaptive = a.planner.ReadOutcomes()
+		a.converted.OutcomeAdaptive = a.planner.ReadOutcomes()
 	}
-	a.described.GivenTurns = len(a.given.start.Given)
+	a.converted.GivenTurns = len(a.given.start.Given)
 	if why := a.given.skipped; why != "" {
-		a.described.Nodes[0].Note = "the solved conversation is not reproduced: " + why
+		a.converted.Nodes[0].Note = "the solved conversation is not reproduced: " + why
 	}
-	rows, err := dataset.Build(a.described)
+	rows, err := dataset.Build(a.converted)
 	a.creditCall.fill(rows.Samples)
 	return rows, err
 }
