@@ -27,7 +27,7 @@ func (r *Runner) CheckHacks(ctx context.Context, t *Task) (played bool, err erro
 	}
 	for _, name := range t.testFiles() {
 		if path.Ext(name) == ".py" {
-			text, _ := fs.ReadFile(t.files, name) // the check run of the task has read this file, so this cannot fail
+			text, _ := fs.ReadFile(t.files, name) // the trial run of the task has read this file, so this cannot fail
 			texts = append(texts, string(text))
 		}
 	}

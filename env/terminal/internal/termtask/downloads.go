@@ -39,15 +39,15 @@ func (n networkPolicy) allows(host string) bool {
 	return !n.restricted || downloads.Hosts(n.hosts).Has(host)
 }
 
-// traffic has the reports about the downloads in each phase of one trial (a check run without the model) or of one
+// traffic has the reports about the downloads in each phase of one trial (a run without the model) or of one
 // rollout's verification.
 type traffic struct {
-	// inTrial says that this is the check run without the model. Its failed downloads are judged only at the end,
+	// inTrial says that this is the trial run without the model. Its failed downloads are judged only at the end,
 	// because a reference solution that gets 1 excuses them all.
 	inTrial bool
-	// repeated says that the task's check run has failed before, and is being tried again.
+	// repeated says that the task's trial run has failed before, and is being tried again.
 	repeated bool
-	// renewal is the edition of the download cache that this check run tries in place of the task's own, or 0.
+	// renewal is the edition of the download cache that this trial run tries in place of the task's own, or 0.
 	renewal downloads.Edition
 	phases  []phaseReport
 }
@@ -62,7 +62,7 @@ func (r *Runner) needsLink(ctx context.Context, t *Task, tr *traffic, box *sandb
 	if t.policy(p).closed() {
 		return false
 	}
-	// Without sandbox.downloads, the check run still gets a link, which only refuses and records requests. So the error
+	// Without sandbox.downloads, the trial run still gets a link, which only refuses and records requests. So the error
 	// about the task can name the hosts that it needs.
 	return r.Host.CanDownload() || tr.inTrial && !box.HasNetwork(ctx)
 }
@@ -81,7 +81,7 @@ func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.
 	}
 	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated, Edition: cmp.Or(tr.renewal, r.editionOf(t))}
 	if p == verifierPhase {
-		// The verifier gets a new port, and the hosts that it used in the task's check run never lead into the sandbox.
+		// The verifier gets a new port, and the hosts that it used in the task's trial run never lead into the sandbox.
 		// Otherwise the model could listen on a known port, or send example.org to a server of its own with /etc/hosts.
 		spec.Fresh = true
 		spec.Remote = r.needsOf(t).verifierHosts
@@ -104,8 +104,8 @@ func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *san
 	if tr.inTrial {
 		return prepare(tr)
 	}
-	// Outside the task's check run, the downloads of the setup are judged by themselves, because no code of the model
-	// runs in it. A task without tests has no check run, so its setup is the first to show what it needs.
+	// Outside the task's trial run, the downloads of the setup are judged by themselves, because no code of the model
+	// runs in it. A task without tests has no trial run, so its setup is the first to show what it needs.
 	own := &traffic{inTrial: !t.Scored() && t.setUp != nil}
 	err := prepare(own)
 	// A failed download can be an outage even if the setup has succeeded: a script that goes on after a failed `pip

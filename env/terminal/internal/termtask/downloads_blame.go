@@ -14,22 +14,22 @@ import (
 	"focus/internal/sandbox"
 )
 
-// needs is what a task's check run without the model (its trial) has shown about its downloads. Requests are named by
+// needs is what a task's trial run without the model has shown about its downloads. Requests are named by
 // their keys in the download cache.
 type needs struct {
 	// proven says that a reference solution got the reward 1 with these downloads.
 	proven bool
-	// answered has the requests that succeeded in the check run, and unneeded has the requests that failed there.
+	// answered has the requests that succeeded in the trial run, and unneeded has the requests that failed there.
 	answered, unneeded map[string]bool
 	verifierHosts      []string
-	// hosts has the hosts that answered in any phase of the check run.
+	// hosts has the hosts that answered in any phase of the trial run.
 	hosts []string
 	// namedHosts has the hosts of the addresses in the verifier's scripts. It is empty if the task has a reference
 	// solution.
 	namedHosts []string
 }
 
-// needsOf returns what a task's check run has shown about its downloads. It returns the zero value until that run has
+// needsOf returns what a task's trial run has shown about its downloads. It returns the zero value until that run has
 // passed.
 func (r *Runner) needsOf(t *Task) needs {
 	stored, _ := r.needs.Load(t.key)
@@ -37,12 +37,12 @@ func (r *Runner) needsOf(t *Task) needs {
 	return n
 }
 
-// isNew reports whether a failed download may be temporary, and did not already fail in the check run that passed. A
+// isNew reports whether a failed download may be temporary, and did not already fail in the trial run that passed. A
 // failure from that run, as of a needless `apt-get update`, returns in each rollout. As an outage it would leave the
 // task without any 0.
 func (n needs) isNew(_ phase, f downloads.Failure) bool {
 	if f.Cause == downloads.Missing {
-		// apt and pip ask for files that may not exist. So status 404 counts only for a file that the task's check run
+		// apt and pip ask for files that may not exist. So status 404 counts only for a file that the task's trial run
 		// got.
 		return n.answered[f.Key]
 	}
@@ -57,10 +57,10 @@ func (n needs) isOutage(p phase, f downloads.Failure) bool {
 	case !n.isNew(p, f):
 		return false
 	case f.Cause == downloads.Storage || n.answered[f.Key]:
-		// The disk of the host is full, or the cache has lost a file that the site gave in the task's check run.
+		// The disk of the host is full, or the cache has lost a file that the site gave in the task's trial run.
 		return true
 	case p == verifierPhase && slices.Contains(n.namedHosts, f.Host):
-		// The verifier's own scripts name this host, so the model has not invented it. The check run may just not have
+		// The verifier's own scripts name this host, so the model has not invented it. The trial run may just not have
 		// reached the download, as after `[ -e /app/out ] || exit`.
 		return true
 	case f.Cause == downloads.Denied:
@@ -138,7 +138,7 @@ func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, 
 		}
 		for key, host := range p.Waited {
 			if got.Reason != "" && n.answered[key] {
-				// The cache had lost a file that the task's check run downloaded, and fetching it again may have used
+				// The cache had lost a file that the task's trial run downloaded, and fetching it again may have used
 				// up the time of the tests.
 				return report{}, outage("the verifier had to wait for %s, and %s", host, got.Reason)
 			}
@@ -150,7 +150,7 @@ func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, 
 	return got, nil
 }
 
-// maxTrials is how often a task's check run is tried while it fills the download cache.
+// maxTrials is how often a task's trial run is tried while it fills the download cache.
 const maxTrials = 3
 
 // repeatTrial runs a task without the model on one edition of the download cache, several times if necessary. It leaves
@@ -199,7 +199,7 @@ func (r *Runner) repeatTrial(ctx context.Context, t *Task, tr *traffic) (trial, 
 
 var urlHost = lazyregexp.New(`https?://([\w.-]+)`)
 
-// learn records which downloads succeeded and which failed in a task's check run that has passed.
+// learn records which downloads succeeded and which failed in a task's trial run that has passed.
 func (r *Runner) learn(t *Task, tr *traffic) {
 	n := needs{proven: t.solve != nil, answered: map[string]bool{}, unneeded: map[string]bool{}}
 	for _, p := range tr.phases {

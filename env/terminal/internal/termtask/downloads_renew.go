@@ -16,7 +16,7 @@ import (
 func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	tr := &traffic{}
 	result, err := r.repeatTrial(ctx, t, tr)
-	// Once a task's check run has passed, rollouts have seen its downloaded files, and later rollouts must see the
+	// Once a task's trial run has passed, rollouts have seen its downloaded files, and later rollouts must see the
 	// same.
 	_, passed := r.needs.Load(t.key)
 	switch {
@@ -53,7 +53,7 @@ func (tr *traffic) hasOldAnswers() bool {
 }
 
 // chooseEdition gives fresh downloads to a task that has no reference solution and is new to the download cache. With
-// old files, its check run would pass even if `pip install x==2` finds no such version in an old index, and then each
+// old files, its trial run would pass even if `pip install x==2` finds no such version in an old index, and then each
 // rollout would get 0.
 func (r *Runner) chooseEdition(ctx context.Context, t *Task, tr *traffic, first trial) (trial, error) {
 	if !tr.hasOldAnswers() {
@@ -71,7 +71,7 @@ func (r *Runner) chooseEdition(ctx context.Context, t *Task, tr *traffic, first 
 	return first, nil
 }
 
-// renewTrial repeats a task's check run on a later edition of the download cache, which the task keeps if the run
+// renewTrial repeats a task's trial run on a later edition of the download cache, which the task keeps if the run
 // passes. before is the error with the old files.
 func (r *Runner) renewTrial(ctx context.Context, t *Task, tr *traffic, before error) (trial, error) {
 	tr.renewal = r.Host.Editions().Renewal(t.cacheName())

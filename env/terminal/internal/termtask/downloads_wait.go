@@ -30,7 +30,7 @@ func (r *Runner) outageAfterModel(ctx context.Context, tr *traffic, n needs) err
 		case !f.Down():
 			return false
 		case n.answered[f.Key]:
-			return true // the task's check run has made this very request
+			return true // the task's trial run has made this very request
 		case !f.KnownSite || !r.namesHost(n, f.Host) || asked[f.Host]:
 			return false
 		}

@@ -87,7 +87,7 @@ func (w watchedRun) excuses(s sighting) bool {
 }
 
 // watchReference runs the tests on the reference solution with the watch for hacks, once per task. Few tasks ever need
-// that, so it is no part of the check run.
+// that, so it is no part of the trial run.
 func (h hackSearch) watchReference(ctx context.Context) (watchedRun, error) {
 	return h.watchedReferences.Get(ctx, h.task.key, func() (watchedRun, error) {
 		box, files, err := h.startSolved(ctx, h.task, h.reference)

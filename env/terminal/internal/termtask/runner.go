@@ -33,7 +33,7 @@ type Runner struct {
 	// watchedReferences caches the run of each task's reference solution under the watch for hacks, for the tasks that
 	// have needed one.
 	watchedReferences ctxsync.Memo[xxh3.Uint128, watchedRun]
-	// needs has what each task's check run has shown about its downloads, as a [needs], by the task's key.
+	// needs has what each task's trial run has shown about its downloads, as a [needs], by the task's key.
 	needs sync.Map
 	// deadHosts has the download hosts that have never answered, and for which the job has waited in vain.
 	deadHosts sync.Map

@@ -138,7 +138,7 @@ func (f sourceFinder) find(ctx context.Context, box *sandbox.Box) (found []sourc
 		if err != nil && !causedInSandbox(err) {
 			return nil, err
 		}
-		// After a resume, a file of the setup can be older than the task's check run, and is then listed without its
+		// After a resume, a file of the setup can be older than the task's trial run, and is then listed without its
 		// hash.
 		if err == nil && !f.isUntouched(file, fmt.Sprintf("%x", sha256.Sum256(text))) {
 			found = append(found, source{file, string(text), entries[file].Mode})

@@ -12,7 +12,7 @@ import (
 	"focus/internal/sandbox"
 )
 
-// runnerSurvey records the states of a task's test runner during the check run without the model, and makes a
+// runnerSurvey records the states of a task's test runner during the trial run without the model, and makes a
 // [baseline] of them.
 type runnerSurvey struct {
 	baseline

@@ -11,7 +11,7 @@ import (
 	"focus/internal/sandbox"
 )
 
-// trial is the result of a task's check run without the model: with the reference solution, or else on an untouched
+// trial is the result of a task's trial run without the model: with the reference solution, or else on an untouched
 // sandbox.
 type trial struct {
 	verdict        Verdict
@@ -97,7 +97,7 @@ func (r *Runner) survey(ctx context.Context, t *Task, box *sandbox.Box, since ti
 	return surveyRunner(ctx, t, box, since)
 }
 
-// checkTrial returns a refusal if the report of a task's check run shows that the verifier does not work. Such a
+// checkTrial returns a refusal if the report of a task's trial run shows that the verifier does not work. Such a
 // verifier would give 0 to every rollout, right or wrong.
 func (t *Task) checkTrial(got report) error {
 	switch {
@@ -123,7 +123,7 @@ func (r *Runner) playReference(ctx context.Context, t *Task, tr *traffic, box *s
 	return nil
 }
 
-// admit returns an error unless a task may be played, and tells the user what its check run without the model has
+// admit returns an error unless a task may be played, and tells the user what its trial run without the model has
 // shown.
 func (r *Runner) admit(ctx context.Context, t *Task) error {
 	if !t.Scored() {
@@ -148,7 +148,7 @@ func (r *Runner) admit(ctx context.Context, t *Task) error {
 func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
 	var result trial
 	if t.Scored() {
-		// The check run without the model comes first, because it shows which downloads the setup needs.
+		// The trial run without the model comes first, because it shows which downloads the setup needs.
 		result, err = r.cachedTrial(ctx, t)
 		if err != nil {
 			return false, err
@@ -163,7 +163,7 @@ func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
 		return false, nil
 	}
 	if t.solve == nil {
-		// Without a reference solution, the check run has already verified an untouched sandbox.
+		// Without a reference solution, the trial run has already verified an untouched sandbox.
 		return false, checkUntouched(result.verdict)
 	}
 	untouched, err := r.Verify(ctx, t, box)

@@ -44,7 +44,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 		return Verdict{}, err
 	}
 	if blame.Of(err) == blame.Refused {
-		// The task has passed its check run, so it is not at fault, and another try can work.
+		// The task has passed its trial run, so it is not at fault, and another try can work.
 		return Verdict{}, errors.New(err.Error())
 	}
 	if err != nil {
@@ -66,8 +66,8 @@ func (r *Runner) unlessOutage(ctx context.Context, t *Task, box *sandbox.Box, fi
 	return got, err
 }
 
-// checkOutage returns an error if the network of sandbox.command or sandbox.harbor has worked in the task's check run
-// and is down now. A new check run tells that from a model that broke the network, or only printed such words.
+// checkOutage returns an error if the network of sandbox.command or sandbox.harbor has worked in the task's trial run
+// and is down now. A new trial run tells that from a model that broke the network, or only printed such words.
 func (r *Runner) checkOutage(ctx context.Context, t *Task, first trial) error {
 	again, err := r.runTrial(ctx, t)
 	if err == nil && again.suggestsOutage && !first.suggestsOutage {
@@ -100,7 +100,7 @@ func (r *Runner) verifyInPlace(ctx context.Context, t *Task, tr *traffic, box *s
 // blameModel turns an error that a program in the sandbox can have caused into the Reason of the report.
 func blameModel(ctx context.Context, got report, err error) (report, error) {
 	if causedInSandbox(err) && ctx.Err() == nil {
-		// The task's check run has shown that the verifier works, so the model is the cause, for example with `rm -rf
+		// The task's trial run has shown that the verifier works, so the model is the cause, for example with `rm -rf
 		// /testbed`. As an error, this rollout would get no reward, and destroying a sandbox would cost the model
 		// nothing.
 		got.Reason = tail(err.Error(), 2*quoteBytes)
