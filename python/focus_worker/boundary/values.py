@@ -41,10 +41,6 @@ class StoredState:
         except RecursionError:
             raise ValueError("it contains itself, or is nested too deeply") from None
 
-    def warnings(self) -> dict[str, list[str]]:
-        """Returns the part of a result that names the types which the next call does not get back."""
-        return {"changes": sorted(self.changes)} if self.changes else {}
-
     def as_json(self, value: object) -> object:
         if type(value) in SCALARS:
             return value
