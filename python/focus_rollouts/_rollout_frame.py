@@ -7,12 +7,13 @@ from types import ModuleType
 from typing import Any
 
 from ._episodes import Json
+from ._stored_earlier import StoredRow
 from .scoring import Episode, _text_of
 
 _EXACT_IN_FLOAT = 2**53
 
 
-def frame_of(pandas: ModuleType, rollouts: Iterable[tuple[Episode, list[Json]]]) -> Any:
+def frame_of(pandas: ModuleType, rollouts: Iterable[tuple[Episode, list[StoredRow]]]) -> Any:
     """A column of the tasks has the same name in all lines. It gets `row/` before it until that name is free."""
     lines, tasks = [], []
     for episode, rows in rollouts:
@@ -43,7 +44,7 @@ def _series(pandas: ModuleType, values: list[object]) -> Any:
     return series
 
 
-def _line_of(episode: Episode, rows: list[Json]) -> Json:
+def _line_of(episode: Episode, rows: list[StoredRow]) -> Json:
     """Returns the line of a rollout in a data frame."""
     questions = [message for message in episode.prompt if message["role"] == "user"]
     given = sum(not turn.segments for turn in episode.turns)
@@ -68,6 +69,6 @@ def _line_of(episode: Episode, rows: list[Json]) -> Json:
     }
 
 
-def _length(rows: list[Json]) -> int:
+def _length(rows: list[StoredRow]) -> int:
     """Counts as the metric `length/mean` does."""
     return sum(turn["n"] for row in rows if row["info"].get("invalid") != "untrained" for turn in row["info"]["turns"])

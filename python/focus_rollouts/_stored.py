@@ -7,12 +7,13 @@ import functools
 import itertools
 import json
 from collections.abc import Iterable, Iterator
+from typing import cast
 
 import pyarrow as pa
 
 from ._episodes import Json, from_outline, messages_in
 from ._large import Resolver, Tasks, from_opened_run
-from ._stored_earlier import outline_of
+from ._stored_earlier import StoredRow, outline_of
 from .scoring import Episode, TreeNode
 
 _IDS = ("rollout_id", "group_id", "task_id")
@@ -24,7 +25,9 @@ def episodes_of(batches: Iterable[pa.RecordBatch], resolve: Resolver = from_open
     return (episode for episode, _ in episodes_with_rows(batches, resolve))
 
 
-def episodes_with_rows(batches: Iterable[pa.RecordBatch], resolve: Resolver) -> Iterator[tuple[Episode, list[Json]]]:
+def episodes_with_rows(
+    batches: Iterable[pa.RecordBatch], resolve: Resolver
+) -> Iterator[tuple[Episode, list[StoredRow]]]:
     for _, rows in itertools.groupby(_rows(batches, Tasks(resolve)), lambda row: row["group_id"]):
         group = _Group()
         for _, of_rollout in itertools.groupby(rows, lambda row: row["rollout_id"]):
@@ -34,12 +37,12 @@ def episodes_with_rows(batches: Iterable[pa.RecordBatch], resolve: Resolver) -> 
                 yield episode, own
 
 
-def _rows(batches: Iterable[pa.RecordBatch], tasks: Tasks) -> Iterator[Json]:
+def _rows(batches: Iterable[pa.RecordBatch], tasks: Tasks) -> Iterator[StoredRow]:
     for batch in batches:
         columns = {name: batch[name] for name in (*_COLUMNS, "agent") if name in batch.schema.names}
         for i, logprobs in enumerate(batch["logprobs"]):
             row = {name: column[i].as_py() for name, column in columns.items()}
-            yield row | {"info": tasks.shared_info(row["info"]), "logprobs": logprobs.values}
+            yield cast(StoredRow, row | {"info": tasks.shared_info(row["info"]), "logprobs": logprobs.values})
 
 
 class _Group:
@@ -49,7 +52,7 @@ class _Group:
         self.columns: Json = {}
         self.nodes: dict[int, TreeNode] = {}
 
-    def episode(self, rows: list[Json]) -> Episode:
+    def episode(self, rows: list[StoredRow]) -> Episode:
         last = rows[-1]
         info = last["info"]
         volatile = info.get("volatile", {})
@@ -80,7 +83,9 @@ class _Group:
             stop_reason=last["stop_reason"],
             output=volatile.get("output", ""),
             partial="outline" not in volatile,
-            **{name: last[name] for name in _IDS},
+            rollout_id=last["rollout_id"],
+            group_id=last["group_id"],
+            task_id=last["task_id"],
         )
 
     def _add_nodes(self, branch: list[int], info: Json) -> None:
@@ -99,7 +104,7 @@ class _Group:
             row.setdefault(name, value)
         return copy.deepcopy(row)  # it shares the texts, so a document is in memory once for its group
 
-    def _sampled(self, rows: list[Json], segment: Json) -> tuple[int, list[float], TreeNode]:
+    def _sampled(self, rows: list[StoredRow], segment: Json) -> tuple[int, list[float], TreeNode]:
         row = rows[segment.get("row", 0)]
         turn = row["info"]["turns"][segment.get("turn", 0)]
         return turn["n"], row["logprobs"].slice(turn["at"], turn["n"]).to_numpy().tolist(), self.nodes[turn["node"]]

@@ -4,13 +4,34 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterator
+from typing import NotRequired, TypedDict
+
+import pyarrow as pa
 
 from ._episodes import Json
 
 MessagesOf = Callable[[int], list[Json]]  # by the number of a row
 
 
-def outline_of(rows: list[Json], messages_of: MessagesOf) -> Json:
+class StoredRow(TypedDict):
+    """The columns of a training sequence from which its episode is read. `info` is parsed, and `messages` is not."""
+
+    rollout_id: str
+    group_id: str
+    task_id: str
+    branch: list[int]
+    kind: str
+    reward: float | None
+    stop_reason: str
+    truncated: bool
+    messages: str | None
+    info: Json
+    span_context_version: list[int]
+    logprobs: pa.Array
+    agent: NotRequired[str]
+
+
+def outline_of(rows: list[StoredRow], messages_of: MessagesOf) -> Json:
     """The text of a turn is the content of its message, because the files have no tokenizer."""
     used = [i for i, row in enumerate(rows) if row["info"].get("invalid") not in ("superseded", "undelivered")]
     main = _main_conversation(rows, used, messages_of)
@@ -44,17 +65,17 @@ def outline_of(rows: list[Json], messages_of: MessagesOf) -> Json:
     }
 
 
-def _tokens(row: Json) -> int:
+def _tokens(row: StoredRow) -> int:
     """Counts untrained notes, but no untrained agent, as internal/outline does."""
     is_trained = row["info"].get("invalid") != "untrained"
     return sum(turn["n"] for turn in row["info"]["turns"] if is_trained or "fold" in turn)
 
 
-def _volatile(row: Json) -> Json:
+def _volatile(row: StoredRow) -> Json:
     return row["info"].get("volatile") or {}
 
 
-def _main_conversation(rows: list[Json], used: list[int], messages_of: MessagesOf) -> list[Json]:
+def _main_conversation(rows: list[StoredRow], used: list[int], messages_of: MessagesOf) -> list[Json]:
     """Before 0.5.0, a rollout with folds has only its last context."""
     messages: list[Json] = []
     for piece in _volatile(rows[-1]).get("episode", ()):
@@ -72,7 +93,7 @@ def _observations(messages: list[Json], at: int) -> list[Json]:
     return list(itertools.takewhile(lambda message: message["role"] != "assistant", messages[at + 1 :]))
 
 
-def _replies(row: Json, messages: list[Json]) -> list[tuple[int, list[int]]]:
+def _replies(row: StoredRow, messages: list[Json]) -> list[tuple[int, list[int]]]:
     """Returns the position of each reply of a row or -1, with its turns. dataset/replies.go has the same rule."""
     turns = list(itertools.takewhile(lambda turn: "fold" not in turn, row["info"]["turns"]))
     if stored := _volatile(row).get("replies"):
@@ -86,7 +107,7 @@ def _replies(row: Json, messages: list[Json]) -> list[tuple[int, list[int]]]:
     return list(zip(positions[-len(replies) :], replies))
 
 
-def _turn(row: Json, number: int, segments: list[int], begun: Json) -> Json:
+def _turn(row: StoredRow, number: int, segments: list[int], begun: Json) -> Json:
     """begun: the part of the reply that an earlier row has."""
     info = row["info"]
     unscored = {"no_logprobs": True} if info.get("invalid") == "no-logprobs" or not info["logprob_mode"] else {}
@@ -97,7 +118,7 @@ def _turn(row: Json, number: int, segments: list[int], begun: Json) -> Json:
     }
 
 
-def _notes(rows: list[Json], messages_of: MessagesOf) -> Iterator[str]:
+def _notes(rows: list[StoredRow], messages_of: MessagesOf) -> Iterator[str]:
     """The last turn of a fold has its notes."""
     by_version = {}
     for i, row in enumerate(rows):

@@ -35,9 +35,9 @@ if TYPE_CHECKING:
 
 Path = str | os.PathLike[str]
 """The path of a file or folder."""
-Rows = Iterable[Any]
+Rows = Iterable[object]
 """Dataset rows, such as a list of dicts."""
-Settings = Mapping[str, Any] | Sequence[str]
+Settings = Mapping[str, object] | Sequence[str]
 """Keys of the job file: `{"search.size": 4}`, or `["search.size=4"]` as for `--set`."""
 
 _pausing: contextvars.ContextVar[Job | None] = contextvars.ContextVar("pausing", default=None)
