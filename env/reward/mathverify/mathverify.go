@@ -17,7 +17,7 @@ import (
 // New loads the reward `math` in the Python workers of host. It returns an error if their Python does not have
 // math-verify.
 func New(ctx context.Context, host *python.Host) (reward.Reward, error) {
-	loaded, err := host.Reward(ctx, python.RewardConfig{Path: "focus_worker.adapters.rewards.math_verify", Name: "compute_score", Convention: "plain"})
+	loaded, err := host.Reward(ctx, python.RewardConfig{Path: "focus_worker.math_reward", Name: "compute_score", Convention: "plain"})
 	if err != nil {
 		return reward.Reward{}, err
 	}

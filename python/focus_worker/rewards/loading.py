@@ -26,6 +26,10 @@ from .function import Reward
 if TYPE_CHECKING:
     from ..runtime.frames import Frame
 
+# This table maps the `path` of each built-in reward to its module. Error messages show the path, so it does not follow
+# the worker's folders.
+BUILT_IN = {"focus_worker.math_reward": f"{PACKAGE}.adapters.rewards.math_verify"}
+
 
 class Definitions:
     """The functions and classes of a file, by name, read from its text."""
@@ -111,12 +115,12 @@ class Definitions:
 
 async def find_in_file(call: Call, frame: Frame) -> tuple[Any, ...]:
     """Returns the file, the name and the module of the reward, the reward itself, its syntax tree, and the text that it uses."""
-    built_in = frame["path"].startswith(PACKAGE + ".")  # a built-in reward has no file
+    built_in = BUILT_IN.get(frame["path"])  # a built-in reward has no file
     file = frame["path"] if built_in else locate(frame["path"])
     tree = ast.parse("") if built_in else read_tree(file)
     defined = Definitions(file, tree)
     name = frame.get("name") or defined.choose()
-    module: Any = await (call.run(importlib.import_module, file) if built_in else import_module(call, file, tree))
+    module: Any = await (call.run(importlib.import_module, built_in) if built_in else import_module(call, file, tree))
     function, own_name = getattr(module, name, None), name
     # `orms` is ms-swift's registry, which has the names for --reward_funcs.
     if function is None and name in getattr(module, "orms", ()):

@@ -4,11 +4,14 @@ import pathlib
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
 from focus_worker.adapters.environments.base import Environment
 from focus_worker.adapters.rewards.base import Convention
 from focus_worker.environments import loading
 from focus_worker.rewards import conventions
+from focus_worker.runtime.calls import Unsupported
+from played import Played
 
 IMPORTED = """
 import sys
@@ -36,3 +39,10 @@ class Tables(unittest.TestCase):
         root = pathlib.Path(__file__).parents[2]
         imported = subprocess.check_output([sys.executable, "-B", "-c", IMPORTED], cwd=root, text=True).split()
         self.assertEqual(modules.intersection(imported), {"focus_worker.adapters.rewards.verl"})
+
+
+class BuiltIn(Played):
+    def test_the_reward_math_is_found_by_the_path_that_messages_show(self):
+        self.enterContext(mock.patch.dict(sys.modules, math_verify=None))
+        with self.assertRaisesRegex(Unsupported, "needs the package math-verify"):
+            self.ask("load", kind="reward", path="focus_worker.math_reward", name="compute_score", convention="plain")
