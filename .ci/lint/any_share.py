@@ -23,7 +23,10 @@ def names_in(hint: str) -> set[str]:
 def is_any(hint: str) -> bool:
     """Says whether `Any` stands in a hint outside of each container."""
     hint = re.sub(r"\b(Optional|Union)\[(.*)\]", r"\2", hint)
-    return "Any" in names_in(re.sub(r"\[.*\]", "", hint))
+    # The innermost brackets go first, so that the `Any` in `list[int] | Any | set[int]` stays.
+    while (shorter := re.sub(r"\[[^\[\]]*\]", "", hint)) != hint:
+        hint = shorter
+    return "Any" in names_in(hint)
 
 
 def aliases_in(tree: ast.Module) -> Iterator[tuple[str, set[str]]]:
