@@ -98,7 +98,8 @@ func (v *versioner) nameSpans(ctx context.Context, r *replica, w *weights, part 
 		// The policy knows v2, and the reply ends with another label. If that is v3, the replica has been updated and
 		// goes on working. If it is v1, the replica has restarted and becomes stale.
 		v.observeLabelOfReply(ctx, r, last)
-		// A reply that began with v2 is kept in either case, with the version of each span.
+		// A reply that began with the weights that the policy knows is kept, with the version of each span, even if the
+		// replica has become stale since. Any other reply of a replica that gets no more work is sampled again.
 		if first != w.label && !v.fleet.works(r) {
 			return errReroute
 		}

@@ -39,7 +39,7 @@ func (u *updateTracker) adoptTrainerUpdate(name string, t *policy.Training) {
 			return s, err
 		}
 		// The trainer has started the server again with a new checkpoint. That restart is the update itself, so the
-		// new process gets a mark.
+		// label of the server's weights gets a random mark. A later restart loses the mark, and so can be recognised.
 		folderMu.Lock()
 		hasNewFolder[r] = true
 		folderMu.Unlock()

@@ -47,7 +47,8 @@ const (
 	// ifInstalled means also if the verifier installs the program, because the verifier would not replace a false
 	// pytest that seems to be installed.
 	ifInstalled
-	// always is for start-up files, which act as soon as they exist.
+	// always means that a file counts as part of the test runner also if the image lacks it. A start-up file such as
+	// conftest.py changes the tests as soon as it exists.
 	always
 )
 
