@@ -27,6 +27,14 @@ func TestTheAdvisorNamesTheFirstCauseOfABias(t *testing.T) {
 	require.Empty(t, a.biasWarning(risks), "no advantage comes from a reward")
 }
 
+func TestTheAdvisorRemembersThatASearchChoosesWithHindsight(t *testing.T) {
+	a := advisorOf(t)
+	a.algorithm.Strategy = branching()
+	const cause = "chooses its forks by what was sampled after them"
+	require.Contains(t, a.firstBiasWarning(), cause)
+	require.Contains(t, a.biasWarning(map[tally.Risk]int{tally.RiskMasked: 1}), cause)
+}
+
 func TestTheAdvisorLetsATeacherTeachWithOneRollout(t *testing.T) {
 	a := advisorOf(t, "search.size=1")
 	require.Contains(t, a.noAdvantageWarning(), "each task has one rollout")

@@ -95,8 +95,8 @@ func (a *advisor) unusedGamma(trees tally.Shapes) string {
 	return ""
 }
 
-// hasTerm reports whether the function matches accepts an advantage estimator. For an estimator that adds up others,
-// one accepted term is enough.
+// hasTerm reports whether a condition holds for an advantage estimator. For an estimator that adds up others, it
+// reports whether the condition holds for one of these terms.
 func hasTerm(m credit.Method, matches func(credit.Method) bool) bool {
 	if sum, ok := m.(credit.Combine); ok {
 		return slices.ContainsFunc(sum.Terms, func(t credit.Term) bool { return hasTerm(t.Method, matches) })

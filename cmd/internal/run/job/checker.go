@@ -22,7 +22,8 @@ type sourceChecker struct {
 }
 
 // checkStrategy refuses a search strategy that does not work with the environment or the context manager of a source,
-// or that lacks a value model. Some environments know how they can branch only after they have seen a task.
+// or that needs a value model in a job without one. Some environments know how they can branch only after they have
+// seen a task.
 func (ck sourceChecker) checkStrategy(s *Source) error {
 	return s.Plan.Config.Search.Under(fits(ck.algorithm.Strategy, s.Env, s.agent.Context, ck.algorithm.Values.exists()))
 }

@@ -19,8 +19,8 @@ const (
 	rowBytes   = 600
 )
 
-// copiesWarning returns a warning if most bytes of a group are copies of its task's large columns. Otherwise the result
-// is empty.
+// copiesWarning returns a warning if most bytes of a group are copies of its task's large columns, and these copies
+// exceed costlyCopies. Otherwise the result is empty.
 func copiesWarning(rows []*dataset.Sample) string {
 	if len(rows) == 0 {
 		return ""

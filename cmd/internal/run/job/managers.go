@@ -17,8 +17,8 @@ import (
 	"focus/search"
 )
 
-// managerSections returns the job's section for each context manager. A job that names no manager, or one without a
-// kind, gets append_only.
+// managerSections returns the job's section for each context manager. A job gets append_only if it has no manager, or if
+// its only manager has no kind.
 func managerSections(written []config.Section) []config.Section {
 	switch len(written) {
 	case 0:

@@ -55,16 +55,21 @@ func TestAModelRestoresTheLastWeightsOfARun(t *testing.T) {
 }
 
 func TestAModelRecordsNewWeightsUnlessATrainerHasThem(t *testing.T) {
-	for _, driven := range []bool{false, true} {
+	for name, c := range map[string]struct{ driven, borrowed, records bool }{
+		"a job of its own":                {records: true},
+		"the job of a trainer":            {driven: true},
+		"an evaluation during a training": {borrowed: true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
 			m := scriptedModel()
-			m.driven = driven
+			m.driven = c.driven
+			m.borrowed = c.borrowed
 			stop := m.followWeights(t.Context(), dir)
 			synctest.Wait()
 			require.NoError(t, m.Can.LoadWeights(t.Context(), "", "step-1"))
 			require.NoError(t, stop())
-			require.Equal(t, !driven, m.hasLastWeights(dir), "driven: %v", driven)
+			require.Equal(t, c.records, m.hasLastWeights(dir), name)
 		})
 	}
 }

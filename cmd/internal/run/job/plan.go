@@ -42,8 +42,8 @@ type Plan struct {
 	ForcesFolds bool
 	// PictureFolder is the default of tasks.picture_folder. Empty means the folder of the dataset's file.
 	PictureFolder string
-	// Rules numbers the defaults that decide prompts and rewards. It is [rundir.Rules], or the lower number of the
-	// release that began a resumed or reused run.
+	// Rules numbers the defaults that decide prompts and rewards. It is [rundir.Rules], and can be lower if an earlier
+	// release began the run that is resumed or reused.
 	Rules int
 	// EarlierRewards says that a resumed or replayed run calls reward functions as an earlier release did; see
 	// [rundir.File.EarlierRewards].
@@ -96,7 +96,8 @@ type Plan struct {
 	rootWeights map[string]rundir.RootWeight
 	// resumed is the folder of the run that is continued, or empty.
 	resumed string
-	// startsRun says that the plan begins a new run. It is false for a resumed run, a worker and a replay.
+	// startsRun says that the plan begins a new run. It is false for a resumed run, a worker, a replay, and an
+	// evaluation during a training.
 	startsRun bool
 	// written is the job as the user has it now, as JSON. It differs from the field JSON if a resumed run began with
 	// other values of keys that may change.

@@ -72,7 +72,8 @@ func (p *Plan) HandsOut() bool {
 	})
 }
 
-// limitProcesses lowers the value at which the default of run.concurrency starts, if each rollout is a process.
+// limitProcesses lowers the value at which the default of run.concurrency starts, if any source runs a process for
+// each rollout.
 func (p *Plan) limitProcesses() {
 	startsProcesses := func(s *Plan) bool {
 		keys, ok := s.playerKeys().(programKeys)

@@ -10,8 +10,9 @@ import (
 )
 
 // fitSearchToRewards handles a search that the user has written as one function, together with a reward that may
-// compare the rollouts of a group. A search that reads rewards needs each rollout scored alone, so the job is refused.
-// Otherwise the reward gets whole groups.
+// compare the rollouts of a group. If the search reads no rewards, the reward gets whole groups. A search that reads
+// rewards needs each rollout scored alone, so the job is refused, unless the reward is a function of a reward script
+// and the job does not say that it compares.
 func (ck sourceChecker) fitSearchToRewards(from *Source) error {
 	own, inPython := method.OwnSearchOf(ck.algorithm.Strategy), method.SearchOf(ck.algorithm.Strategy)
 	reading, declaration := "it has ReadsRewards", "remove that field"

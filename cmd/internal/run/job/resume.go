@@ -133,7 +133,8 @@ func describeDifferences(all []replies.Difference) string {
 }
 
 // checkResume refuses to resume the run in dir if the tasks, the code, the teachers or the weights have changed since
-// it began.
+// it began. In the run of a trainer it compares the tasks, the code, the tokenizer and the chat template, and then
+// deletes the log of replies.
 func (l *Live) checkResume(dir string, old rundir.File) error {
 	for i, s := range l.Sources {
 		if err := s.Plan.sameTasks(dir, old, i, s.Tasks); err != nil {

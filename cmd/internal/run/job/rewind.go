@@ -79,6 +79,7 @@ func (j *mistakeJudge) open(ctx context.Context, p *Plan, sources Sources, algor
 	return nil
 }
 
+// probe lets the judge read the reference solutions of each source, and refuses a judge whose server does not work.
 func (j *mistakeJudge) probe(ctx context.Context, p *Plan, sources Sources) error {
 	for _, s := range sources {
 		s.Solution = s.Env.Abilities().Solution

@@ -16,6 +16,7 @@ func TestAJobHasOneJudge(t *testing.T) {
 	j := mistakeJudge{closers: &closers{}}
 	require.NoError(t, j.use("search.judge", c))
 	require.ErrorContains(t, j.use("credit.judge", c), "the job has one in search.judge")
+	require.Len(t, j.closers.all, 1, "the job closes its judge")
 	require.NoError(t, j.closers.close())
 }
 

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -28,10 +29,15 @@ func TestAStoreContinuesATrainingOnlyWithItsTokenizer(t *testing.T) {
 	st := runStore{model: &OpenModel{}}
 	st.model.Can.Description = policy.Description{Model: "step-9", TokenizerHash: "same"}
 	old := rundir.File{Policy: policy.Description{Model: "base", TokenizerHash: "other"}}
-	require.ErrorContains(t, st.continuesDriven(t.TempDir(), old), "another tokenizer")
+	dir := t.TempDir()
+	log := filepath.Join(dir, rundir.RepliesName)
+	require.NoError(t, os.Mkdir(log, 0o700))
+	require.ErrorContains(t, st.continuesDriven(dir, old), "another tokenizer")
+	require.DirExists(t, log)
 
 	old.Policy.TokenizerHash = "same"
-	require.NoError(t, st.continuesDriven(t.TempDir(), old))
+	require.NoError(t, st.continuesDriven(dir, old))
+	require.NoDirExists(t, log, "earlier weights have sampled these replies")
 	require.Equal(t, "base", st.model.Can.Description.Model)
 }
 

@@ -21,7 +21,8 @@ const (
 )
 
 // warnOfShapes warns if the trees of a source waste sampling, have another size than planned, or give credit.gamma
-// nothing to discount. It waits until the source has the number enough of finished trees.
+// nothing to discount. The parameter enough is the number of trees that must have ended in a source before that source
+// gets a warning.
 func (a *advisor) warnOfShapes(p rundir.Progress, enough int) {
 	sources := p.Sources
 	if len(sources) == 0 {
@@ -66,8 +67,9 @@ func (a *advisor) wasteWarning(trees string, s tally.Shapes) string {
 // more forks than its rollouts have room for. Rollouts that end early give the search `pairs` a ratio of at most 2.
 const oversizedFactor = 3
 
-// sizeWarning returns a warning if no tree has trained as many rollouts as the weight of its root assumes, which scales
-// the gradient. The result is empty if one tree has, or if a user has declared the size for a search function.
+// sizeWarning returns a warning if no tree has trained exactly as many rollouts as the weight of its root assumes, which
+// scales the gradient. A search function that declares its size gets no warning. Another search that declares its size
+// gets one only if it plans at least oversizedFactor times as many rollouts as it trains.
 func (a *advisor) sizeWarning(trees string, s tally.Shapes) string {
 	if s.AsPlanned > 0 {
 		return ""

@@ -78,3 +78,11 @@ func TestOneSourceOnAServiceFixesTheConcurrency(t *testing.T) {
 	sources[1].Env = sources[0].Env
 	require.Empty(t, sources.fixedBy(p))
 }
+
+func TestTheStoredRootWeightsOfSourcesComeFirst(t *testing.T) {
+	sources := sourcesOf(parsed(t, twoSources))
+	sources[0].RootWeight.Planned = 4
+	sources[1].RootWeight.Planned = 4
+	stored := map[string]rundir.RootWeight{"b": {Planned: 7}}
+	require.Equal(t, map[string]rundir.RootWeight{"a": {Planned: 4}, "b": {Planned: 7}}, sources.rootWeights(stored))
+}

@@ -122,8 +122,8 @@ func (ck sourceChecker) checkGivenTurns(s *Source) error {
 // replayed. A file in the run lists all such tasks.
 const maxNamed = 10
 
-// nameUnreproduced warns of a task whose solved conversation could not be replayed, and lists the task in a file of the
-// run. Each process does that once for a task.
+// nameUnreproduced lists a task whose solved conversation could not be replayed in a file of the run. Each process does
+// that once for a task, and also warns of its first maxNamed such tasks.
 func (r *running) nameUnreproduced(g engine.Group) error {
 	why := g.Count.First.Start
 	key := rollout.Task{ID: g.Task.ID, Source: g.Task.Source}.Key()

@@ -52,7 +52,8 @@ func (p *Plan) isOutcome(reward config.Section) bool {
 }
 
 // withoutObserverLimits removes the default of agent.max_tokens that a reward of weight 0 asks for, because longer
-// replies would change the other rewards.
+// replies would change the other rewards. The default stays if the source has no environment, no agent program and no
+// reward with a weight, or if the run follows the rules of an earlier release.
 func (p *Plan) withoutObserverLimits(reward config.Section, n Needs) Needs {
 	hasOthers := p.Config.hasEnv() || p.hasProgram() || slices.ContainsFunc(p.Config.Reward, p.hasWeight)
 	if hasOthers && !p.shapesRollouts(reward) {
