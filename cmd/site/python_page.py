@@ -54,7 +54,15 @@ MODULES = [
     f"focus_rollouts.{name}"
     for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")
 ] + ["focus_sandbox"]
-TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method", "scoring._SearchNode", "plugins._workers.Workers"]
+TYPES = [
+    "job.Path",
+    "job.Rows",
+    "job.Settings",
+    "run.Table",
+    "row.Method",
+    "scoring._SearchNode",
+    "plugins._workers.Workers",
+]
 # Only a trainer calls these, or they repeat a method of the class that they extend or wrap.
 LEFT_TO_HELP = {
     "AnyOf.fires",

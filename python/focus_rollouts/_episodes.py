@@ -9,7 +9,7 @@ import struct
 import types
 import typing
 from collections.abc import Callable, Mapping
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal, NoReturn, TypeVar
 
 from ._hints import UNIONS, UNREAD, hints_of, signature_of
 from .scoring import Episode, Rollout, Segment, TreeNode, Turn, _object_in, _text_of, _turn_of
@@ -21,7 +21,9 @@ _GROUPS = (list, tuple, collections.abc.Sequence, collections.abc.Collection, co
 Built = TypeVar("Built", bound=Episode)
 
 
-def from_outline(kind: type[Built], outline: Mapping[str, Any], messages: list[Json], sampled: Sampled, **fields: Any) -> Built:
+def from_outline(
+    kind: type[Built], outline: Mapping[str, Any], messages: list[Json], sampled: Sampled, **fields: Any
+) -> Built:
     """Builds the episodes of rewards, estimators, batches and runs. `messages_in` returns the messages."""
     chat = [as_chat(message) for message in messages]
     episode = kind(
@@ -66,6 +68,21 @@ def from_sample(sample: Json, env: object) -> Episode:
         output=sent.get("output", ""),
         env=env,
     )
+
+
+def withhold_env(episode: Episode, error: Callable[[], Exception]) -> None:
+    """Makes each use of `episode.env` raise an error. Only the program of release 0.6.0 calls this function."""
+    from . import _absent_env
+
+    class Refusal(_absent_env.Absence):
+        why = "the environment, which this reward has not got"
+
+        def use(self) -> NoReturn:
+            raise error()
+
+        read = use
+
+    _absent_env.withhold_env(episode, Refusal())
 
 
 def floats(*texts: str) -> list[float]:

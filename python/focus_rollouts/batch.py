@@ -50,6 +50,12 @@ class Batch(Sequence[list[Row]]):
         self.bound: dict[str, Any] = dict(step.get("bound", {}))
         self.version: str = step["version"]
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        if "_table" not in state:  # a pickle of release 0.6.0 or earlier
+            earlier = {"_files": {}, "_tasks": {}, "_keeps_references": False, "bound": {}}
+            state = {**earlier, "_table": state["table"], **state}
+        vars(self).update(state)
+
     @functools.cached_property
     def table(self) -> pa.Table:
         """All training sequences as an Arrow table, with one chunk for each group."""
