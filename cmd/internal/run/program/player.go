@@ -73,9 +73,10 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	warnedOfRemoved sync.Once
-	showedColumns   atomic.Bool
-	caches          cacheWatch
+	// firstTask lets only one task be searched for removed columns, because that decodes its whole row.
+	firstTask     sync.Once
+	showedColumns atomic.Bool
+	caches        cacheWatch
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once any rollout has sent a request. open

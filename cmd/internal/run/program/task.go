@@ -87,7 +87,7 @@ func withMessages(row map[string]any, t rollout.Task) (_ []byte, err error) {
 // warnOfRemovedColumns warns once which columns the task file of the first task lacks. They are chosen by their names,
 // so a harmless one can be among them, and a ground truth with an unusual name stays.
 func (p *Player) warnOfRemovedColumns(t rollout.Task, file []byte) {
-	p.warnedOfRemoved.Do(func() {
+	p.firstTask.Do(func() {
 		if names := removedColumns(decodeJSON(taskfolder.WithoutFiles(rowOf(t))), decodeJSON(file)); names != nil {
 			p.job.warn(notice.ProgramColumns, "the program's task file lacks the columns that may hold the answer: "+strings.Join(names, ", ")+". It has all others")
 		}
