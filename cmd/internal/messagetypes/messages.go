@@ -126,7 +126,7 @@ func jobStub() stub {
 	)
 	return stub{
 		path:  "python/focus_rollouts/_messages.pyi",
-		title: "The requests and replies of `focus job`. docs/reference/formats.md describes its routes.",
+		title: "The requests and replies of `focus job`. `focus help reference/formats` describes its routes.",
 		messages: map[string]message{
 			"JobFlags":        {"cmd/internal/cli.stdinFlags", goReads},
 			"JobAddress":      {"cmd/internal/cli.jobAddress", goWrites},
