@@ -171,7 +171,7 @@ class Process(Wire):
         self.is_polled = self.awaits_input = False
         nothing = os.open(os.devnull, os.O_RDONLY)
         os.dup2(nothing, 0)
-        os.dup2(2, 1)  # prints, also those of child processes, go to the log
+        os.dup2(2, 1)  # what the user's code or a child process prints goes to the log
         os.close(nothing)
         sys.stdout.reconfigure(line_buffering=True, write_through=False)  # type: ignore[union-attr]  # whole lines, also with PYTHONUNBUFFERED
         self.terminated = False  # SIGTERM has come

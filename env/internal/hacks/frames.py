@@ -55,5 +55,5 @@ def hide_frames(
     hide(type(frame), "f_locals")
     hide(type(frame), "f_globals")
     hide(type(frame.f_code), "co_consts")
-    # The second name is that of Python 3.12 and older.
+    # Python 3.12 and older use the second name.
     (vars(sys).get("_clear_internal_caches") or vars(sys)["_clear_type_cache"])()

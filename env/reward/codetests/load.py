@@ -70,7 +70,7 @@ def read_text(path: str) -> str:
 
 
 def compile_reply(given: str, code: str) -> "tuple[CodeType, CodeType]":
-    """Returns the code of the prompt, and that of the reply."""
+    """Returns the prompt's code and the reply's code."""
     try:
         first = compile(given, "<prompt>", "exec")
     except SyntaxError:

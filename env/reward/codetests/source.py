@@ -152,7 +152,7 @@ class Source:
             raise UnusableTest(f"Python lacks the package {missing[0]}: install it for python.interpreter")
 
     def implied_modules(self) -> "set[str]":
-        """Returns the modules that the tests use without an import, as those of MBPP use math."""
+        """Returns the modules that the tests use without an import, as MBPP's tests use math."""
         owners = {node.value.id for node in self.attributes if isinstance(node.value, ast.Name)}
         return {name for name in owners & self.free if is_installed(name) and name != "solution"}
 

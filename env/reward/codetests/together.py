@@ -188,7 +188,7 @@ def run_together() -> None:
         os.mkdir("work")
         os.chdir("work")
     sys.path.append(os.getcwd())
-    # The limit is that of plain Python, and the frames of this script do not count.
+    # The limit is the same as in plain Python, and the frames of this script do not count.
     sys.setrecursionlimit(1010)
     if source.request["HideFrames"]:
         hide_frames(

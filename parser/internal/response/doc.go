@@ -1,5 +1,5 @@
 // Package response reads the `response_template` of a tokenizer, and divides a reply into the regions that it describes.
-// The format and its meaning are those of `parse_response` in transformers 5.27.
+// `parse_response` in transformers 5.27 defines the format and its meaning.
 //
 // # Invariants
 //

@@ -10,7 +10,7 @@ import sys
 
 
 def in_repository(path: str) -> bool:
-    # A virtual environment can lie in the repository, and its packages are still those of others.
+    # A virtual environment can lie in the repository, and its packages still are not the repository's code.
     inside = (os.path.realpath(path) + "/").startswith(os.getcwd() + "/")
     return inside and "/site-packages" not in path
 

@@ -9,7 +9,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from types import TracebackType
 
-# A pytest that a test starts must not load this plug-in, or its tests would count as those of the repository.
+# A pytest that a test starts must not load this plug-in, or its tests would count as the repository's tests.
 os.environ.pop("PYTEST_ADDOPTS", None)
 HERE = os.path.dirname(__file__)
 REPORT = os.open(os.path.join(HERE, "report"), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
