@@ -11,7 +11,7 @@ from focus_worker.adapters.rewards.base import Convention
 from focus_worker.environments import loading
 from focus_worker.rewards import conventions
 from focus_worker.runtime.calls import Unsupported
-from played import Played
+from played import Played, sample
 
 IMPORTED = """
 import sys
@@ -46,3 +46,16 @@ class BuiltIn(Played):
         self.enterContext(mock.patch.dict(sys.modules, math_verify=None))
         with self.assertRaisesRegex(Unsupported, "needs the package math-verify"):
             self.ask("load", kind="reward", path="focus_worker.math_reward", name="compute_score", convention="plain")
+
+
+class Rewards(Played):
+    def test_easyr1_scores_overall_and_none_of_its_parts(self):
+        source = "def score(reward_input):\n    return {'format': 1.0, 'score': 0.5, 'overall': 0.25}\n"
+        self.assertEqual(self.scores(source, [sample("4")]), [0.25])
+
+    def test_a_function_for_texts_gets_only_the_last_of_several_replies(self):
+        source = "def score(completions: list[str], **_):\n    return [float(c.strip() == '4') for c in completions]\n"
+        turns = [("assistant", "5"), ("user", "No."), ("assistant", "4")]
+        completion = [{"role": role, "content": text} for role, text in turns]
+        played = {**sample("4", chat=True), "single": False, "completion": completion, "text": "5No.4"}
+        self.assertEqual(self.scores(source, [played]), [1.0])
