@@ -118,14 +118,23 @@ func TestAgentStarterNeedsItsNotes(t *testing.T) {
 	dir := t.TempDir()
 	code, _, errs := focus(t, "new", "agent", dir)
 	require.Equal(t, ExitDone, code, errs)
-	for setting, solved := range map[string]int{
-		"context.max_reply_tokens=400":                               8, // a token of the script is a byte
-		"context={kind: mask_observations, keep: 1, trigger: turns}": 0,
+	for _, c := range []struct {
+		name, setting   string
+		solved          int
+		withBothRewards int
+	}{
+		// A token of the script is a byte. The seed picks among the recorded notes, and twice picks some without the address.
+		{"notes", "context.max_reply_tokens=600", 14, 2},
+		{"masking", "context={kind: mask_observations, keep: 1, trigger: turns}", 0, 0},
 	} {
-		sum := ran(t, filepath.Join(dir, "job.yaml"), "--out", newDir(t), "--set", setting,
-			"--set", "agent.max_tokens=200", "--set", "policy={kind: scripted, path: testdata/granite-replies.yaml}")
-		assert.EqualValues(t, 8, sum.Folds.Count, setting)
-		assert.EqualValues(t, 8, sum.Successes.Scored, setting)
-		assert.EqualValues(t, solved, sum.Successes.Count, setting)
+		t.Run(c.name, func(t *testing.T) {
+			sum := ran(t, filepath.Join(dir, "job.yaml"), "--out", newDir(t), "--set", c.setting,
+				"--set", "agent.max_tokens=200", "--set", "policy={kind: scripted, path: testdata/granite-replies.yaml}")
+			assert.EqualValues(t, 16, sum.Folds.Measured)
+			assert.LessOrEqual(t, 3*sum.Folds.After, 2*sum.Folds.Before, "the folds free a third of the context")
+			assert.EqualValues(t, 16, sum.Successes.Scored)
+			assert.EqualValues(t, c.solved, sum.Successes.Count)
+			assert.EqualValues(t, c.withBothRewards, sum.Groups-sum.Flat, "groups with both rewards")
+		})
 	}
 }
