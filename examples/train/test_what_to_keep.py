@@ -17,6 +17,11 @@ sys.path.append(str(FOLDER))
 records = importlib.import_module("records")
 
 
+def given(row):
+    """Returns the tokens of a row before its first sampled one."""
+    return row["token_ids"][: list(row["sampled_mask"]).index(1)]
+
+
 class Records(unittest.TestCase):
     def test_an_answer_needs_the_right_value_and_no_other(self):
         row = {"asked": "pet", "names": ["Ann"], "facts": {"pet": "cat", "city": "Oslo"}}
@@ -75,6 +80,39 @@ class Training(unittest.TestCase):
                     self.assertEqual("Repeat the most" in decode(row["token_ids"]), row["kind"] == "fold")
                 self.assertEqual(after.generated_tokens, sum(sum(row["sampled_mask"]) for row in rows))
                 self.assertEqual((before.round, after.round), (0, 1))
+
+
+class Told(unittest.TestCase):
+    def test_the_request_names_the_kind_and_never_the_value(self):
+        decode = AutoTokenizer.from_pretrained(EMBEDDED).decode
+        told = plan.read_plan(FOLDER / "told.yaml")
+        [task] = records.tasks(1, 1, "city", 1, held_out=True)
+        name, text = task["names"][0], task["prompt"][1]["content"]
+        question = f"Where does {name} live?"
+        cases = {
+            "not told": ("Repeat the most important facts.", name, 0),
+            "told in words": (f'Repeat the sentence that begins with "{name} lives in".', name, 0),
+            "told": (question, name, 2),
+            "told and begun": (question, f"{name} lives in", 2),
+        }
+        self.assertEqual(cases.keys(), told.arms.keys())
+        for arm, (request, begin, examples) in cases.items():
+            with self.subTest(arm), tempfile.TemporaryDirectory() as out, contextlib.chdir(FOLDER):
+                function, keys = told.trial(arm)
+                small = {"model": str(EMBEDDED), "held_out": 1, "examples": min(keys["examples"], 2)}
+                [point] = function(measure.Trial(1, 0, pathlib.Path(out), FOCUS), **keys | small)
+                rows = {row["kind"]: row for row in Run(f"{out}/run").rows()}
+                fold, answer = (decode(given(rows[kind])) for kind in ("fold", "task"))
+                self.assertIn(f"{text}\n{request}", fold)
+                self.assertTrue(fold.endswith(begin), fold)
+                self.assertEqual(records.named(fold.replace(text, ""), "city") & {task["facts"]["city"]}, set())
+                self.assertEqual(fold.count("Where does"), examples + (request == question))
+                self.assertLessEqual(sum(rows["fold"]["sampled_mask"]), 12)
+                # The answer gets the notes and the question, but neither the text nor the examples.
+                self.assertNotIn(text, answer)
+                self.assertEqual(answer.count("Where does"), 1)
+                self.assertTrue(answer.endswith(task["begin"]), answer)
+                self.assertEqual(point.generated_tokens, sum(sum(row["sampled_mask"]) for row in rows.values()))
 
 
 class Report(unittest.TestCase):
