@@ -1,4 +1,7 @@
-"""The tasks of arms/what_to_keep hide the question from the notes, and its arms differ only in the notes' loss."""
+"""The tasks of arms/what_to_keep hide the question from the notes, and its arms differ only in the notes' loss.
+
+The baseline is told the kind of fact and not its value, and the README has the figures of the stored results.
+"""
 
 import contextlib
 import importlib
@@ -14,7 +17,7 @@ from transformers import AutoTokenizer
 
 FOLDER = ARMS / "what_to_keep"
 sys.path.append(str(FOLDER))
-records = importlib.import_module("records")
+records, run = map(importlib.import_module, ("records", "run"))
 
 
 def given(row):
@@ -113,6 +116,57 @@ class Told(unittest.TestCase):
                 self.assertEqual(answer.count("Where does"), 1)
                 self.assertTrue(answer.endswith(task["begin"]), answer)
                 self.assertEqual(point.generated_tokens, sum(sum(row["sampled_mask"]) for row in rows.values()))
+
+
+class Stored(unittest.TestCase):
+    def setUp(self):
+        self.readme = (FOLDER / "README.md").read_text()
+        self.plans, self.lines, self.curves = {}, {}, {}
+        for name, results in ("plan", "results.jsonl"), ("told", "told.jsonl"):
+            self.plans[name] = one = plan.read_plan(FOLDER / f"{name}.yaml")
+            self.lines[name] = run.read_results(FOLDER / results)
+            points = {(line["arm"], line["seed"]): line["points"] for line in self.lines[name]}
+            self.curves[name] = {arm: [points[arm, seed] for seed in one.seeds] for arm in one.arms}
+        self.both = self.curves["plan"] | self.curves["told"]
+
+    def test_the_results_are_those_of_todays_plans(self):
+        for name, lines in self.lines.items():
+            self.assertEqual({line["plan"] for line in lines}, {self.plans[name].digest()}, name)
+
+    def test_all_arms_had_the_same_held_out_tasks(self):
+        def right_values(arm):
+            return [[text.split(" | ")[0] for text in point.examples] for point in report.side(self.both, arm)]
+
+        self.assertEqual(self.plans["told"].seeds, self.plans["plan"].seeds)
+        for arm in self.both:
+            self.assertEqual(right_values(arm), right_values("notes trained@0"), arm)
+
+    def test_the_readme_has_the_tables_of_the_training(self):
+        self.assertIn(report.arms_table(self.curves["plan"]), self.readme)
+        self.assertIn(report.differences_table(self.curves["plan"], self.plans["plan"].differences), self.readme)
+
+    def test_the_readme_has_the_tables_of_the_baseline(self):
+        def without_costs(table, costs):
+            return "\n".join(line.rsplit(" | ", costs)[0] + " |" for line in table.splitlines())
+
+        differences = self.plans["told"].differences | {
+            "notes trained − told in words": ["notes trained", "told in words"],
+            "notes trained − told": ["notes trained", "told"],
+            "notes trained − told and begun": ["notes trained", "told and begun"],
+            "notes left out − told": ["notes left out", "told"],
+            "not told − untrained": ["not told", "notes trained@0"],
+        }
+        self.assertIn(without_costs(report.arms_table(self.curves["told"]), 4), self.readme)
+        self.assertIn(without_costs(report.differences_table(self.both, differences), 3), self.readme)
+
+    def test_the_readme_counts_the_right_answers_from_notes_that_have_the_fact(self):
+        for arm in "notes trained", "told":
+            right = []
+            for kind, point in zip(records.KINDS, report.side(self.both, arm), strict=True):
+                for value, notes, answer in (text.split(" | ") for text in point.examples):
+                    if value in records.named(notes, kind):
+                        right.append(records.named(answer, kind) == {value})
+            self.assertIn(f" in {sum(right)} of {len(right)}", self.readme, arm)
 
 
 class Report(unittest.TestCase):
