@@ -66,12 +66,16 @@ func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 	if err != nil {
 		return err
 	}
-	for turn := 0; turn <= rehearsedTurns; turn++ {
+	last := rehearsedTurns
+	if endsWithFirstReply(a) {
+		last = 0 // a manager that fails in a later turn is not at fault, because no rollout gets there
+	}
+	for turn := 0; turn <= last; turn++ {
 		if turn > 0 {
 			rs = withMadeUpTurn(rs, a)
 		}
 		why := contexts.ReasonThreshold
-		if turn == rehearsedTurns {
+		if turn == last {
 			why = contexts.ReasonManual // the last call runs `compact` even if no trigger fires
 		} else if m.Trigger != nil && !m.defined.OwnTrigger {
 			continue
@@ -82,6 +86,12 @@ func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 		}
 	}
 	return nil
+}
+
+// endsWithFirstReply reports whether nothing can answer the model's first reply, as in a job without an environment.
+func endsWithFirstReply(a contexts.Agent) bool {
+	can := a.Env().Abilities()
+	return len(a.Tools()) == 0 && can.Unscored && !can.Moves
 }
 
 // rehearseCalls makes the manager's calls before one made-up turn, and returns the rollout with their changes.
