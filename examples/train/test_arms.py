@@ -5,6 +5,7 @@ import importlib
 import json
 import os
 import pathlib
+import random
 import shutil
 import statistics
 import subprocess
@@ -25,10 +26,13 @@ measure, plan, report, trials = map(importlib.import_module, ("measure", "plan",
 FOCUS = os.path.abspath(shutil.which(os.environ.get("FOCUS", "focus")) or "focus")
 
 TOY = """
-import os, pathlib, random, signal
+import os, pathlib, random, signal, sys
 from measure import Point
 
 def play(trial, *, credit, skill: float):
+    with (trial.kept / "tries").open("a") as file:
+        file.write("x")
+    print(skill, trial.seed, "has", (trial.kept / "tries").read_text(), file=sys.stderr)
     if os.environ.get("KILL_AT") == f"{skill} {trial.seed}":
         os.kill(os.getpid(), signal.SIGKILL)
     with open("played.txt", "a") as file:
@@ -100,6 +104,25 @@ class Script(InFolder):
         self.assertCountEqual(self.lines("stopped.jsonl"), self.lines("whole.jsonl"))
         self.assertEqual(self.lines("stopped.svg"), self.lines("whole.svg"))
 
+    def test_a_stopped_trial_finds_its_own_folder_again(self):
+        self.run_script("out.jsonl", KILL_AT="0.5 7")
+        resumed = self.run_script("out.jsonl")
+        self.assertEqual([line for line in resumed.stderr.splitlines() if "xx" in line], ["0.5 7 has xx"])
+        self.assertEqual(list(self.dir.glob("out-*")), [])
+
+        self.run_script("other.jsonl", KILL_AT="1 7")
+        self.write_plan(seeds=[7, 8])
+        self.assertNotIn("xx", self.run_script("other.jsonl").stderr)
+
+    def test_an_arm_with_one_seed_is_paired_with_that_seed_and_has_no_interval(self):
+        self.write_plan(arms=TOY_PLAN["arms"] | {"b": {"credit": "grpo", "skill": 0.5, "first_seeds": 1}})
+        shown = self.run_script("out.jsonl").stdout
+        self.assertEqual([line.rsplit(" ", 1)[0] for line in self.lines("played.txt")], ["1 7", "0.5 7", "1 8", "1 9"])
+        half = 50 * random.Random(7).random()
+        self.assertIn(f"| b | 1 | {half:.1f} |", shown)
+        self.assertIn(f"| a - b | +{half:.1f} |", shown)
+        self.assertIn("The arm 'b' and its differences have only 1 of them.", shown)
+
     def test_it_does_not_go_on_with_a_changed_plan(self):
         self.run_script("out.jsonl", KILL_AT="1 8")
         self.write_plan(seeds=[7, 8])
@@ -144,6 +167,7 @@ class Plans(InFolder):
             "arm 'a' must name its own credit": only(skill=1),
             "arm 'a': .*'skil'; the keys of its trial are credit, skill": only(credit="grpo", skill=1, skil=1),
             "skill is '3e-4': write a number": only(credit="grpo", skill="3e-4"),
+            "first_seeds is 0: write": only(credit="grpo", skill=1, first_seeds=0),
             "there is no file .*none.py": only(credit="grpo", trial="none.py:play"),
             "has no function 'trainig'": only(credit="grpo", trial="trainig"),
             "difference 'd' must list two of these arms: a, b": {"differences": {"d": ["a", "c"]}},

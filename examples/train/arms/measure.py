@@ -20,6 +20,8 @@ class Trial:
     """An empty folder, which is deleted after the trial."""
     program: str
     """The path of focus."""
+    kept: pathlib.Path | None = None
+    """A folder that outlasts a stop, so that a long trial can go on from it. It is deleted once the result is stored."""
 
 
 @dataclasses.dataclass(frozen=True)

@@ -32,6 +32,9 @@ class Plan:
     differences: dict[str, list[str]]
     """The two sides of each difference. A side is `ARM` for the last measurement of an arm, or `ARM@ROUND`."""
 
+    def seeds_of(self, arm: str) -> list[int]:
+        return self.seeds[: self.arms[arm].get("first_seeds")]
+
     def digest(self) -> str:
         """Returns a hash of the plan and of the files that it names. The comments of YAML files do not count."""
         contents = list(_contents(self.path, set()))
@@ -39,7 +42,7 @@ class Plan:
 
     def trial(self, arm: str) -> tuple[Callable[..., list[Point]], dict[str, Any]]:
         """Returns the function that plays an arm, and its keyword arguments."""
-        keys = dict(self.arms[arm])
+        keys = {key: value for key, value in self.arms[arm].items() if key != "first_seeds"}
         where = f"{self.path}: arm {arm!r}"
         function = _function(str(keys.pop("trial")), self.path.parent, where)
         signature = inspect.signature(function, eval_str=True)
@@ -81,6 +84,9 @@ def _arm(common: dict[str, Any], own: object, where: str) -> dict[str, Any]:
     arm = common | own
     if "trial" not in arm:
         raise PlanError(f"{where} needs the key trial: training, evaluation or FILE.py:FUNCTION")
+    first_seeds = arm.get("first_seeds", 1)
+    if not isinstance(first_seeds, int) or first_seeds < 1:
+        raise PlanError(f"{where}: first_seeds is {first_seeds!r}: write a whole number above 0")
     settings = [keys["set"] for keys in (common, own) if "set" in keys]
     if not all(isinstance(keys, dict) for keys in settings):
         raise PlanError(f"{where}: set must be a mapping, such as {{search.size: 4}}")

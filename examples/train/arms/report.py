@@ -13,7 +13,7 @@ from measure import Point
 from plan import PlanError
 
 Curves = dict[str, list[list[Point]]]
-"""By arm: the points of each seed. All arms have the same seeds, in the same order."""
+"""By arm: the points of each seed. All arms have the same seeds in the same order, but an arm can lack the last ones."""
 
 # The costs of a point, and with how many decimals a table shows them.
 COSTS: dict[str, tuple[Callable[[Point], float], int]] = {
@@ -53,8 +53,9 @@ def percentages(curves: Curves) -> dict[str, Callable[[Point], float]]:
     return {"solved, %": lambda point: 100 * point.solved, **further}
 
 
-def with_margin(values: Sequence[float]) -> str:
-    return f"{statistics.mean(values):.1f} ± {margin(values):.1f}"
+def with_margin(values: Sequence[float], sign: str = "", decimals: int = 1) -> str:
+    mean = f"{statistics.mean(values):{sign},.{decimals}f}"
+    return f"{mean} ± {margin(values):,.{decimals}f}" if len(values) > 1 else mean
 
 
 def arms_table(curves: Curves) -> str:
@@ -81,11 +82,11 @@ def differences_table(curves: Curves, differences: dict[str, list[str]]) -> str:
     figures = {name: (share, 1) for name, share in percentages(curves).items()} | COSTS
     rows = [["difference", *figures]]
     for name, (first, second) in differences.items():
-        pairs = list(zip(side(curves, first), side(curves, second), strict=True))
+        pairs = list(zip(side(curves, first), side(curves, second), strict=False))
         row = [name]
         for figure, decimals in figures.values():
             gaps = [figure(one) - figure(other) for one, other in pairs]
-            row.append(f"{statistics.mean(gaps):+,.{decimals}f} ± {margin(gaps):,.{decimals}f}")
+            row.append(with_margin(gaps, "+", decimals))
         rows.append(row)
     return markdown(rows)
 
@@ -117,7 +118,7 @@ def draw(curves: Curves, path: pathlib.Path) -> None:
             costs = [statistics.mean(map(cost, points)) for points in measurements(seeds)]
             solved = [[100 * point.solved for point in points] for points in measurements(seeds)]
             means = [statistics.mean(values) for values in solved]
-            margins = [margin(values) for values in solved]
+            margins = [margin(values) for values in solved] if len(seeds) > 1 else None
             axes.errorbar(costs, means, margins, label=arm, marker="o", capsize=3)
         axes.update_datalim([(0, 0)])  # so that distances show ratios
         axes.autoscale_view()

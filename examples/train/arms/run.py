@@ -77,8 +77,12 @@ def play_missing(plan: Plan, out: pathlib.Path, focus: str, jobs: int) -> None:
         origin = {"plan": plan.digest(), "program": hashlib.sha256(pathlib.Path(program).read_bytes()).hexdigest()[:16]}
         play = functools.partial(play_trial, plan, origin, os.path.abspath(program), out.resolve())
         # Seed after seed, so that all arms are equally far after a stop.
-        missing = [(arm, seed) for seed in plan.seeds for arm in plan.arms if (arm, seed) not in done]
+        missing = [(arm, seed) for seed in plan.seeds for arm in arms_of(plan, seed) if (arm, seed) not in done]
         in_processes({f"{arm}, seed {seed}": functools.partial(play, arm, seed) for arm, seed in missing}, jobs)
+
+
+def arms_of(plan: Plan, seed: int) -> list[str]:
+    return [arm for arm in plan.arms if seed in plan.seeds_of(arm)]
 
 
 def in_processes(calls: dict[str, Callable[[], None]], jobs: int) -> None:
@@ -105,14 +109,18 @@ def in_processes(calls: dict[str, Callable[[], None]], jobs: int) -> None:
 
 def play_trial(plan: Plan, origin: dict[str, str], program: str, out: pathlib.Path, arm: str, seed: int) -> None:
     function, keys = plan.trial(arm)
+    # The name has the plan's digest, so that a changed plan never goes on from the work of the old one.
+    kept = out.with_name(f"{out.stem}-{origin['plan']}-{list(plan.arms).index(arm)}-{seed}")
+    kept.mkdir(exist_ok=True)
     os.chdir(plan.path.parent)
     with tempfile.TemporaryDirectory() as folder:
-        points = function(Trial(seed, plan.seeds.index(seed), pathlib.Path(folder), program), **keys)
+        points = function(Trial(seed, plan.seeds.index(seed), pathlib.Path(folder), program, kept), **keys)
     solved = points[-1].solved
     line = {**origin, "arm": arm, "seed": seed, "points": [dataclasses.asdict(point) for point in points]}
     with out.open("ab", buffering=0) as file:  # one write, because other trials append too
         file.write(json.dumps(line).encode() + b"\n")
         os.fsync(file.fileno())
+    shutil.rmtree(kept)
     print(f"{arm}, seed {seed}: {100 * solved:.1f} % solved", file=sys.stderr)
 
 
@@ -143,13 +151,18 @@ def show(plan: Plan, lines: list[dict[str, Any]], chart: pathlib.Path) -> None:
     import report  # only now, because NumPy starts its threads when it is imported
 
     found = {(line["arm"], line["seed"]): line["points"] for line in lines}
-    seeds = [seed for seed in plan.seeds if all((arm, seed) in found for arm in plan.arms)]
+    seeds = [seed for seed in plan.seeds if all((arm, seed) in found for arm in arms_of(plan, seed))]
     if len(seeds) < 2:
         raise PlanError(f"an interval needs two seeds, and all arms have played {len(seeds)}: go on without --show")
-    curves = {arm: [found[arm, seed] for seed in seeds] for arm in plan.arms}
+    curves = {arm: [found[arm, seed] for seed in seeds if seed in plan.seeds_of(arm)] for arm in plan.arms}
+    if missing := [arm for arm in curves if not curves[arm]]:
+        raise PlanError(f"the seeds of {missing[0]!r} are not finished: go on without --show")
     print(report.arms_table(curves), end="\n\n")
     print(report.differences_table(curves, plan.differences), end="\n\n")
     print(f"The figures are means of {len(seeds)} of the plan's {len(plan.seeds)} seeds, with 95 % t-intervals.")
+    for arm, own in curves.items():
+        if len(own) < len(seeds):
+            print(f"The arm {arm!r} and its differences have only {len(own)} of them.")
     report.draw(curves, chart)
 
 
