@@ -72,6 +72,18 @@ class CheckTest(PluginTest):
         trainer.save_model = lambda folder, **more: (save(folder, **more), load().save_pretrained(folder))
         self.assert_stops(trainer, "other weights")
 
+    def test_only_the_local_engine_beside_16_bits_is_blamed_for_rounding(self):
+        for bf16, server in (True, False), (False, False), (True, True):
+            keys = {} if server else {"policy.kind": "tinylm"}
+            trainer = self.trainer(disturbed(0.5), server=server, set=keys, bf16=bf16)
+            trainer.save_model = lambda folder, save=trainer.save_model, **more: (
+                save(folder, **more),
+                load().save_pretrained(folder),
+            )
+            with self.assertRaisesRegex(ValueError, "logprobs differ") as caught:
+                trainer.train()
+            self.assertEqual("set bf16=False" in str(caught.exception), bf16 and not server)
+
     def test_harmless_settings(self):
         for more in [
             {"temperature": 1.3, "top_p": 0.7},

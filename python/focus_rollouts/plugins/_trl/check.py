@@ -29,6 +29,10 @@ _CAUSES = (
     ["the attention within a pack is wrong on this model or device: set pack_tokens=0", _drift.WEIGHTS],
     [_drift.WEIGHTS, _PADDING],
 )
+# After one step of Adam at 3e-5, 96 % of the weights of SmolLM2-135M round to their old values in bfloat16.
+_ROUNDED = (
+    "the trainer rounds its small updates to 16 bits, and the local engine does not: set bf16=False and fp16=False"
+)
 # Noise explains a difference from the sampler only if two forward passes differ by more than this share of it.
 _LEAST_NOISE = 0.05
 _GO_ON = "To train all the same, pass check_logprobs=False to FocusTrainer."
@@ -51,6 +55,7 @@ class Check:
         self._passes = 0
         self._limit = _drift.QUANTISATION
         self._doubt = ""
+        self._first_causes: list[str] = []
         # True if the model has noise, such as dropout. The comparison then needs a forward pass of its own.
         self._is_noisy = False
 
@@ -71,6 +76,7 @@ class Check:
         # A server may be quantised without saying so.
         self._limit = _own_limit(self._trainer) if own_sampler or policy["kind"] == "tinylm" else _drift.QUANTISATION
         self._doubt = "" if own_sampler else _doubt(policy)
+        self._first_causes = [_ROUNDED] if policy["kind"] == "tinylm" and _mixes_precisions(self._trainer) else []
         if not comparable:
             self._cannot_judge("the sampler's logprobs have another temperature than the trainer's")
 
@@ -133,7 +139,7 @@ class Check:
 
     def _judge(self, found: NDArray[np.float64]) -> None:
         self._sums += found
-        gross = _problem(self._sums, self._limit)
+        gross = _problem(self._sums, self._limit, self._first_causes)
         if gross and self._doubt:
             self._cannot_judge(self._doubt, gross)
         elif gross and self._stops:
@@ -155,12 +161,12 @@ class Check:
             self._warn(code, text)
 
 
-def _problem(sums: NDArray[np.float64], limit: float) -> str:
+def _problem(sums: NDArray[np.float64], limit: float, first_causes: Sequence[str] = ()) -> str:
     """Describes the first kind of sequence whose logprobs differ by more than the limit, or returns ""."""
     for numbers, causes in zip(sums, _CAUSES, strict=True):
         drift = Drift(*numbers)
         if drift.exceeds(limit):
-            return drift.described([*causes, _drift.SETTINGS])
+            return drift.described([*first_causes, *causes, _drift.SETTINGS])
     return ""
 
 
@@ -169,8 +175,12 @@ def _own_limit(trainer: GRPOTrainer) -> float:
     if getattr(trainer.model, "is_quantized", False):
         return _drift.QUANTISATION
     types = {weight.dtype for weight in trainer.model.parameters()}
-    mixes = trainer.use_vllm or trainer.accelerator.mixed_precision != "no" or trainer.args.bf16 or trainer.args.fp16
+    mixes = trainer.use_vllm or _mixes_precisions(trainer)
     return _drift.FLOAT32 if types == {torch.float32} and not mixes else _drift.BFLOAT16
+
+
+def _mixes_precisions(trainer: GRPOTrainer) -> bool:
+    return bool(trainer.accelerator.mixed_precision != "no" or trainer.args.bf16 or trainer.args.fp16)
 
 
 def _doubt(policy: PolicyDescription) -> str:
