@@ -1,5 +1,5 @@
 #!/bin/sh
-# Trains a model: run.sh [FILE.py] [FLAG...]. FILE.py is train.py, smollm.py, distill.py, arms/run.py, compare.py or mistakes/experiment.py, and the flags are for it.
+# Trains a model: run.sh [FILE.py] [FLAG...]. FILE.py is train.py, smollm.py, distill.py, long_texts/main.py, arms/run.py, compare.py or another script below this folder, and the flags are for it.
 # Python packages are installed outside of the repository.
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)

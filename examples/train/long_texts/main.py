@@ -29,8 +29,9 @@ def main() -> None:
         "trained, with folds": testing.with_folds(setting, training.train(setting), "trained"),
         "untrained, with folds": testing.with_folds(setting, setting.model, "untrained"),
         "untrained, without folds": testing.without_folds(setting, setting.model, "at-once"),
-        "anyone's last room": by_rule,
     }
+    if by_rule:
+        arms["anyone's last room"] = by_rule
     print(outcomes.table(arms))
     outcomes.draw(arms, setting.out / "success.svg")
     print(f"\nThe chart is {setting.out / 'success.svg'}.")

@@ -51,6 +51,7 @@ def by_rule(setting: Setting) -> list[Outcome]:
         Outcome(tokens, task["answer"], task["last_room"], solved=task["last_room"] == task["answer"])
         for tokens, tasks in tasks_of(setting).items()
         for task in tasks
+        if "last_room" in task  # a row of your own need not have it
     ]
 
 
