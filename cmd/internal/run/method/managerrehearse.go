@@ -66,21 +66,21 @@ func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 	if err != nil {
 		return err
 	}
-	last := rehearsedTurns
-	if endsWithFirstReply(a) {
-		last = 0 // a manager that fails in a later turn is not at fault, because no rollout gets there
-	}
-	for turn := 0; turn <= last; turn++ {
+	for turn := 0; turn <= rehearsedTurns; turn++ {
 		if turn > 0 {
 			rs = withMadeUpTurn(rs, a)
 		}
 		why := contexts.ReasonThreshold
-		if turn == last {
+		if turn == rehearsedTurns {
 			why = contexts.ReasonManual // the last call runs `compact` even if no trigger fires
 		} else if m.Trigger != nil && !m.defined.OwnTrigger {
 			continue
 		}
 		rs, err = m.rehearseCalls(ctx, rs, a, why)
+		if _, byInput := errors.AsType[dryRunError](err); byInput && turn > 0 && endsWithFirstReply(a) {
+			// No rollout has such a turn. For example, a reader has no chunk left after its answer.
+			return errRehearsed
+		}
 		if err != nil {
 			return err
 		}

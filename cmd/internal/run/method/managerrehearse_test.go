@@ -1,6 +1,7 @@
 package method
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -23,18 +24,21 @@ type withAbilities struct {
 
 func (w withAbilities) Abilities() env.Abilities { return w.can }
 
-func TestARehearsalMakesUpTurnsOnlyWhereARolloutCanHaveThem(t *testing.T) {
-	const notesTurns = "\ntrigger = Turns(9)\ndef compact(c):\n    note(c.turn)"
-	const withTool = "\nclass Notes:\n    trigger = Turns(9)\n    def compact(self, c):\n        note(c.turn)\n" +
+func TestARehearsalWarnsOnlyOfTurnsThatARolloutCanHave(t *testing.T) {
+	const failsLater = "\ndef compact(c):\n    ['one chunk'][c.turn]"
+	const withTool = "\nclass Notes:\n    def compact(self, c):\n        ['one chunk'][c.turn]\n" +
 		"    def pin(self, c: Compaction):\n        'Pins.'"
 	for name, c := range map[string]struct {
-		env          env.Env
-		source, want string
+		env            env.Env
+		source         string
+		warns, refuses bool
 	}{
-		"one reply":             {reply.Env{}, notesTurns, "0"},
-		"a tool of the manager": {reply.Env{}, withTool, "4"},
-		"moves":                 {withAbilities{can: env.Abilities{Unscored: true, Moves: true}}, notesTurns, "4"},
-		"an unknown game":       {withAbilities{}, notesTurns, "4"},
+		"one reply":             {env: reply.Env{}, source: failsLater},
+		"a failure before it":   {env: reply.Env{}, source: "\nasync def compact(c):\n    int(await c.ask(c.seed))", warns: true},
+		"a mistake in the code": {env: reply.Env{}, source: "\ndef compact(c):\n    c.turn and misspelt", refuses: true},
+		"a tool of the manager": {env: reply.Env{}, source: withTool, warns: true},
+		"moves":                 {env: withAbilities{can: env.Abilities{Unscored: true, Moves: true}}, source: failsLater, warns: true},
+		"an unknown game":       {env: withAbilities{}, source: failsLater, warns: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newManagerBench(t, python.Config{})
@@ -43,8 +47,9 @@ func TestARehearsalMakesUpTurnsOnlyWhereARolloutCanHaveThem(t *testing.T) {
 			require.NoError(t, err)
 			s, err := a.Start(t.Context(), rollout.Task{ID: "task", Messages: []rollout.Message{rollout.User("TASK")}}, "rehearsal")
 			require.NoError(t, err)
-			require.NoError(t, m.(contexts.Rehearser).Rehearse(t.Context(), s, a))
-			assert.Equal(t, c.want, b.noted(t), "the turn of the one call that the trigger does not stop")
+			err = m.(contexts.Rehearser).Rehearse(t.Context(), s, a)
+			assert.Equal(t, c.refuses, err != nil, "%v", err)
+			assert.Equal(t, c.warns, strings.Contains(b.notices.String(), "failed on made-up turns"), b.notices.String())
 		})
 	}
 }
