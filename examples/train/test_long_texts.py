@@ -6,6 +6,7 @@ import http.server
 import importlib
 import io
 import itertools
+import json
 import pathlib
 import re
 import shutil
@@ -122,6 +123,22 @@ class Tasks(unittest.TestCase):
         tests = [babilong.test_tasks(SAMPLE, "book_test.txt", 30, 1, count_words, str(seed))[0] for seed in range(200)]
         self.assertAlmostEqual(sum(task["answer"] in task["notes"] for task in tests), 100, delta=25)  # of two rooms
 
+    def test_the_tests_have_their_own_files_and_facts_all_over_the_text(self):
+        places = []
+        for seed in range(100):
+            [task] = babilong.test_tasks(SAMPLE, "book_test.txt", 500, 1, count_words, str(seed))
+            text = " ".join(task["chunks"])
+            self.assertIn("A fox hid", text)
+            self.assertNotRegex(text, "Ann|Ben|A cat sat")
+            places += [int(4 * move.start() / len(text)) for move in MOVE.finditer(text)]
+        for quarter in range(4):
+            self.assertAlmostEqual(places.count(quarter) / len(places), 0.25, delta=0.08)
+
+    def test_the_training_has_half_of_the_stories_that_the_last_room_solves(self):
+        # The last room solves one of the sample's four stories.
+        tasks = babilong.training_tasks(SAMPLE, "short", 2000, count_words, "1")
+        self.assertAlmostEqual(sum(task["last_room"] == task["answer"] for task in tasks) / 2000, 0.5 / 3.5, delta=0.03)
+
 
 class Method(InFolder):
     def test_only_the_beginning_of_the_answer_counts(self):
@@ -167,6 +184,37 @@ class Method(InFolder):
                 )
                 notes = f"{task['begin']} {reader.kept(written)}."
         self.assertEqual({len(episode.notes) for episode in run.episodes()}, {len(task["chunks"])})
+        for episode in run.episodes():
+            self.assertRegex(episode.answer, f"^{task['begin']}")
+
+    def test_the_baselines_read_the_whole_text_or_take_its_last_room(self):
+        own = setting.Setting(
+            SAMPLE, self.dir, FOCUS, str(EMBEDDED), "cpu", 1, "", 1, 1, 2, 0, "book_test.txt", {300: 3}
+        )
+        texts = [" ".join(task["chunks"]) for task in testing.tasks_of(own)[300]]
+        last_rooms = [MOVE.findall(text)[-1][1] for text in texts]
+        by_rule = testing.by_rule(own)
+        self.assertEqual([one.answer for one in by_rule], last_rooms)
+        # Only the sample's question after "Tim walked to the attic." is about the last fact.
+        self.assertEqual([one.solved for one in by_rule], [room == "attic" for room in last_rooms])
+
+        self.assertEqual([one.folds for one in testing.without_folds(own, own.model, "once")], [1] * 3)
+        run = testing.Run(self.dir / "once-300")
+        decode = AutoTokenizer.from_pretrained(EMBEDDED).decode
+        prompts = [decode(row["token_ids"]) for row in run.rows()]
+        for text in texts:
+            self.assertRegex("".join(prompts), f"(?s)user\n{re.escape(text)}\nWhere is (\\w+)\\?.{{,40}}\\1 is in the")
+
+    def test_the_table_counts_each_length(self):
+        tested = [outcomes.Outcome(1300, "", "", solved=number > 0) for number in range(10)]
+        tested += [outcomes.Outcome(250, "", "", solved=False)] * 12
+        self.assertEqual(
+            outcomes.table({"arm": tested}).splitlines()[::2],
+            [
+                "| solved, with the 95 % interval | 250 tokens | 1,300 tokens |",
+                "| arm | 0 of 12: 0 % (0 to 24) | 9 of 10: 90 % (60 to 98) |",
+            ],
+        )
 
     def test_an_outcome_counts_the_folds_that_take_and_keep_the_room(self):
         def notes(rooms):
@@ -178,6 +226,7 @@ class Method(InFolder):
         episode = Episode(answer="Ann is in the attic.", reward=1, folds=7, row=row, notes=written)
         counts = {"folds": 7, "news": 3, "taken": 2, "holds": 2, "held": 1, "lost_to": ["barn"]}
         self.assertEqual(testing.outcome(9, episode), outcomes.Outcome(9, "attic", "attic.", True, **counts))
+        self.assertFalse(testing.outcome(9, Episode(answer="Ann is in the barn", reward=0, row=row)).solved)
 
     def test_intervals_are_those_of_scipy(self):
         # binomtest(solved, count).proportion_ci(method="wilson"), in version 1.17.1
@@ -199,6 +248,8 @@ class Command(InFolder):
         self.assertEqual(set(re.findall(r"\[([a-z-]+)\]$", whole.stderr, re.MULTILINE)) - {"reward-constant"}, set())
         self.assertRegex(whole.stdout, r"\| trained, with folds \| \d of 2: .* \| \d of 1: ")
         self.assertIn("2,500", (self.dir / "success.svg").read_text())
+        [trained] = self.dir.glob("places/focus/train-*")
+        self.assertRegex(next(testing.Run(trained).rows())["method"]["estimator"], "python")
         # The embedded model's context has 2,048 tokens.
         [at_once] = testing.Run(self.dir / "at-once-2500").rows()
         self.assertAlmostEqual(len(at_once["token_ids"]), 2048 - 64, delta=64)
@@ -224,7 +275,19 @@ class Arms(InFolder):
         rows = [row for run in self.dir.glob("*/focus/train-*") for row in testing.Run(run).rows()]
         self.assertEqual(point.generated_tokens, sum(sum(row["sampled_mask"]) for row in rows))
         self.assertEqual(point.round, 3)
+        self.assertEqual({row["method"]["estimator"] for row in rows}, {"chain.grpo"})
         self.assertEqual(self.play("trained with grpo", steps=1), point)
+
+    def test_the_page_shows_the_pooled_results_of_todays_plan(self):
+        folder = ARMS / "long_texts"
+        results = shutil.copy(folder / "results.jsonl", self.dir)
+        shown = subprocess.check_output([sys.executable, folder / "pooled.py", results], text=True)
+        self.assertIn(shown, (folder / "README.md").read_text())
+        self.assertEqual((self.dir / "results-lengths.svg").read_text(), (folder / "results-lengths.svg").read_text())
+        lines = [json.loads(line) for line in (folder / "results.jsonl").read_text().splitlines()]
+        self.assertEqual({line["plan"] for line in lines}, {plan.read_plan(folder / "plan.yaml").digest()})
+        longest = [line["points"][0]["shares"]["13,000 tokens"] for line in lines if line["arm"] == "trained"]
+        self.assertRegex(shown, rf"\| trained \|.*\| {round(12 * sum(longest))} of 36: ")
 
     def test_the_sampler_for_a_gpu_writes_the_notes_of_the_local_engine(self):
         own = setting.Setting(

@@ -109,8 +109,8 @@ def in_processes(calls: dict[str, Callable[[], None]], jobs: int) -> None:
 
 def play_trial(plan: Plan, origin: dict[str, str], program: str, out: pathlib.Path, arm: str, seed: int) -> None:
     function, keys = plan.trial(arm)
-    # The name has the plan's digest, so that a changed plan never goes on from the work of the old one.
-    kept = out.with_name(f"{out.stem}-{origin['plan']}-{list(plan.arms).index(arm)}-{seed}")
+    # With the digests in its name, another plan or another build of focus never goes on from this work.
+    kept = out.with_name(f"{out.stem}-{origin['plan']}-{origin['program']}-{list(plan.arms).index(arm)}-{seed}")
     kept.mkdir(exist_ok=True)
     os.chdir(plan.path.parent)
     with tempfile.TemporaryDirectory() as folder:

@@ -88,7 +88,7 @@ def training_tasks(data: pathlib.Path, kind: str, count: int, size: Size, seed: 
     tasks: list[Task] = []
     for _ in range(100 * count):
         task = texts.task(texts.random.choice(stories), tokens, chunk_tokens)
-        # Two shortcuts must not pay: keeping the first notes, and taking anyone's last room.
+        # Keeping the first notes never pays, and taking anyone's last room pays less often than in bAbI.
         if task["notes"] == task["states"][-1] or (task["last_room"] == task["answer"] and texts.random.random() < 0.5):
             continue
         tasks.append(task)
@@ -98,7 +98,7 @@ def training_tasks(data: pathlib.Path, kind: str, count: int, size: Size, seed: 
 
 
 def test_tasks(data: pathlib.Path, book: str, tokens: int, count: int, size: Size, seed: str) -> list[Task]:
-    """Returns tasks of about `tokens` tokens, from stories and a book that the training has not used. None is left out."""
+    """Returns tasks of about `tokens` tokens, from bAbI's test file and another book. Unlike in training, none is left out."""
     texts = Texts(data / "qa1_test.txt", data / book, size, seed)
     if count > len(texts.stories):
         raise corpus.DataError(f"{data / 'qa1_test.txt'} has only {len(texts.stories)} questions: test fewer texts")
