@@ -99,6 +99,8 @@ class Tasks(unittest.TestCase):
         self.assertEqual(chunks.split(text, 4, count_words), ["A b.", "C d e. F.", "G h i j", "k l. M."])
         self.assertEqual(chunks.tail(text, 8, count_words), "F. G h i j k l. M.")
         self.assertEqual(chunks.tail(text, 7, count_words), "G h i j k l. M.")
+        self.assertEqual(chunks.tail("a b c d", 2, count_words), "c d")
+        self.assertRaisesRegex(ValueError, "'abcdef' goes on for more than 5", chunks.split, "ab abcdef", 5, len)
 
     def test_a_reader_of_the_text_finds_the_answer_the_states_and_the_last_room(self):
         for seed, tokens in itertools.product(range(20), (30, 1000)):
@@ -145,6 +147,14 @@ class Method(InFolder):
         row = {"begin": "Ann is in the", "answer": "attic"}
         for end, reward in {" attic.": 1, " Attic and": 1, " porch attic": 0, " attics": 0, "attic": 0, "": 0}.items():
             self.assertEqual(reader.score(Episode(answer=f"Ann is in the{end}", row=row)), reward, end)
+
+    def test_longer_notes_and_answers_end_with_their_sentence(self):
+        self.enterContext(mock.patch.object(reader, "WORDS", 3))
+        row = {"begin": "Mr. Hill owes", "answer": "40"}
+        for end, reward in {" 40.": 1, " $40. He": 1, " -40": 0, " 40.5": 0, " 40,000": 0, " 40 million": 0}.items():
+            self.assertEqual(reader.score(Episode(answer=f"Mr. Hill owes{end}", row=row)), reward, end)
+        for written, kept in {" 40 dollars. The": "40 dollars", " 15%.": "15%", " a b c, d": "a b c"}.items():
+            self.assertEqual(reader.kept(written), kept)
 
     def test_advantages_are_those_of_the_exact_values(self):
         # A policy in thirds: what it writes after each chunk, by its notes. "a," and "a." are the same notes.

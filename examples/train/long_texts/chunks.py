@@ -13,6 +13,17 @@ def sentences(text: str) -> list[str]:
     return SENTENCE_END.split(" ".join(text.split()))
 
 
+def pieces_of(document: str, limit: int, size: Size) -> list[str]:
+    """Returns the sentences, and the words in place of a sentence that has more than `limit` tokens."""
+    pieces = []
+    for sentence in sentences(document):
+        pieces += [sentence] if size(sentence) <= limit else sentence.split()
+    for piece in pieces:
+        if size(piece) > limit:
+            raise ValueError(f"{piece[:40]!r} goes on for more than {limit} tokens without a space: use larger chunks")
+    return pieces
+
+
 def fill(pieces: Iterable[str], limit: int, size: Size) -> list[str]:
     """Joins neighbouring pieces as long as they have at most `limit` tokens together."""
     chunks: list[list[str]] = []
@@ -28,18 +39,15 @@ def fill(pieces: Iterable[str], limit: int, size: Size) -> list[str]:
 
 def split(document: str, limit: int, size: Size) -> list[str]:
     """Returns chunks of whole sentences, with at most `limit` tokens. Only a longer sentence is divided, at its spaces."""
-    pieces = []
-    for sentence in sentences(document):
-        pieces += [sentence] if size(sentence) <= limit else sentence.split()
-    return fill(pieces, limit, size)
+    return fill(pieces_of(document, limit, size), limit, size)
 
 
 def tail(document: str, limit: int, size: Size) -> str:
     """Returns as many of the last sentences as fit into `limit` tokens."""
     kept = []
-    for sentence in reversed(sentences(document)):
-        limit -= size(sentence)
+    for piece in reversed(pieces_of(document, limit, size)):
+        limit -= size(piece)
         if limit < 0:
             break
-        kept.append(sentence)
+        kept.append(piece)
     return " ".join(reversed(kept))

@@ -41,7 +41,7 @@ def stories(path: pathlib.Path) -> list[Story]:
     found = []
     facts: list[str] = []
     for number, line in enumerate(text_of(path).splitlines(), 1):
-        line = line.strip()
+        line = line.replace("\N{NO-BREAK SPACE}", " ").strip()
         if line.startswith("1 "):
             facts = []
         if fact := FACT.fullmatch(line):

@@ -45,8 +45,8 @@ def arguments() -> Setting:
     add("--focus", default="focus", help="the program")
     add("--model", default="HuggingFaceTB/SmolLM2-135M-Instruct", help="a name or a folder (%(default)s)")
     add("--device", choices=["cpu", "cuda"], default="cpu", help="cuda has never run (%(default)s)")
-    add("--seed", type=int, default=1, help="chooses the tasks and the samples (%(default)s)")
-    add("--credit", default="by_state", help="by_state, or an advantage estimator such as grpo (%(default)s)")
+    add("--seed", type=positive, default=1, help="chooses the tasks and the samples (%(default)s)")
+    add("--credit", choices=["by_state", "grpo"], default="by_state", help="the advantage estimator (%(default)s)")
     add("--steps", type=positive, default=30, help="the steps of each stage (%(default)s)")
     add("--groups", type=positive, default=6, help="the groups of a step (%(default)s)")
     add("--size", type=positive, default=16, help="the rollouts of a group (%(default)s)")
@@ -54,6 +54,10 @@ def arguments() -> Setting:
     add("--book", default="book_test.txt", help="the book of the tests, in the folder of --data (%(default)s)")
     add("--texts", type=counts, default="250:40,1300:40,13000:12", help="TOKENS:COUNT of the tests (%(default)s)")
     args = p.parse_args()
+    if args.size < 2:
+        p.error("--size must be at least 2, because the rollouts of a group are compared")
+    if not args.lr > 0:
+        p.error("--lr must be above 0")
     if args.device == "cuda" and not torch.cuda.is_available():
         p.error("--device cuda: torch finds no GPU")
     return Setting(**vars(args))
@@ -93,7 +97,7 @@ def claim_folder(setting: Setting) -> None:
 if __name__ == "__main__":
     try:
         main()
-    except (corpus.DataError, JobError) as error:
+    except (corpus.DataError, JobError, OSError) as error:
         raise SystemExit(error) from None
     except KeyboardInterrupt:
         raise SystemExit("stopped: the same command goes on") from None

@@ -19,16 +19,20 @@ from focus_rollouts.context import Compaction, Message
 from focus_rollouts.scoring import Rollout
 
 WORDS = 1
-"""How many words of the model the notes keep after `begin`."""
+"""How many words of the model count after `begin`, in the notes and in the answer."""
 TOKENS = 2
 """The limit of a reply. It must hold `WORDS` words, and the longest answer."""
 WINDOW = 256
 """The most tokens that the model may see at once in a test. It must hold a chunk, the notes and the question."""
 
 
+def first_sentence(written: str) -> str:
+    return re.split(r"(?<=\w)[.!?]\s", written, maxsplit=1)[0]
+
+
 def kept(written: str) -> str:
     """Returns the part of what the model has written after `begin` that goes on to the next chunk."""
-    return " ".join(written.split()[:WORDS]).rstrip(string.punctuation)
+    return " ".join(first_sentence(written).split()[:WORDS]).rstrip(string.punctuation.replace("%", ""))
 
 
 def notes_of(begin: str, reply: str) -> str:
@@ -62,13 +66,16 @@ def at_once(c: Compaction) -> list[Message]:
 
 
 def words(text: str) -> list[str]:
-    return re.findall(r"\w+", text.lower())
+    """Returns the words in lower case. A number keeps its sign and its decimals, so "-40" and "40.5" are not "40"."""
+    return re.findall(r"-?\d+(?:[.,]\d+)*|\w+", text.lower())
 
 
 def score(episode: Episode) -> float:
-    """Gives 1 to a reply that begins with the right answer, in any case and punctuation. It does not read the notes."""
-    right = words(f"{episode.row['begin']} {episode.row['answer']}")
-    return float(words(episode.answer)[: len(right)] == right)
+    """Gives 1 if the first `WORDS` words of the model's sentence are the right answer. It does not read the notes."""
+    begin = episode.row["begin"]
+    right = words(f"{begin} {episode.row['answer']}")
+    said = words(begin + first_sentence(episode.answer.removeprefix(begin)))
+    return float(said[: max(len(right), len(words(begin)) + WORDS)] == right)
 
 
 def by_state(rollouts: list[Rollout]) -> list[list[float | None]]:

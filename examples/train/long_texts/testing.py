@@ -91,7 +91,6 @@ def with_transformers(
             steps_per_generation=None,
             num_generations_eval=1,
             per_device_eval_batch_size=4,
-            max_completion_length=1_000_000,  # it counts the notes of all chunks together
         )
         tasks = Dataset.from_list(rows)
         trainer = FocusTrainer(model, args=args, job=JOB, set=keys, train_dataset=tasks, program=setting.focus)

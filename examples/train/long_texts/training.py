@@ -103,7 +103,7 @@ def arguments(setting: Setting, stage: Stage, out: pathlib.Path) -> GRPOConfig:
         top_k=stage.top_k,
         num_generations=setting.size,
         per_device_train_batch_size=setting.groups * setting.size,
-        max_completion_length=256,
+        max_completion_length=1_000_000,  # it counts the notes of all chunks together, and reader.TOKENS limits each
         save_strategy="no",
         logging_steps=1,
         disable_tqdm=True,
