@@ -178,8 +178,13 @@ class Plans(InFolder):
     def test_the_plans_fit_their_trials_and_share_no_seed(self):
         paths = [path for path in ARMS.glob("*/*.yaml") if "arms" in yaml.safe_load(path.read_text())]
         seeds = []
-        for read in map(plan.read_plan, paths):
-            seeds += read.seeds
+        for path in paths:
+            read = plan.read_plan(path)
+            if path == ARMS / "what_to_keep/told.yaml":
+                # Its arms are paired with those of the training, so they need the same held-out tasks.
+                self.assertEqual(read.seeds, plan.read_plan(path.with_name("plan.yaml")).seeds)
+            else:
+                seeds += read.seeds
             for arm in read.arms:
                 read.trial(arm)
         self.assertGreater(len(paths), 0)

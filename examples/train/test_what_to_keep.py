@@ -145,19 +145,18 @@ class Stored(unittest.TestCase):
         self.assertIn(report.arms_table(self.curves["plan"]), self.readme)
         self.assertIn(report.differences_table(self.curves["plan"], self.plans["plan"].differences), self.readme)
 
-    def test_the_readme_has_the_tables_of_the_baseline(self):
-        def without_costs(table, costs):
-            return "\n".join(line.rsplit(" | ", costs)[0] + " |" for line in table.splitlines())
+    def test_the_readme_compares_the_baseline_with_the_training(self):
+        def without_costs(table):
+            return "\n".join(line.rsplit(" | ", len(report.COSTS))[0] + " |" for line in table.splitlines())
 
-        differences = self.plans["told"].differences | {
+        differences = {
             "notes trained − told in words": ["notes trained", "told in words"],
             "notes trained − told": ["notes trained", "told"],
             "notes trained − told and begun": ["notes trained", "told and begun"],
             "notes left out − told": ["notes left out", "told"],
             "not told − untrained": ["not told", "notes trained@0"],
         }
-        self.assertIn(without_costs(report.arms_table(self.curves["told"]), 4), self.readme)
-        self.assertIn(without_costs(report.differences_table(self.both, differences), 3), self.readme)
+        self.assertIn(without_costs(report.differences_table(self.both, differences)), self.readme)
 
     def test_the_readme_counts_the_right_answers_from_notes_that_have_the_fact(self):
         for arm in "notes trained", "told":
