@@ -74,7 +74,7 @@ def train_stage(setting: Setting, stage: Stage, start: str) -> str:
         processing_class=AutoTokenizer.from_pretrained(setting.model),
         args=arguments(setting, stage, out),
         job=JOB,
-        credit={"path": reader.__file__, "name": "by_state"} if setting.credit == "by_state" else setting.credit,
+        credit={"path": str(reader.__file__), "name": "by_state"} if setting.credit == "by_state" else setting.credit,
         set=keys,
         train_dataset=Dataset.from_list(tasks),
         pack_tokens=600,
