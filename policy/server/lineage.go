@@ -100,7 +100,7 @@ func (l *ledger) addWorkerProofs(t *policy.Training, name string, states map[*re
 		r.belongsToOwner = s.Mark != "" && slices.Contains(ownersProofs, string(pr))
 
 		// The trainer's name counts if it is not left from earlier: the server had another one at the last update, or
-		// this is the server's first answer and no training has marked it.
+		// this worker is just joining the training and no training has marked the server.
 		nameIsNew := joins && !s.Trained || r.atUpdate != nil && r.atUpdate.Name != s.Name
 		named := s.Name != "" && s.Name == name && nameIsNew
 

@@ -34,8 +34,8 @@ type Policy struct {
 }
 
 // Probe finds out what each server is and what it can do, and watches them from then on. The error
-// is one line with an address, the problem and what to do. Probe does not wait for a server that is
-// still starting: if another one works, it joins when it is ready.
+// is one line with an address, the problem and what to do. If one server works, Probe does not wait
+// for those that are still starting. They join when they are ready.
 func (p *Policy) Probe(ctx context.Context) error { return p.membership.probeAll(ctx) }
 
 // Generate samples one reply. A long one, or one that a server ends early, takes several requests. While

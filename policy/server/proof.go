@@ -72,7 +72,7 @@ func (r *replica) bestProof(s observedState) proof {
 		// The name would survive a restart. The start time does not, but it costs a request after a reply.
 		return proof(byStart + s.started + " " + s.Name)
 	case r.probeResult.Load().NamesWeights:
-		// A restart cannot be seen, but a change of the name can.
+		// Without a start time, a restart cannot be seen. A change of the name of the weights can.
 		return proof(byWord + s.Name)
 	}
 	return byNothing

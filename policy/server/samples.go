@@ -61,7 +61,7 @@ func (c *replyChecker) checkSamples(ctx context.Context, r *replica, req *dialec
 		c.settleEvidence(ctx, r, *req, e)
 	}
 	// All replies of a broken sampler are wrong, also those whose tokens look right. On a busy server the proof
-	// takes a while, and none of them may reach a trainer meanwhile.
+	// takes a while. So while many replies are being tested, the replica's other replies wait too.
 	for r.undecidedReplies.Load() >= manyUndecided && r.samplerError.Load() == nil {
 		if err := sleep(ctx, pollInterval/10); err != nil {
 			return err
