@@ -12,7 +12,14 @@ from typing import Any
 
 from datasets import load_dataset
 from focus_rollouts.plugins.trl import FocusTrainer
-from transformers import AutoTokenizer, PrinterCallback, TrainerCallback, TrainerControl, TrainerState
+from transformers import (
+    AutoTokenizer,
+    PrinterCallback,
+    TrainerCallback,
+    TrainerControl,
+    TrainerState,
+    TrainingArguments,
+)
 from trl import GRPOConfig
 from trl.trainer.utils import create_model_from_path
 
@@ -31,7 +38,7 @@ SHOWN = {
 
 class ShortLines(TrainerCallback):  # type: ignore[misc, unused-ignore]
     def on_log(
-        self, args: GRPOConfig, state: TrainerState, control: TrainerControl, logs: Any = None, **_: object
+        self, args: TrainingArguments, state: TrainerState, control: TrainerControl, logs: Any = None, **_: object
     ) -> None:
         numbers = [f"{name} {logs[key]:.3g}" for name, key in SHOWN.items() if key in logs]
         if numbers and state.is_world_process_zero:

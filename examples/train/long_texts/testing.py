@@ -93,9 +93,11 @@ def with_transformers(
             per_device_eval_batch_size=4,
         )
         tasks = Dataset.from_list(rows)
-        trainer = FocusTrainer(model, args=args, job=JOB, set=keys, train_dataset=tasks, program=setting.focus)
+        trainer = FocusTrainer(
+            model, args=args, job=JOB, set=keys, train_dataset=tasks, eval_dataset=tasks, program=setting.focus
+        )
         trainer.remove_callback(PrinterCallback)
-        trainer.evaluate(tasks)
+        trainer.evaluate()
         trainer.close()
         [played] = unfinished.glob("focus/eval-*")
         played.rename(out)

@@ -38,7 +38,7 @@ class Progress(TrainerCallback):  # type: ignore[misc, unused-ignore]
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
 
-    def on_log(self, _args: GRPOConfig, state: TrainerState, _control: object, **_: object) -> None:
+    def on_log(self, args: object, state: TrainerState, control: object, **_: object) -> None:
         if (reward := state.log_history[-1].get("reward")) is not None:
             print(f"{self.stage.name}, step {state.global_step}: reward {reward:.2f}", file=sys.stderr)
 
