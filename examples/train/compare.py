@@ -10,9 +10,9 @@ import functools
 import pathlib
 
 import yaml  # type: ignore[import-untyped, unused-ignore]
+from compare_trial import trial
 from reach import ranking, table
 from resumable import curves_of
-from trial import trial
 
 
 def main() -> None:

@@ -4,8 +4,8 @@ import os
 import unittest
 
 import numpy as np
+from compare_trial import SIZES, problems, trial
 from reach import cost, table
-from trial import SIZES, problems, trial
 
 
 class Comparison(unittest.TestCase):
