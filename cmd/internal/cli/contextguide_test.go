@@ -11,9 +11,9 @@ import (
 	"focus/cmd/internal/kinds"
 )
 
-// docs/guides/context.md names every context manager and trigger. The Go code of its reference page is that of example_test.go.
+// docs/guides/folds.md names every context manager and trigger. The Go code of its reference page is that of example_test.go.
 func TestTheContextGuideIsCurrent(t *testing.T) {
-	guide := checkedIn(t, "docs/*/context.md")
+	guide := checkedIn(t, "docs/*/folds.md")
 	r := kinds.Builtin()
 	for _, kind := range append(r.Managers.Kinds(), r.Triggers.Kinds()...) {
 		require.Contains(t, guide, "`"+kind+"`")

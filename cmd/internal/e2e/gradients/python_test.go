@@ -34,7 +34,7 @@ func pythonSearches(t *testing.T) []method {
 	afterwards := func(weight float64, source, apart string) setting {
 		return inPython(weight, "search", fmt.Sprintf(source, apart))
 	}
-	const guide = "docs/guides/search.md"
+	const guide = "docs/guides/trees.md"
 	notesOnly := shown(4, guide, "fork_at_fold").with("credit: {kind: python, path: method.py, name: notes_only}")
 	notesOnly.python += functionOf(t, guide, "notes_only")
 	return []method{
