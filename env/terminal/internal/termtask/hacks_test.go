@@ -66,7 +66,7 @@ func recordRuns(t *testing.T, r *Runner, task *Task) *[]float64 {
 	return &scores
 }
 
-// The manual has the hacks that still win, in reference/hacks.md.
+// The manual has the hacks that still win, in reference/sandbox.md.
 func TestHacksWithEveryRunner(t *testing.T) {
 	r := pythonRunner(t)
 	const stillWin = "always_equal read_test_file"
