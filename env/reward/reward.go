@@ -13,7 +13,7 @@ type Reward struct {
 	// gives another one.
 	Name string
 	// Score returns one score for each sample. The samples of a call belong to one task; see
-	// docs/guides/rewards.md for when a call has all rollouts of the task.
+	// docs/reference/rewards.md for when a call has all rollouts of the task.
 	Score func(ctx context.Context, samples []Sample) []Score
 	// Check returns an error when the reward cannot score the replies to these tasks, for
 	// example because a row has no correct answer; nil if it can score all. The job passes all

@@ -11,7 +11,7 @@ import (
 	"focus/internal/slowtest"
 )
 
-// The example of docs/guides/rewards.md: a finished run with another reward.
+// The example of docs/guides/tasks.md: a finished run with another reward.
 func TestReuseWithAnotherReward(t *testing.T) {
 	slowtest.Mark(t)
 	slowtest.NeedPython(t)

@@ -38,7 +38,7 @@ ROWS = [
 
 
 def same(want, got):
-    """Compare a value of pyarrow with the JSON that docs/guides/tasks.md promises for it."""
+    """Compare a value of pyarrow with the JSON that docs/reference/tasks.md promises for it."""
     match want:
         case dict():
             return list(want) == list(got) and all(same(v, got[k]) for k, v in want.items())
