@@ -16,7 +16,7 @@ import (
 	"focus/rollout"
 )
 
-// The expected values of this file follow from "Write into a reply" in docs/reference/context.md.
+// The expected values of this file follow from "Write into a reply" in docs/reference/folds.md.
 
 // threeReplies answers "ok" until it has got three replies. Its tools keep segments from being steps.
 type threeReplies struct{ counting }

@@ -1,4 +1,4 @@
-"""How the numbers that an estimator returns for a rollout reach its segments; see docs/reference/search.md."""
+"""How the numbers that an estimator returns for a rollout reach its segments; see docs/reference/trees.md."""
 
 import types
 from importlib import import_module

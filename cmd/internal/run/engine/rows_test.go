@@ -22,7 +22,7 @@ import (
 	"focus/search/credit"
 )
 
-// The advantages in these tables follow from the formulas in docs/reference/search.md.
+// The advantages in these tables follow from the formulas in docs/reference/trees.md.
 
 var (
 	won, lost = root(end(1)), root(end(0))
