@@ -99,7 +99,7 @@ class TRLPluginTest(PluginTest):
         return trainer
 
     def assert_our_gradient(self, divisor=None):
-        """Compares the first step with the loss of docs/guides/trainers.md, computed row by row from the files of the run."""
+        """Compares the first step with the loss of docs/guides/training.md, computed row by row from the files of the run."""
         model, rows = load(), list(filter(trainable, self.rows()))
         divisor = divisor or sum(w * m for row in rows for w, m in zip(row["weights"], row["loss_mask"], strict=True))
         for row in rows:

@@ -147,7 +147,7 @@ class VerlTrainerTest(PluginTest):
         transfer_queue.configure_mock(**{name: getattr(self.queue, name) for name in vars(Queue) if "kv_" in name})
         documented = (
             re.search(
-                r"## verl\n.*?main_ppo(.*?)```", (runs.REPOSITORY / "docs/guides/trainers.md").read_text(), re.DOTALL
+                r"## verl\n.*?main_ppo(.*?)```", (runs.REPOSITORY / "docs/guides/training.md").read_text(), re.DOTALL
             )[1]
             .replace("+", "")
             .replace("\\", "")
