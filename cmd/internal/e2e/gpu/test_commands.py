@@ -71,6 +71,6 @@ class Commands(unittest.TestCase):
 
     # verl builds its command itself, so only the README of its recipe has one.
     def test_the_commands_of_the_manual(self):
-        for page in RECIPES / "verl/README.md", ROOT / "docs/guides/inference.md":
+        for page in RECIPES / "verl/README.md", ROOT / "docs/guides/models.md":
             with self.subTest(str(page)):
                 self.assertTrue([self.parsed(command) for command in shown(page)])
