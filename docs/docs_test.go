@@ -86,7 +86,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 
 func TestReadmeIsShortAndListsEveryGuide(t *testing.T) {
 	readme := read(t, "README.md")
-	assert.LessOrEqual(t, strings.Count(readme, "\n"), 130)
+	assert.LessOrEqual(t, strings.Count(readme, "\n"), 200)
 	_, table, _ := strings.Cut(readme, "## The manual")
 	assert.Subset(t, links(table), files(t, "docs/guides/*.md"))
 	assert.Equal(t, []string{"docs/concepts.md", "docs/tutorial.md"}, links(readme)[:2])
@@ -134,18 +134,27 @@ func TestOnlyOneTableNamesCommits(t *testing.T) {
 }
 
 func TestRewardOfTheGuideIsThatOfTheExample(t *testing.T) {
-	assert.Contains(t, read(t, "docs/guides/rewards.md"), read(t, "examples/questions/score.py"))
+	assert.Contains(t, read(t, "docs/guides/tasks.md"), read(t, "examples/questions/score.py"))
 }
 
-// A block may show only some sections of a job.
-func TestGuideToGoShowsItsProgram(t *testing.T) {
-	guide := read(t, "docs/guides/go.md")
-	for _, file := range files(t, "examples/module/guide/*.go") {
-		_, code, _ := strings.Cut(read(t, file), "\n)\n\n") // without its imports
-		assert.Contains(t, guide, "```go\n"+code+"```", file)
+func TestPagesShowTheirGoPrograms(t *testing.T) {
+	for page, folder := range map[string]string{"docs/guides/go.md": "guide", "README.md": "readme"} {
+		for _, file := range files(t, "examples/module/"+folder+"/*.go") {
+			_, code, _ := strings.Cut(read(t, file), "\n)\n\n") // without its imports
+			assert.Contains(t, read(t, page), "```go\n"+code+"```", file)
+		}
 	}
 }
 
+func TestTutorialHasTheExampleOfTheReadme(t *testing.T) {
+	parts := matches(`(?m)^((?:class|def) .*\n(?:\n? .*\n)+|(?:train|test|job|args)\b.* = .*\n)`, read(t, "README.md"))
+	require.Len(t, parts, 7)
+	for _, part := range parts {
+		assert.Contains(t, read(t, "docs/tutorial.md"), part)
+	}
+}
+
+// A block may show only some sections of a job.
 func TestJobsFitTheSchema(t *testing.T) {
 	schema, err := jsonschema.NewCompiler().Compile("../examples/job.schema.json")
 	require.NoError(t, err)

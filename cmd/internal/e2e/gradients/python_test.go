@@ -6,6 +6,13 @@ import (
 	"testing"
 )
 
+// oneTrunk samples its first two turns only once.
+const oneTrunk = `
+async def search(t):
+    [path] = await t.expand([t.root], steps=2)
+    await t.expand([path[-1]] * 4)
+`
+
 // forkBeforeLastTurn chooses its fork by the length of a rollout. %s is the value of apart.
 const forkBeforeLastTurn = `
 async def search(t):
@@ -39,10 +46,7 @@ func pythonSearches(t *testing.T) []method {
 	notesOnly.python += functionOf(t, guide, "notes_only")
 	return []method{
 		{name: "`fork` of the guide", trials: shown(6, guide, "fork").on(earlyEnd(), rareMove(), stepLimit())},
-		{name: "`fork` of the README and the tutorial", trials: slices.Concat(
-			shown(4, "README.md", "fork").on(earlyEnd(), uselessDetour()),
-			shown(4, "docs/tutorial.md", "fork").on(folds()),
-		)},
+		{name: "one trunk with four branches", trials: inPython(4, "search", oneTrunk).on(earlyEnd(), uselessDetour(), folds())},
 		{name: "`fork_at_fold` of the guide", trials: notesOnly.on(folds())},
 		{name: "a fork that is chosen by a reward", trials: afterwards(4, retryFailure, "False").on(lottery(0.201))},
 		{name: "a fork that is chosen by later turns", trials: afterwards(4, forkBeforeLastTurn, "False").on(badDetour()), silent: true},
