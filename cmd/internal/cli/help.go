@@ -21,7 +21,7 @@ func helpCommand() *cobra.Command {
 		Short: "Print a guide, or the help of a command; without a name, list the guides",
 		Long: `Help prints a page of the manual, which is part of the program. If a guide and a command have the
 same name, it prints both. For the code of a warning, it prints the cause and the fix.`,
-		Example:           "  focus help tutorial\n  focus help rewards | less\n  focus help reference/keys\n  focus help run\n  focus help reply-cut",
+		Example:           "  focus help tutorial\n  focus help folds | less\n  focus help reference/keys\n  focus help run\n  focus help reply-cut",
 		ValidArgsFunction: completeHelp,
 		RunE: func(c *cobra.Command, args []string) error {
 			pages, err := manual.Read(docs.Pages())

@@ -29,21 +29,22 @@ func TestHelp(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"list", []string{"help"}, ExitDone, []string{`\nRun:\n`, `\n  concepts +Concepts\n  tutorial +Tutorial\n`, `\n  rewards +Rewards\n`, `\n  reference/keys +\w`}},
+		{"list", []string{"help"}, ExitDone, []string{`\nRun:\n`, `\n  concepts +Concepts\n  tutorial +Tutorial\n`, `\n  tasks +Tasks and rewards\n`, `\n  reference/keys +\w`}},
 		{"concepts", []string{"help", "concepts"}, ExitDone, []string{`^# Concepts\n`, "`focus help tutorial`"}},
-		{"guide", []string{"help", "rewards"}, ExitDone, []string{`^# Rewards\n`, "`focus help reference/rewards`"}},
+		{"guide", []string{"help", "folds"}, ExitDone, []string{`^# Folds`, "`focus help reference/folds`"}},
 		{"reference", []string{"help", "reference/formats"}, ExitDone, []string{`^# Formats\n`}},
 		{"reference without its folder", []string{"help", "formats"}, ExitDone, []string{`^# Formats\n`}},
-		{"path of a page", []string{"help", "docs/guides/rewards.md"}, ExitDone, []string{`^# Rewards\n`}},
+		{"path of a page", []string{"help", "docs/guides/folds.md"}, ExitDone, []string{`^# Folds`}},
 		{"pictures as image", []string{"help", "image"}, ExitDone, []string{`^# Images for multimodal`}},
 		{"pictures as images", []string{"help", "images"}, ExitDone, []string{`^# Images for multimodal`, `container image \(.focus help sandbox`}},
 		{"pictures as multimodal", []string{"help", "multimodal"}, ExitDone, []string{`^# Images for multimodal`}},
 		{"command", []string{"help", "run"}, ExitDone, []string{`^Run generates`, `--resume`, `--help`}},
 		{"subcommand", []string{"help", "new", "code"}, ExitDone, []string{`focus new code \[DIR\]`}},
-		{"guide and command", []string{"help", "tasks"}, ExitDone, []string{`^# Tasks\n`, `\nUsage:\n  focus tasks`}},
-		{"misspelt topic", []string{"help", "rewadrs"}, ExitRefused, []string{`the nearest are: rewards`}},
+		{"guide and command", []string{"help", "tasks"}, ExitDone, []string{`^# Tasks and rewards\n`, `\nUsage:\n  focus tasks`}},
+		{"misspelt topic", []string{"help", "enviroments"}, ExitRefused, []string{`the nearest are: environments`}},
+		{"misspelt synonym", []string{"help", "rewadrs"}, ExitRefused, []string{`the nearest are: .*rewards`}},
 		{"misspelt command", []string{"help", "inspct"}, ExitRefused, []string{`the nearest are: inspect`}},
-		{"word of a page", []string{"help", "sglang"}, ExitRefused, []string{`the nearest are: .*inference`}},
+		{"word of a page", []string{"help", "llama-server"}, ExitRefused, []string{`the nearest are: .*models`}},
 		{"nothing near", []string{"help", "zzzqqq"}, ExitRefused, []string{"\"zzzqqq\"; `focus help` lists them"}},
 		{"groups", []string{"--help"}, ExitDone, []string{`(?s)\nRun:\n.*  run .*\nResults:\n.*  view .*\nChecks:\n.*  doctor .*\nDevelopment:\n.*  fake-server `}},
 		{"fake server", []string{"fake-server", "--help"}, ExitDone, []string{`\nUsage:\n  focus fake-server \[flags\]\n\nFlags:\n`, `--window int +most .* \(default 32768\)`, `http_503`}},
@@ -59,6 +60,46 @@ func TestHelp(t *testing.T) {
 				assert.Regexp(t, want, out)
 			}
 		})
+	}
+}
+
+// The table has each topic of a release whose page has another name today, and the words that users try first.
+func TestEachTopicLeadsToItsSubject(t *testing.T) {
+	for topic, heading := range map[string]string{
+		"context":                "Which manager",
+		"downloads":              "Downloads",
+		"gpu":                    "Recipes for GPUs",
+		"inference":              "Models and servers",
+		"migration":              "Coming from other tools",
+		"pictures":               "Images",
+		"python":                 "Jobs",
+		"results":                "The viewer",
+		"rewards":                "Tasks and rewards",
+		"search":                 "Built-in searches",
+		"trainers":               "SkyRL and slime",
+		"troubleshooting":        "Debugging",
+		"reference/context":      "Bad folds",
+		"reference/distillation": "Distillation",
+		"reference/hacks":        "Reward hacks",
+		"reference/inference":    "New weights",
+		"reference/isolation":    "Isolation",
+		"reference/jobs":         "A job in a file",
+		"reference/limits":       "Limits",
+		"reference/objects":      "Objects",
+		"reference/rehearsal":    "Rehearsal",
+		"reference/search":       "Estimators",
+		"reference/task-sets":    "Public task sets",
+		"reference/training":     "Packing",
+		"rehearsal":              "Rehearsal",
+		"folds":                  "Folds",
+		"segments":               "Segments",
+		"trees":                  "Trees",
+		"trl":                    "TRL",
+		"verl":                   "verl",
+	} {
+		code, out, errs := focus(t, "help", topic)
+		assert.Equal(t, ExitDone, code, errs)
+		assert.True(t, regexp.MustCompile(`(?m)^#+ `+heading).MatchString(out), "%s has no heading %q", topic, heading)
 	}
 }
 

@@ -120,7 +120,7 @@ func (p property) meaningAndDefault() (meaning, byDefault string) {
 
 const keysIntro = `# Job keys
 
-This page lists every key of a job. The keys are the same in Python and in a [job file](jobs.md).
+This page lists every key of a job. The keys are the same in Python and in a [job file](../guides/jobs.md).
 For example, ` + "`agent.max_tokens` is `agent={\"max_tokens\": 64}` in `play` and `Job`, and `agent: {max_tokens: 64}` in a file." + `
 
 - A section such as ` + "`env` has *kinds*. Its key `kind` chooses one, and each kind has its own keys." + `
@@ -191,9 +191,9 @@ var kindTexts = map[string]string{
 
 // kindNotes follow the kinds of a section.
 var kindNotes = map[string]string{
-	"search":  "[The tree strategies](search.md#tree-strategies) compares the advanced kinds.",
-	"credit":  "[The estimators](search.md#estimators) has the formula of each kind.",
-	"context": "The guide says [which manager to choose](../guides/context.md#which-manager).",
+	"search":  "[The tree strategies](trees.md#tree-strategies) compares the advanced kinds.",
+	"credit":  "[The estimators](trees.md#estimators) has the formula of each kind.",
+	"context": "The guide says [which manager to choose](../guides/folds.md#which-manager).",
 }
 
 // wholeSections are the keys that repeat a whole section, which is too long to list again.

@@ -50,12 +50,11 @@ func topicOf(file string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(file, "guides/"), ".md")
 }
 
-// Find returns the page of a topic. It also takes the page's path in the repository, and the field's usual words
-// for pictures.
+// Find returns the page of a topic. It also takes the page's path in the repository, and a synonym of the topic.
 func (m Manual) Find(topic string) (Page, bool) {
 	topic = topicOf(strings.TrimPrefix(topic, "docs/"))
-	if slices.Contains([]string{"image", "images", "multimodal"}, topic) {
-		topic = "pictures"
+	if usual, isSynonym := synonyms[topic]; isSynonym {
+		topic = usual
 	}
 	i := slices.IndexFunc(m, func(p Page) bool { return p.Topic == topic })
 	if i < 0 {

@@ -1,0 +1,46 @@
+package manual
+
+// synonyms gives the topic of a page for each other name of its subject. A released topic stays here for good,
+// because the messages of stored runs and users' notes name it.
+var synonyms = map[string]string{
+	// Released topics.
+	"context":                "folds",
+	"downloads":              "sandbox",
+	"gpu":                    "training",
+	"inference":              "models",
+	"migration":              "training",
+	"pictures":               "images",
+	"python":                 "jobs",
+	"results":                "debugging",
+	"rewards":                "tasks",
+	"search":                 "trees",
+	"trainers":               "training",
+	"troubleshooting":        "debugging",
+	"reference/context":      "reference/folds",
+	"reference/distillation": "distillation",
+	"reference/hacks":        "reference/sandbox",
+	"reference/inference":    "reference/models",
+	"reference/isolation":    "reference/sandbox",
+	"reference/jobs":         "jobs",
+	"reference/limits":       "measurements",
+	"reference/objects":      "jobs",
+	"reference/rehearsal":    "reference/environments",
+	"reference/search":       "reference/trees",
+	"reference/task-sets":    "reference/tasks",
+	"reference/training":     "reference/trainers",
+
+	// Words that users try.
+	"advantages": "trees",
+	"compaction": "folds",
+	"image":      "images",
+	"multimodal": "images",
+	"segments":   "folds",
+	"servers":    "models",
+	"sglang":     "models",
+	"skyrl":      "training",
+	"slime":      "training",
+	"trl":        "training",
+	"verl":       "training",
+	"viewer":     "debugging",
+	"vllm":       "models",
+}
