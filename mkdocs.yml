@@ -16,27 +16,20 @@ nav:
       - concepts.md
       - tutorial.md
       - guides/tasks.md
-      - guides/rewards.md
       - guides/environments.md
-      - guides/context.md
-      - guides/search.md
-      - guides/inference.md
-      - guides/trainers.md
-      - guides/results.md
-  - More guides:
-      - guides/python.md
-      - guides/go.md
-      - guides/training.md
+      - guides/folds.md
+      - guides/trees.md
       - guides/models.md
-      - guides/gpu.md
-      - guides/migration.md
-      - guides/sandbox.md
-      - guides/downloads.md
-      - guides/programs.md
-      - guides/distillation.md
-      - guides/pictures.md
+      - guides/training.md
+      - guides/debugging.md
       - guides/operation.md
-      - guides/troubleshooting.md
+  - More guides:
+      - guides/go.md
+      - guides/jobs.md
+      - guides/programs.md
+      - guides/sandbox.md
+      - guides/images.md
+      - guides/distillation.md
       - guides/*
   - Examples:
       - examples/methods/README.md
@@ -45,14 +38,12 @@ nav:
       - examples/gpu/*
       - examples/*
   - Reference:
-      - reference/jobs.md
       - reference/keys.md
       - reference/python.md
       - reference/go.md
       - reference/commands.md
       - reference/warnings.md
       - reference/glossary.md
-      - reference/limits.md
       - reference/gradients.md
       - reference/formats.md
       - reference/*

@@ -1,4 +1,4 @@
-"""Prints the number of words in the manual. It fails only if the guides have too few examples."""
+"""Prints the number of words in the manual. It fails if the manual is too long, or if the guides have too few examples."""
 
 import pathlib
 import re
@@ -6,27 +6,31 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"```\w*\n(.*?)```", re.DOTALL)
+GENERATED_PAGES = {"keys.md", "python.md", "templates.md"}
+GENERATED_LIST = ".ci/generate -->\n"  # the list of warnings.md follows this mark
+MAX_WRITTEN_WORDS = 50_000
 MIN_EXAMPLE_LINES = 50
 
 
-def text_of(*patterns: str) -> str:
-    return "\n".join(page.read_text() for pattern in patterns for page in ROOT.glob(pattern))
-
-
-def prose_words(text: str) -> int:
-    return len(BLOCK.sub("", text).split())
+def written_part(page: pathlib.Path) -> str:
+    if page.name in GENERATED_PAGES:
+        return ""
+    if page.name == "warnings.md":
+        return page.read_text().partition(GENERATED_LIST)[0]
+    return page.read_text()
 
 
 def main() -> None:
-    guides = text_of("docs/guides/*.md")
-    words = len(text_of("README.md", "CHANGELOG.md", "docs/**/*.md").split())
-    prose = prose_words(guides) + prose_words(text_of("README.md", "docs/tutorial.md"))
+    pages = list(ROOT.glob("docs/**/*.md"))
+    total = sum(len(page.read_text().split()) for page in pages)
+    written = sum(len(written_part(page).split()) for page in pages)
+    guides = "\n".join(page.read_text() for page in ROOT.glob("docs/guides/*.md"))
     examples = [line for block in BLOCK.findall(guides) for line in block.splitlines() if line.strip()]
-    example_lines = 1000 * len(examples) // prose_words(guides)
-    print(f"{words} words in the manual")
-    print(f"{prose} words of prose in the README, the tutorial and the guides")
-    print(f"{example_lines} lines of examples for 1,000 words of the guides (at least {MIN_EXAMPLE_LINES})")
-    sys.exit(example_lines < MIN_EXAMPLE_LINES)
+    example_lines = 1000 * len(examples) // len(BLOCK.sub("", guides).split())
+    print(f"{written} written words in docs (at most {MAX_WRITTEN_WORDS}), and {total - written} generated ones")
+    print(f"{len(guides.split())} words in the guides")
+    print(f"{example_lines} lines of examples for 1,000 words of their prose (at least {MIN_EXAMPLE_LINES})")
+    sys.exit(written > MAX_WRITTEN_WORDS or example_lines < MIN_EXAMPLE_LINES)
 
 
 if __name__ == "__main__":

@@ -19,12 +19,12 @@ ROOT = Path(__file__).resolve().parents[2]
 INTRO = """# Python reference
 
 The wheel has two packages. `focus_rollouts` runs jobs, and reads their results. `focus_sandbox` runs code in a sandbox, from within your reward or environment.
-[The guide to Python](../guides/python.md), [the guide to training](../guides/training.md) and [the guide to trainers](../guides/trainers.md) show them in use.
+The guides on [jobs](../guides/jobs.md) and on [training](../guides/training.md) show them in use.
 
 - Import a name from `focus_rollouts`, unless its section names another module. `Episode`, `Summarize`, `Segments`, `AppendOnly` and `ContextTools` can be imported from both.
 - Code that a job loads from a file can import the modules `context`, `search` and `scoring` even if the package is not installed.
 - `Row` is the type of a training sequence. An attribute `row`, as in `Episode.row`, is a row of your dataset.
-- `help()` also explains what only a trainer calls, such as [the plug-ins](../guides/trainers.md#plug-ins) for verl and slime.
+- `help()` also explains what only a trainer calls, such as [the plug-ins](../guides/training.md#verl) for verl and slime.
 
 <!-- Made from the docstrings: .ci/generate -->"""
 KEYS = "[Job keys](keys.md) explains each key, with its type and default."
