@@ -131,6 +131,8 @@ type talk struct {
 	most   credits
 	// owners has the rollout that trains each turn of the tree.
 	owners map[turnPlace]rollout.RolloutID
+	// successes has the rows of each successful rollout of the tree.
+	successes [][]*dataset.Sample
 	// source is the beginning of the addresses of texts.
 	source string
 	// differs is the first token that another rollout does not have.

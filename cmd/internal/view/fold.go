@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"focus/dataset"
-	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -24,8 +23,6 @@ type foldStep struct {
 	Record   []piece
 	// Retold says that the record is the request for the notes, and not the messages themselves.
 	Retold bool
-	// Gone counts the facts that the notes do not have, and Lost those of them that came up again later.
-	Gone, Lost int
 	// Left is the number of KB at the start of the record that are not shown.
 	Left int
 }
@@ -56,14 +53,16 @@ func labelOf(s *dataset.Sample, k int) string {
 	return labelNotes
 }
 
-// piece is a part of a record: plain text, a fact that the notes do not have, or a picture.
+// piece is a part of a record: plain text, a word that the fold has lost, or a picture.
 type piece struct {
-	Text, Class string
-	Picture     *rollout.Picture
+	Text string
+	// WhyLost says why the rollout may have needed the word. It is empty for plain text.
+	WhyLost string
+	Picture *rollout.Picture
 }
 
-// factPattern finds numbers, ids and quoted names.
-var factPattern = lazyregexp.New("\"[^\"\\n]{2,60}\"|`[^`\\n]{2,60}`|[\\pL\\pN_]*\\pN[\\pL\\pN_]*(?:[.:/-][\\pL\\pN_]*\\pN[\\pL\\pN_]*)*")
+// maxNamedWords is the most lost words that the head of a fold names.
+const maxNamedWords = 5
 
 // maxRecord is the most bytes of a record that are shown, from its end.
 const maxRecord = 64 << 10
@@ -93,7 +92,7 @@ func onlyMasked(rewrites []dataset.RewriteInfo) bool {
 	return len(rewrites) > 0 && !slices.ContainsFunc(rewrites, func(r dataset.RewriteInfo) bool { return r.Effect != "masked" })
 }
 
-// addFold adds to the last step of row i what its fold replaced, and which facts its notes do not have.
+// addFold adds to the last step of row i what its fold replaced, and which words it has lost.
 func (c *talk) addFold(last *step, all foldedRows, i int) {
 	rows, s := all.rows, all.rows[i]
 	f := last.Info.Fold
@@ -114,33 +113,11 @@ func (c *talk) addFold(last *step, all foldedRows, i int) {
 		return
 	}
 	last.Fold.Retold = retold
-	var after string
-	if len(task) > 0 {
-		after = c.prompt(task[0])
-	}
-	last.Fold.show(record, words(after), func(fact string) bool { return all.lastUse()[fact] > i })
+	last.Fold.show(record, c.lostIn(all, i))
 }
 
-// lastUses returns the last row of the task whose replies have each fact. The ground truth counts as a row after all.
-func (c *talk) lastUses(rows []*dataset.Sample) map[string]int {
-	last := map[string]int{}
-	for i, s := range rows {
-		if isFold(s) {
-			continue
-		}
-		for fact := range words(c.replies(rows[i : i+1])) {
-			last[fact] = i
-		}
-	}
-	for fact := range words(string(rows[0].Info.Task.Truth)) {
-		last[fact] = len(rows)
-	}
-	return last
-}
-
-// show adds the end of a record. known has the facts of the prompt that follows the fold, and again those that
-// come up later.
-func (f *foldStep) show(record rollout.Message, known map[string]bool, again func(fact string) bool) {
+// show adds the end of a record. whyLost is the result of [talk.lostIn].
+func (f *foldStep) show(record rollout.Message, whyLost func(word string) string) {
 	skip := runeStart(record.Content, max(0, len(record.Content)-maxRecord))
 	f.Left = skip / 1024
 	for text, p := range record.Parts() {
@@ -151,65 +128,40 @@ func (f *foldStep) show(record rollout.Message, known map[string]bool, again fun
 		case p != nil:
 			f.Record = append(f.Record, piece{Picture: p})
 		default:
-			f.mark(text[skipped:], known, again)
+			f.mark(text[skipped:], whyLost)
 		}
 	}
 }
 
-// mark adds a text of the record, split at the facts that are not known.
-func (f *foldStep) mark(record string, known map[string]bool, again func(fact string) bool) {
+// mark adds a text of the record, split at its lost words.
+func (f *foldStep) mark(text string, whyLost func(word string) string) {
 	plain := 0
-	for _, at := range factPattern.FindAllStringIndex(record, -1) {
-		fact := strings.Trim(record[at[0]:at[1]], "\"`")
-		if known[fact] {
+	for start, end := range wordsIn(text) {
+		word := text[start:end]
+		why := whyLost(strings.ToLower(word))
+		if why == "" {
 			continue
 		}
-		class := "gone"
-		f.Gone++
-		if again(fact) {
-			class = "lost"
-			f.Lost++
-		}
-		f.Record = append(f.Record, piece{Text: visible(record[plain:at[0]])}, piece{Text: visible(record[at[0]:at[1]]), Class: class})
-		plain = at[1]
+		f.Record = append(f.Record, piece{Text: visible(text[plain:start])}, piece{Text: visible(word), WhyLost: why})
+		plain = end
 	}
-	f.Record = append(f.Record, piece{Text: visible(record[plain:])})
+	f.Record = append(f.Record, piece{Text: visible(text[plain:])})
 }
 
-func words(text string) map[string]bool {
-	out := map[string]bool{}
-	for _, w := range factPattern.FindAllString(text, -1) {
-		out[strings.Trim(w, "\"`")] = true
-	}
-	return out
-}
-
-// prompt returns the text before the first reply of a row.
-func (c *talk) prompt(s *dataset.Sample) string {
-	if c.tok != nil {
-		return decode(c.tok, s.TokenIDs[:s.PromptLen])
-	}
-	return string(s.Messages)
-}
-
-// replies returns everything that the model wrote in some rows, without folds.
-func (c *talk) replies(rows []*dataset.Sample) string {
-	var b strings.Builder
-	for _, s := range rows {
-		if s.Kind == dataset.KindFold {
-			continue
-		}
-		if c.tok == nil {
-			b.Write(s.Messages)
-			continue
-		}
-		var ids []rollout.TokenID
-		for _, t := range s.Info.Turns {
-			if t.Fold == nil {
-				ids = append(ids, s.TokenIDs[t.At:t.At+t.N]...)
+// LostWords names the first lost words of the record, each once. Those of the ground truth come first.
+func (f *foldStep) LostWords() string {
+	var words []string
+	seen := wordSet{}
+	for _, why := range []string{inTruth, inSuccess} {
+		for _, p := range f.Record {
+			if p.WhyLost == why && !seen[strings.ToLower(p.Text)] {
+				seen[strings.ToLower(p.Text)] = true
+				words = append(words, p.Text)
 			}
 		}
-		b.WriteString(decode(c.tok, ids) + "\n")
 	}
-	return b.String()
+	if len(words) > maxNamedWords {
+		return strings.Join(words[:maxNamedWords], ", ") + " and " + count(len(words)-maxNamedWords) + " more"
+	}
+	return strings.Join(words, ", ")
 }

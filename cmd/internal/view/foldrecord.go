@@ -15,8 +15,7 @@ type foldedRows struct {
 	rows     []*dataset.Sample
 	rewrites [][]dataset.RewriteInfo
 	episode  func() []rollout.Message
-	// lastUse is the result of [talk.lastUses].
-	lastUse func() map[string]int
+	needed   neededWords
 	// read has the rows whose messages were read.
 	read map[int]readRow
 }
@@ -25,7 +24,7 @@ func (c *talk) foldedRowsOf(rows []*dataset.Sample) foldedRows {
 	return foldedRows{
 		rows: rows, rewrites: dataset.RewritesOf(rows), read: map[int]readRow{},
 		episode: sync.OnceValue(func() []rollout.Message { return episodeOf(rows) }),
-		lastUse: sync.OnceValue(func() map[string]int { return c.lastUses(rows) }),
+		needed:  neededWordsOf(rows, c.successes, c.tok),
 	}
 }
 

@@ -64,17 +64,43 @@ func NotesOf(rows []*dataset.Sample, decode func([]rollout.TokenID) string) ([]N
 	if err != nil {
 		return nil, err
 	}
+	texts, stored, err := notesOfEpisode(rows)
+	if err != nil {
+		return nil, err
+	}
 	var kept []Note
-	if v := rows[len(rows)-1].Info.Volatile; v != nil && v.Outline != nil {
-		var outline struct{ Notes []string }
-		if err := json.Unmarshal(v.Outline, &outline); err != nil {
-			return nil, fmt.Errorf("read info.volatile.outline of rollout %s: %w", rows[0].RolloutID, err)
-		}
-		kept = placeNotes(outline.Notes, replies)
+	if stored {
+		kept = placeNotes(texts, replies)
 	} else {
 		kept = lastOfEachFold(replies)
 	}
 	return numberNotes(withRejected(kept, replies)), nil
+}
+
+// notesOfEpisode returns the notes of a rollout's episode. stored is false if the run stores no episodes.
+func notesOfEpisode(rows []*dataset.Sample) (texts []string, stored bool, err error) {
+	v := rows[len(rows)-1].Info.Volatile
+	if v == nil || v.Outline == nil {
+		return nil, false, nil
+	}
+	var outline struct{ Notes []string }
+	if err := json.Unmarshal(v.Outline, &outline); err != nil {
+		return nil, false, fmt.Errorf("read info.volatile.outline of rollout %s: %w", rows[0].RolloutID, err)
+	}
+	return outline.Notes, true, nil
+}
+
+// keptTexts returns the texts of the notes that a rollout has gone on with. It returns nil if they cannot be read.
+func keptTexts(rows []*dataset.Sample, decode func([]rollout.TokenID) string) []string {
+	texts, stored, _ := notesOfEpisode(rows) // the page of these notes shows the error
+	if stored {
+		return texts
+	}
+	replies, _ := foldReplies(rows, decode)
+	for _, n := range lastOfEachFold(replies) {
+		texts = append(texts, n.Text)
+	}
+	return texts
 }
 
 // foldReply is a reply that the model has written in a fold. It need not be the notes.

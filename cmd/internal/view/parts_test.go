@@ -68,11 +68,11 @@ func TestPagesOfAThousandFoldsHaveAtMostOneMegabyte(t *testing.T) {
 	require.Contains(t, numbersIn(smallPage(t, s, treePath+"?at=1&x=2&to=9999"), "t"), 2001)
 }
 
-// Each number in a record is marked, so its HTML is ten times as long as its text.
+// The failure loses each word of a record, so its HTML is many times as long as its text.
 func TestThePartsHaveEachTurnInOrder(t *testing.T) {
 	t.Parallel()
-	r := viewtest.ManyFolds(9, func(_, i int) viewtest.Fold {
-		return viewtest.Fold{Reply: "Next.", Result: strings.Repeat("7 ", 4000), Notes: fmt.Sprint("notes ", i)}
+	r := viewtest.ManyFolds(9, func(member, _ int) viewtest.Fold {
+		return viewtest.Fold{Reply: "Next.", Result: strings.Repeat("7 ", 2200), Notes: fmt.Sprint("notes ", 7+member)}
 	})
 	s, path, _ := failedRollout(t, r)
 	for _, way := range []struct{ start, class string }{{"?colour=logprob", "later"}, {"?colour=logprob&to=19", "earlier"}} {

@@ -127,10 +127,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
 	}
-	byID := map[rollout.RolloutID][]*dataset.Sample{}
-	for _, r := range rows {
-		byID[r.RolloutID] = append(byID[r.RolloutID], r)
-	}
+	byID := rowsByRollout(rows)
 	mine := byID[at.entry().ID]
 	p := s.headOf(a, at, mine)
 	values := valuesOf(tree.Nodes)
@@ -144,6 +141,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		beside = place{} // the agents take the room
 	}
 	c := &talk{why: a.WhyUntrained, tok: a.tok, colour: p.Colour, most: largest(rows), owners: ownersOf(rows), source: "../text/" + string(at.entry().ID) + "?of=", differs: tokenPlace{-1, -1}}
+	c.successes = rowsOfSuccesses(at.part, rows)
 	if beside.part != nil {
 		c.differs, _ = firstDifference(mine, byID[beside.entry().ID])
 		p.DiffTurn, p.DiffToken = where(mine, c.differs)

@@ -69,7 +69,7 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 		if err != nil || edges[int32(node)] == nil {
 			return nil
 		}
-		return edges[int32(node)].wholeText(a, rows, texts)
+		return edges[int32(node)].wholeText(a, part, rows, texts)
 	}
 	p.Open, p.Beside = textOf("at"), textOf("x")
 	if p.Open != nil {
@@ -122,7 +122,7 @@ func (s *snapshot) treeAt(id string) (*dataset.Part, int, error) {
 }
 
 // wholeText returns the turns of the edge.
-func (e *edge) wholeText(a *asked, rows []*dataset.Sample, texts edgeTexts) *edgeText {
+func (e *edge) wholeText(a *asked, part *dataset.Part, rows []*dataset.Sample, texts edgeTexts) *edgeText {
 	out := &edgeText{edge: e}
 	if e.parent != nil {
 		out.Siblings = slices.DeleteFunc(slices.Clone(e.parent.children), func(other *edge) bool { return other == e })
@@ -135,6 +135,7 @@ func (e *edge) wholeText(a *asked, rows []*dataset.Sample, texts edgeTexts) *edg
 	out.Through = rows[first].RolloutID
 	mine := slices.DeleteFunc(slices.Clone(rows), func(s *dataset.Sample) bool { return s.RolloutID != out.Through })
 	c := &talk{why: a.WhyUntrained, tok: a.tok, colour: colourAdvantage, most: largest(rows), owners: ownersOf(rows), differs: tokenPlace{-1, -1}}
+	c.successes = rowsOfSuccesses(part, rows)
 	c.source = "../text/" + string(out.Through) + "?of="
 	out.Steps = slices.DeleteFunc(c.steps(mine), func(st step) bool { return !slices.Contains(e.nodes, st.Info.Node) })
 	return out

@@ -17,7 +17,7 @@ import (
 	"focus/rollout"
 )
 
-func serve(t *testing.T, cfg Config) *Server {
+func serve(t testing.TB, cfg Config) *Server {
 	t.Helper()
 	cfg.Tokenizer = func(hash string) Tokenizer {
 		if hash == viewtest.Hash {
@@ -37,7 +37,7 @@ func serve(t *testing.T, cfg Config) *Server {
 }
 
 // get returns the status and the text of a page.
-func get(t *testing.T, s *Server, path string, change ...func(*http.Request)) (int, string) {
+func get(t testing.TB, s *Server, path string, change ...func(*http.Request)) (int, string) {
 	t.Helper()
 	r := httptest.NewRequest(http.MethodGet, "http://127.0.0.1"+path, nil)
 	for _, c := range change {
@@ -49,7 +49,7 @@ func get(t *testing.T, s *Server, path string, change ...func(*http.Request)) (i
 }
 
 // whole waits until the run is indexed.
-func whole(t *testing.T, s *Server, i int) *snapshot {
+func whole(t testing.TB, s *Server, i int) *snapshot {
 	t.Helper()
 	slowtest.WaitUntil(t, "the run is indexed", func() bool { return s.runs[i].ready().Ready() })
 	return s.runs[i].look()

@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -32,4 +33,17 @@ func TestARolloutOfAThousandFoldsCanBeRead(t *testing.T) {
 	require.Equal(t, []string{"999", "1000"}, shown(t, ctx, "#notes1000 .changed > *"))
 	click(t, ctx, "#notes1000 .after a")
 	arrivesAt("#t2000")
+}
+
+func TestALongRecordOpensAtItsLastResult(t *testing.T) {
+	run := viewtest.ManyFolds(1, func(member, _ int) viewtest.Fold {
+		return viewtest.Fold{Reply: "Next.", Result: strings.Repeat("A line.\n", 200) + "Lisbon", Notes: []string{"Lisbon", "Nothing"}[member]}
+	})
+	base, ctx := serve(t, made(t, run)), browser(t)
+	do(t, ctx, chromedp.Navigate(base+"aaaa/?show=rollouts&q=reward:0"))
+	click(t, ctx, ".rollouts a.open")
+	until(t, ctx, `document.readyState == "complete" && document.querySelector(".record mark") != null`)
+	const isInItsBox = `((word, box) => box.top <= word.top && word.bottom <= box.bottom && box.height < 500)(
+		document.querySelector(".record mark").getBoundingClientRect(), document.querySelector(".record:has(mark)").getBoundingClientRect())`
+	require.True(t, eval[bool](t, ctx, isInItsBox))
 }

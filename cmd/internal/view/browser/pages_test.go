@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/view/viewtest"
+	"focus/dataset"
 )
 
 func TestALongRolloutIsFastAndWhole(t *testing.T) {
@@ -150,7 +152,12 @@ func controlsHaveNames(t *testing.T, ctx context.Context) {
 
 // Each question has its answer after at most three clicks.
 func TestQuestionsTakeThreeClicks(t *testing.T) {
-	a := made(t, viewtest.Run{ID: "aaaaaaaaaa", Name: "one", Tasks: 4, Size: 4, Fold: true, Refuse: func(task, member int) bool { return task == 2 && member == 3 }})
+	refuse := func(task, member int) bool { return task == 2 && member == 3 }
+	// The question is then the ground truth, and the fold drops it.
+	askTruth := func(_ int, tree *dataset.Tree) {
+		tree.Task.Truth = []byte(strconv.Quote(tree.Nodes[1].State.Seed[0].Content))
+	}
+	a := made(t, viewtest.Run{ID: "aaaaaaaaaa", Name: "one", Tasks: 4, Size: 4, Fold: true, Refuse: refuse, Edit: askTruth})
 	b := made(t, viewtest.Run{ID: "bbbbbbbbbb", Name: "two", Tasks: 4, Size: 4, Reward: func(int, int) float64 { return 1 }})
 	base := serve(t, a, b)
 	ctx := browser(t)
