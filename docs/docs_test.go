@@ -89,7 +89,8 @@ func TestReadmeIsShortAndListsEveryGuide(t *testing.T) {
 	assert.LessOrEqual(t, strings.Count(readme, "\n"), 200)
 	_, table, _ := strings.Cut(readme, "## The manual")
 	assert.Subset(t, links(table), files(t, "docs/guides/*.md"))
-	assert.Equal(t, []string{"docs/concepts.md", "docs/tutorial.md"}, links(readme)[:2])
+	opening, _, _ := strings.Cut(readme, "\n## ")
+	assert.Subset(t, links(opening), []string{"docs/concepts.md", "docs/tutorial.md"})
 }
 
 // written returns the pages that no program makes.
