@@ -20,7 +20,9 @@ func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (*ro
 		gctx, cancel = context.WithTimeout(ctx, a.cfg.GenerateTimeout)
 		defer cancel()
 	}
-	gctx = policy.WithOrigin(gctx, origin(x.task, x.branch, x.Place))
+	whose := origin(x.task, x.branch, x.Place)
+	whose.TurnsBefore = policy.OriginOf(ctx).TurnsBefore
+	gctx = policy.WithOrigin(gctx, whose)
 	started := time.Now()
 	var from Replies = a.cfg.Policy
 	if a.cfg.Replies != nil {
@@ -75,5 +77,5 @@ func (a *Agent) asTimeout(ctx context.Context, err error) error {
 func origin(task *rollout.Task, branch, place string) policy.Origin {
 	key := string(task.Key())
 	firstDraw := rollout.Task{ID: task.ID, Source: task.Source}
-	return policy.Origin{Request: key + "-" + branch + "-" + place, Session: string(firstDraw.Key()), Key: key}
+	return policy.Origin{Request: key + "-" + branch + "-" + place, Session: string(firstDraw.Key()), Key: key, Branch: branch, Place: place}
 }

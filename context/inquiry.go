@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -50,7 +51,12 @@ func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier .
 	start := rollout.NewState(rs.Task, messages, env.Episode[foldState]{State: foldState{Final: q.steps == 0}}, q.workspace)
 	// The branch name is unique to this fold, so two folds never sample with the same random numbers.
 	start.Branch = fmt.Sprintf("%s/fold-%d-%d%s", rs.Branch, rs.Len(), rs.Compactions, q.variant)
-	end, err := runner.Run(ctx, start.WithTurn(earlier...))
+	from := policy.OriginOf(ctx)
+	from.TurnsBefore = rs.Len()
+	if q.c.ofOperation {
+		from.TurnsBefore++ // the turn that has called the tool joins the rollout only after the tool's result
+	}
+	end, err := runner.Run(policy.WithOrigin(ctx, from), start.WithTurn(earlier...))
 	if err != nil {
 		return rollout.State{}, fmt.Errorf("fold: %w", err)
 	}

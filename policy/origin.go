@@ -3,7 +3,7 @@ package policy
 import "context"
 
 // Origin says which rollout a request belongs to. A server may get it as request
-// id and session, and a log as fields. It never changes what is sampled.
+// id and session, and a log as fields. It never changes what a model samples.
 type Origin struct {
 	// Request names the request, such as "<rollout>-<turn>". The policy adds a
 	// part that is unique for each attempt.
@@ -14,6 +14,10 @@ type Origin struct {
 	Session string
 	// Key is the key of the task, under which the log keeps the reply. Default: Session.
 	Key string
+	// Branch names the branch of the search, and Place the request within it. A scripted policy picks its reply by them.
+	Branch, Place string
+	// TurnsBefore is set in the requests of a fold, whose places count from 0. It counts the rollout's turns before them.
+	TurnsBefore int
 }
 
 type originKey struct{}

@@ -30,6 +30,8 @@ func decode(path string, n *yaml.Node, v reflect.Value) error {
 		return decodeSection(path, n, v)
 	case v.Type() == pathsType:
 		return decodePaths(path, n, v)
+	case v.Type() == fileOrListType:
+		return decodeFileOrList(path, n, v)
 	case takesOff(v.Type()):
 		return decodeNumberOrOff(path, n, v)
 	case v.Kind() == reflect.Pointer:

@@ -15,6 +15,8 @@ func plain(v reflect.Value) any {
 		return v.Interface().(Section).Kind
 	case v.Type() == durationType:
 		return time.Duration(v.Int()).String()
+	case v.Type() == fileOrListType:
+		return v.Interface().(FileOrList).plain()
 	case takesOff(v.Type()) && v.Interface().(numberOrOff).IsOff():
 		return off
 	}

@@ -16,7 +16,9 @@ type Text struct {
 	Kind string
 	// Index is the position of the value if it is in a list, and 0 otherwise.
 	Index int
-	Value string
+	// InList says that the value is an item of a list.
+	InList bool
+	Value  string
 }
 
 // Rewrite replaces each text value by what change returns.
@@ -36,6 +38,7 @@ func rewritten(n *yaml.Node, at Text, change func(Text) string) *yaml.Node {
 	case yaml.SequenceNode:
 		for i, item := range old.Content {
 			at.Index = i
+			at.InList = true
 			out.Content[i] = rewritten(item, at, change)
 		}
 	case yaml.MappingNode:

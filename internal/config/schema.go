@@ -56,6 +56,8 @@ func (d Descriptions) typeSchema(t reflect.Type, sections map[string]Schema) Sch
 		return Schema{"type": "string", "examples": []string{"30s", "5m"}}
 	case t == pathsType:
 		return Schema{"type": []string{"string", "array"}, "items": Schema{"type": "string"}}
+	case t == fileOrListType:
+		return Schema{"type": []string{"string", "array"}, "items": Schema{}}
 	case takesOff(t):
 		return Schema{"type": []string{"integer", "string"}, "minimum": 0, "pattern": "^off$"}
 	case t == sectionType:

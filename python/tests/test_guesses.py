@@ -33,7 +33,7 @@ class Guesses(unittest.TestCase):
             ({"mix": [{"name": "a", "reward": [(2, "exact")]}]}, '{"kind": "exact", "weight": 2}'),
             ({"reward": {cost: 0.05}}, '[{"path": cost, "weight": 0.05}]'),
             ({"reward": [{"func": cost, "weight": 0.05}]}, '{"path": cost, …}'),
-            ({"policy": {"kind": "scripted", "path": ["8"]}}, "scripted replies come from a file"),
+            ({"policy": {"kind": "scripted", "replies": ["8"]}}, "the key path takes scripted replies"),
             ({"search": {"kind": "tree-grpo", "size": 8}}, "rounds, solved_above, trees"),
             ({"resume": True}, "the same call with the same out="),
             ({"max_steps": 3}, 'agent={"max_steps": '),

@@ -36,7 +36,7 @@ func registerPolicies(r *job.Registry) {
 
 	// A script cannot score tokens, so it is no kind of teacher.
 	job.Register(&r.Policies, job.Kind{
-		Name: "scripted", Doc: "replies from a file, to try a job without a model; its rollouts cannot be trained on",
+		Name: "scripted", Doc: "replies from a list or a file, to try a job without a model; its rollouts cannot be trained on",
 	}, withoutDeps(openScripted))
 }
 

@@ -1,111 +1,90 @@
 package kinds
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"focus/internal/blame"
+	"focus/internal/config"
 	"focus/internal/notice"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
 
-// scriptedConfig configures a policy that takes its replies from a file. It lets a user try tasks, tests and
-// a sandbox before there is a model.
+// scriptedConfig configures a policy whose replies the user has written. It lets a user try tasks, tests, a sandbox, a
+// context manager or a search without a model.
 type scriptedConfig struct {
-	// Path is a YAML list whose entries have `prompt` and `turns`. A request uses the first entry whose `prompt`
-	// occurs in the conversation before the first reply. `turns` has a list of replies for each turn, and the seed picks
-	// one reply. Later turns use the last list. An entry with `contains` is used only while that text occurs anywhere
-	// in what the model sees, which tells the turns apart after a context compaction.
-	Path string `yaml:"path"`
+	// Path is a list, or a YAML file with one. A list of replies answers the requests of each rollout in their order, also
+	// those for notes, and its last reply repeats. A reply is a text, a tool call with `name` and `arguments`, or a list of
+	// these, which the branches take in turn. Or the list has entries with `prompt` and `turns`. A request uses the first
+	// entry whose `prompt` occurs before the first reply, and whose `contains` occurs anywhere in what the model sees.
+	// `turns` has a list of replies for each turn, and the seed picks one. Later turns use the last list.
+	Path config.FileOrList `yaml:"path"`
 }
 
-// Validate reports a missing path.
+// Validate reports a missing path, and a bad list in the job.
 func (c scriptedConfig) Validate() error {
-	if c.Path == "" {
-		return errors.New("path: missing; name the file with the replies. `focus new code` writes an example")
+	if c.Path.List != nil {
+		_, _, err := c.read()
+		return err
+	}
+	if c.Path.Path == "" {
+		return errors.New(`path: missing; write the replies, such as path: ["4"], or name a file with them`)
 	}
 	return nil
 }
 
-// scriptEntry has the replies to one task.
-type scriptEntry struct {
-	Prompt   string     `yaml:"prompt"`
-	Contains string     `yaml:"contains"`
-	Turns    [][]string `yaml:"turns"`
+// read returns the script and its text.
+func (c scriptedConfig) read() (s script, text []byte, err error) {
+	where := "path"
+	if c.Path.List != nil {
+		text, err = yaml.Marshal(c.Path.List)
+	} else {
+		where = "path: " + c.Path.Path
+		text, err = os.ReadFile(c.Path.Path)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("path: %w", err)
+	}
+	s, err = parseScript(text)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", where, err)
+	}
+	return s, text, nil
 }
 
 // scriptedPolicy marks every reply as inexact and without logprobs, so that no trainer can take a scripted
 // reply for a sample of a model.
 type scriptedPolicy struct {
 	policy.Policy
-	path string
+	// source names the script in messages.
+	source string
 }
 
 func openScripted(c scriptedConfig) (policy.Policy, error) {
-	text, err := os.ReadFile(c.Path)
+	replies, text, err := c.read()
 	if err != nil {
-		return nil, fmt.Errorf("path: %w", err)
+		return nil, err
 	}
-	entries, err := parseScript(text)
-	if err != nil {
-		return nil, fmt.Errorf("path: %s: %w", c.Path, err)
-	}
-	inner := scripted.New(func(_ context.Context, call scripted.Call) ([]rollout.TokenID, error) {
-		reply, ok := scriptedReply(entries, call.Text(), uint64(call.Sampling.Seed))
+	source := cmp.Or(c.Path.Path, "the list in policy.path")
+	inner := scripted.New(func(ctx context.Context, call scripted.Call) ([]rollout.TokenID, error) {
+		reply, ok := replies.reply(scriptRequest{call.Text(), uint64(call.Sampling.Seed), policy.OriginOf(ctx)})
 		if !ok {
-			return nil, blame.Mark(blame.Job, fmt.Errorf("%s has no reply for this task: no entry has a `prompt` and `contains` that occur in its prompt. Add an entry, or put a model under `policy` (focus help models)", c.Path))
+			return nil, blame.Mark(blame.Job, fmt.Errorf("%s has no reply for this task: no entry has a `prompt` and `contains` that occur in its prompt. Add an entry, or put a model under `policy` (focus help models)", source))
 		}
 		return append(scripted.Encode(reply), scripted.IMEnd), nil
 	})
-	// The version names the file's content, so that the rows of two scripts can be told apart.
+	// The version names the script's content, so that the rows of two scripts can be told apart.
 	sum := sha256.Sum256(text)
 	inner.SetVersion(rollout.PolicyVersion(fmt.Sprintf("scripted-%x", sum[:4])))
-	return scriptedPolicy{inner, c.Path}, nil
-}
-
-func parseScript(text []byte) ([]scriptEntry, error) {
-	const form = `write a list of entries such as {prompt: "2 + 2", turns: [["4", "5"]]}`
-	var entries []scriptEntry
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&entries); err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%s: %w", form, err)
-	}
-	if len(entries) == 0 {
-		return nil, errors.New("no entries; " + form)
-	}
-	for i, e := range entries {
-		if len(e.Turns) == 0 || slices.ContainsFunc(e.Turns, func(replies []string) bool { return len(replies) == 0 }) {
-			return nil, fmt.Errorf("entry %d: `turns` needs at least one turn, and each turn at least one reply; %s", i+1, form)
-		}
-	}
-	return entries, nil
-}
-
-// scriptedReply picks the next reply to a conversation in ChatML.
-func scriptedReply(entries []scriptEntry, conversation string, seed uint64) (string, bool) {
-	const replyStart = "<|im_start|>assistant\n"
-	task, later, _ := strings.Cut(conversation, replyStart)
-	i := slices.IndexFunc(entries, func(e scriptEntry) bool {
-		return strings.Contains(task, e.Prompt) && strings.Contains(conversation, e.Contains)
-	})
-	if i < 0 {
-		return "", false
-	}
-	turns := entries[i].Turns
-	replies := turns[min(strings.Count(later, replyStart), len(turns)-1)]
-	return replies[seed%uint64(len(replies))], true
+	return scriptedPolicy{inner, source}, nil
 }
 
 // Generate implements [policy.Policy].
@@ -123,7 +102,7 @@ func (p scriptedPolicy) Abilities() policy.Abilities {
 	a.ExactTokens = false
 	a.Score = nil
 	a.Description.LogprobMode = ""
-	text := "the replies come from " + p.path + ", not from a model, so the rollouts are not trainable. For a model, change `policy` (focus help models)"
+	text := "the replies come from " + p.source + ", not from a model, so the rollouts are not trainable. For a model, change `policy` (focus help models)"
 	a.Warnings = append(a.Warnings, text)
 	a.Notices = append(a.Notices, notice.Warning{Code: notice.NotTrainable, Text: text})
 	return a

@@ -38,15 +38,17 @@ class PolicyOpenai(TypedDict, total=False):
 
 
 class PolicyScripted(TypedDict, total=False):
-    """replies from a file, to try a job without a model; its rollouts cannot be trained on"""
+    """replies from a list or a file, to try a job without a model; its rollouts cannot be trained on"""
 
     kind: Required[Literal["scripted"]]
-    """replies from a file, to try a job without a model; its rollouts cannot be trained on"""
-    path: _forms.Text
-    """A YAML list whose entries have `prompt` and `turns`. A request uses the first entry whose `prompt` occurs in
-    the conversation before the first reply. `turns` has a list of replies for each turn, and the seed picks one
-    reply. Later turns use the last list. An entry with `contains` is used only while that text occurs anywhere
-    in what the model sees, which tells the turns apart after a context compaction."""
+    """replies from a list or a file, to try a job without a model; its rollouts cannot be trained on"""
+    path: _forms.Text | Sequence[Any]
+    """A list, or a YAML file with one. A list of replies answers the requests of each rollout in their order, also
+    those for notes, and its last reply repeats. A reply is a text, a tool call with `name` and `arguments`, or
+    a list of these, which the branches take in turn. Or the list has entries with `prompt` and `turns`. A
+    request uses the first entry whose `prompt` occurs before the first reply, and whose `contains` occurs
+    anywhere in what the model sees. `turns` has a list of replies for each turn, and the seed picks one. Later
+    turns use the last list."""
 
 
 class PolicyServer(TypedDict, total=False):

@@ -1,6 +1,8 @@
 package jobs
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,4 +52,27 @@ func TestBadScriptsAreNamed(t *testing.T) {
 			require.Contains(t, errs, "replies.yaml")
 		})
 	}
+}
+
+func TestAJobFileCanHaveItsReplies(t *testing.T) {
+	tasks := textFile(t, "tasks.jsonl", `{"prompt": "Name a file.", "answer": "four.txt"}`)
+	jobWith := func(list string) string {
+		file := jobFile(t, "{tasks: "+tasks+", reward: exact, search: {size: 8}, policy: {kind: scripted, path: "+list+"}}")
+		// A reply stays as it is, although a file beside the job has its name.
+		require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(file), "four.txt"), nil, 0o600))
+		return file
+	}
+	out := newDir(t)
+	sum := ran(t, jobWith(`[[four.txt, b, c, d]]`), "--out", out)
+	require.Equal(t, 2, sum.Solved)
+	require.Contains(t, sum.Warnings[0], "the list in policy.path")
+	require.Equal(t, 8, ran(t, jobWith(`[{prompt: file, turns: [[four.txt]]}]`), "--out", newDir(t)).Solved)
+
+	stored, err := os.ReadFile(filepath.Join(out, "run.json"))
+	require.NoError(t, err)
+	require.Regexp(t, `"path":\s*\[\s*\[\s*"four.txt"`, string(stored))
+
+	code, _, errs := focus(t, "run", jobWith(`[]`), "--out", newDir(t))
+	require.NotEqual(t, cmd.ExitDone, code)
+	require.Contains(t, errs, "policy.path: no entries")
 }

@@ -21,8 +21,7 @@ type Counterpart struct {
 const (
 	forTrainer = "it is a setting of your trainer, not of a job (focus help migration)"
 	forServer  = "it is a setting of the inference server, not of a job (focus help inference)"
-	forReplies = `scripted replies come from a file: save a list such as [{prompt: "2 + 2", turns: [["4", "5"]]}] as YAML or JSON, ` +
-		"and write `policy: {kind: scripted, path: replies.yaml}`"
+	forReplies = "the key path takes scripted replies, as a list or a file: write `policy: {kind: scripted, path: [\"4\"]}`"
 )
 
 // Counterparts has the keys that users of other tools try first.
@@ -174,8 +173,6 @@ func adviseForm(g config.KeyGuess) string {
 	form, ok := shortForms[g.Path]
 	isCount := strings.Trim(g.Value, "0123456789") == ""
 	switch {
-	case g.Path == "policy.path" && g.Value == "":
-		return forReplies
 	case g.Value == "":
 		return ""
 	case strings.HasSuffix(g.Path, ".trigger") && isCount:

@@ -72,6 +72,8 @@ var pythonSections = []string{"env", "reward", "context", "search", "credit", "v
 func finderOf(t config.Text, kind Kind) func(path string) fs.FileInfo {
 	section, key := splitKey(t)
 	switch {
+	case t.Key == "policy.path" && t.InList: // a scripted reply, also if a file has that name
+		return nil
 	case section == "tasks" && (key == "" || key == "path"), t.Key == "run.files":
 		return firstMatch
 	case key == "" && slices.Contains(pythonSections, section) && filepath.Ext(t.Value) == ".py",
