@@ -224,6 +224,7 @@ class Step(TypedDict):
     taken: NotRequired[list[str]]
     dropped: NotRequired[dict[str, str]]
     after: NotRequired[str]
+    trainer_step: NotRequired[int]
 
 # cmd/internal/run/tally.Successes, which Go writes.
 class Successes(TypedDict):

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/cluster"
@@ -218,6 +219,9 @@ func (o *jobOptions) readStdin(stdin io.Reader) error {
 	o.trainer = cmp.Or(string(flags.Trainer), o.trainer)
 	if o.trainer[0] != '{' {
 		return errors.New(`trainer: must be an object, such as {"max_steps": 500}`)
+	}
+	if offset := gjson.Get(o.trainer, "step_offset"); offset.Type == gjson.Number {
+		o.StepOffset = new(int(offset.Int()))
 	}
 	var err error
 	o.caller, err = openCaller(flags.Caller)

@@ -24,12 +24,13 @@ from ._starts import Starts
 
 
 class _TrainersJob(Job):
-    def __init__(self, trainer: Mapping[str, object], path: Path | Keys, **more: Any) -> None:
+    def __init__(self, trainer: Mapping[str, object], step_offset: int, path: Path | Keys, **more: Any) -> None:
         self.trainer = dict(trainer)
+        self._step_offset = step_offset
         super().__init__(path, **more)
 
     def _trainer(self) -> Mapping[str, Any]:
-        return self.trainer
+        return self.trainer | {"step_offset": self._step_offset}
 
     def _start_needs_loop(self) -> bool:
         return False  # A plug-in makes only blocking calls, so it needs no event loop.
@@ -96,6 +97,7 @@ class Player:
         """Returns the running job of this name, with these keys and weights.
 
         It starts or restarts the job if necessary.
+        version: the number of steps that the trainer has finished.
         weights: the folder of the weights to load, or None if the trainer has sent them to its servers.
         state: the saved state from which the job resumes, if it has to start.
         adapter: the name of the LoRA adapter on the servers, if the weights are an adapter.
@@ -197,8 +199,11 @@ class Player:
         )
         workers = _workers.for_training(self._workers) if name == "train" else _workers.for_evaluation(self._workers)
         settings = [] if self.file.keys else self.file.settings
+        # The weights after five steps sample the batch of step 6, and the evaluation at step 5.
+        step_offset = 1 if name == "train" else 0
         job = _TrainersJob(
             self.trainer,
+            step_offset,
             self.file.keys or self.file.path,
             out=out,
             version=version,

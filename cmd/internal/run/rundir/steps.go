@@ -35,7 +35,10 @@ type Step struct {
 	Dropped map[rollout.TreeID]string `json:"dropped,omitempty"`
 	// After is a tree of the last batch before the checkpoint at which this life began. It is empty if none is known.
 	After rollout.TreeID `json:"after,omitempty"`
-	// Number is the step of the training, from 1. All batches between two updates have the same. [ReadTraining] sets it.
+	// TrainerStep is the trainer's own number for the step. Only the jobs of plug-ins know it.
+	TrainerStep *int `json:"trainer_step,omitempty"`
+	// Number is the step of the training, from 1. All batches between two updates have the same. In the run of a
+	// plug-in's evaluations, it counts the steps that have trained the weights, from 0. [ReadTraining] sets it.
 	Number int `json:"-"`
 }
 
@@ -105,6 +108,11 @@ func (t *Training) add(s Step) {
 		if last.Life != s.Life {
 			t.rollBack(&s)
 		}
+	}
+	// Counting the updates is only a guess. A trainer may load its first weights with an update, make several steps
+	// with one batch, or begin at a checkpoint.
+	if s.TrainerStep != nil {
+		s.Number = *s.TrainerStep
 	}
 	for _, tree := range s.Taken {
 		t.Uses[tree] = dataset.Use{Step: s.Number}

@@ -130,6 +130,7 @@ func (s *Session) record(step rundir.Step) error {
 	s.recording.Lock()
 	defer s.recording.Unlock()
 	step.Bound = tally.Bound{} // its advice would fill the file
+	step.TrainerStep = s.cfg.trainerStep(step.Version)
 	if err := step.AppendTo(s.run.Dir, s.run.Plan.Config.Output.SizeLimit()); err != nil {
 		return err
 	}

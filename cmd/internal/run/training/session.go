@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,18 @@ type Config struct {
 	MaxStaleness int
 	// Version names the weights at the start. Empty: they keep the name that the policy has for them.
 	Version rollout.PolicyVersion
+	// StepOffset says that each version is a number, and that the trainer's step is that number plus this offset.
+	// Nil: the steps are counted by the updates of the weights.
+	StepOffset *int
+}
+
+// trainerStep returns the trainer's number for the step whose batch these weights sample, or nil if it is not known.
+func (c Config) trainerStep(version rollout.PolicyVersion) *int {
+	number, err := strconv.Atoi(string(version))
+	if c.StepOffset == nil || err != nil {
+		return nil
+	}
+	return new(number + *c.StepOffset)
 }
 
 // Errors that a trainer handles in its own way.
