@@ -42,7 +42,8 @@ func ParseQuery(text string) (Query, error) { return ParseTrainingQuery(text, ni
 
 // Use says what a training did with a group.
 type Use struct {
-	// Step is the step of the training, from 1, whose batch has the group or has replaced it. 0 means none.
+	// Step is the step of the training, from 1, whose batch has the group or has replaced it. It is 0 for an
+	// evaluation before the first step, and for a group that was rolled back before a batch had it.
 	Step int
 	// Dropped says why the trainer did not get the group. It is empty if it did.
 	Dropped string
@@ -147,8 +148,8 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 	switch key {
 	case "step":
 		return numeric(key, value, func(p *Part, e *Entry) (float64, bool) {
-			u := use(p, e)
-			return float64(u.Step), u.Step > 0 && !u.RolledBack
+			u, known := uses[p.Trees[e.Tree].ID]
+			return float64(u.Step), known && !u.RolledBack
 		})
 	case "version":
 		fits := glob(oneWord(value))

@@ -3,8 +3,10 @@ package view
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -12,25 +14,80 @@ import (
 	"focus/dataset"
 )
 
-// comparePage shows two runs side by side.
+// comparePage shows two runs, or two evaluations, side by side.
 type comparePage struct {
 	page
-	A, B     listed
+	A, B compared
+	// Steps has the evaluations that can take the place of A or B. It is empty unless both are of one training.
+	Steps    []heldOutPoint
 	Config   []difference
 	Shared   int
 	OnlyA    int
 	OnlyB    int
 	Mean     float64
 	Interval *[2]float64
-	Flips    []flip
-	More     int
+	// Flips are the tasks with another mean reward, and Same the others. More and MoreSame count those left out.
+	Flips, Same    []taskPair
+	More, MoreSame int
+}
+
+// compared is one side of a comparison.
+type compared struct {
+	target
+	Summary dataset.Summary
+}
+
+func comparedOf(t target) compared {
+	if t.selection() == "" {
+		return compared{t, t.facts().sum}
+	}
+	return compared{t, summaryOf(dataset.Tasks(t.Parts, t.query()), t.facts().sum.SolvedAbove)}
+}
+
+// summaryOf returns the numbers that the page shows for some groups of a run. A success has a reward above `above`.
+func summaryOf(groups []dataset.TaskLine, above float64) dataset.Summary {
+	sum := dataset.Summary{SolvedAbove: above}
+	var reward, turns float64
+	for _, g := range groups {
+		sum.Rollouts += g.Rollouts
+		sum.Scored += g.Scored
+		sum.Successes += g.Above(above).Positive
+		sum.SampledTokens += g.SampledTokens
+		turns += g.MeanTurns * float64(g.Rollouts)
+		if g.Mean != nil {
+			reward += *g.Mean * float64(g.Scored)
+		}
+	}
+	sum.MeanReward = reward / float64(max(1, sum.Scored))
+	sum.MeanTurns = turns / float64(max(1, sum.Rollouts))
+	return sum
+}
+
+// Missing counts the scored rollouts of an evaluation that the files do not have.
+func (c compared) Missing() int {
+	if c.Evaluation == nil {
+		return 0
+	}
+	return max(0, c.Evaluation.Scored-c.Summary.Scored)
+}
+
+// Table returns the address of the side's table of tasks, from the list of runs.
+func (c compared) Table() string { return tableAddress(c.R, c.selection(), "") }
+
+// RolloutsOf returns the address of the side's rollouts of a task, from the list of runs.
+func (c compared) RolloutsOf(t dataset.TaskLine) string {
+	return tableAddress(c.R, strings.TrimSpace(taskQuery(t.Source, string(t.Task))+" "+c.selection()), showRollouts)
+}
+
+// tableAddress returns the address of a table of a run, from the list of runs. query and show can be empty.
+func tableAddress(name, query, show string) string {
+	v := url.Values{"q": {query}, "show": {show}}
+	maps.DeleteFunc(v, func(_ string, values []string) bool { return values[0] == "" })
+	return strings.TrimSuffix(name+"/?"+v.Encode(), "?")
 }
 
 // difference is a key of the job that differs.
 type difference struct{ Key, A, B string }
-
-// taskKey names a task in all its groups.
-type taskKey struct{ Source, Task string }
 
 // taskQuery finds the rollouts of a task.
 func taskQuery(source, task string) string {
@@ -40,76 +97,91 @@ func taskQuery(source, task string) string {
 	return "source:" + dataset.Quoted(source) + " task:" + dataset.Quoted(task)
 }
 
-// flip is a task with another mean reward.
-type flip struct {
-	taskKey
-	A, B, Diff float64
-}
-
 func (s *Server) compare(w http.ResponseWriter, r *http.Request, rest string) {
 	nameA, nameB, _ := strings.Cut(rest, "/")
-	first, nameA, err := s.find(nameA)
+	a, err := s.open(nameA)
 	if err != nil {
 		s.refuse(w, r, http.StatusNotFound, err)
 		return
 	}
-	second, nameB, err := s.find(nameB)
+	b, err := s.open(nameB)
 	if err != nil {
 		s.refuse(w, r, http.StatusNotFound, err)
 		return
 	}
-	one, two := first.ready(), second.ready()
 	p := comparePage{
-		page: page{Root: "../../", Title: "Compare", Several: true, Refresh: one.Loading() || two.Loading()},
-		A:    listed{snapshot: one, R: nameA, Summary: one.facts().sum},
-		B:    listed{snapshot: two, R: nameB, Summary: two.facts().sum},
+		page: page{Root: "../../", Title: "Compare", Several: true, Refresh: a.Loading() || b.Loading()},
+		A:    comparedOf(a), B: comparedOf(b),
 	}
-	p.Config = differences(one.Config, two.Config)
-	p.pair(means(one), means(two))
+	p.Config = differences(a.Config, b.Config)
+	p.Steps = otherSteps(a, b)
+	p.pair(scoredTasks(a), scoredTasks(b))
+	if !r.URL.Query().Has("all") {
+		p.shorten()
+	}
 	s.render(w, "compare", p)
 }
 
-// means returns the mean reward of each task that has one.
-func means(s *snapshot) map[taskKey]float64 {
-	out := map[taskKey]float64{}
-	for _, t := range dataset.Pooled(dataset.Tasks(s.Parts, dataset.Query{})) {
-		if t.Mean != nil {
-			out[taskKey{t.Source, string(t.Task)}] = *t.Mean
-		}
+// otherSteps returns the stored evaluations on the tasks of a, if a and b are evaluations of one training.
+func otherSteps(a, b target) []heldOutPoint {
+	if a.Evaluation == nil || b.Evaluation == nil || a.Evaluation.Training != b.Evaluation.Training {
+		return nil
 	}
-	return out
+	all := evaluationsOf(a.training, a.Evaluation.Training)
+	sets, _ := heldOutOf(slices.DeleteFunc(all, func(e evaluation) bool { return e.Set != a.Evaluation.Set }))
+	if len(sets) == 0 {
+		return nil
+	}
+	return sets[0].Stored()
 }
 
-// maxFlips is the most tasks that are listed.
-const maxFlips = 100
-
-// pair compares the tasks that both runs have.
-func (p *comparePage) pair(a, b map[taskKey]float64) {
+// pair compares the tasks that both sides have.
+func (p *comparePage) pair(a, b map[taskKey]scoredTask) {
 	var diffs []float64
-	for task, x := range a {
-		y, ok := b[task]
-		if !ok {
+	for _, key := range slices.SortedFunc(maps.Keys(a), compareTaskKeys) {
+		if _, shared := b[key]; !shared {
 			p.OnlyA++
 			continue
 		}
-		diffs = append(diffs, y-x)
-		if x != y {
-			p.Flips = append(p.Flips, flip{task, x, y, y - x})
+		pair := taskPair{A: a[key], B: b[key], Label: p.A.Label(a[key].typical.tree())}
+		diffs = append(diffs, pair.Diff())
+		if pair.Diff() == 0 {
+			p.Same = append(p.Same, pair)
+		} else {
+			p.Flips = append(p.Flips, pair)
 		}
 	}
 	p.Shared, p.OnlyB = len(diffs), len(b)-len(diffs)
-	slices.SortFunc(p.Flips, func(x, y flip) int {
-		return cmp.Or(cmp.Compare(x.Diff, y.Diff), cmp.Compare(x.Source, y.Source), cmp.Compare(x.Task, y.Task))
-	})
-	if len(p.Flips) > maxFlips {
-		p.More = len(p.Flips) - maxFlips
-		p.Flips = append(p.Flips[:maxFlips/2:maxFlips/2], p.Flips[len(p.Flips)-maxFlips/2:]...)
-	}
+	slices.SortStableFunc(p.Flips, func(x, y taskPair) int { return cmp.Compare(x.Diff(), y.Diff()) })
 	if len(diffs) == 0 {
 		return
 	}
 	p.Mean, p.Interval = interval(diffs)
 }
+
+// maxFlips is the most tasks of a table, unless the reader asks for all.
+const maxFlips = 100
+
+// shorten keeps the largest changes in both directions, and the first tasks without a change.
+func (p *comparePage) shorten() {
+	if len(p.Flips) > maxFlips {
+		p.More = len(p.Flips) - maxFlips
+		p.Flips = slices.Delete(p.Flips, maxFlips/2, len(p.Flips)-maxFlips/2)
+	}
+	if len(p.Same) > maxFlips {
+		p.MoreSame = len(p.Same) - maxFlips
+		p.Same = p.Same[:maxFlips]
+	}
+}
+
+// taskTable is a table of the page.
+type taskTable struct {
+	A, B  compared
+	Pairs []taskPair
+}
+
+// TableOf returns the table with these tasks.
+func (p comparePage) TableOf(pairs []taskPair) taskTable { return taskTable{p.A, p.B, pairs} }
 
 // interval returns the mean and its 95 % confidence interval, with Student's t. The interval is nil for a
 // single number.

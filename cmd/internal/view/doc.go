@@ -22,14 +22,16 @@
 //	notespage.go    …?show=notes      only its notes, from notes.go, which focus inspect uses too
 //	treepage.go     /R/tree/ID        the search tree, drawn from edges.go by treelayout.go
 //	pictures.go     /R/picture/HASH   a picture that the model saw, from the folder of the run
-//	comparepage.go  /compare/R1/R2    two runs, paired by task
+//	comparepage.go  /compare/R1/R2    two runs or evaluations, paired by task in taskpairs.go
+//	otherrun.go     …?with=ID&in=R2   a rollout beside one of another run or evaluation
 //
 // code.go shows tool calls and fenced blocks as code, changes.go the diffs of files, prompts.go what a task is
 // called, and heldout.go the evaluations of a training run. values.go says which values a tree has measured, and
 // valuesteps.go colours a rollout by them. names.go turns stored ids and reasons into the words of a job, or into
 // plain ones.
 //
-// R is the beginning of the id of the run.
+// R is the beginning of the id of the run. R~N is the evaluation in line N of its evaluations.jsonl, and has the pages
+// of the run with its rollouts (evaluationruns.go).
 //
 // # What the pages choose to show
 //
@@ -39,6 +41,7 @@
 //     One line of charts stands above its table, so that the table begins on the first screen. A click opens the others.
 //   - A task is shown by the last user message before the first turn, without a beginning of 40 bytes or more that
 //     all prompts of its source share. A cell keeps the first and the last 200 bytes of its text.
+//   - A comparison opens a task with the rollout of each side whose reward is nearest to the mean of that side.
 //   - A reply is shown as code if it has a fenced block or a code argument. No other Markdown is interpreted.
 //   - The rows of untrained folds stand first in their rollout, but each is shown where it was asked.
 //   - A node with a single continuation has no value, so the turns around it share one change. No change is

@@ -3,8 +3,6 @@ package view
 import (
 	"fmt"
 	"slices"
-
-	"focus/cmd/internal/run/rundir"
 )
 
 // maxHeldOut is the most sets of held-out tasks that a page draws.
@@ -21,7 +19,7 @@ type heldOut struct {
 
 // heldOutPoint is an evaluation. X and Y are its place in the chart, and Low and High the ends of its error bar.
 type heldOutPoint struct {
-	rundir.Evaluation
+	evaluation
 	X, Y, Low, High float64
 }
 
@@ -36,9 +34,23 @@ func (p heldOutPoint) Margin() string {
 	return fmt.Sprintf("± %.1f", 100**p.StdErr)
 }
 
+// Stored returns the evaluations whose rollouts are kept.
+func (h heldOut) Stored() []heldOutPoint {
+	return slices.DeleteFunc(slices.Clone(h.Points), func(p heldOutPoint) bool { return !p.Kept })
+}
+
+// Ends returns the first and the last of Stored, or nil if there are not two to compare.
+func (h heldOut) Ends() *[2]heldOutPoint {
+	stored := h.Stored()
+	if len(stored) < 2 {
+		return nil
+	}
+	return &[2]heldOutPoint{stored[0], stored[len(stored)-1]}
+}
+
 // heldOutOf groups evaluations by their tasks. If there are too many sets, it keeps those that were evaluated
 // most often, and counts the others.
-func heldOutOf(all []rundir.Evaluation) (sets []heldOut, more int) {
+func heldOutOf(all []evaluation) (sets []heldOut, more int) {
 	index := map[string]int{}
 	for _, e := range all {
 		if e.Success == nil {
@@ -51,7 +63,7 @@ func heldOutOf(all []rundir.Evaluation) (sets []heldOut, more int) {
 		h := &sets[index[e.Set]]
 		// A trainer that was started again can evaluate a step twice. The later result counts.
 		h.Points = slices.DeleteFunc(h.Points, func(p heldOutPoint) bool { return p.Step == e.Step })
-		h.Points = append(h.Points, heldOutPoint{Evaluation: e})
+		h.Points = append(h.Points, heldOutPoint{evaluation: e})
 	}
 	slices.SortStableFunc(sets, func(a, b heldOut) int { return len(b.Points) - len(a.Points) })
 	shown := sets[:min(len(sets), maxHeldOut)]

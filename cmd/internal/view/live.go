@@ -3,6 +3,7 @@ package view
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"time"
 )
@@ -18,10 +19,15 @@ type change struct {
 
 // changes returns the state of each run by its name.
 func (s *Server) changes() map[string]change {
-	out := map[string]change{}
+	runs := map[string]*run{}
+	maps.Copy(runs, s.evaluations.named())
 	for i, name := range s.names() {
-		now := s.runs[i].ready()
-		out[name] = change{fmt.Sprintf("%d-%d-%d-%t", now.Measured.UnixNano(), len(now.Parts), len(now.Damaged), now.Running), now.Indexed(), now.Ready()}
+		runs[name] = s.runs[i]
+	}
+	out := map[string]change{}
+	for name, r := range runs {
+		now := r.ready()
+		out[name] = change{fmt.Sprintf("%d-%d-%d-%d-%t", now.Measured.UnixNano(), len(now.Parts), len(now.Damaged), len(now.Evaluations), now.Running), now.Indexed(), now.Ready()}
 	}
 	return out
 }

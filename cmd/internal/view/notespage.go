@@ -53,7 +53,7 @@ func (s *Server) notesPage(w http.ResponseWriter, a *asked, at place) {
 	p := s.headOf(a, at, rows)
 	p.OnlyNotes = true
 	p.Colours = []string{""}
-	p.family(at, place{})
+	p.Siblings = siblingsOf(at, place{})
 	p.search(a, at)
 	p.Anchor = ""
 	list := items{name: "notes", id: "notes", first: 1, count: len(notes), render: func(i int) (template.HTML, error) {

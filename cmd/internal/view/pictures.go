@@ -22,6 +22,12 @@ func (s *Server) pictureFile(w http.ResponseWriter, a *asked, sha256 string) {
 		return
 	}
 	data, err := picture.NewStore(a.Run.Dir).Read(sha256)
+	// The rollout on the right of a page can be from another run.
+	for _, other := range slices.Concat(s.runs, s.evaluations.all()) {
+		if errors.Is(err, fs.ErrNotExist) {
+			data, err = picture.NewStore(other.dir).Read(sha256)
+		}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		s.refuse(w, a.Request, http.StatusNotFound, fmt.Errorf("the run has no image %.80q", sha256))
 		return

@@ -13,6 +13,9 @@ const longPreamble = 40
 // hashID matches the id that a task gets if its dataset row has none.
 var hashID = lazyregexp.New(`^[0-9a-f]{16,}$`)
 
+// renewedID matches the id of a task of FocusTrainer with tools or environments: a hash, the step and a counter.
+var renewedID = lazyregexp.New(`^[0-9a-f]{16}-[0-9]+-[0-9]+$`)
+
 // preamblesOf returns, for each source, the long beginning that all its prompts share, up to the end of a word.
 func preamblesOf(parts []*dataset.Part) map[string]string {
 	first, shared := map[string]string{}, map[string]int{}
@@ -63,7 +66,7 @@ func (s *snapshot) Label(t *dataset.TreeEntry) taskLabel {
 	if preamble := s.facts().preambles[t.Source]; preamble != "" {
 		l.Text = "… " + strings.TrimLeft(strings.TrimPrefix(t.Prompt, preamble), "… ")
 	}
-	if !hashID.MatchString(string(t.Task)) {
+	if !hashID.MatchString(string(t.Task)) && !renewedID.MatchString(string(t.Task)) {
 		l.Name = string(t.Task)
 	}
 	return l

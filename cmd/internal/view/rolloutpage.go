@@ -20,6 +20,8 @@ type rolloutPage struct {
 	This column
 	// Beside is another rollout of the task, by default the nearest success.
 	Beside *column
+	// Other is set if Beside is from another run or evaluation.
+	Other *otherRun
 	// Part has the turns that the page shows, or with OnlyNotes the notes.
 	Part      pagePart
 	OnlyNotes bool
@@ -127,25 +129,34 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
 	}
+	other, err := s.otherRunOf(form)
+	if err != nil {
+		s.refuse(w, a.Request, http.StatusNotFound, err)
+		return
+	}
 	byID := rowsByRollout(rows)
 	mine := byID[at.entry().ID]
 	p := s.headOf(a, at, mine)
 	values := valuesOf(tree.Nodes)
 	p.Colours = coloursOf(rows)
-	if values.measuresSteps(mine[0].Branch) {
+	if other == nil && values.measuresSteps(mine[0].Branch) {
 		p.Colours = append([]string{colourValue}, p.Colours...)
 	}
 	p.Colour = p.Colours[max(0, slices.Index(p.Colours, form.Get("colour")))]
 	beside := besideOf(at, byID, form.Get("with"))
-	if hasAgents(mine) && form.Get("with") == "" {
-		beside = place{} // the agents take the room
+	if other != nil || hasAgents(mine) && form.Get("with") == "" {
+		beside = place{} // the other run or the agents take the room
 	}
 	c := &talk{why: a.WhyUntrained, tok: a.tok, colour: p.Colour, most: largest(rows), owners: ownersOf(rows), source: "../text/" + string(at.entry().ID) + "?of=", differs: tokenPlace{-1, -1}}
 	c.successes = rowsOfSuccesses(at.part, rows)
 	if beside.part != nil {
 		c.differs, _ = firstDifference(mine, byID[beside.entry().ID])
-		p.DiffTurn, p.DiffToken = where(mine, c.differs)
 	}
+	// The ids of two tokenizers cannot be compared.
+	if other != nil && other.Policy.TokenizerHash == a.Policy.TokenizerHash {
+		c.differs, _ = firstDifference(mine, other.rows)
+	}
+	p.DiffTurn, p.DiffToken = where(mine, c.differs)
 	// The links of the tables lead to diffAnchor. Without that id, the page opens at its top, with the test output
 	// or the values.
 	p.DiffID = strings.TrimPrefix(diffAnchor, "#")
@@ -156,11 +167,16 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	p.This.Steps = c.steps(mine)
 	if beside.part != nil {
 		c.source, c.markID = "../text/"+string(beside.entry().ID)+"?of=", ""
-		other := byID[beside.entry().ID]
-		p.Beside = &column{Entry: *beside.entry(), Row: other[0], Steps: c.steps(other), Name: "beside it"}
+		its := byID[beside.entry().ID]
+		p.Beside = &column{Entry: *beside.entry(), Row: its[0], Steps: c.steps(its), Name: "beside it"}
 		if form.Get("with") == "" {
 			p.Beside.Name = "nearest success"
 		}
+	}
+	if other != nil {
+		p.Other = other
+		p.This.Name = a.Caption()
+		p.Beside = other.column(*c)
 	}
 	if p.Colour == colourValue {
 		texts := edgeTextsOf(a.tok, tree.Nodes, mine)
@@ -169,7 +185,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 			p.Beside.colourByValue(values, texts)
 		}
 	}
-	p.family(at, beside)
+	p.Siblings = siblingsOf(at, beside)
 	p.search(a, at)
 	p.Part, err = p.pairing().items().part(form, p.room())
 	s.renderPart(w, a, "rollout", p, err)
@@ -207,9 +223,14 @@ func beginningOf(text string) string {
 // search applies the query of the list that the reader came from.
 func (p *rolloutPage) search(a *asked, at place) {
 	// A wrong query selects nothing, and the page of its list says why.
-	if q, err := dataset.ParseTrainingQuery(p.Find, a.Training.Uses); err == nil {
-		p.Anchor = anchorOf(q)
-		p.This.find(q)
+	q, err := dataset.ParseTrainingQuery(p.Find, a.Training.Uses)
+	if err != nil {
+		return
+	}
+	p.Anchor = anchorOf(q)
+	p.This.find(q)
+	// The next rollout of the list can be of another task than the one from the other run.
+	if p.Other == nil {
 		p.neighbours(a.selected(q, p.Order), at)
 	}
 }
@@ -305,14 +326,15 @@ func (p *rolloutPage) pairing() pairing {
 	return pairs
 }
 
-// family lists the rollouts of the task.
-func (p *rolloutPage) family(at, beside place) {
+// siblingsOf lists the rollouts of the task.
+func siblingsOf(at, beside place) (all []sibling) {
 	for i := range at.part.Rollouts {
 		e := &at.part.Rollouts[i]
 		if e.Tree == at.entry().Tree && e.ID != "" && e.Probe == at.entry().Probe {
-			p.Siblings = append(p.Siblings, sibling{mark(*e), string(e.ID), len(p.Siblings) + 1, i == at.at, beside.part != nil && i == beside.at})
+			all = append(all, sibling{mark(*e), string(e.ID), len(all) + 1, i == at.at, beside.part != nil && i == beside.at})
 		}
 	}
+	return all
 }
 
 // neighbours finds the rollouts before and after this one in the list that the reader came from.
@@ -340,6 +362,10 @@ func (p rolloutPage) To(id any, pairs ...string) string {
 	}
 	if p.Order != "" {
 		v.Set("sort", p.Order)
+	}
+	if p.Other != nil {
+		v.Set("in", p.Other.R)
+		v.Set("with", string(p.Beside.ID))
 	}
 	for i := 0; i+1 < len(pairs); i += 2 {
 		v.Set(pairs[i], pairs[i+1])

@@ -114,7 +114,7 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	p.Live = a.Last.Elapsed > 0 && (a.Running || !a.Ready())
 	p.ByStep, p.Curves = byStep(a.Training), curves(history)
 	p.MetricCurves, p.MoreMetricCurves = metricsByStep(a.Training, a.Last.Rewards)
-	p.HeldOut, p.MoreHeldOut = heldOutOf(a.Evaluations)
+	p.HeldOut, p.MoreHeldOut = heldOutOf(evaluationsOf(a.snapshot, a.R))
 	p.divideCharts()
 	p.Alarms = a.alarms(history, time.Now())
 	after := form.Get("after")

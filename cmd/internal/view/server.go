@@ -36,6 +36,8 @@ type Server struct {
 	cfg  Config
 	name string
 	runs []*run
+	// evaluations has the runs that the evaluations of a training lead to.
+	evaluations evaluationRuns
 	// closing is closed to end the streams of events.
 	closing chan struct{}
 }
@@ -65,7 +67,7 @@ func (s *Server) Stop() { close(s.closing) }
 
 // Close waits until no run is read any more.
 func (s *Server) Close() {
-	for _, r := range s.runs {
+	for _, r := range slices.Concat(s.runs, s.evaluations.all()) {
 		r.close()
 	}
 }
@@ -80,9 +82,9 @@ var templates = sync.OnceValue(func() *template.Template {
 // asked is a request for a page of a run.
 type asked struct {
 	*http.Request
-	*snapshot
-	// R is the name of the run in addresses. Rest is the path after it.
-	R, Rest string
+	target
+	// Rest is the path after the name of the run.
+	Rest string
 }
 
 // route finds the page of an address.
@@ -101,7 +103,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	case first == "compare":
 		s.compare(w, r, rest)
 	default:
-		run, name, err := s.find(first)
+		t, err := s.open(first)
 		if err != nil {
 			s.refuse(w, r, http.StatusNotFound, err)
 			return
@@ -111,7 +113,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusMovedPermanently)
 			return
 		}
-		s.runPages(w, &asked{r, run.ready(), name, rest})
+		s.runPages(w, &asked{r, t, rest})
 	}
 }
 
@@ -169,6 +171,9 @@ type page struct {
 	Title      string
 	Run        *snapshot
 	R          string
+	// Evaluation is set on the pages of an evaluation, and TrainingName then names its training.
+	Evaluation   *evaluation
+	TrainingName string
 	// Several says that the server shows more than one run.
 	Several bool
 	// Refresh makes the browser ask for the page again. It is for pages that get no events.
@@ -178,7 +183,10 @@ type page struct {
 func (s *Server) page(a *asked, title string) page {
 	deep := strings.Count(a.Rest, "/")
 	up := strings.Repeat("../", deep)
-	return page{Root: "../" + up, Base: cmp.Or(up, "./"), Title: title, Run: a.snapshot, R: a.R, Several: len(s.runs) > 1}
+	return page{
+		Root: "../" + up, Base: cmp.Or(up, "./"), Title: title, Run: a.snapshot, R: a.R, Several: len(s.runs) > 1,
+		Evaluation: a.Evaluation, TrainingName: a.TrainingName(),
+	}
 }
 
 // render writes a page.

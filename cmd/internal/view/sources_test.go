@@ -21,7 +21,11 @@ func TestPagesOfAMixture(t *testing.T) {
 			tree.Nodes[1].State.Truncated = task == 1
 		},
 	})}})
-	require.Equal(t, map[taskKey]float64{{"math", "a"}: 0.5, {"<code>", "a"}: 2.5}, means(whole(t, s, 0)))
+	means := map[taskKey]float64{}
+	for key, task := range scoredTasks(target{snapshot: whole(t, s, 0)}) {
+		means[key] = *task.Mean
+	}
+	require.Equal(t, map[taskKey]float64{{source: "math", task: "a"}: 0.5, {source: "<code>", task: "a"}: 2.5}, means)
 	_, page := get(t, s, "/01234567/?show=rollouts&q=source:math+draw:1+is:cut")
 	require.Regexp(t, `>&lt;code&gt;</a>.*>2.500<.*>math</a>.*>0.500<`, page)
 	for _, want := range []string{"in 4 groups", ">1 rollout<", ">epoch 2<", ">truncated</span>"} {

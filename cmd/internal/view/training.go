@@ -99,8 +99,17 @@ func (m *average) add(value, weight float64) {
 	m.value += (value - m.value) * weight / m.weight
 }
 
+// use is what the training did with a tree. HasStep tells an evaluation at step 0 from a tree without a step.
+type use struct {
+	dataset.Use
+	HasStep bool
+}
+
 // Use says what the training did with a tree.
-func (s *snapshot) Use(tree rollout.TreeID) dataset.Use { return s.Training.Uses[tree] }
+func (s *snapshot) Use(tree rollout.TreeID) use {
+	u, known := s.Training.Uses[tree]
+	return use{u, known && (u.Step > 0 || !u.RolledBack)}
+}
 
 // versions names the first and the last weights that sampled a rollout.
 func versions(e dataset.Entry) string {

@@ -249,7 +249,7 @@ func TestCompare(t *testing.T) {
 	b := made(t, viewtest.Run{ID: "bbbbbbbbbb", Name: "b", Tasks: 3, Size: 2, Reward: func(task, _ int) float64 { return float64(task % 2) }})
 	s := serve(t, Config{Runs: []string{a, b}})
 	_, page := get(t, s, "/compare/aaaaaaaa/bbbbbbbb")
-	for _, want := range []string{"On 3 tasks", "0.333 higher", "-1.1 to 1.77", "1 task of <code>aaaaaaaa", "<code>name</code>"} {
+	for _, want := range []string{"On 3 tasks", "0.333 higher", "-1.1 to 1.77", "1 task of " + filepath.Base(a), "<code>name</code>"} {
 		require.Contains(t, page, want)
 	}
 }

@@ -22,7 +22,7 @@ const move = (by) => {
 };
 const follow = (link) => link && (location.href = link.href);
 const sibling = (by) => {
-	const all = [...document.querySelectorAll(".siblings a")];
+	const all = [...document.querySelectorAll(".siblings:not(.other) a")];
 	follow(all[all.findIndex((a) => a.ariaCurrent) + by]);
 };
 const nextColour = () => {
