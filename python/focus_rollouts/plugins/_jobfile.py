@@ -98,6 +98,12 @@ class JobFile:
         """Returns the keys that the job sets in a section, without defaults."""
         return _mapping(self._keys.get(name))
 
+    @property
+    def solved_above(self) -> float:
+        """The reward above which a rollout is a success."""
+        above = self.section("search").get("solved_above")
+        return 0.5 if above is None else float(above)
+
     def _any_source(
         self, fact: Literal["compacts", "env_is_service", "hands_out", "own_sampling", "splits", "starts_processes"]
     ) -> bool:
@@ -168,13 +174,16 @@ class JobFile:
         # An evaluation drops a value function in Python, because its model would otherwise be loaded twice.
         unvalued = {"value": None} if self._facts["value_in_python"] else {}
         untrained = {"warnings.rows-repeat": "ignore"}  # Only the training's job warns of repeated tokens.
+        search: dict[str, Any] = {"kind": "group", "size": how.size}
+        if "solved_above" in self.section("search"):
+            search["solved_above"] = self.solved_above
         return (
             self._playing(how)
             | root
             | untaught
             | unvalued
             | untrained
-            | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
+            | {"search": search, "credit": {"kind": "grpo", "singleton": "raw"}}
         )
 
     def _playing(self, how: Sampling) -> dict[str, Any]:

@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 import itertools
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -18,16 +18,20 @@ from ..credit import CreditWarning
 from ..job import Job, Path, _assignments
 from ..row import Row
 from . import _workers
+from ._evaluations import Evaluated, EvaluationLog
 from ._jobfile import JobFile
 from ._metrics import HAND_OVER, handing_over
 from ._starts import Starts
 
 
 class _TrainersJob(Job):
-    def __init__(self, trainer: Mapping[str, object], step_offset: int, path: Path | Keys, **more: Any) -> None:
+    def __init__(
+        self, trainer: Mapping[str, object], step_offset: int, path: Path | Keys, out: str, **more: Any
+    ) -> None:
         self.trainer = dict(trainer)
         self._step_offset = step_offset
-        super().__init__(path, **more)
+        self.out = out
+        super().__init__(path, out=out, **more)
 
     def _trainer(self) -> Mapping[str, Any]:
         return self.trainer | {"step_offset": self._step_offset}
@@ -71,6 +75,9 @@ class Player:
         self.trainer: dict[str, Any] = {}  # Rewards get these facts about the training. python/wire.md lists the keys.
         self._starts = Starts(self.out) if file.starts or file.credits_in_python else None
         self._warned: list[tuple[str, str]] = []  # The code and the text of each warning so far.
+        self.evaluations = EvaluationLog()
+        self._evaluated: Evaluated | None = None  # The newest evaluation, to which more batches may be added.
+        self._set_name: str | None = None  # The name of the tasks, within the block of `evaluating`.
 
     def warn(self, code: str, text: str, category: type[Warning] = UserWarning) -> None:
         """Gives a Python warning once, unless the user's job ignores its code or turns it into a `JobError`.
@@ -145,6 +152,39 @@ class Player:
         Afterwards the job gives the servers back to the trainer. In a mixture, the column `data_source` names the
         source of each task.
         """
+        groups, metrics = self._play(job, tasks)
+        for name, running in list(self._running.items()):  # another thread may start a job
+            if running.job is job and name != "train":
+                self._add_to_evaluation(name, running, groups)
+        return groups, metrics
+
+    @contextlib.contextmanager
+    def evaluating(self, name: str) -> Iterator[None]:
+        """Records all batches of the block as one evaluation, unless the block raises an error.
+
+        name: the trainer's name for the set of tasks.
+        """
+        self._set_name = name
+        self._evaluated = None
+        try:
+            yield
+            if self._evaluated:
+                self.evaluations.append(self._evaluated)
+        finally:
+            self._set_name = None
+
+    def _add_to_evaluation(self, name: str, running: _Running, groups: list[list[Row]]) -> None:
+        assert running.version is not None
+        folder = os.path.basename(running.job.out)
+        evaluated = Evaluated(self._set_name or name, folder, running.version, self.file.solved_above)
+        if self._evaluated is None or self._evaluated != evaluated:
+            self._evaluated = evaluated
+        self._evaluated.add(groups)
+        # Without `evaluating`, any batch may be the last one. The viewer takes the last line of a step.
+        if not self._set_name:
+            self.evaluations.append(self._evaluated)
+
+    def _play(self, job: Job, tasks: Sequence[Mapping[str, object]]) -> tuple[list[list[Row]], dict[str, float]]:
         sources = [str(task.get("data_source") or "") if self.file.mixed else "" for task in tasks]
         if self.file.mixed and not all(sources):
             raise ValueError(
@@ -212,6 +252,8 @@ class Player:
             program=self._program,
             **workers,
         )
+        if name == "train":
+            self.evaluations.use(out)
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
         return job

@@ -234,6 +234,7 @@ class FocusTrainer(RowsTrainer):
         """
         folder = get_last_checkpoint(self.args.output_dir) if resume_from_checkpoint is True else resume_from_checkpoint
         self._after = None
+        self._player.evaluations.use(None)  # This training gets a new run.
         Internals(self).buffered_inputs = None
         if folder and self._own_tasks and self.accelerator.is_main_process:
             self._after = json.loads(pathlib.Path(folder, _STATE).read_text())
@@ -260,6 +261,9 @@ class FocusTrainer(RowsTrainer):
             # After a resume, TRL repeats a generation that was not trained to its end. The job's state from before that
             # generation is then saved.
             (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
+
+    def _evaluating(self, name: str) -> contextlib.AbstractContextManager[None]:
+        return self._player.evaluating(name)
 
     def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
         mode, size = ("train", self.num_generations) if self.model.training else ("eval", self.num_generations_eval)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -30,6 +31,8 @@ from .width import Forward
 
 if TYPE_CHECKING:
     import torch
+    from torch.utils.data import DataLoader
+    from transformers.trainer_utils import EvalLoopOutput
 from .width import Scores
 
 __all__ = [
@@ -118,7 +121,7 @@ class Internals:
 
 
 class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
-    """A `GRPOTrainer` that forwards four private methods of TRL to hooks.
+    """A `GRPOTrainer` that forwards four private methods of TRL, and its loop of evaluation, to hooks.
 
     A subclass implements the hooks, and so needs none of TRL's private names.
     """
@@ -163,6 +166,20 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         self._before_checkpoint(self._get_output_dir(trial=trial))
         super()._save_checkpoint(model, trial)
 
+    def evaluation_loop(
+        self,
+        dataloader: DataLoader[Any],
+        description: str,
+        prediction_loss_only: bool | None = None,
+        ignore_keys: list[str] | None = None,
+        metric_key_prefix: str = "eval",
+    ) -> EvalLoopOutput:
+        # With a dict of datasets, the prefix has the name of the dataset.
+        with self._evaluating(metric_key_prefix):
+            return super().evaluation_loop(
+                dataloader, description, prediction_loss_only, ignore_keys, metric_key_prefix
+            )
+
     def _parts_of_step(self, inputs: list[dict[str, object]]) -> Any:
         """Returns what `compute_loss` gets for these rows of the dataset."""
         raise NotImplementedError
@@ -176,6 +193,10 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         raise NotImplementedError
 
     def _before_checkpoint(self, output_dir: str) -> None:
+        raise NotImplementedError
+
+    def _evaluating(self, name: str) -> AbstractContextManager[None]:
+        """Returns the context of all batches of one evaluation. name: the prefix of its metrics in TRL's log."""
         raise NotImplementedError
 
 
