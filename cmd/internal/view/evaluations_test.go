@@ -100,9 +100,10 @@ func TestATaskIsReadBeforeAndAfterATraining(t *testing.T) {
 	_, page = get(t, s, both)
 	require.Regexp(t, `first difference: turn 2, token 1<`, page)
 	require.Regexp(t, `(?s)class="heads">.* step 0 <code>.* step 20 <code>.*early-1-1.*late-1-1`, withoutTokenMarkup(page))
-	require.NotContains(t, page, `id="next"`)
+	require.NotRegexp(t, `id="(next|prev)"`, page)
 	_, page = click(t, s, both, `title="rollout 1: reward 1`)
 	require.Regexp(t, `(?s)early-1-0.*late-1-1`, withoutTokenMarkup(page))
+	require.NotContains(t, page, ` beside"`, "the left side has a rollout with the id of the right one")
 	_, page = click(t, s, both, `title="rollout 3: reward 1`)
 	require.Regexp(t, `(?s)early-1-1.*late-1-2`, withoutTokenMarkup(page))
 	_, page = click(t, s, both, " step 20 <code>")
@@ -180,6 +181,35 @@ func TestAnEvaluationWithoutItsRolloutsHasNoLink(t *testing.T) {
 			require.Equal(t, http.StatusNotFound, code, path)
 		}
 	}
+}
+
+func TestOnlyEvaluationsOfTheSameTasksAreOfferedForAComparison(t *testing.T) {
+	dir := evaluated(t, saying("early", 0), saying("middle", 0), saying("late", 1))
+	for step := range 4 {
+		e := rundir.Evaluation{Set: "other", TrainerStep: &step, Success: new(1.0)}
+		if step == 3 {
+			e.Run = "evaluations/000001"
+		}
+		require.NoError(t, e.AppendTo(dir, 0))
+	}
+	s := serveEvaluations(t, dir)
+	_, page := get(t, s, "/01234567/")
+	require.Equal(t, 1, strings.Count(page, ">Compare step"), "the other tasks have only one stored evaluation")
+	_, page = get(t, s, "/compare/01234567~1/01234567~3")
+	require.Contains(t, withoutTokenMarkup(page), `from step <a href="../01234567~1/01234567~3" aria-current="true">0</a> <a href="../01234567~2/01234567~3">10</a>`)
+}
+
+func TestTheGroupsOfATaskWithRenewedIDsArePooled(t *testing.T) {
+	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{
+		ID: "0123456789", Tasks: 2, Size: 1,
+		Text:   func(int, int) [4]string { return [4]string{"Play.", "I call.", "3", "Done."} },
+		Reward: func(task, _ int) float64 { return float64(task) },
+		Edit: func(task int, tree *dataset.Tree) {
+			tree.Task.ID = rollout.TaskID(fmt.Sprint("00112233aabbccdd-0-", task))
+		},
+	})}})
+	_, page := get(t, s, "/compare/01234567/01234567")
+	require.Regexp(t, `(?s)On 1 task that.*>0.500<`, page)
 }
 
 func TestAComparisonShowsAllTasksOnRequest(t *testing.T) {
