@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../job.schema.json
-# Natural Questions and HotpotQA, with Wikipedia and Qwen3. README.md has the commands. This has not run on a GPU.
+# Natural Questions and HotpotQA, with Wikipedia and Qwen3. README.md has the commands.
 name: retrieval
 tasks:
   path: hf://datasets/PeterJinGo/nq_hotpotqa_train/train.parquet

@@ -1,4 +1,4 @@
-# plan.yaml with a larger model, and with 72 facts about 12 people. It has never run on a GPU.
+# plan.yaml with a larger model, and with 72 facts about 12 people.
 seeds: [4101, 4102, 4103, 4104, 4105, 4106]
 common:
   trial: trial.py:train
