@@ -26,9 +26,16 @@ type Drawing struct {
 // tokens, the value V, the advantage A and the weight w of its tokens, and how
 // the rollout ended.
 func (d Drawing) WriteText(w io.Writer, v *TreeView) error {
-	p := &pen{Drawing: d, solvedAbove: v.solvedAbove, children: map[int32][]*NodeView{}}
+	p := &pen{Drawing: d, solvedAbove: v.solvedAbove, children: map[int32][]*NodeView{}, rollouts: map[int32]int{}}
 	for _, n := range v.Nodes {
 		p.children[n.Parent] = append(p.children[n.Parent], n)
+	}
+	// A child has a higher number than its parent, so its count is complete when it is added.
+	for _, n := range slices.Backward(v.Nodes) {
+		if n.endsRollout() {
+			p.rollouts[n.Node]++
+		}
+		p.rollouts[n.Parent] += p.rollouts[n.Node]
 	}
 	p.head(v)
 	for _, root := range p.children[NoParent] {
@@ -44,6 +51,8 @@ type pen struct {
 	Drawing
 	b        strings.Builder
 	children map[int32][]*NodeView
+	// rollouts counts the rollouts that go through each node.
+	rollouts map[int32]int
 	// solvedAbove is that of the [TreeView].
 	solvedAbove float64
 }
@@ -53,6 +62,8 @@ type edge []*NodeView
 
 func (e edge) last() *NodeView { return e[len(e)-1] }
 
+func (n *NodeView) endsRollout() bool { return n.Rollout != "" || failedStatus(n.Status) }
+
 func (p *pen) head(v *TreeView) {
 	p.plain("tree %s of task %s, group %s", v.Tree, orNone(string(v.Task)), orNone(string(v.Group)))
 	p.plain("strategy %s, estimator %s", orNone(v.Strategy), orNone(v.Estimator))
@@ -60,7 +71,7 @@ func (p *pen) head(v *TreeView) {
 	sum := 0.0
 	for _, n := range v.Nodes {
 		turns, tokens = turns+int(n.Turns), tokens+int(n.Tokens)
-		if n.Rollout != "" || failedStatus(n.Status) {
+		if n.endsRollout() {
 			ends++
 		}
 		if n.Rollout != "" && n.Invalid == "" {
@@ -139,10 +150,10 @@ func (p *pen) line(indent string, e edge, parent *NodeView) {
 		l.put(dim, "…%d", e.last().Node)
 	}
 	if parent != nil {
-		e.describe(l, parent, p.solvedAbove)
+		p.describe(l, e, parent)
 	} else {
 		e.last().writeValue(l)
-		l.put("", "  %s", counted(int(e.last().Visits), "visit"))
+		l.put("", "  %s", counted(p.rollouts[e.last().Node], "rollout"))
 		if n := e.last().Folds; n > 0 {
 			l.put("", "  %s", counted(n, "fold"))
 		}
@@ -157,7 +168,7 @@ func (p *pen) plain(format string, args ...any) {
 }
 
 // describe writes the line of an edge, with the most important things first.
-func (e edge) describe(l *line, parent *NodeView, solvedAbove float64) {
+func (p *pen) describe(l *line, e edge, parent *NodeView) {
 	end := e.last()
 	var turns, tokens, folds, rejected, failed int
 	for _, n := range e {
@@ -165,7 +176,7 @@ func (e edge) describe(l *line, parent *NodeView, solvedAbove float64) {
 		folds, rejected, failed = folds+n.Folds, rejected+n.RejectedFolds, failed+n.FailedCalls
 	}
 	l.put("", "  %s, %s", counted(turns, "turn"), counted(tokens, "token"))
-	end.ending(l, solvedAbove)
+	p.ending(l, end)
 	if end.Reward == nil {
 		end.writeValue(l)
 	}
@@ -194,23 +205,22 @@ func (e edge) describe(l *line, parent *NodeView, solvedAbove float64) {
 	}
 }
 
-// ending writes how the rollout ended here, or the number of visits if none
-// did.
-func (n *NodeView) ending(l *line, solvedAbove float64) {
+// ending writes how the rollout ended here, or else how many rollouts go on from here.
+func (p *pen) ending(l *line, n *NodeView) {
 	switch {
 	case failedStatus(n.Status):
 		l.put(yellow, "  %s", n.Status)
 		return
 	case n.Status == StatusOpen:
-		l.put(dim, "  left open, %s", counted(int(n.Visits), "visit"))
+		l.put(dim, "  left open")
 	case n.Status == StatusExpanded:
-		l.put(dim, "  %s", counted(int(n.Visits), "visit"))
+		l.put(dim, "  %s", counted(p.rollouts[n.Node], "rollout"))
 	default:
 		l.put("", "  %s", n.Status)
 	}
 	if n.Reward != nil {
 		color := green
-		if *n.Reward <= solvedAbove {
+		if *n.Reward <= p.solvedAbove {
 			color = red
 		}
 		l.put(color, ", reward %s", short(*n.Reward))

@@ -34,7 +34,7 @@ With --tree it draws the search tree of a task. Name the task by its id, or by t
 characters of a tree_id. Each line is an edge:
 
   #3…5 2 turns, 54 tokens    its nodes, turns and sampled tokens
-  answered, reward 1         how the rollout ended, or else its visits: how often the search has generated through it
+  answered, reward 1         how the rollout ended, or else how many rollouts go through the edge
   V                          the reward to expect at the last node, and the advantage estimator's value if that differs
   estimate                   the value model's estimate, where no reward has measured the node
   A, w                       the advantage and the weight of the tokens

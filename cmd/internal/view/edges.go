@@ -73,6 +73,9 @@ func (e *edge) Name() string {
 	return fmt.Sprintf("#%d–%d", e.First.Node, e.Node)
 }
 
+// RolloutCount counts the rollouts that go through the edge.
+func (e *edge) RolloutCount() int { return e.ends.All - e.ends.Open }
+
 // edgeBuilder joins the nodes of a tree to edges.
 type edgeBuilder struct {
 	values    treeValues
