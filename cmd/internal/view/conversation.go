@@ -103,8 +103,13 @@ type step struct {
 	AnswerSent []part
 	// AnswerBelow says that only the fold that follows has the answer.
 	AnswerBelow bool
-	Verdicts    []verdict
-	Info        dataset.TurnInfo
+	// AnswerAfterSubAgents says that the turn has started sub-agents. Their last step has its answer as CallersAnswer.
+	AnswerAfterSubAgents bool
+	CallersAnswer        []message
+	// ofSubAgent says that a sub-agent took the turn.
+	ofSubAgent bool
+	Verdicts   []verdict
+	Info       dataset.TurnInfo
 	// Advantage and Weight are nil if no estimator ran.
 	Advantage, Weight *float32
 	// Logprob is the mean of the reply.
@@ -176,12 +181,14 @@ func (c talk) steps(rows []*dataset.Sample) []step {
 		own := make([]step, len(s.Info.Turns))
 		for k, t := range s.Info.Turns {
 			own[k] = step{Number: numbers[turnPlace{t.Node, t.Turn}], Row: s.Row, Agent: s.Agent, Info: t, unused: s.Unused() && t.Fold == nil}
+			own[k].ofSubAgent = isOfSubAgent(s)
 			own[k].complete = func(st *step) { c.complete(st, all, i, k) }
 		}
 		addRewrites(own, all.rewrites[i])
 		out = append(out, own...)
 	}
 	slices.SortFunc(out, func(a, b step) int { return a.Number - b.Number })
+	showResultsAfterSubAgents(out)
 	return out
 }
 

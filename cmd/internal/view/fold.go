@@ -43,7 +43,7 @@ func labelOf(s *dataset.Sample, k int) string {
 	switch f := s.Info.Turns[k].Fold; {
 	case f == nil:
 		return ""
-	case s.Info.Volatile != nil && s.Info.Volatile.SubAgent:
+	case isOfSubAgent(s):
 		return labelSubAgent
 	case f.Issue != "" && !f.Accepted:
 		return labelRejected
@@ -100,7 +100,7 @@ func (c *talk) addFold(last *step, all foldedRows, i int) {
 		return
 	}
 	last.Fold = &foldStep{Accepted: f.Accepted, Issue: f.Issue, InPlace: s.Info.Turns[0].Fold == nil}
-	last.Fold.SubAgent = s.Info.Volatile != nil && s.Info.Volatile.SubAgent
+	last.Fold.SubAgent = isOfSubAgent(s)
 	last.Fold.Failed = i == len(rows)-1 && s.StopReason == rollout.StopFoldFailed
 	task := slices.DeleteFunc(slices.Clone(rows[i+1:]), isFold)
 	last.Fold.Unchanged = !f.Accepted && (len(task) > 0 || s.StopReason != rollout.StopFoldFailed)

@@ -158,8 +158,7 @@ func foldReplies(rows []*dataset.Sample, decode func([]rollout.TokenID) string) 
 
 // hasFoldTurns reports whether a row has turns of a fold. Those of a sub-agent do not count.
 func hasFoldTurns(s *dataset.Sample) bool {
-	isSubAgent := s.Info.Volatile != nil && s.Info.Volatile.SubAgent
-	return !isSubAgent && slices.ContainsFunc(s.Info.Turns, func(t dataset.TurnInfo) bool { return t.Fold != nil })
+	return !isOfSubAgent(s) && slices.ContainsFunc(s.Info.Turns, func(t dataset.TurnInfo) bool { return t.Fold != nil })
 }
 
 // versionOf returns the context version of a turn.
