@@ -38,6 +38,7 @@ from ._trl.loss import RowsTrainer
 from ._trl.metrics import add_to_table, completions_of, metrics_of_job
 from ._trl.packing import hindrance, unpackable
 from ._trl.peers import connected
+from ._trl.printing import shorten_printing
 from ._trl.ranks import from_main_process
 from ._trl.rewards import parses_replies
 from ._trl.sampler import Sampler, has_several_machines, sampler_problems, samples_itself
@@ -203,6 +204,7 @@ class FocusTrainer(RowsTrainer):
         own_sampler = samples_itself(args, file, workers)
         can_share = args.world_size > 1 and bool(self._keys.objects) and not has_several_machines(args)
         super().__init__(model, args=args, train_dataset=train_dataset, **more)
+        shorten_printing(self.callback_handler.callbacks)
         reason = "pack_tokens is 0" if pack_tokens == 0 else unpackable(self, RowsTrainer)
         self._pack_tokens = 0 if reason else pack_tokens
         self._why_repeated = reason or hindrance(self)
