@@ -19,6 +19,9 @@ const (
 
 const copyAdvice = "If a copy.deepcopy of your object shares nothing that a rollout changes, set env.branching to copy"
 
+// notWatched is the reason against a copy of an object that lives in the user's own process.
+const notWatched = "focus does not watch what an object shares with the rest of your process"
+
 // probeAnswer is the answer to the frame `probe`.
 type probeAnswer struct {
 	Replay    string
@@ -71,7 +74,7 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	// name a folder with random numbers that all these rollouts share.
 	w.resetsAlone.Store(err == nil && !a.Caches && a.DrawsFrom == "")
 	if unwatched {
-		a.Replay = "focus does not watch what an object shares with the rest of your process"
+		a.Replay = notWatched
 	}
 	if err := w.chooseBranching(requested, a.Replay); err != nil {
 		return err
@@ -94,6 +97,10 @@ func (w *World) chooseBranching(requested, whyNoCopy string) error {
 		return fmt.Errorf("branching: the objects of %s cannot be copied: %s. Give the class a method __deepcopy__, or leave the key out", w.cfg.Path, whyNoCopy)
 	case requested == byReplay:
 		w.say("a branch replays the actions of its rollout, because %s", by)
+	case whyNoCopy == notWatched:
+		// This is the usual case, so it gets no advice. The user must still know that an action with an effect outside the
+		// object has that effect again. A replay that differs, or that bounds the job's speed, advises a copy by itself.
+		w.say("a branch repeats the earlier actions in a new object (env.branching)")
 	case whyNoCopy != "":
 		// If the object writes a file, for example, two copies would read each other's changes, and get wrong rewards.
 		w.say("a branch replays the actions of its rollout, because %s. %s", whyNoCopy, copyAdvice)

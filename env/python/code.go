@@ -113,14 +113,21 @@ func (k *code) addBlocked(d time.Duration) {
 	if k.host.inCaller() {
 		more = "put it into a file and " + more
 	}
-	advice := fmt.Sprintf("If the code is thread-safe, set %s.threads, for example to 256; if not, %s", k.part, more)
-	if k.hasNoThreads {
-		advice = "Make the function async, or " + more
+	k.warn(notice.PythonBlocked, "blocked", "the Python workers wait in this code without using the CPU, and other calls wait for them. %s", k.adviceOnWaits(more))
+}
+
+// adviceOnWaits says how code can wait without holding up other calls. more says how to get more workers.
+func (k *code) adviceOnWaits(more string) string {
+	useThreads := fmt.Sprintf("If the code is thread-safe, set %s.threads, for example to 256; if not, %s", k.part, more)
+	switch {
+	case k.hasNoThreads && k.async:
+		return "Await what the function waits for, or " + more
+	case k.hasNoThreads:
+		return "Make the function async, or " + more
+	case k.async:
+		return useThreads + ". An async function must await what it waits for"
 	}
-	if k.async {
-		advice += ". An async function must await what it waits for"
-	}
-	k.warn(notice.PythonBlocked, "blocked", "the Python workers wait in this code without using the CPU, and other calls wait for them. %s", advice)
+	return useThreads
 }
 
 // together sends a call of code that is async or runs in threads. Such a call runs beside others, and can reach its time

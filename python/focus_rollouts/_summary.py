@@ -18,13 +18,13 @@ def headline(manifest: Mapping[str, Any]) -> str:
     parts = [manifest["state"]]
     probes = counts.get("probes", {}).get("scored", 0)
     if counts:
-        parts.append(_counted(counts["rollouts"] - probes, "rollout"))
+        parts.append(counted(counts["rollouts"] - probes, "rollout"))
     if counts.get("scored"):
         parts.append(f"mean reward {counts['reward_sum'] / counts['scored']:.3f}")
         if left_out := counts["rollouts"] - probes - counts["scored"]:
             parts.append(f"which leaves out {left_out}")
     if probes:
-        parts.append(f"and {_counted(probes, 'probe')}")
+        parts.append(f"and {counted(probes, 'probe')}")
     return ", ".join(parts)
 
 
@@ -48,7 +48,7 @@ def as_html(path: pathlib.Path, manifest: Mapping[str, Any]) -> str:
 def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
     yield "reward", _reward(counts)
     if 0 < counts["scored"] < counts["rollouts"]:
-        yield "left out", f"of the mean: {_counted(counts['rollouts'] - counts['scored'], 'rollout')}"
+        yield "left out", f"of the mean: {counted(counts['rollouts'] - counts['scored'], 'rollout')}"
     if hinted := counts.get("hinted"):
         yield "hinted", f"above {hinted['solved_above']} in {hinted['count']} of {hinted['scored']} rollouts"
     if tasks := counts.get("solved_tasks"):
@@ -59,7 +59,7 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
         yield "source", f"{name}: {_reward(source)}"
     yield (
         "rollouts",
-        f"{counts['rollouts']} in {_counted(counts['groups'], 'group')}; {counts['rollouts_failed']} failed",
+        f"{counts['rollouts']} in {counted(counts['groups'], 'group')}; {counts['rollouts_failed']} failed",
     )
     if counts["groups_without_signal"]:
         yield "groups", f"{counts['groups_without_signal']} of {counts['groups']} with zero variance"
@@ -126,5 +126,5 @@ def _warnings(path: pathlib.Path) -> list[tuple[str, str]]:
     return [("warning", warning["text"].partition("\n")[0]) for warning in stored]
 
 
-def _counted(n: int, noun: str) -> str:
+def counted(n: int, noun: str) -> str:
     return f"{n} {noun}{'s' * (n != 1)}"

@@ -42,6 +42,9 @@ class AsyncJob:
         self.warnings = self._awaited(job.warnings)
         self.state_dict, self.load_state_dict = self._awaited(job.state_dict), self._awaited(job.load_state_dict)
 
+    def __repr__(self) -> str:
+        return f"AsyncJob({self.job!r})"
+
     async def __aenter__(self) -> Self:
         try:
             await self._awaited(self.job._get_ready)()

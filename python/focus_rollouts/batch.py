@@ -12,6 +12,7 @@ import pyarrow as pa
 from ._large import ONCE, Json, Resolver, Tasks
 from ._pictures import File, with_files
 from ._stored import episodes_of
+from ._summary import counted
 from ._views import array_entries, viewed_rows
 from .named import decoded
 from .row import Row
@@ -88,6 +89,12 @@ class Batch(Sequence[list[Row]]):
                 name for chunk in self._table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()
             }
             self._files = {name: file_of(name) for name in hashes}
+
+    def __repr__(self) -> str:
+        parts = [counted(len(self), "group"), counted(self._table.num_rows, "training sequence")]
+        if "reward/mean" in self.metrics:
+            parts.append(f"mean reward {self.metrics['reward/mean']:.3f}")
+        return f"<Batch of version {self.version}: {', '.join(parts)}>"
 
     def __len__(self) -> int:
         return len(self._records)

@@ -188,6 +188,15 @@ class Job:
         job._objects_are_elsewhere = job.describe().get("objects", False)
         return job
 
+    def __repr__(self) -> str:
+        # It asks the job nothing, because a debugger calls it while the job waits. It never shows the secret key.
+        if not hasattr(self, "url"):
+            return "<Job: not started>"
+        if not self.pid:
+            return f"<Job: connected to {self.url}>"
+        folder = f" {self._run.path}" if self._run else ""
+        return f"<Job{folder}: {f'started at {self.url}' if self._end.alive else 'closed'}>"
+
     def __reduce__(self) -> tuple[Any, ...]:
         return self.connect, (self.url, self.key)
 

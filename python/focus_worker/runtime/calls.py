@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
-from . import clock
+from . import clock, debugger
 from .blame import FATAL, fatal
 
 if TYPE_CHECKING:  # asyncio and the modules that use it take long to import
@@ -166,7 +166,7 @@ class Call:
         took = clock.now() - self.entered
         self.used += took
         Call.busy += took
-        if took > clock.GRAIN:
+        if took > clock.GRAIN and not debugger.is_in_use():  # a pause at a breakpoint is no fault of the code
             self.frame["blocked"] += took - (clock.cpu - self.cpu)
         if not self.is_over:
             self.randomness.save()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import types
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
@@ -19,11 +20,12 @@ from ...boundary.messages import is_chat
 from ...boundary.results import describe
 from ...boundary.signatures import is_async
 from ...boundary.typed_tools import TypedTool
+from ...runtime import debugger
 from ...runtime.blame import JobError
 from ...runtime.calls import Unsupported, is_async_def
 from ..conversations import Conversation
 from ..dialogue import BadValue, Dialogue
-from ..loading import UNKNOWN, bind
+from ..loading import UNKNOWN, bind, code_object
 from ..questions import NoRoom
 from ..reads import declaration, names_used
 from ..tools import is_mistake, tool_of, use_tool
@@ -65,6 +67,7 @@ class Adapter:
         triggers = list(leaves(trigger)) if trigger else []
         self.trigger = AnyOf.of([one for one in triggers if not keys_of(one)])
         self.has_trigger = bool(triggers)
+        self.has_announced_check = False
         self.unshared = Unshared([owner, *self.trigger.triggers])
         self.conversations: dict[str, dict[str, Conversation]] = {}  # by task and branch, the oldest first
         self.rows: dict[str, dict[str, dict[str, Any]]] = {}  # by task and `row_name`; a new branch reuses the row
@@ -146,11 +149,22 @@ class Adapter:
             except Exception as error:  # noqa: BLE001 (most are raised again)
                 return answer(as_result(call, error))
 
+        self.announce_check(call)
         try:
             result = run(call)
         except Exception as error:  # noqa: BLE001 (most are raised again)
             result = as_result(call, error)
         return answer(result) if isinstance(result, dict) else later(result)
+
+    def announce_check(self, call: ManagerCall) -> None:
+        """Tells a user who debugs the manager when the made-up turns of the check at the start begin and end."""
+        is_check = bool(call.given["rehearsal"])
+        if is_check and not self.has_announced_check and debugger.may_stop_in(code_object(call.function)):
+            self.has_announced_check = True
+            print("focus: the next calls of the manager are a check with made-up turns", file=sys.stderr)
+        elif not is_check and self.has_announced_check:
+            self.has_announced_check = False
+            print("focus: the check is over, and the manager now gets real turns", file=sys.stderr)
 
     def call_compact(self, call: ManagerCall) -> ManagerResult | Awaitable[ManagerResult]:
         c, given = call.c, call.given

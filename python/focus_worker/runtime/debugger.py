@@ -1,0 +1,23 @@
+"""Finds out whether the user debugs the code."""
+
+from __future__ import annotations
+
+import sys
+import types
+
+
+def is_in_use() -> bool:
+    """Says whether a debugger is attached to this process, or pdb has stopped in it."""
+    monitoring = getattr(sys, "monitoring", None)  # Python 3.11 has none
+    if sys.gettrace() or monitoring and monitoring.get_tool(monitoring.DEBUGGER_ID):
+        return True
+    # The command `continue` of pdb ends the tracing, and saves the handler of Ctrl-C that it replaces. An import of pdb
+    # proves nothing, because PyTorch imports it.
+    debugger = getattr(sys.modules.get("pdb"), "Pdb", None)
+    return getattr(debugger, "_previous_sigint_handler", None) is not None
+
+
+def may_stop_in(code: types.CodeType | None) -> bool:
+    """Says whether a debugger is in use, or the code calls one."""
+    names = code.co_names if code else ()
+    return "breakpoint" in names or "set_trace" in names or is_in_use()
