@@ -2,7 +2,7 @@
 # Makes the images of the manual, except performance.png: runs an example, and takes a screenshot of the viewer.
 #
 #   make.sh               all images
-#   make.sh fold search   only these; the others are rollout, tree, training and trl
+#   make.sh fold tree     only these; the others are rollout, training and trl
 #
 # It needs Chromium, and a `python` with examples/train/requirements.txt. training and trl take a minute or more,
 # and rollout needs a sandbox. FOCUS names a program that is already built.
@@ -35,19 +35,12 @@ python_of() { # python_of PAGE N prints the first N blocks of Python
 	awk -v n="$2" '/^```/ { inside = $0 == "```python" && ++seen <= n; next } inside' "$root/$1"
 }
 
-run_readme() { [ -d runs/tree ] || { python_of README.md 3 >readme.py && python readme.py; }; }
-
 make_fold() {
-	run_readme
+	python_of README.md 2 >readme.py
+	python readme.py
 	show runs/fold
-	screenshot fold 1200,1900 "rollout/$(focus inspect runs/fold --reward 0 | awk '/ task owl,/ { print $1 }' | sort | head -1)"
-	crop fold 944 1676 # the fold alone; Chromium draws nothing if it scrolls to an anchor
-}
-
-make_search() {
-	run_readme
-	show runs/tree
-	screenshot search 1000,620 tree/owl
+	screenshot fold 1200,3000 "rollout/$(focus inspect runs/fold --task Oskar-Rosa --reward 0 | awk '/ task Oskar-Rosa,/ && !found++ { print $1 }')"
+	crop fold 2196 2944 # the second fold alone; Chromium draws nothing if it scrolls to an anchor
 }
 
 make_rollout() {
@@ -64,16 +57,17 @@ make_tree() {
 }
 
 make_training() {
-	# The tutorial evaluates before and after the training. The image also has every third step.
-	python_of docs/tutorial.md 3 | sed 's/^\( *\)job.update_weights(.*/&\n\1if step % 3 == 0: job.evaluate(test_tasks)/' >train.py
+	# The tutorial evaluates before and after the training. The image also has every second step, and each step's reward.
+	python_of docs/tutorial.md 6 | sed 's/max_steps=10,/& logging_steps=1, eval_strategy="steps", eval_steps=2,/' >train.py
 	python train.py
-	show runs/train-game
+	show out/focus/train-1
 	screenshot training 1000,760 ""
+	crop training 0 345
 }
 
 make_trl() { python "$root/docs/pictures/both_trainers.py" "$root/docs/pictures/trl.svg"; }
 
-[ $# != 0 ] || set -- fold search rollout tree training trl
+[ $# != 0 ] || set -- fold rollout tree training trl
 for name; do
 	declare -F "make_$name" >/dev/null || { echo "there is no image $name" >&2; exit 2; }
 done
