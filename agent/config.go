@@ -71,7 +71,7 @@ type Config struct {
 	// MaxRepeatedTokens cuts a reply once this many ids in a row repeat one pattern at least four times; 0 is no limit.
 	//
 	// In a job file:
-	// MaxRepeatedTokens cuts a reply that loops for this many tokens; see `focus help reference/jobs`. The reply counts as
+	// MaxRepeatedTokens cuts a reply that loops for this many tokens; see `focus help jobs`. The reply counts as
 	// truncated. 3000 leaves real tables, grids and code alone. Default: no limit.
 	MaxRepeatedTokens int `key:"max_repeated_tokens,omitempty"`
 	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one

@@ -42,7 +42,7 @@ func refusePictures(s *rollout.State) error {
 	}
 	for i := from; i < s.Messages.Len(); i++ {
 		if len(s.Messages.At(i).Pictures) > 0 {
-			return fmt.Errorf("%w: it reads only text; use a vision-language model on vLLM or SGLang, and see `focus help pictures`", policy.ErrNoPictures)
+			return fmt.Errorf("%w: it reads only text; use a vision-language model on vLLM or SGLang, and see `focus help images`", policy.ErrNoPictures)
 		}
 	}
 	return nil

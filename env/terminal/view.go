@@ -77,7 +77,7 @@ func (e *Env) usePictures(ctx context.Context, check func(context.Context) error
 		return errors.New("view: is a tool, and no parser reads the tool calls of this model: remove the key, or set fenced: false")
 	}
 	if err := check(ctx); err != nil {
-		return fmt.Errorf("view: %w. Remove the key, or see `focus help pictures`", err)
+		return fmt.Errorf("view: %w. Remove the key, or see `focus help images`", err)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-"""A context manager of your own. `focus help context` has the rules."""
+"""A context manager of your own. `focus help folds` has the rules."""
 
 from __future__ import annotations
 

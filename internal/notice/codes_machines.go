@@ -22,7 +22,7 @@ var (
 		"Change the server, `policy.urls` or the limit as the warning says.")
 	WeightsUnproven = define("weights-unproven",
 		"focus cannot be sure which weights a server samples with, so training sequences may get a wrong version.",
-		"Change the server as the warning says; see `focus help inference`.")
+		"Change the server as the warning says; see `focus help models`.")
 	WeightsUpdate = define("weights-update",
 		"An update of the weights did not reach a server, or did not end.",
 		"Load the weights again.")

@@ -4,7 +4,7 @@ package notice
 var (
 	RewardBroke = define("reward-broke",
 		"A reward raised an error or gave no number. Unless its weight is 0, the rollout has no reward.",
-		"Fix the first error that the warning shows. `focus help rewards` says what becomes of such a rollout.")
+		"Fix the first error that the warning shows. `focus help tasks` says what becomes of such a rollout.")
 	RewardErrors = define("reward-errors",
 		"A reward raises errors of several types. One of them may mean that a service is down.",
 		"Fix the reward, or name the type of an outage in `outages`.")

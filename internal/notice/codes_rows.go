@@ -76,7 +76,7 @@ var (
 		"To train, use `policy: {kind: server}`.")
 	MistakeUnknown = define("mistake-unknown",
 		"Nobody has named the turn of the mistake in a failed rollout.",
-		"Let the environment or the reward name the turn, or give the job a judge; see `focus help reference/search`.")
+		"Let the environment or the reward name the turn, or give the job a judge; see `focus help reference/trees`.")
 	TreeUnbranched = define("tree-unbranched",
 		"No rollout of a tree search had a place to branch, so the search has generated only independent rollouts.",
 		"Add `segments` to `context`, so that a tree can branch inside a reply.")
@@ -97,7 +97,7 @@ var (
 		"Make the program send the same requests after the same replies.")
 	PictureUnseen = define("picture-unseen",
 		"The model does not see an image that a task or a tool has given.",
-		"Use a model that takes images, and send them in a form that `focus help pictures` lists.")
+		"Use a model that takes images, and send them in a form that `focus help images` lists.")
 	PictureSize = define("picture-size",
 		"An image fills the model's context length.",
 		"Make the image smaller, or let the server scale it down.")

@@ -111,7 +111,7 @@ func (c *Chat) PictureMark() (mark, reserved []rollout.TokenID, err error) {
 		return nil, nil, fmt.Errorf("%w: that needs the model's own chat template; give policy.tokenizer the folder of a vision-language model, and leave policy.template at auto", policy.ErrNoPictures)
 	}
 	if t.pictures.mark == nil {
-		return nil, nil, fmt.Errorf("%w: the model's chat template writes no token for an image; use a vision-language model, and see `focus help pictures`", policy.ErrNoPictures)
+		return nil, nil, fmt.Errorf("%w: the model's chat template writes no token for an image; use a vision-language model, and see `focus help images`", policy.ErrNoPictures)
 	}
 	return slices.Clone(t.pictures.mark), slices.Clone(t.pictures.reserved), nil
 }
@@ -128,7 +128,7 @@ func (c *Chat) takesPictures(messages []rollout.Message) error {
 		return nil
 	}
 	if c.expand == nil {
-		return fmt.Errorf("%w: it reads only text; use a vision-language model on vLLM or SGLang, and see `focus help pictures`", policy.ErrNoPictures)
+		return fmt.Errorf("%w: it reads only text; use a vision-language model on vLLM or SGLang, and see `focus help images`", policy.ErrNoPictures)
 	}
 	_, _, err := c.PictureMark()
 	return err

@@ -194,7 +194,7 @@ func explainPictures(req *dialect.Request, err error) error {
 	case !ok || !req.Prompt.HasPictures():
 		return err
 	case errors.Is(err, policy.ErrEcho):
-		return fmt.Errorf("%w; the prompt has images, so start all servers with the same settings for them, and see `focus help pictures`", err)
+		return fmt.Errorf("%w; the prompt has images, so start all servers with the same settings for them, and see `focus help images`", err)
 	case e.Kind != policy.KindRefused:
 		return err
 	case tooManyPictures.MatchString(e.Detail):

@@ -79,7 +79,7 @@ func (u *updateTracker) warnOfExternalCache(all []*replica) {
 		return
 	}
 	u.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("server %s offloads its KV cache through a connector or a store that focus may be unable to empty. "+
-		"Unless that follows cache_salt, rollouts after an update read the cache of older weights; `focus help inference` has flags that are safe", all[i].conn.Name))
+		"Unless that follows cache_salt, rollouts after an update read the cache of older weights; `focus help models` has flags that are safe", all[i].conn.Name))
 }
 
 // setFirstLabel gives a replica its label at the start of a training. It does so even if the replica has that label

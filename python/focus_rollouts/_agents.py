@@ -31,5 +31,5 @@ def refuse_agent_scores(row: Row) -> None:
     if agent_rewards(row):
         raise ValueError(
             f"the agents of rollout {row['rollout_id']} have their own scores, and this trainer would compare one agent with another: "
-            "use a plug-in (`focus help trainers`), or prime-rl or Tinker, which take the advantages of focus"
+            "use a plug-in (`focus help training`), or prime-rl or Tinker, which take the advantages of focus"
         )

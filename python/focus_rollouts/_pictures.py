@@ -107,5 +107,5 @@ def refuse_pictures(
     """Raises an error for a trainer that would get the ids of a picture without its pixels."""
     if row.get("pictures"):
         raise ValueError(
-            f"rollout {row['rollout_id']} has images, and {trainer} would train without them: {advice} (`focus help pictures`)"
+            f"rollout {row['rollout_id']} has images, and {trainer} would train without them: {advice} (`focus help images`)"
         )

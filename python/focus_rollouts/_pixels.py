@@ -57,7 +57,7 @@ def tensors(
             "there is no processor" if processor is None else f"a {type(processor).__name__} cannot make their pixels"
         )
         raise ValueError(
-            f"the training sequences have images, and {given}: pass processor=AutoProcessor.from_pretrained(model) (`focus help pictures`)"
+            f"the training sequences have images, and {given}: pass processor=AutoProcessor.from_pretrained(model) (`focus help images`)"
         )
     for row in rows:
         _refuse_stray_tokens(processor, row)
@@ -149,7 +149,7 @@ def _mismatch(
         f"the server to {span(row, entry).count(token)} image tokens, and {type(processor).__name__} to {own.count(token)}. "
         f"The processor has {', '.join(f'{name}={value}' for name, value in has.items())}. "
         "Give the server the same with --mm-processor-kwargs (vLLM) or --mm-process-config (SGLang), "
-        "or pass the server's settings to AutoProcessor.from_pretrained (`focus help pictures`)"
+        "or pass the server's settings to AutoProcessor.from_pretrained (`focus help images`)"
     )
 
 

@@ -42,17 +42,17 @@ def checked_reward(row: Row) -> float:
     if "method" in row and "distill" in row["method"]["estimator"]:
         raise ValueError(
             "the run has `credit: distill`, whose advantages differ by token, and this trainer gets only rewards: "
-            "use the plug-in for TRL, verl or SkyRL (`focus help trainers`), or prime-rl or Tinker"
+            "use the plug-in for TRL, verl or SkyRL (`focus help training`), or prime-rl or Tinker"
         )
     if "method" in row and "python{" in row["method"]["estimator"]:
         raise ValueError(
-            "the run has an advantage estimator in Python, and this trainer gets only rewards: use the plug-in for TRL, verl or SkyRL (`focus help trainers`), or prime-rl or Tinker"
+            "the run has an advantage estimator in Python, and this trainer gets only rewards: use the plug-in for TRL, verl or SkyRL (`focus help training`), or prime-rl or Tinker"
         )
     reward = optimised_reward(row)
     if _branched(row) or row["anchor_logprobs"]:
         raise ValueError(
             f"rollout {row['rollout_id']} is from a tree or a proposal, and this trainer would compute a wrong gradient: "
-            "use search: {kind: group}, a plug-in (`focus help trainers`), or prime-rl or Tinker"
+            "use search: {kind: group}, a plug-in (`focus help training`), or prime-rl or Tinker"
         )
     if not row["valid"] and row["kind"] != "filler":
         raise ValueError(

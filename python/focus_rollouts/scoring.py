@@ -1,4 +1,4 @@
-"""The types that rewards, advantage estimators and value models get; see `focus help reference/search`.
+"""The types that rewards, advantage estimators and value models get; see `focus help reference/trees`.
 
     from focus_rollouts.scoring import Node, Rollout
 

@@ -1,4 +1,4 @@
-"""The types of a search in Python; see `focus help search`.
+"""The types of a search in Python; see `focus help trees`.
 
     from focus_rollouts.search import Tree
 

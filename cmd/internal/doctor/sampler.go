@@ -90,7 +90,7 @@ func (r SamplerReport) findings() []Finding {
 			f.Failed = true
 		case t.Untested != "":
 			f.Value = fmt.Sprintf("not tested at %s: %s", t.Sampling, t.Untested)
-			f.Advice = "use speculative decoding only after this test has passed; see `focus help rehearsal`"
+			f.Advice = "use speculative decoding only after this test has passed; see `focus help reference/environments`"
 			f.Unproven = true
 		default:
 			f.Value = fmt.Sprintf("passed at %s: in %d tokens, the most likely one was drawn %.1f %% of the time, and %.1f %% are expected",

@@ -24,9 +24,9 @@ var algorithmGuesses = []guess{
 	{"dapo", "for DAPO's dynamic sampling, write `search: group` and `credit: {kind: grpo, drop_zero_spread: true}`. " +
 		"credit.overlong has its length penalty, and its clipping is a setting of your trainer"},
 	{"gspo cispo sapo gmpo bnpo", "that is a loss, so choose it in your trainer. It uses the advantages of GRPO: write `search: group` and `credit: grpo`"},
-	{"ppo", "the loss and the critic of PPO belong to your trainer, so write `search: group`. `credit: gae` needs values (focus help reference/search)"},
+	{"ppo", "the loss and the critic of PPO belong to your trainer, so write `search: group`. `credit: gae` needs values (focus help reference/trees)"},
 	{"reinforce reinforce++ reinforce_plus_plus reinforce_plus_plus_baseline remax opo gpg gdpo grpo_passk dpo online_dpo kto orpo",
-		"focus does not have this algorithm. Write `search: group`, and let your trainer compute it from the rewards (focus help trainers)"},
+		"focus does not have this algorithm. Write `search: group`, and let your trainer compute it from the rewards (focus help training)"},
 	{"opd gkd distillation on_policy_distillation", "name a teacher, and write `credit: distill` (focus help distillation)"},
 	{"mcts uct", "for Monte Carlo tree search, write `search: puct`"},
 	{"beam_search", "write `search: beam`"},
@@ -51,14 +51,14 @@ var rewardGuesses = []guess{
 	{"format format_reward", "write a pattern, such as `reward: {kind: regex, pattern: \"</think>\"}`"},
 	{"code pytest unit_tests test", "write `reward: tests`"},
 	{"llm llm_judge llm_as_judge rubric", "write `reward: {kind: judge, url: \"http://127.0.0.1:8001/v1\", rubric: \"Is the answer right?\"}`"},
-	{"model reward_model rm remote_rm", "serve the reward model, and write `reward: {kind: http, url: \"http://127.0.0.1:8001/score\"}` (focus help rewards)"},
+	{"model reward_model rm remote_rm", "serve the reward model, and write `reward: {kind: http, url: \"http://127.0.0.1:8001/score\"}` (focus help tasks)"},
 	{"function custom", "name your Python file: `reward: score.py`"},
 }
 
 var contextGuesses = []guess{
-	{"truncate truncation window sliding_window last_n", "to drop old messages, write `context: keep_recent` (focus help context)"},
-	{"compact compaction summary fold", "to replace the conversation by a summary, write `context: summarize` (focus help context)"},
-	{"mask masking last_n_observations clear_tool_uses", "to clear old results, write `context: mask_observations` (focus help context)"},
+	{"truncate truncation window sliding_window last_n", "to drop old messages, write `context: keep_recent` (focus help folds)"},
+	{"compact compaction summary fold", "to replace the conversation by a summary, write `context: summarize` (focus help folds)"},
+	{"mask masking last_n_observations clear_tool_uses", "to clear old results, write `context: mask_observations` (focus help folds)"},
 	{"none full", "leave context out: by default the model sees the whole conversation"},
 }
 
@@ -203,7 +203,7 @@ func adviseReward(g config.KindGuess) string {
 	if advice != "" || g.Text == "" || strings.ContainsAny(g.Text, "./ ") || misspeltKind(g) != "" {
 		return advice
 	}
-	return "for a function of your own, name its Python file: `reward: score.py` (focus help rewards)"
+	return "for a function of your own, name its Python file: `reward: score.py` (focus help tasks)"
 }
 
 // adviseParser is mostly for the names of vLLM's and SGLang's parsers, which differ from ours.

@@ -14,7 +14,7 @@ func RegisterValue[C any](r *job.Registry, kind, doc string, build func(C) (job.
 
 // registerValue adds the value models that come with focus.
 func registerValue(r *job.Registry) {
-	config.RegisterDefaults(&r.Values, "http", "a server of your own that estimates values; see `focus help reference/search`", value.Defaults(),
+	config.RegisterDefaults(&r.Values, "http", "a server of your own that estimates values; see `focus help reference/trees`", value.Defaults(),
 		func(_ job.Deps, c value.Config) (job.ValueModel, error) {
 			m, err := value.New(c)
 			if err != nil {

@@ -1,4 +1,4 @@
-"""The types of a context manager in Python; see `focus help context`.
+"""The types of a context manager in Python; see `focus help folds`.
 
     from focus_rollouts.context import Compaction, Message
 

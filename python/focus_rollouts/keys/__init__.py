@@ -125,7 +125,7 @@ class JobKeys(TypedDict, total=False):
     run: Run
     """Sets how many rollouts run at the same time, and what happens when one fails."""
     sampling: Sampling
-    """Sets how the model's replies are sampled. Read `focus help trainers` before you change it."""
+    """Sets how the model's replies are sampled. Read `focus help training` before you change it."""
     sandbox: Sandbox
     """Says how the sandboxes for code, terminals and programs are made."""
     search: Search

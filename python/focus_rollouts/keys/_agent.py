@@ -27,8 +27,8 @@ class Agent(TypedDict, total=False):
     """Ends a rollout after this many replies in a row that cannot be used. Default 3. A negative number means no
     limit."""
     max_repeated_tokens: int
-    """Cuts a reply that loops for this many tokens; see `focus help reference/jobs`. The reply counts as
-    truncated. 3000 leaves real tables, grids and code alone. Default: no limit."""
+    """Cuts a reply that loops for this many tokens; see `focus help jobs`. The reply counts as truncated. 3000
+    leaves real tables, grids and code alone. Default: no limit."""
     max_reply_tokens: int
     """The maximum number of tokens of a whole reply, also where `agent.max_tokens` limits only a chunk of it.
     Default: no limit."""

@@ -4,7 +4,7 @@ from typing import TypedDict
 
 
 class Sampling(TypedDict, total=False):
-    """Sets how the model's replies are sampled. Read `focus help trainers` before you change it."""
+    """Sets how the model's replies are sampled. Read `focus help training` before you change it."""
 
     min_p: float
     """Leaves out tokens that are less likely than this number times the probability of the most likely token.

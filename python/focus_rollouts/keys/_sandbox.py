@@ -8,7 +8,7 @@ from .. import _forms
 
 class SandboxHarbor(TypedDict, total=False):
     """Rents the sandboxes through an environment of the `harbor` in python.interpreter, such as `harbor: daytona`;
-    see `focus help reference/isolation`."""
+    see `focus help reference/sandbox`."""
 
     args: Mapping[Any, Any]
     """The options of the environment, such as `{auto_snapshot: true, override_cpus: 2}`."""
@@ -24,7 +24,7 @@ class Sandbox(TypedDict, total=False):
     Default 50."""
     command: Sequence[_forms.Text]
     """A list of words that starts focus as process 1 of a container, with its input and output connected; see
-    `focus help reference/isolation`. Default: focus makes namespaces itself."""
+    `focus help reference/sandbox`. Default: focus makes namespaces itself."""
     dir: _forms.Text
     """A folder for their files and images, on a local disk with ext4 or XFS. Jobs can share it. Default:
     focus/sandboxes in the user's cache."""
@@ -32,10 +32,10 @@ class Sandbox(TypedDict, total=False):
     """Limits what one sandbox writes, unless its task does. Default: 1024 for `reward: tests`, and else 4096."""
     downloads: _forms.Text
     """Says who may download in a terminal task, through a cache: `tests` is its setup, reference and verifier, and
-    `all` also the model; see `focus help downloads`. Default `none`."""
+    `all` also the model; see `focus help sandbox`. Default `none`."""
     harbor: _forms.Text | SandboxHarbor
     """Rents the sandboxes through an environment of the `harbor` in python.interpreter, such as `harbor: daytona`;
-    see `focus help reference/isolation`."""
+    see `focus help reference/sandbox`."""
     hosts: Sequence[_forms.Text]
     """The only hosts to download from, such as `[example.org, "*.example.com"]`. Default: all public ones."""
     memory_mb: int

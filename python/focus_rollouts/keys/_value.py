@@ -7,7 +7,7 @@ from .. import _forms
 
 
 class ValueHttp(TypedDict, total=False):
-    """a server of your own that estimates values; see `focus help reference/search`"""
+    """a server of your own that estimates values; see `focus help reference/trees`"""
 
     api_key_env: _forms.Text
     """The environment variable that holds the server's key. The key is sent as a bearer token. Default: no key."""
@@ -16,7 +16,7 @@ class ValueHttp(TypedDict, total=False):
     connections: int
     """The maximum number of requests that are open at the same time. Default 8."""
     kind: Required[Literal["http"]]
-    """a server of your own that estimates values; see `focus help reference/search`"""
+    """a server of your own that estimates values; see `focus help reference/trees`"""
     timeout: _forms.Text
     """The time limit of one request. Default 30s."""
     url: _forms.Text

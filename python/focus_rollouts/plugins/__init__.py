@@ -1,4 +1,4 @@
 """Plug-ins that let focus generate the rollouts inside the loops of TRL, verl, slime and SkyRL.
 
-Each module imports its trainer. `focus help trainers` says how to switch them on.
+Each module imports its trainer. `focus help training` says how to switch them on.
 """

@@ -54,7 +54,7 @@ func (p *pictureChecker) warnIfOmitted(req *wire.Request) {
 	}
 	why := cmp.Or(m.pictureCheck.Refusal(), env.ErrTextOnly)
 	m.Warnings.WarnAbout(notice.PictureUnseen, "tool of a program", fmt.Sprintf("a tool of the program has returned an image, and the model sees only the note [image omitted]: %s. "+
-		"`focus help pictures` says which models take images; player.ignore_fields: [image] ends this warning", why))
+		"`focus help images` says which models take images; player.ignore_fields: [image] ends this warning", why))
 }
 
 // measureAll lets the policy render each size of picture in a request that is new to the session. The policy may have

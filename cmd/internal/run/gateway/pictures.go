@@ -56,7 +56,7 @@ func (m *Model) CheckTakesPictures(ctx context.Context) error {
 	if err != nil || shown || slices.Contains(m.ignoredFields, wire.PictureField) {
 		return err
 	}
-	return fmt.Errorf("%w: it reads only text; use a vision-language model, or set tasks.ignore_media; see `focus help pictures`", policy.ErrNoPictures)
+	return fmt.Errorf("%w: it reads only text; use a vision-language model, or set tasks.ignore_media; see `focus help images`", policy.ErrNoPictures)
 }
 
 // asProofFailure marks an error of the test for pictures so that it stops the job. An outage or a temporary error of

@@ -22,7 +22,7 @@ type Agent struct {
 	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
 	// only a chunk of it. Default: no limit.
 	MaxReplyTokens int `yaml:"max_reply_tokens,omitempty"`
-	// MaxRepeatedTokens cuts a reply that loops for this many tokens; see `focus help reference/jobs`. The reply counts as
+	// MaxRepeatedTokens cuts a reply that loops for this many tokens; see `focus help jobs`. The reply counts as
 	// truncated. 3000 leaves real tables, grids and code alone. Default: no limit.
 	MaxRepeatedTokens int `yaml:"max_repeated_tokens,omitempty"`
 	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one

@@ -64,7 +64,7 @@ type Config struct {
 	Sandbox Sandbox `yaml:"sandbox"`
 	// Agent limits each rollout.
 	Agent Agent `yaml:"agent"`
-	// Sampling sets how the model's replies are sampled. Read `focus help trainers` before
+	// Sampling sets how the model's replies are sampled. Read `focus help training` before
 	// you change it.
 	Sampling Sampling `yaml:"sampling"`
 	// Arrays lists further values that the training sequences get for each token: sampling_mask, the ids that top-k and

@@ -19,8 +19,8 @@ type Counterpart struct {
 }
 
 const (
-	forTrainer = "it is a setting of your trainer, not of a job (focus help migration)"
-	forServer  = "it is a setting of the inference server, not of a job (focus help inference)"
+	forTrainer = "it is a setting of your trainer, not of a job (focus help training)"
+	forServer  = "it is a setting of the inference server, not of a job (focus help models)"
 	forReplies = "the key path takes scripted replies, as a list or a file: write `policy: {kind: scripted, path: [\"4\"]}`"
 )
 

@@ -69,7 +69,7 @@ func (s *Source) cutWarning(t *tally.Tally, ofSource string) string {
 		advice = t.Limits.Cure(rollout.StopContextFull)
 	}
 	if 2*t.Loops.Replies > t.Cut {
-		advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help reference/jobs`", t.Loops.Replies)
+		advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help jobs`", t.Loops.Replies)
 	}
 	return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how they are trained", t.Cut, t.Finished, ofSource, advice)
 }

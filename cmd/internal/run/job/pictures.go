@@ -27,7 +27,7 @@ func (ck sourceChecker) checkPictures(ctx context.Context, s *Source) error {
 		return nil
 	}
 	if ck.model.Can.CheckPictures == nil {
-		return c.Policy.Under(fmt.Errorf("the task at %s has an image, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", task.Origin, policy.ErrNoPictures))
+		return c.Policy.Under(fmt.Errorf("the task at %s has an image, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help images`", task.Origin, policy.ErrNoPictures))
 	}
 	if err := ck.model.Can.CheckPictures(ctx); err != nil {
 		return c.Policy.Under(err)

@@ -51,7 +51,7 @@ func (j *mistakeJudge) use(key string, c rewind.JudgeConfig) (err error) {
 // nameTheTurn returns the advice for a job in which nothing names the turn of a mistake. section is "search" or
 // "credit", whichever needs that turn.
 func nameTheTurn(section string) string {
-	return `Let a reward return {"score": 0, "mistake_turn": 7}, or add ` + section + ".judge: {url: …}; see `focus help reference/search`"
+	return `Let a reward return {"score": 0, "mistake_turn": 7}, or add ` + section + ".judge: {url: …}; see `focus help reference/trees`"
 }
 
 // readsMistakes reports whether the advantage estimator is `credit: mistake`, or adds up estimators that include it.

@@ -18,10 +18,10 @@ type Sandbox struct {
 	// focus/sandboxes in the user's cache.
 	Dir string `yaml:"dir" resume:"free"`
 	// Command is a list of words that starts focus as process 1 of a container, with its input and output
-	// connected; see `focus help reference/isolation`. Default: focus makes namespaces itself.
+	// connected; see `focus help reference/sandbox`. Default: focus makes namespaces itself.
 	Command []string `yaml:"command" resume:"free"`
 	// Harbor rents the sandboxes through an environment of the Harbor in python.interpreter, such as `harbor: daytona`;
-	// see `focus help reference/isolation`.
+	// see `focus help reference/sandbox`.
 	Harbor Harbor `yaml:"harbor,omitempty"`
 	// Replace maps names of images to the ones to take in their place, also after FROM in a Dockerfile.
 	// The name `*` stands for all others.
@@ -30,7 +30,7 @@ type Sandbox struct {
 	// much again. Default 50.
 	CacheGB int64 `yaml:"cache_gb" resume:"free"`
 	// Downloads says who may download in a terminal task, through a cache: `tests` is its setup, reference and
-	// verifier, and `all` also the model; see `focus help downloads`. Default `none`.
+	// verifier, and `all` also the model; see `focus help sandbox`. Default `none`.
 	Downloads string `yaml:"downloads" default:"none"`
 	// Hosts are the only hosts to download from, such as `[example.org, "*.example.com"]`. Default: all public ones.
 	Hosts []string `yaml:"hosts"`

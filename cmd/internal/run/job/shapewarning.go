@@ -60,7 +60,7 @@ func (a *advisor) wasteWarning(trees string, s tally.Shapes) string {
 		return ""
 	}
 	return fmt.Sprintf("%s waste much of their sampling: %s. %s. Begin with several rollouts, fork each of them once, and finish them "+
-		"within search.budget, as `search: pairs` does; see `focus help search`", trees, s.Describe(), strings.Join(causes, ". "))
+		"within search.budget, as `search: pairs` does; see `focus help trees`", trees, s.Describe(), strings.Join(causes, ". "))
 }
 
 // oversizedFactor is the ratio of planned to trained rollouts from which the run warns that a built-in search plans

@@ -25,7 +25,7 @@ func (a *advisor) warnOfUnbranched(p rundir.Progress, enough int) {
 			continue
 		}
 		a.plan.Warnings.WarnAbout(notice.TreeUnbranched, s.Plan.Source, fmt.Sprintf(
-			"no tree%s had a place to branch, so search %q has generated only independent rollouts. %s; see `focus help search`",
+			"no tree%s had a place to branch, so search %q has generated only independent rollouts. %s; see `focus help trees`",
 			ofSource, a.algorithm.Strategy.Name, a.branchAdvice(s)))
 	}
 }

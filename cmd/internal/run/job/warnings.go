@@ -61,7 +61,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 	if 2*(p.Unscored[rollout.StopFoldFailed]+p.Unscored[rollout.StopFoldStuck]) > missing {
 		advice = "Most of them ended at a fold, so fix that first"
 	}
-	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help trainers`",
+	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help training`",
 		missing, ended, strings.Join(why, ", "), advice)
 }
 
@@ -73,7 +73,7 @@ func (l *Live) warnOfJob() {
 		channel.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
-		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help trainers`", sp.TopP, sp.TopK, sp.MinP))
+		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help training`", sp.TopP, sp.TopK, sp.MinP))
 	}
 	channel.Warn(notice.MixShares, l.Schedule.unreachedTasksWarning())
 	channel.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
@@ -102,7 +102,7 @@ func (r *running) warn(p rundir.Progress) {
 	}
 	channel.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
 	channel.Warn(notice.RequestRefused, firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal))
-	channel.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken))
+	channel.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help tasks`", p.First.Broken))
 	channel.WarnAbout(notice.RewardBroke, "weight 0", firstError("a reward of weight 0 broke, which changes no other reward", p.First.Uncounted))
 	channel.Warn(notice.EnvBroke, firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken))
 	channel.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
@@ -222,7 +222,7 @@ func pictureTokenWarning(p rundir.Progress) string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help pictures`", n, p.Finished)
+	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, p.Finished)
 }
 
 // timeLimitWarning returns a warning if a tool or a rollout has reached its time limit. That counts as a mistake of the

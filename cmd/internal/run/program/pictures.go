@@ -105,5 +105,5 @@ func (p *Player) noteUnsentPictures(s rollout.State) {
 	}
 	tally.GroupIgnored.Of("task_pictures").Set(s.Counts, 1)
 	p.job.Warnings.WarnAbout(notice.PictureUnseen, "task of a program", fmt.Sprintf("task %s has an image, and the program has sent none to the policy. Send the task's `messages`, which have "+
-		"the images, or give the model a tool that shows image files; see `focus help pictures`", s.Task.ID))
+		"the images, or give the model a tool that shows image files; see `focus help images`", s.Task.ID))
 }

@@ -88,7 +88,7 @@ func (l Limits) Cure(limit rollout.StopReason) string {
 		}
 		return "Raise agent.max_steps"
 	case rollout.StopContextFull:
-		return "They fill the model's window, so a larger agent.max_tokens does not help: let `context` fold before that, as in `focus help context`"
+		return "They fill the model's window, so a larger agent.max_tokens does not help: let `context` fold before that, as in `focus help folds`"
 	case rollout.StopFoldStuck:
 		return "Let `context` keep less after a fold"
 	case rollout.StopTimeLimit:

@@ -19,9 +19,9 @@ func (t Tally) Obstacle() string {
 	case t.Notes.Rollouts > half:
 		return fmt.Sprintf("%d of %d rollouts had a fold with bad notes; see `focus help fold-bad`", t.Notes.Rollouts, t.Finished)
 	case t.EndedAtFold() > half:
-		return fmt.Sprintf("%d of %d rollouts ended at a fold; see `focus help reference/context`", t.EndedAtFold(), t.Finished)
+		return fmt.Sprintf("%d of %d rollouts ended at a fold; see `focus help reference/folds`", t.EndedAtFold(), t.Finished)
 	case t.Stops[rollout.StopContextFull] > half:
-		return fmt.Sprintf("%d of %d rollouts ended as context_full; see `focus help context`", t.Stops[rollout.StopContextFull], t.Finished)
+		return fmt.Sprintf("%d of %d rollouts ended as context_full; see `focus help folds`", t.Stops[rollout.StopContextFull], t.Finished)
 	case t.Stops[rollout.StopParseFailures] > half:
 		return fmt.Sprintf("%d of %d rollouts ended as parse_failures; `focus inspect` shows their replies", t.Stops[rollout.StopParseFailures], t.Finished)
 	case t.Unread > half && 2*t.Unread > t.Calls:

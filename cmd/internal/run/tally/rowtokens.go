@@ -44,7 +44,7 @@ func (r RowTokens) Warning() string {
 		return ""
 	}
 	return fmt.Sprintf("the training sequences of %d rollouts have %s. Each rewrite of the history starts a new sequence. "+
-		"Use packing in the trainer, or policy.history: keep if it is the chat template that rewrites; see `focus help reference/training`", r.Rollouts, r.Describe())
+		"Use packing in the trainer, or policy.history: keep if it is the chat template that rewrites; see `focus help reference/trainers`", r.Rollouts, r.Describe())
 }
 
 // rowTokensOf counts the tokens of one rollout.
