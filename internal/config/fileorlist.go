@@ -20,14 +20,32 @@ func decodeFileOrList(path string, n *yaml.Node, v reflect.Value) error {
 	*key = FileOrList{}
 	switch n.Kind {
 	case yaml.SequenceNode:
-		if err := n.Decode(&key.List); err != nil {
+		list, err := DecodeList(n)
+		if err != nil {
 			return Problem{path, n.Line, err.Error()}
 		}
+		key.List = list
 		return nil
 	case yaml.MappingNode:
 		return Problem{path, n.Line, "a mapping is neither the path of a file nor a list"}
 	}
 	return decodeInto(path, n, &key.Path)
+}
+
+// DecodeList returns the items of a YAML list. A date stays the text that the user wrote.
+func DecodeList(n *yaml.Node) (list []any, err error) {
+	datesAsText(n)
+	err = n.Decode(&list)
+	return list, err
+}
+
+func datesAsText(n *yaml.Node) {
+	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!timestamp" {
+		n.Tag = "!!str"
+	}
+	for _, inner := range n.Content {
+		datesAsText(inner)
+	}
 }
 
 // plain returns the value as the job has it.

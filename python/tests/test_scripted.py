@@ -36,6 +36,14 @@ class ScriptedTest(unittest.TestCase):
     def setUp(self) -> None:
         self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
 
+    def test_a_reply_keeps_its_white_space(self) -> None:
+        for text in "\n\nThe answer", " a\nb", "\ta\nb", "  def f():\n    return 1\n":
+            for replies in [text], [{"prompt": "parcel", "turns": [[text]]}]:
+                run = play(
+                    tasks=TASKS, reward="exact", search={"size": 1}, policy={"kind": "scripted", "path": replies}
+                )
+                self.assertEqual(next(run.episodes()).turns[0].text, text)
+
     def test_a_call_notes_and_branches(self) -> None:
         replies = [READ, ["In Lisbon.", "No idea."], ["Lisbon", "Paris"]]
         want = [(["In Lisbon."], "Lisbon", 1.0), (["No idea."], "Paris", 0.0)]

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"focus/internal/config"
 	"focus/policy"
 )
 
@@ -36,25 +37,68 @@ func (r scriptRequest) earlierReplies() int {
 const scriptForms = `write a list of replies such as [{name: search, arguments: {query: Ada}}, "some notes", ["4", "5"]], ` +
 	`or of entries such as [{prompt: "2 + 2", turns: [["4", "5"]]}]`
 
-// parseScript reads a YAML list of replies or of entries. Its first item says which of the two it is.
+// parseScript reads a YAML file with a list of replies or of entries.
 func parseScript(text []byte) (script, error) {
-	var items []any
-	if err := yaml.Unmarshal(text, &items); err != nil {
+	var file yaml.Node
+	if err := yaml.Unmarshal(text, &file); err != nil {
 		return nil, fmt.Errorf("%s: %w", scriptForms, err)
 	}
+	items, err := config.DecodeList(&file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", scriptForms, err)
+	}
+	if !areEntries(items) {
+		return parseReplies(items)
+	}
+	// The file still has the spelling of a reply without quotes, such as 1.50, and its items do not.
+	var entries entryList
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder.KnownFields(true)
+	if err := decoder.Decode(&entries); err != nil {
+		return nil, fmt.Errorf("%s: %w", scriptForms, err)
+	}
+	return entries, entries.validate()
+}
+
+// scriptOf reads the list of a job. There every reply must be a text, because a number has lost its spelling.
+func scriptOf(items []any) (script, error) {
+	if !areEntries(items) {
+		return parseReplies(items)
+	}
+	var entries entryList
+	if err := convert(items, &entries); err != nil {
+		return nil, fmt.Errorf("an entry has only `prompt`, `contains` and `turns`, and its texts need quotes; %s", scriptForms)
+	}
+	return entries, entries.validate()
+}
+
+func areEntries(items []any) bool {
 	if len(items) == 0 {
-		return nil, errors.New("no entries; " + scriptForms)
+		return false
 	}
-	if first, isMapping := items[0].(map[string]any); isMapping && first["name"] == nil {
-		return parseEntries(text)
+	first, isMapping := items[0].(map[string]any)
+	return isMapping && first["name"] == nil
+}
+
+// convert copies plain values into a struct, or a list of structs. It refuses unknown keys.
+func convert(plain, into any) error {
+	written, err := json.Marshal(plain)
+	if err != nil {
+		return err
 	}
-	return parseReplies(items)
+	decoder := json.NewDecoder(bytes.NewReader(written))
+	decoder.DisallowUnknownFields()
+	decoder.UseNumber() // a large id keeps its digits
+	return decoder.Decode(into)
 }
 
 // replyList has, for each request of a rollout in its order, the replies that the branches take in turn.
 type replyList [][]string
 
 func parseReplies(items []any) (replyList, error) {
+	if len(items) == 0 {
+		return nil, errors.New("no entries; " + scriptForms)
+	}
 	list := make(replyList, len(items))
 	for i, item := range items {
 		choices, isList := item.([]any)
@@ -95,18 +139,14 @@ func callText(keys map[string]any) (string, error) {
 		Name      string         `json:"name"`
 		Arguments map[string]any `json:"arguments"`
 	}{Arguments: map[string]any{}}
-	written, err := json.Marshal(keys)
-	if err == nil {
-		decoder := json.NewDecoder(bytes.NewReader(written))
-		decoder.DisallowUnknownFields()
-		decoder.UseNumber() // a large id keeps its digits
-		err = decoder.Decode(&call)
-	}
-	if err != nil || call.Name == "" {
+	if err := convert(keys, &call); err != nil || call.Name == "" {
 		return "", errors.New("a tool call has only the text `name` and the mapping `arguments`")
 	}
-	written, err = json.Marshal(call)
-	return "<tool_call>\n" + string(written) + "\n</tool_call>", err
+	var line strings.Builder
+	encoder := json.NewEncoder(&line)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(call)
+	return "<tool_call>\n" + line.String() + "</tool_call>", err
 }
 
 func (l replyList) reply(r scriptRequest) (string, bool) {
@@ -126,27 +166,21 @@ func (l replyList) reply(r scriptRequest) (string, bool) {
 
 // scriptEntry has the replies to one task.
 type scriptEntry struct {
-	Prompt   string     `yaml:"prompt"`
-	Contains string     `yaml:"contains"`
-	Turns    [][]string `yaml:"turns"`
+	Prompt   string     `yaml:"prompt" json:"prompt"`
+	Contains string     `yaml:"contains" json:"contains"`
+	Turns    [][]string `yaml:"turns" json:"turns"`
 }
 
 // entryList picks an entry by the text of the prompt, and a reply by the seed.
 type entryList []scriptEntry
 
-func parseEntries(text []byte) (entryList, error) {
-	var entries entryList
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&entries); err != nil {
-		return nil, fmt.Errorf("%s: %w", scriptForms, err)
-	}
-	for i, e := range entries {
+func (l entryList) validate() error {
+	for i, e := range l {
 		if len(e.Turns) == 0 || slices.ContainsFunc(e.Turns, func(replies []string) bool { return len(replies) == 0 }) {
-			return nil, fmt.Errorf("entry %d: `turns` needs at least one turn, and each turn at least one reply; %s", i+1, scriptForms)
+			return fmt.Errorf("entry %d: `turns` needs at least one turn, and each turn at least one reply; %s", i+1, scriptForms)
 		}
 	}
-	return entries, nil
+	return nil
 }
 
 func (l entryList) reply(r scriptRequest) (string, bool) {

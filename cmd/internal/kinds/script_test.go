@@ -33,9 +33,26 @@ func TestAListOfRepliesFollowsTheRequestsOfABranch(t *testing.T) {
 	}
 }
 
+func TestAToolCallKeepsTheTextsOfItsArguments(t *testing.T) {
+	s, err := parseScript([]byte(`[{name: read, arguments: {day: 2024-01-01, q: a<b}}]`))
+	require.NoError(t, err)
+	got, _ := s.reply(scriptRequest{})
+	require.Contains(t, got, `{"day":"2024-01-01","q":"a<b"}`)
+}
+
+func TestANumberInAnEntryKeepsItsSpellingOrIsRefused(t *testing.T) {
+	s, err := parseScript([]byte(`[{turns: [[1.50]]}]`))
+	require.NoError(t, err)
+	got, _ := s.reply(scriptRequest{})
+	require.Equal(t, "1.50", got)
+	_, err = scriptOf([]any{map[string]any{"turns": [][]any{{1.5}}}})
+	require.ErrorContains(t, err, "its texts need quotes")
+}
+
 func TestABadListOfRepliesIsExplained(t *testing.T) {
 	for text, want := range map[string]string{
 		`[]`:                              "no entries",
+		``:                                "no entries",
 		`a: b`:                            "write a list of replies",
 		`[a, 4]`:                          "reply 2: 4 is not text: put it in quotes",
 		`[a, null]`:                       "reply 2: the value is missing",

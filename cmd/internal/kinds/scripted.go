@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-
-	"go.yaml.in/yaml/v3"
 
 	"focus/internal/blame"
 	"focus/internal/config"
@@ -43,19 +42,21 @@ func (c scriptedConfig) Validate() error {
 
 // read returns the script and its text.
 func (c scriptedConfig) read() (s script, text []byte, err error) {
-	where := "path"
 	if c.Path.List != nil {
-		text, err = yaml.Marshal(c.Path.List)
-	} else {
-		where = "path: " + c.Path.Path
-		text, err = os.ReadFile(c.Path.Path)
+		s, err = scriptOf(c.Path.List)
+		if err != nil {
+			return nil, nil, fmt.Errorf("path: %w", err)
+		}
+		text, err = json.Marshal(s)
+		return s, text, err
 	}
+	text, err = os.ReadFile(c.Path.Path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("path: %w", err)
 	}
 	s, err = parseScript(text)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", where, err)
+		return nil, nil, fmt.Errorf("path: %s: %w", c.Path.Path, err)
 	}
 	return s, text, nil
 }

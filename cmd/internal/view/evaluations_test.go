@@ -18,6 +18,7 @@ import (
 	"focus/dataset"
 	"focus/internal/picture"
 	"focus/internal/picture/picturetest"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -39,13 +40,14 @@ func serveEvaluations(t *testing.T, dir string) *Server {
 	t.Helper()
 	s := serve(t, Config{Runs: []string{dir}})
 	for _, e := range evaluationsOf(s.runs[0].look(), "01234567") {
-		for e.Kept {
+		if !e.Kept {
+			continue
+		}
+		slowtest.WaitUntil(t, "the evaluation is indexed", func() bool {
 			opened, err := s.open(e.R())
 			require.NoError(t, err)
-			if opened.Ready() {
-				break
-			}
-		}
+			return opened.Ready()
+		})
 	}
 	return s
 }
@@ -170,11 +172,15 @@ func TestAnEvaluationWithoutItsRolloutsHasNoLink(t *testing.T) {
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "evaluations/000001")))
 	elsewhere, err := filepath.Rel(dir, made(t, viewtest.Run{ID: "private", Tasks: 1, Size: 1}))
 	require.NoError(t, err)
-	require.NoError(t, rundir.Evaluation{TrainerStep: new(30), Success: new(1.0), Run: elsewhere}.AppendTo(dir, 0))
+	require.NoError(t, os.Symlink(filepath.Join(dir, elsewhere), filepath.Join(dir, "evaluations/000005")))
+	require.NoError(t, viewtest.Run{ID: "other", Tasks: 1, Size: 1}.Write(filepath.Join(dir, "../eval-other")))
+	for i, folder := range []string{elsewhere, "evaluations/000005", "../eval-other"} {
+		require.NoError(t, rundir.Evaluation{TrainerStep: new(30 + i), Success: new(1.0), Run: folder}.AppendTo(dir, 0))
+	}
 	s := serveEvaluations(t, dir)
 	_, page := get(t, s, "/01234567/")
 	require.Contains(t, page, "Compare step 10 with step 20")
-	for _, name := range []string{"01234567~1", "01234567~4", "01234567~5", "01234567~x"} {
+	for _, name := range []string{"01234567~1", "01234567~4", "01234567~5", "01234567~6", "01234567~7", "01234567~x"} {
 		require.NotContains(t, page, name)
 		for _, path := range []string{"/" + name + "/", "/compare/01234567~2/" + name} {
 			code, _ := get(t, s, path)

@@ -99,7 +99,8 @@ class EvaluationLog:
         if not self._waiting or not self._folder:
             return
         path = os.path.join(self._folder, "evaluations.jsonl")
-        # The user may have moved or deleted the run of a training that has ended.
-        with contextlib.suppress(FileNotFoundError), open(path, "a", encoding="utf-8") as file:
+        # The user may have moved or deleted the run of a training that has ended. A line that only the viewer
+        # reads is no reason to stop.
+        with contextlib.suppress(OSError), open(path, "a", encoding="utf-8") as file:
             file.write("".join(self._waiting))
         self._waiting.clear()

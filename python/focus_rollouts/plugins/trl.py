@@ -265,6 +265,9 @@ class FocusTrainer(RowsTrainer):
             (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
 
     def _evaluating(self, name: str) -> contextlib.AbstractContextManager[None]:
+        # The trainer has loaded older weights, but still counts the last step. They must not replace that step's result.
+        if self.args.load_best_model_at_end and self.state.best_model_checkpoint and not self.is_in_train:
+            name = f"{name}, with the best checkpoint"
         return self._player.evaluating(name)
 
     def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:

@@ -21,6 +21,8 @@ class PrintingTest(unittest.TestCase):
             ("eval_focus/hacks", 2, True),
             ("focus/success/mean", 0, True),
             ("eval_focus/prompt_tokens", 9, False),
+            ("focus/sums/truncated", 1, True),
+            ("focus/sums/prompt_tokens", 9, False),
             ("clip_ratio/low_min", 0, True),
             ("eval_rewards/in_focus/mean", 0, True),
         ]:

@@ -6,6 +6,7 @@ import os
 import re
 import statistics
 import subprocess
+import time
 import urllib.parse
 import urllib.request
 from collections.abc import Callable
@@ -52,11 +53,13 @@ def links(page: str, address: str, pattern: str) -> list[str]:
 
 def read(address: str) -> str:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    while True:
+    for _ in range(6000):
         with opener.open(address) as answer:
             page: str = answer.read().decode()
         if "Reading the index" not in page:
             return page
+        time.sleep(0.05)
+    raise TimeoutError(f"{address} is never indexed")
 
 
 def mean_of_tasks(page: str) -> float | None:
@@ -142,6 +145,17 @@ class ViewerTest(PluginTest):
             self.assertEqual(re.findall(r'step-of">(.*?)</td>', page), [str(step)] * len(TASKS))
         self.assert_rewards(shown, want)
         self.assert_steps("eval-1", {0: want[0]})
+
+    def test_the_best_checkpoint_does_not_replace_the_last_step(self) -> None:
+        config = {"eval_strategy": "steps", "eval_steps": 1, "save_strategy": "steps", "save_steps": 1}
+        trainer = self.trainer(Dataset.from_list(TASKS), load_best_model_at_end=True, **config)
+        trainer.train()
+        want = logged(trainer, "eval_reward")
+        trainer.evaluate()
+        *during, best = self.lines()
+        self.assert_rewards({line["trainer_step"]: line["mean_reward"] for line in during}, want)
+        self.assertEqual([line["set"] for line in during], ["eval", "eval"])
+        self.assertEqual(best["set"], "eval, with the best checkpoint")
 
     def test_each_dataset_has_a_curve_and_each_training_its_own_evaluations(self) -> None:
         held_out = {"one": Dataset.from_list(TASKS[:1]), "three": Dataset.from_list(TASKS[1:])}

@@ -49,6 +49,7 @@ def check_output(script: str, releases: str) -> None:
     expected = EXPECTED_WARNINGS + ["[version-untested]"] * (releases == "unbounded")
     warnings = [line for line in WARNING.findall(done.stderr) if not any(code in line for code in expected)]
     assert not warnings, warnings
+    assert done.stderr.count("[env-reward-constant]") == 1, done.stderr
     shown = re.findall(r"^print\(.*\)  # (\d+ rollouts.*)$", script, re.MULTILINE)
     printed = re.findall(r"^(?:<Run .*: complete, )?(\d+ rollouts.*?)>?$", done.stdout, re.MULTILINE)
     assert len(shown) == 3 and shown == printed[:3], f"the README shows {shown}, but the script printed {printed}"

@@ -51,7 +51,7 @@ type Evaluation struct {
 
 // evaluationRun matches the folders that [Evaluation].Run may name: those of [EvaluationRuns], and the runs of a
 // plug-in beside the training's. A run can come from anybody, so it must not lead to any other folder.
-var evaluationRun = lazyregexp.New(`^(` + evaluationsFolder + `/[0-9]+|\.\./(eval|val)-[^/\\]+)$`)
+var evaluationRun = lazyregexp.New(`^(` + evaluationsFolder + `/[0-9]+|\.\./(eval|val)(-[^/\\]+)?-[0-9]+)$`)
 
 // Folder returns the folder with the rollouts of an evaluation of the run in dir. It returns false if they are not
 // kept, or no longer.
@@ -61,6 +61,9 @@ func (e Evaluation) Folder(dir string) (string, bool) {
 		return "", false
 	}
 	folder := filepath.Join(dir, e.Run)
+	if resolved, err := filepath.EvalSymlinks(folder); err != nil || resolved != folder {
+		return "", false
+	}
 	_, err = os.Stat(filepath.Join(folder, RunName))
 	return folder, err == nil
 }

@@ -46,4 +46,6 @@ def _is_printed(name: str, value: object) -> bool:
     _, is_of_focus, own_name = name.partition("focus/")
     if not is_of_focus or name.removeprefix("eval_").startswith("rewards/"):
         return True
-    return own_name in _ALWAYS or own_name in _TROUBLES and bool(value)
+    # In a mixture, the name of a source stands before each name.
+    names = {own_name, own_name.partition("/")[2]}
+    return bool(names & _ALWAYS or names & _TROUBLES and value)
