@@ -35,6 +35,7 @@ _WHERE = "An object can be the reward, env, tools, player, context, search, cred
 _ADVICE = {
     "reward_funcs": "Write reward=[…]",
     "environment_factory": "Write env=…",
+    "policy.path": "Write each scripted reply as a text, a dict or a list",
     **dict.fromkeys(
         ("policy", "model"),
         "Save the model, and write policy={'kind': 'tinylm', 'model': FOLDER}. Only FocusTrainer samples with a loaded model",
@@ -149,7 +150,8 @@ class Keys:
         try:
             return self._plain(key, _wire.plain(value))
         except TypeError as error:
-            raise TypeError(f"{key}: {error}. {_ADVICE.get(place.partition('.')[0], _WHERE)}") from None
+            advice = _ADVICE.get(place) or _ADVICE.get(place.partition(".")[0], _WHERE)
+            raise TypeError(f"{key}: {error}. {advice}") from None
 
     def _keep(self, value: object) -> str:
         name = _name_of(value)

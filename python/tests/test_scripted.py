@@ -36,6 +36,10 @@ class ScriptedTest(unittest.TestCase):
     def setUp(self) -> None:
         self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
 
+    def test_a_set_of_replies_is_explained(self) -> None:
+        with self.assertRaisesRegex(TypeError, "policy.path.1: .* Write each scripted reply"):
+            outcomes([READ, {"a", "b"}])
+
     def test_a_reply_keeps_its_white_space(self) -> None:
         for text in "\n\nThe answer", " a\nb", "\ta\nb", "  def f():\n    return 1\n":
             for replies in [text], [{"prompt": "parcel", "turns": [[text]]}]:

@@ -140,7 +140,7 @@ func callText(keys map[string]any) (string, error) {
 		Arguments map[string]any `json:"arguments"`
 	}{Arguments: map[string]any{}}
 	if err := convert(keys, &call); err != nil || call.Name == "" {
-		return "", errors.New("a tool call has only the text `name` and the mapping `arguments`")
+		return "", errors.New("a tool call has only `name`, and `arguments` as a mapping, not as JSON text")
 	}
 	var line strings.Builder
 	encoder := json.NewEncoder(&line)

@@ -40,6 +40,9 @@ func (e evaluation) R() string { return e.Training + evaluationMark + strconv.It
 // Rollouts returns the address of the table of its tasks, from the list of runs.
 func (e evaluation) Rollouts() string { return tableAddress(e.R(), e.Query(), "") }
 
+// Percent writes the success.
+func (e evaluation) Percent() string { return fmt.Sprintf("%.1f\u202f%%", 100**e.Success) }
+
 // target is what a name in an address stands for: a run, or an evaluation in the run that has its rollouts.
 type target struct {
 	*snapshot

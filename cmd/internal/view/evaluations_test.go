@@ -164,6 +164,7 @@ func TestEvaluationsThatShareARunAreComparedByTheirDraws(t *testing.T) {
 	require.Contains(t, page, "The files lack 1 rollout of step 1.")
 	_, page = click(t, s, comparison, ">step 1<")
 	require.Contains(t, page, `"total">2 `)
+	require.Contains(t, page, "Success at step 1: 50.0")
 	require.Len(t, s.evaluations.all(), 1, "the run is read once")
 }
 

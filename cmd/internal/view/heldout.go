@@ -23,9 +23,6 @@ type heldOutPoint struct {
 	X, Y, Low, High float64
 }
 
-// Percent writes the success.
-func (p heldOutPoint) Percent() string { return fmt.Sprintf("%.1f\u202f%%", 100**p.Success) }
-
 // Margin writes the standard error, if there is one.
 func (p heldOutPoint) Margin() string {
 	if p.StdErr == nil {

@@ -84,6 +84,9 @@ const (
 	inSuccess = "the notes of a successful rollout have this word"
 )
 
+// fillers are in nearly all notes in English, so they say nothing about why a rollout has succeeded.
+var fillers = strings.Fields("an and are as at be by for from has have in is it its of on or that the this to was were with")
+
 // neededWords says which words a rollout may need after a fold. It reads its sources when they are first asked for.
 type neededWords struct {
 	truth func() wordSet
@@ -148,7 +151,7 @@ func (n neededWords) afterFold(fold int) func(word string) string {
 		switch {
 		case n.truth()[word]:
 			return inTruth
-		case noted[word]:
+		case noted[word] && !slices.Contains(fillers, word):
 			return inSuccess
 		}
 		return ""

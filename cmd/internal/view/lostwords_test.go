@@ -73,6 +73,7 @@ func TestAFoldMarksTheNeededWordsThatItLost(t *testing.T) {
 		"the truth, in any case":     {`"LISBON"`, []string{"lisbon"}, []string{"Northwind"}, []string{""}, []string{"Lisbon"}},
 		"values of a truth, no keys": {`{"parcel": [4411, "Lisbon"]}`, []string{"-"}, []string{"-"}, []string{"4411 Lisbon"}, []string{"4411 Lisbon"}},
 		"a success's notes":          {`null`, []string{"Northwind 4411"}, []string{"4411 Parcel"}, []string{""}, []string{"Northwind"}},
+		"no filler of a success":     {`null`, []string{"It is in Lisbon."}, []string{"-"}, []string{""}, []string{"Lisbon"}},
 		"the task still has it":      {`"Mary"`, []string{"Mary"}, []string{"-"}, []string{""}, []string{""}},
 		"only a part of a word":      {`"Lisbon"`, []string{"Lisbon"}, []string{"Lisbonne"}, []string{""}, []string{"Lisbon"}},
 		"the same and the last notes": {
