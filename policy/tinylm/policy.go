@@ -27,7 +27,8 @@ type PolicyConfig struct {
 	// Hugging Face, such as Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the
 	// embedded model.
 	Model string `yaml:"model"`
-	// Folder is the folder of Model. Default: Model is one itself.
+	// Folder is the folder of Model. Default: Model is one itself. A job finds the folder of a name, but [NewPolicy]
+	// downloads nothing.
 	Folder string `yaml:"-"`
 	// Logprobs says which logprobs are recorded. processed: those after temperature and
 	// truncation. raw: those before. At temperature 1 without truncation they are the
@@ -85,7 +86,11 @@ func NewPolicy(c PolicyConfig) (*Policy, error) {
 	}
 	dir, name := Bundled(), "bundled"
 	if c.Model != "" {
-		dir, name = os.DirFS(cmp.Or(c.Folder, c.Model)), c.Model
+		folder := cmp.Or(c.Folder, c.Model)
+		if _, err := os.Stat(folder); err != nil {
+			return nil, fmt.Errorf("tinylm checkpoint %s: %w; give its folder, or name it under `policy` in a job's keys, which downloads it", c.Model, err)
+		}
+		dir, name = os.DirFS(folder), c.Model
 	}
 	p, err := newPolicy(dir, c)
 	if err != nil {

@@ -84,6 +84,7 @@ func TestPolicyConfigIsChecked(t *testing.T) {
 	require.ErrorContains(t, err, `logprobs: "cooked"`)
 	_, err = NewPolicy(PolicyConfig{Model: "testdata/nothing"})
 	require.ErrorContains(t, err, "testdata/nothing")
+	require.ErrorContains(t, err, "give its folder")
 }
 
 func TestBundledCheckpoint(t *testing.T) {

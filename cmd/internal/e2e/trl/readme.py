@@ -31,6 +31,7 @@ def serving() -> Iterator[str]:
     """Yields the URL of the embedded model."""
     command = [PROGRAM, "serve", "--model", "quickstart/tinylm", "--addr", "127.0.0.1:0"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as server:
+        assert server.stdout
         try:
             yield next(url for line in server.stdout for url in re.findall(r"http://127\.0\.0\.1:\d+", line))
         finally:

@@ -18,9 +18,10 @@ def check_pairs(run: Run, reward_of: Callable[[Episode], float]) -> None:
     rewards = {}
     for episode in run.episodes():
         rewards[episode.rollout_id] = reward_of(episode)
+        assert episode.reward is not None, episode.rollout_id
         assert math.isclose(episode.reward, rewards[episode.rollout_id], abs_tol=1e-6), episode.rollout_id
 
-    nonzero = collections.Counter()
+    nonzero: collections.Counter[str] = collections.Counter()
     for group in run.groups():
         below = collections.defaultdict(set)  # the rollouts through each node
         for sequence in group:
@@ -30,6 +31,7 @@ def check_pairs(run: Run, reward_of: Callable[[Episode], float]) -> None:
         trunks = {sequence["branch"][1] for sequence in group}  # the node after the shared turns of each pair
 
         for sequence in filter(trainable, group):
+            assert sequence["advantages"] and sequence["weights"]
             trunk = sequence["branch"][1]
             others = statistics.mean(value[other] for other in trunks - {trunk})
             for start, node, tag in zip(
