@@ -25,7 +25,7 @@ def other_keys() -> None:
     play(context={"kind": "summarize", "max_tokens": 300})  # refused
     play(context=[{"kind": "keep_recent", "trigger": {"kind": "turns", "max": 3}}])  # refused
     play(reward=[cost, (cost, 0.05)])  # refused
-    play(policy={"kind": "scripted", "path": ["4", "5"]})  # refused
+    play(policy={"kind": "scripted", "path": 4})  # refused
     play(policy="Qwen/Qwen3-4B")  # refused
     play(mix=[{"name": "a", "agent": {"max_turns": 3}}])  # refused
     play(credit={"kind": "gae", "lambda": "0.9"})  # refused
