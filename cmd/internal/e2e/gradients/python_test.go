@@ -46,7 +46,10 @@ func pythonSearches(t *testing.T) []method {
 	notesOnly.python += functionOf(t, guide, "notes_only")
 	return []method{
 		{name: "`fork` of the guide", trials: shown(6, guide, "fork").on(earlyEnd(), rareMove(), stepLimit())},
-		{name: "one trunk with four branches", trials: inPython(4, "search", oneTrunk).on(earlyEnd(), uselessDetour(), folds())},
+		{name: "one trunk with several branches", trials: slices.Concat(
+			inPython(4, "search", oneTrunk).on(earlyEnd(), uselessDetour(), folds()),
+			shown(2, "docs/guides/debugging.md", "fork").on(earlyEnd()),
+		)},
 		{name: "`fork_at_fold` of the guide", trials: notesOnly.on(folds())},
 		{name: "a fork that is chosen by a reward", trials: afterwards(4, retryFailure, "False").on(lottery(0.201))},
 		{name: "a fork that is chosen by later turns", trials: afterwards(4, forkBeforeLastTurn, "False").on(badDetour()), silent: true},
