@@ -171,7 +171,10 @@ class TRLPluginTest(PluginTest):
         self.assert_our_gradient()
 
     def test_its_importance_sampling_asks_the_server_for_masks(self):
-        with mock.patch.object(RowsTrainer, "__init__", return_value=None):
+        with (
+            mock.patch.object(RowsTrainer, "__init__", return_value=None),
+            mock.patch.object(RowsTrainer, "callback_handler", mock.Mock(callbacks=[]), create=True),
+        ):
             args = GRPOConfig(
                 str(self.dir),
                 use_cpu=True,
