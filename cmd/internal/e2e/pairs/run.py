@@ -61,7 +61,6 @@ EVENTS = [
     "jobs with objects",
     "kills",
     "last steps after a free rewrite",
-    "last steps after a paid rewrite",
     "late starts",
     "left out as overlong",
     "left out as zero-spread",
