@@ -16,7 +16,7 @@ func (a *Agent) foldConversation(s *rollout.State) *rollout.FoldConversation {
 	if a.cfg.tag != rollout.TagFold {
 		return nil
 	}
-	c := &rollout.FoldConversation{Tools: a.ToolsOf(s.Task)}
+	c := &rollout.FoldConversation{Tools: a.ToolsOf(s.Task), MaxTokens: a.cfg.MaxTokens}
 	for _, m := range s.Messages.All() {
 		m = m.Whole()
 		c.Contents = append(c.Contents, []string{m.Content})
@@ -32,7 +32,7 @@ func sharingQuotes(c *rollout.FoldConversation, folded rollout.List[rollout.Mess
 	if c == nil {
 		return nil
 	}
-	shared := &rollout.FoldConversation{Messages: c.Messages, Tools: c.Tools}
+	shared := &rollout.FoldConversation{Messages: c.Messages, Tools: c.Tools, MaxTokens: c.MaxTokens}
 	for _, pieces := range c.Contents {
 		shared.Contents = append(shared.Contents, splitAtQuotes(strings.Join(pieces, ""), folded))
 	}

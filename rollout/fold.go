@@ -9,4 +9,7 @@ type FoldConversation struct {
 	// such a piece shares its memory with the message.
 	Contents [][]string
 	Tools    []ToolSchema
+	// MaxTokens is the limit that the context manager has set for the reply. The budget of the rollout can have lowered
+	// the limit of the request.
+	MaxTokens int
 }

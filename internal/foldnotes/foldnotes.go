@@ -88,14 +88,13 @@ func Words(text string) []string {
 	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 }
 
-// IsVerdict reports whether the limit of a reply was too low for ordinary notes. A reply to a tool's result is none:
-// its question had room for a call, so only the rollout's budget has lowered its limit.
+// IsVerdict reports whether the manager has left a reply too few tokens for ordinary notes. A limit that only the
+// rollout's budget has lowered says nothing about what the manager wanted.
 func IsVerdict(t *rollout.Turn) bool {
-	return t.Sampling.MaxTokens <= verdictTokens && !followsResult(t.Fold)
-}
-
-func followsResult(c *rollout.FoldConversation) bool {
-	return c != nil && len(c.Messages) > 1 && c.Messages[len(c.Messages)-2].Role == rollout.RoleTool
+	if t.Fold != nil && t.Fold.MaxTokens > 0 {
+		return t.Fold.MaxTokens <= verdictTokens
+	}
+	return t.Sampling.MaxTokens <= verdictTokens
 }
 
 // OwnText returns the text of a reply without the beginning that the model was given.

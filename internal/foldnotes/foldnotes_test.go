@@ -21,9 +21,9 @@ func TestMark(t *testing.T) {
 	acted.Fold = &rollout.FoldConversation{}
 	acted.Conversation = &rollout.Conversation{}
 	acted.Transition = &rollout.Transition{}
-	after := func(role rollout.Role) *rollout.Turn {
+	asked := func(limit int) *rollout.Turn {
 		short := reply("cu", 8)
-		short.Fold = &rollout.FoldConversation{Messages: []rollout.Message{{Role: role}, *short.Reply}}
+		short.Fold = &rollout.FoldConversation{MaxTokens: limit}
 		return short
 	}
 	for name, c := range map[string]struct {
@@ -40,8 +40,8 @@ func TestMark(t *testing.T) {
 		"a plan and very short notes":   {turns{reply(other, 9), reply("mat", 8)}, []string{"mat"}, 1},
 		"a number before changed notes": {turns{reply("3", 9), reply(`{"key": "in room 3"}`, 9)}, []string{"key: in room 3"}, 1},
 		"changed notes and a verdict":   {turns{reply(notes, 9), reply("yes", 8)}, []string{"mat"}, 0},
-		"a verdict on a request":        {turns{reply(notes, 9), after(rollout.RoleUser)}, []string{"mat"}, 0},
-		"the cut end of a sub-agent":    {turns{reply(other, 9), after(rollout.RoleTool)}, []string{"mat"}, 1},
+		"a verdict on a request":        {turns{reply(notes, 9), asked(8)}, []string{"mat"}, 0},
+		"notes that the budget has cut": {turns{reply(other, 9), asked(9)}, []string{"mat"}, 1},
 		"only very short replies":       {turns{reply("a", 8), reply("b", 8)}, []string{"mat"}, 1},
 		"a rejected attempt":            {turns{rejected, reply(`{"notes": "`+notes+`"}`, 9)}, []string{notes}, 1},
 		"a question about what to drop": {turns{reply("3", 9)}, nil, -1},
