@@ -144,4 +144,9 @@ type Behaviors struct {
 	EstimatorGetsJSON bool `json:"estimator_gets_json,omitempty"`
 	// ObserversCount counts a reward of weight 0 among the scores of a rollout.
 	ObserversCount bool `json:"observers_count,omitempty"`
+
+	// Runs of release 0.7.0 or before.
+
+	// AnyValueConverts reads whatever an environment returns with `str`, `float` and `any`, and refuses none of it.
+	AnyValueConverts bool `json:"any_value_converts,omitempty"`
 }

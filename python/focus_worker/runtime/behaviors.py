@@ -34,6 +34,7 @@ class Legacy:
     done_is_plain_bool = False
     self_by_name = False
     hints_all_or_none = False
+    any_value_converts = False
 
 
 NAMES = [name for name in vars(Legacy) if not name.startswith("_")]

@@ -104,6 +104,7 @@ class Behaviors(TypedDict):
     notes_are_last_reply: NotRequired[bool]
     estimator_gets_json: NotRequired[bool]
     observers_count: NotRequired[bool]
+    any_value_converts: NotRequired[bool]
 
 # internal/content.Part, which Go writes.
 class ContentPart(TypedDict):

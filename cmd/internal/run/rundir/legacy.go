@@ -75,6 +75,9 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.GoBranchPointsIgnored = true
 		b.KeptTurnsDelayTrigger = true
 	}
+	if number < RulesOfClosedLists {
+		b.AnyValueConverts = true
+	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true
 		b.EstimatorGetsJSON = true

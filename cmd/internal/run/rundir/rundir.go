@@ -30,7 +30,7 @@ const (
 
 // Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
 // those that it began with.
-const Rules = RulesOfPlainLoops
+const Rules = RulesOfClosedLists
 
 // The first rules with each change.
 const (
@@ -54,6 +54,9 @@ const (
 	// RulesOfPlainLoops: an environment gets the row, the text and the values that a plain loop would give it, and
 	// what only observes a rollout changes none of its rewards.
 	RulesOfPlainLoops = 7
+	// RulesOfClosedLists: a value of the user's code is read by a closed list of forms, and a column that a row lacks
+	// takes the parameter's default.
+	RulesOfClosedLists = 8
 )
 
 // File is run.json. It describes the run and is written once.
