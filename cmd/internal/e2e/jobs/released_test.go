@@ -50,6 +50,33 @@ func TestReleasedRuns(t *testing.T) {
 	}
 }
 
+// The digests are those that the program of 0.7.0 gives.
+func TestReleasedRunsOf070(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(releasedRuns+"/0.7.0")))
+	verifyReleased(t, dir, []releasedRun{
+		{"large-column", "ea9b87d6a149b28fff521194cca8f0f653f6ffb5467867803d8ab12c4cc5ab02"},
+	})
+
+	t.Run("background-killed", func(t *testing.T) {
+		slowtest.Mark(t)
+		t.Chdir(filepath.Join(dir, "background-killed"))
+		resumed := ran(t, "job.yaml", "--out", "run", "--resume")
+		require.Equal(t, "b412d3ff900eb99e293b154f3d18dcdbeee7d51e8e34181b74435b72132e832a", resumed.Verified.Digest)
+		require.EqualValues(t, 76, resumed.Replies.Replayed)
+		require.EqualValues(t, 59, resumed.Replies.Asked)
+	})
+
+	t.Run("the log of large-column", func(t *testing.T) {
+		slowtest.Mark(t)
+		slowtest.NeedPython(t)
+		t.Chdir(filepath.Join(dir, "large-column"))
+		reused := ran(t, "job.yaml", "--reuse", "run", "--out", "again")
+		require.Equal(t, storedRows(t, "run"), storedRows(t, "again"))
+		require.Zero(t, reused.Replies.Asked)
+	})
+}
+
 // The digests are those that the program of 0.6.0 gives.
 func TestReleasedRunsOf060(t *testing.T) {
 	dir := t.TempDir()
