@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
 	"focus/internal/notice"
+	"focus/internal/secret"
 	"focus/internal/throttle"
 )
 
@@ -168,6 +171,16 @@ func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out 
 // warn tells the user of a problem, once for each topic and file.
 func (k *code) warn(kind notice.Code, topic, format string, args ...any) {
 	k.host.job.warnings.WarnAbout(kind, k.path+" "+topic, fmt.Sprintf("%s %s: %s", k.part, k.path, fmt.Sprintf(format, args...)))
+}
+
+// warnOfConverted passes on the worker's warnings about values outside of their lists of forms.
+func (k *code) warnOfConverted(ctx context.Context, converted map[string]string) {
+	if len(converted) == 0 {
+		return
+	}
+	for _, topic := range slices.Sorted(maps.Keys(converted)) {
+		k.warn(notice.ValueConverted, topic, "%s", secret.Of(ctx).Scrub(converted[topic]))
+	}
 }
 
 // passOn gives a new warning to Notice, or holds it for [Host.Warnings].

@@ -183,8 +183,11 @@ func (h *Host) name(what string) string {
 
 // do sends a call and waits for its answer, which it decodes into out.
 func (h *Host) do(ctx context.Context, c *call, out any) error {
-	var err error
-	c.blocked, err = h.confirmAnswer(ctx, c, h.exchange(ctx, c)).timed(out)
+	r, err := h.confirmAnswer(ctx, c, h.exchange(ctx, c)).withRemarks(out)
+	c.blocked = r.blocked
+	if c.code != nil {
+		c.code.warnOfConverted(ctx, r.converted)
+	}
 	return err
 }
 

@@ -141,8 +141,8 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 		p.cancel(ctx)
 		return nil, ctx.Err()
 	case a := <-p.result.answer:
-		blocked, err := a.timed(p.returned)
-		if blocked > longBlocked {
+		r, err := a.withRemarks(p.returned)
+		if r.blocked > longBlocked {
 			p.code.warn(notice.PythonBlocked, "blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
 		}
 		err = p.code.marked(located(p.code.path, err), nil)

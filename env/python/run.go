@@ -116,7 +116,7 @@ func idOf(line []byte) (uint64, bool) {
 
 // read decodes the result of a call into out, or returns its error.
 func (a answer) read(out any) error {
-	_, err := a.timed(out)
+	_, err := a.withRemarks(out)
 	return err
 }
 
@@ -125,21 +125,30 @@ type answerLine struct {
 	OK      any
 	Err     *workerError
 	Blocked float64
+	// Converted has the warnings about values outside of their lists of forms, by function and place.
+	Converted map[string]string
 }
 
-// timed is read that also returns how long the call kept its worker without using the CPU.
-func (a answer) timed(out any) (time.Duration, error) {
+// remarks are what a worker reports about a call beside its result.
+type remarks struct {
+	// blocked is how long the call kept its worker without using the CPU.
+	blocked   time.Duration
+	converted map[string]string
+}
+
+// withRemarks is read that also returns the worker's remarks.
+func (a answer) withRemarks(out any) (remarks, error) {
 	if a.err != nil {
-		return 0, a.err
+		return remarks{}, a.err
 	}
 	line := answerLine{OK: out}
 	if err := json.Unmarshal(a.line, &line); err != nil {
-		return 0, fmt.Errorf("read the answer of the Python worker: %w", err)
+		return remarks{}, fmt.Errorf("read the answer of the Python worker: %w", err)
 	}
 	if line.Err != nil {
-		return 0, line.Err.read()
+		return remarks{}, line.Err.read()
 	}
-	return time.Duration(line.Blocked * float64(time.Second)), nil
+	return remarks{time.Duration(line.Blocked * float64(time.Second)), line.Converted}, nil
 }
 
 // ended handles the calls and sessions of a process that has ended. It returns whether

@@ -38,6 +38,8 @@ type session struct {
 	over bool
 	// note is a mistake of the model in the present step, or a tool that raised.
 	note *rollout.Failure
+	// results are the messages of the last step, if that has answered all calls of a reply.
+	results []rollout.Message
 	// broken says that the user's step or get_reward has failed, as note describes. No reward reads such a session.
 	broken bool
 	// blamed is the turn that the environment has named in the present step.
@@ -158,6 +160,9 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	}
 	s.world.noteRewards(a)
 	s.world.warnOfGuesses(notice.EnvConvention, a.Guesses)
+	if s.world.loaded.RelaysReply && f.Call != nil {
+		s.results, a.Messages = a.Messages, nil
+	}
 	said := content.Join(a.Messages, "\n\n")
 	if a.Broke != nil { // the error of an HTTP library can have a URL with the key of the tool
 		said = content.MapText(said, secret.Of(ctx).Hide)

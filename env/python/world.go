@@ -82,6 +82,8 @@ type loadedEnvironment struct {
 	Tools []rollout.ToolSchema
 	// Relays, unless it is nil, are the tools that the model sees in place of Tools.
 	Relays *[]rollout.ToolSchema
+	// RelaysReply says that one relayed call has all calls of a reply.
+	RelaysReply bool `json:"relays_reply"`
 	// Tasks is "rows", "own" or "seeds".
 	Tasks string
 	Count int

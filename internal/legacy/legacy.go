@@ -149,4 +149,8 @@ type Behaviors struct {
 
 	// AnyValueConverts reads whatever an environment returns with `str`, `float` and `any`, and refuses none of it.
 	AnyValueConverts bool `json:"any_value_converts,omitempty"`
+	// RunningScoresAddUp takes the score so far, which TextWorld returns, for the reward of each move.
+	RunningScoresAddUp bool `json:"running_scores_add_up,omitempty"`
+	// SchemasIsTool treats the methods `schemas` and `operation` of an environment like any others.
+	SchemasIsTool bool `json:"schemas_is_tool,omitempty"`
 }

@@ -47,6 +47,9 @@ var (
 	EnvConvention = define("env-convention",
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
 		"Set `env.convention`, or change the class as the warning says.")
+	ValueConverted = define("value-converted",
+		"Your code has returned a value that can mean several things, such as a text as a score, or an object as an observation.",
+		"Check what the warning says that focus has made of it. Then return one of the forms that it names.")
 	RewardsAdded = define("rewards-added",
 		"Both `step` and `get_reward` of a class give rewards, and they are added.",
 		"Write `add_get_reward = True` in the class, or `False` to count only those of `step`.")

@@ -82,7 +82,7 @@ async def load_code(frame: Frame) -> Mapping[str, object]:
         watch = Watch() if frame.get("watch") else None
         with watch or nullcontext():
             name, e = await load_environment(call, frame)
-        declared = declared_branching(e.kind)
+        declared = declared_branching(e.kind) or e.branching
         if watch and not declared:
             e.watch, watch.globals = watch, Globals(e.kind)
             watch.why = watch.why or watch.globals.handle()
@@ -93,7 +93,8 @@ async def load_code(frame: Frame) -> Mapping[str, object]:
             "replies": e.replies,
             "text": e.text,
             "tools": e.tools,
-            "relays": getattr(e.kind, "_focus_relays", None),
+            "relays": getattr(e.kind, "_focus_relays", e.relays),
+            "relays_reply": e.relays_reply,
             "tasks": e.tasks,
             "either": e.either,
             "observes": e.observes,

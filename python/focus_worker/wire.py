@@ -143,6 +143,8 @@ class Wire:
             STOPS[frame["id"]] = self.loop.create_future()
         try:
             line: AnswerLine = {"ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
+            if "converted" in frame:
+                line["converted"] = frame["converted"]
             answer = to_json({"id": frame["id"], **line})
         except BaseException as error:  # noqa: BLE001 - also SystemExit, and Limit
             answer = to_json({"id": frame["id"], "err": describe(error)})

@@ -10,9 +10,11 @@ import sys
 import traceback
 from typing import TYPE_CHECKING, Any, Literal
 
+from ..runtime.behaviors import Legacy
 from ..runtime.blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
 from ..runtime.calls import FRAME, Limit, Unsupported
 from ..runtime.files import FOLDERS, short
+from .forms import converted, only_item
 from .metrics import MAX_DEPTH, metrics_of
 
 if TYPE_CHECKING:
@@ -58,6 +60,11 @@ def split_result(function: object, value: object, key: object) -> tuple[object, 
                 return value[name], {k: v for k, v in value.items() if k != name}
         raise NoScore(function, text_of(value), "a dict needs the key `score`")
     if isinstance(value, (tuple, list)) and value:
+        # verl takes the first value too. A text or a dict after it explains the score, but a number could be the score.
+        if not all(isinstance(rest, (str, dict, type(None))) for rest in value[1:]):
+            converted(
+                function, "its score", value, "focus takes the first value. Return one number, or a dict with `score`"
+            )
         return value[0], {}
     if hasattr(value, "reward"):  # rllm
         return value.reward, getattr(value, "metadata", None) or {}
@@ -76,18 +83,36 @@ def split_agents(function: object, value: object) -> tuple[object, Score]:
 
 
 def as_number(function: object, value: Any) -> float | None:
-    """Returns a score as a float, or None. It raises NoScore for anything but a finite number."""
+    """Returns a score as a float, or None.
+
+    The forms are a boolean or a number, also of NumPy or torch, and also alone in a list. It raises NoScore for
+    anything that is no finite number.
+    """
     if value is None:
         return None
     try:
-        number = float(value.item() if hasattr(value, "item") else value)
-    except (TypeError, ValueError, RuntimeError):
+        item = value if type(value) is float else number_in(value)
+        number = float(item)
+    except (TypeError, ValueError, RuntimeError, OverflowError):
         number = math.nan
     if not math.isfinite(number):
         raise NoScore(
             function, repr(text_of(value)), "a score is a finite number, or None if the reward does not apply"
         )
+    # The text can be a judge's verdict. It can also be the model's reply, which then chooses its own reward.
+    if isinstance(item, (str, bytes, bytearray)):
+        advice = f"That is a text, and focus takes it for {number:g}. If that is right, return float(text)"
+        converted(function, "its score", value, advice)
     return number
+
+
+def number_in(value: Any) -> Any:
+    if Legacy.any_value_converts:
+        return value.item() if hasattr(value, "item") else value
+    item: Any = only_item(value)
+    if isinstance(item, (str, bytes)) and isinstance(value, (list, tuple)):
+        raise TypeError  # no release has read ["0.5"] here, so no job needs it
+    return item.item() if hasattr(item, "item") else item
 
 
 def as_score(function: object, key: Literal["reward", "outcome"], result: object, info: object = None) -> StepAnswer:

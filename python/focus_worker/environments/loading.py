@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from .. import PACKAGE
 from ..adapters.environments.base import Environment, packages_of, sample
-from ..adapters.environments.games import GAME, gem_bases, role_of_step
+from ..adapters.environments.games import GAME, declares_text, gem_bases, role_of_step
 from ..adapters.environments.tools import WithTools
 from ..runtime.behaviors import Legacy
 from ..runtime.calls import Call, Limit, Unsupported
@@ -27,6 +27,7 @@ ADAPTERS = {
     "gymnasium": "gymnasium.Gymnasium",
     "skyrl_gym": "skyrl.SkyRL",
     "verifiers": "verifiers.Verifiers",
+    "aviary": "aviary.Aviary",
     "trl": "trl.Trl",
 }
 
@@ -43,9 +44,12 @@ def kind_of(made: type) -> str | None:
 
     It is None if the class is no environment.
     """
-    if not any(callable(getattr(made, method, None)) for method in ("reset", "init", "load")):
+    if not any(callable(getattr(made, method, None)) for method in ("reset", "init", "load", "get_new_env")):
         return None
     bases = packages_of(made)
+    # A subclass whose `step` takes text, and not aviary's messages, is an ordinary game.
+    if "aviary" in bases and (declares_text(made) or Legacy.any_value_converts):
+        bases.remove("aviary")
     other = "gymnasium" if role_of_step(made)[0] == GAME else "trl"
     return next((name for name in ADAPTERS if name in bases), other if hasattr(made, "reset") else None)
 
@@ -95,6 +99,8 @@ async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
         make, options = module.make, {**options, "env_class": name}  # without a name, the row names it
     elif package == "gem" and name and not hasattr(module, name) and hasattr(module, "make"):
         make, package = functools.partial(module.make, name), "gymnasium"
+    elif package == "aviary" and name:
+        make = functools.partial(importlib.import_module("aviary.core").Environment.from_name, name)
     elif package in ADAPTERS:
         if not name:
             raise Unsupported(f"set `name` to an environment of {package}")
@@ -115,6 +121,7 @@ async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
             make if isinstance(make, type) else type(await call.run(sample, make, options))
         )
     environment = await call.run(adapter_of(package or "trl"), make, options)
+    await environment.prepare(call)
     if given:
         finish_object(environment, functions, frame.get("convention"))
     if (

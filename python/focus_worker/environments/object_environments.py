@@ -69,7 +69,7 @@ def add_functions(environment: Environment, functions: tuple[Callable[..., objec
     for name, function in zip(names, functions):
         if not name.isidentifier():
             raise Unsupported(f"the model calls a tool by its name, and {function!r} has none: define it with `def`")
-        if [*names, *environment.methods].count(name) > 1:
+        if [*names, *environment.methods, *environment.operations].count(name) > 1:
             raise Unsupported(f"two tools have the name {name}: rename one")
     environment.functions = dict(zip(names, functions))
     for name, function in zip(names, functions):

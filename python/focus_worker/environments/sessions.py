@@ -74,7 +74,7 @@ class Session:
                     self.state, messages = await self.environment.open(call, frame)
                     break
                 call = await self.start_anew(call, frame)
-            messages = for_wire(messages)
+            messages = for_wire(getattr(self.state, "reset", "the environment"), messages)
         except BaseException:
             self.state, self.closed = call.made, True
             raise

@@ -35,6 +35,8 @@ class Legacy:
     self_by_name = False
     hints_all_or_none = False
     any_value_converts = False
+    running_scores_add_up = False
+    schemas_is_tool = False
 
 
 NAMES = [name for name in vars(Legacy) if not name.startswith("_")]

@@ -13,6 +13,7 @@ class AnswerLine(TypedDict):
     ok: NotRequired[object]
     err: NotRequired[WorkerError | None]
     blocked: NotRequired[float]
+    converted: NotRequired[Mapping[str, str] | None]
 
 # env/python.message, which Go reads.
 class AnswerMessage(TypedDict):
@@ -105,6 +106,8 @@ class Behaviors(TypedDict):
     estimator_gets_json: NotRequired[bool]
     observers_count: NotRequired[bool]
     any_value_converts: NotRequired[bool]
+    running_scores_add_up: NotRequired[bool]
+    schemas_is_tool: NotRequired[bool]
 
 # internal/content.Part, which Go writes.
 class ContentPart(TypedDict):
@@ -158,6 +161,7 @@ LoadedEnvironment = TypedDict(
         "text": NotRequired[str],
         "tools": NotRequired[Sequence[ToolSchema] | None],
         "relays": NotRequired[Sequence[ToolSchema] | None],
+        "relays_reply": NotRequired[bool],
         "tasks": NotRequired[str],
         "count": NotRequired[int | None],
         "either": NotRequired[bool],

@@ -68,7 +68,9 @@ class Played(unittest.TestCase):
         async def answer():
             frame = {"op": op, "id": 1, "fn": "f", "s": "s", "limit": 600, "seed": 1, "blocked": 0, **keys}
             FRAME.set(frame)
-            return await operations.OPERATIONS[op](frame)
+            answered = await operations.OPERATIONS[op](frame)
+            self.warnings += "".join(frame.get("converted", {}).values())
+            return answered
 
         got = self.runner.run(answer())
         self.warnings += "".join(got.get("guesses", []))

@@ -77,6 +77,8 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 	}
 	if number < RulesOfClosedLists {
 		b.AnyValueConverts = true
+		b.RunningScoresAddUp = true
+		b.SchemasIsTool = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true

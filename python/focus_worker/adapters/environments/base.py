@@ -46,6 +46,9 @@ class Environment:
     either = False  # the tasks can be rows as well as seeds
     observes = False  # the environment can give a first observation, so a task needs no prompt
     tools: Sequence[ToolSchema] = ()  # the schemas that the model is shown
+    relays: Sequence[ToolSchema] | None = None  # the schemas that it is shown instead, as in wire.md
+    relays_reply = False  # one relayed call has all calls of a reply
+    branching = ""  # how to branch if the class does not say
     count: int | None = None  # the number of tasks, if the environment has its own
     scored = True  # the environment gives rewards
     waits = False  # some of its code is async, so that one worker can play many sessions at once
@@ -60,6 +63,9 @@ class Environment:
         """make is the user's class, or a function that returns a new object of it."""
         self.make, self.options = make, options
         self.guesses = Guesses()
+
+    async def prepare(self, call: Call) -> None:
+        """Finishes the loading, for an adapter that must run async code of the user for that."""
 
     async def new(self, call: Call, *args: object, **kwargs: object) -> Any:
         """Returns a new state. The call remembers it, so that it is released if the session cannot be opened."""

@@ -14,6 +14,7 @@ from ...boundary.values import native
 from ...legacy.games import returns_game_step, returns_one_value, used_by
 from ...runtime.behaviors import Legacy
 from ...runtime.calls import Unsupported
+from .textworld import is_own_step
 
 GAME, TOOL = "game", "tool"
 GAME_HINT = "`-> tuple[str, float, bool]`"
@@ -24,6 +25,8 @@ def role_of_step(kind: type) -> tuple[str, str]:
     step = innermost(getattr(kind, "step", None))
     if not callable(step):
         return TOOL, ""
+    if is_own_step(step):  # its type hint names two values, and it returns four
+        return GAME, ""
     name = f"{kind.__name__}.step"
     hinted = hinted_role(step)
     # Release 0.5.0 read only the body of `step`. A class that it has played as a game stays a game.
@@ -66,6 +69,16 @@ def takes_one_text(step: object, filled: set[str]) -> bool:
         return bool(signature.keywords)
     takes_text = class_of(hint_of(step, names[0])) in (None, str)
     return takes_text and not signature.missing({*filled, names[0]})
+
+
+def declares_text(kind: type) -> bool:
+    """Says whether the first parameter of a method `step` has the type hint `str`, or the name `reply` and no hint."""
+    step = innermost(getattr(kind, "step", None))
+    if not callable(step):
+        return False
+    names = [name for name in Signature.of(step).names if name not in self_names(kind, "step")]
+    hinted = class_of(hint_of(step, names[0])) if names else None
+    return hinted is str or hinted is None and names[:1] == ["reply"]
 
 
 NO_TOOLS = ("reset", "step", "get_reward", "close", "render", "seed")

@@ -11,14 +11,15 @@ from typing import TYPE_CHECKING, Any
 from ...boundary.declarations import Guesses
 from ...boundary.messages import add_observation, observation_for_wire, prompt_of
 from ...boundary.metrics import metrics_of
-from ...boundary.pictures import has_picture
-from ...boundary.results import as_score, text_of
+from ...boundary.results import as_score
 from ...boundary.signatures import Signature, is_async
 from ...runtime.behaviors import Legacy
 from ...runtime.calls import FRAME, Call, Unsupported
 from .base import Options, as_written, packages_of, sample
-from .games import adds_get_reward, declared_adding, gem_bases, methods_beside_step, with_suffix
-from .resets import Reset
+from .games import adds_get_reward, declared_adding, declares_text, gem_bases, methods_beside_step, with_suffix
+from .resets import Reset, layers_of_game
+from .steps import read_reset, read_step
+from .textworld import RunningScore
 from .tools import WithTools
 
 if TYPE_CHECKING:
@@ -52,31 +53,27 @@ class Gymnasium(WithTools):
         named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
         if FRAME.get().get("earlier") or not named and only_named:
             tools, self.unused = [], tools + self.unused
-        self.offer(tools)
+        self.offer(tools, made)
         self.waits = self.waits or is_async(made.step)
         # If get_reward cannot count anyway, the user gets no warning about it.
-        cannot_count = hasattr(made, "get_reward") and not tools and why_not_scored(made)
+        cannot_count = hasattr(made, "get_reward") and not self.tools and why_not_scored(made)
         own_reward = adds_get_reward(made, Guesses() if cannot_count else self.guesses)
-        if own_reward and not tools:
+        if own_reward and not self.tools:
             self.ignores_reward = why_not_scored(made)
         self.has_outcome = own_reward and not self.ignores_reward
         self.adds_reward = self.has_outcome and declared_adding(made) is None
-        actions = getattr(made, "action_space", None)
-        # Every environment of GEM takes text. Its Sokoban keeps a list of words under this name.
-        if actions is not None and type(actions).__name__ != "Text" and not gem_bases(self.kind):
-            raise Unsupported(
-                f"the actions of this environment are {actions}; focus sends text, so they must be a Text space"
-            )
+        self.running_score = RunningScore(made)
+        check_actions(made)
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
         first = await self.reset.run(
             call, state, frame, self.columns_of(frame), seed=frame["seed"] % 2**32, options=None
         )
-        # Gymnasium's pair is the observation and `info`. ("Look:", image) has no info, so all of it is the observation.
-        if isinstance(first, tuple) and (not has_picture(first) or first[-1] is None or isinstance(first[-1], dict)):
-            first = with_suffix(self.kind, first[0], first[-1], self.guesses)
-        return state, add_observation(prompt_of(frame), first)
+        observation, info = read_reset(state.reset, first)
+        observation = with_suffix(self.kind, observation, info, self.guesses)
+        self.running_score.begin(state)
+        return state, add_observation(state.reset, prompt_of(frame), observation)
 
     def columns_of(self, frame: Frame) -> dict[str, object]:
         """Returns the columns that `reset` is offered."""
@@ -106,14 +103,10 @@ class Gymnasium(WithTools):
         # Blanks around a reply are removed, unless it is indented code. Tidy in internal/content has the same rule.
         keeps_blanks = self.text != "answer" or INDENTED.match(text)
         result = await call.run(state.step, text if keeps_blanks else text.strip())
-        if not isinstance(result, tuple) or len(result) < 3:
-            raise TypeError(
-                f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends"
-            )
-        observation, reward, *ended = result
-        info = ended.pop() if len(ended) > 1 else {}
+        observation, reward, done, info = read_step(state.step, result)
         observation = with_suffix(self.kind, observation, info, self.guesses)
-        answer: StepAnswer = {"messages": observation_for_wire(observation), "done": any(ended)}
+        reward = self.running_score.reward_of(state, reward)
+        answer: StepAnswer = {"messages": observation_for_wire(state.step, observation), "done": done}
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
         scored = as_score(state.step, "reward", reward, info)
@@ -123,6 +116,24 @@ class Gymnasium(WithTools):
 
     async def outcome(self, call: Call, state: object) -> StepAnswer:
         return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
+
+    async def release(self, call: Call, state: Any) -> None:
+        self.running_score.end(state)
+        await super().release(call, state)
+
+
+def check_actions(game: object) -> None:
+    """Refuses a game whose `step` may take numbers. A subclass that maps words to them inherits their `action_space`."""
+    actions = getattr(game, "action_space", None)
+    # Every environment of GEM takes text. Its Sokoban keeps a list of words under this name.
+    if actions is None or type(actions).__name__ == "Text" or gem_bases(type(game)):
+        return
+    if not FRAME.get().get("convention") and not any(declares_text(type(layer)) for layer in layers_of_game(game)):
+        raise Unsupported(
+            f"the action_space of {type(game).__name__} is {actions}, but focus sends text. Write a subclass whose "
+            "`step(self, reply: str)` turns the reply into an action. If `step` takes text already, add that type "
+            "hint, or set env.convention to gymnasium"
+        )
 
 
 def why_not_scored(game: object) -> str:

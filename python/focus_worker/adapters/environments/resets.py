@@ -81,17 +81,18 @@ class Reset:
                 )
 
 
-def wrapped_resets(game: Any) -> dict[str, Signature]:
-    """Returns the signature of each `reset` inside of a wrapper, by class.
+def layers_of_game(game: object) -> list[Any]:
+    """Returns a game and those inside of it, from the outside. Wrappers keep their game in the attribute `env`."""
+    layers = [game]
+    while len(layers) <= MAX_WRAPPERS and (inner := getattr(layers[-1], "__dict__", {}).get("env")) is not None:
+        layers.append(inner)
+    return layers
 
-    Wrappers keep their game in the attribute `env`.
-    """
-    resets = {}
-    for _ in range(MAX_WRAPPERS):
-        game = getattr(game, "__dict__", {}).get("env")
-        if hasattr(type(game), "reset"):
-            resets[type(game).__name__] = Signature.of(game.reset)
-    return resets
+
+def wrapped_resets(game: object) -> dict[str, Signature]:
+    """Returns the signature of each `reset` inside of a wrapper, by class."""
+    inner = layers_of_game(game)[1:]
+    return {type(one).__name__: Signature.of(one.reset) for one in inner if hasattr(type(one), "reset")}
 
 
 def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: object) -> dict[str, object]:

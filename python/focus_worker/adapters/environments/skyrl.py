@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ...boundary.forms import as_flag
 from ...boundary.messages import for_wire, prompt_of
 from ...boundary.results import as_score
 from ...runtime.calls import Call, Unsupported
@@ -38,7 +39,8 @@ class SkyRL(Environment):
             raise Unsupported(
                 "the environment changes the reply of the model; focus trains on exactly what was sampled"
             )
-        messages, done = for_wire(answer["observations"]), bool(answer["done"])
+        messages = for_wire(state.step, answer["observations"])
+        done = as_flag(state.step, "`done`", answer["done"])
         metrics = {**(answer.get("metadata") or {}), **(await call.run(state.get_metrics) if done else {})}
         reward = as_score(state.step, "reward", answer["reward"], metrics)
         return {"messages": messages, "done": done, **reward}

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Protocol
 
+from ...boundary.forms import as_flag
 from ...boundary.messages import Message, add_observation, for_wire, prompt_of
 from ...boundary.metrics import metrics_of
 from ...boundary.pictures import has_picture, is_picture
@@ -59,8 +60,8 @@ class TextArena(Environment):
 
     async def step(self, call: Call, state: Any, text: str, tool: StepCall | None) -> StepAnswer:
         done, _ = await call.run(state.step, text)
-        if not done:
-            return {"messages": for_wire(await call.run(self.events, state)), "done": False}
+        if not as_flag(state.step, "its end flag", done):
+            return {"messages": for_wire(state.step, await call.run(self.events, state)), "done": False}
         rewards, infos = await call.run(state.close)
         outcome = as_number(state.step, reward_of(rewards[0], infos[0]))
         return {"messages": [], "done": True, "outcome": outcome, **metrics_of(infos[0])}
@@ -126,7 +127,7 @@ def opening_of(prompt: list[Message], shown: object) -> list[Message]:
         is_copy = last.strip().splitlines()[:1] == shown.strip().splitlines()[:1]
     else:
         is_copy = has_picture(last) and has_picture(shown)
-    return add_observation(prompt[:-1] if is_copy else prompt, shown)
+    return add_observation("get_observation", prompt[:-1] if is_copy else prompt, shown)
 
 
 def reward_of(reward: object, info: Mapping[str, object]) -> object:

@@ -5,23 +5,24 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from ...boundary.messages import content_text, for_wire
-from ...boundary.pictures import has_picture
+from ...boundary.forms import converted, listed_flag
+from ...boundary.messages import for_wire, result_content
 from ...boundary.pydantic_types import BadArgument
 from ...boundary.results import as_score, describe, mistake_of, split_mistake
-from ...boundary.signatures import is_async
+from ...boundary.schemas import checked_schemas
+from ...boundary.signatures import Signature, is_async
 from ...boundary.tools import self_names
 from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
 from ...legacy.tools import json_use
 from ...runtime.behaviors import Legacy
 from ...runtime.calls import Call, Limit
-from .base import Environment, as_written, has_aclose
+from .base import Environment, as_written, has_aclose, needs_arguments, sample
 
 if TYPE_CHECKING:
-    from ...runtime.messages import StepAnswer, StepCall
+    from ...runtime.messages import StepAnswer, StepCall, ToolSchema
 
 
 class WithTools(Environment):
@@ -29,29 +30,37 @@ class WithTools(Environment):
 
     observes = True
 
-    def offer(self, names: list[str]) -> None:
-        """Makes tools of the methods with these names. An `aclose` that releases the state is left out."""
-        if has_aclose(self.kind) and not as_written():
-            names = [name for name in names if name != "aclose"]
-            self.unused = [name for name in self.unused if name != "aclose"]
-        self.methods = names
+    def offer(self, names: list[str], made: Any) -> None:
+        """Makes tools of the methods with these names, and of the `schemas` of made, which is None if no object exists.
+
+        An `aclose` that releases the state is left out.
+        """
+        hooks = ["aclose"] if has_aclose(self.kind) and not as_written() else []
+        described: list[ToolSchema] = []
+        if has_schemas(self.kind):
+            hooks += ["schemas", "operation"]
+            made = sample(self.make, self.options) if made is None else made
+            described = checked_schemas(made.schemas(), f"{self.kind.__name__}.schemas")
+        names = [name for name in names if name not in hooks]
+        self.unused = [name for name in self.unused if name not in hooks]
+        self.operations = {schema["name"] for schema in described}  # the tools that the method `operation` runs
+        # A class can describe its own methods, and call them from `operation`.
+        self.unused = [name for name in self.unused if name not in self.operations]
+        self.methods = names = [name for name in names if name not in self.operations]
         self.functions: dict[str, object] = {}  # further tools by their names, which all states share
         self.typed = {
             name: TypedTool(name, getattr(self.kind, name), self.kind, self_names(self.kind, name), json_use=json_use)
             for name in names
         }
-        self.tools = [tool.schema for tool in self.typed.values()]
+        self.tools = [*(tool.schema for tool in self.typed.values()), *described]
         self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
 
     async def use(self, call: Call, state: object, tool: StepCall) -> StepAnswer:
         """Runs a tool call of the model. The model reads an error of the tool as its result."""
-        name, arguments = tool["name"], tool["arguments"]
-        method = getattr(state, name) if name in self.methods else self.functions.get(name)
+        name = tool["name"]
         try:
-            if method is None:
-                raise BadArgument(f"Tool {name} not found.")
-            run = functools.partial(run_with_clash, call) if Legacy.tool_arguments_clash else call.run
-            result, blamed = split_mistake(await self.typed[name].call(run, method, arguments))
+            returned = await self.run_tool(call, state, name, tool["arguments"])
+            result, blamed = split_mistake(returned)
             answer: StepAnswer = {**tool_result(name, result), **blamed}
         except BadArgument as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
@@ -76,12 +85,36 @@ class WithTools(Environment):
                 return {**answer, "done": True, **await self.outcome(call, state), **blamed}
             except Limit:  # if this error were raised, the model would read that its tool was too slow
                 return {**answer, "done": True, "late_score": True}
+        if done is not None and done is not False and listed_flag(done):
+            advice = "Only True ends the rollout, so it goes on. Set self.done = True, or rename the attribute"
+            converted(f"{type(state).__name__}.done", "the end flag", done, advice)
         return answer
+
+    def run_tool(self, call: Call, state: Any, name: str, arguments: dict[str, object]) -> Any:
+        """Returns the awaitable result of a tool."""
+        if name in self.operations:  # focus has checked the arguments against the schema
+            return call.run(state.operation, name, arguments)
+        method = getattr(state, name) if name in self.methods else self.functions.get(name)
+        if method is None:
+            raise BadArgument(f"Tool {name} not found.")
+        run = functools.partial(run_with_clash, call) if Legacy.tool_arguments_clash else call.run
+        return self.typed[name].call(run, method, arguments)
 
     async def outcome(self, call: Call, state: object) -> StepAnswer:
         if not hasattr(state, "get_reward"):
             return {"outcome": None}
         return as_score(state.get_reward, "outcome", await call.run(state.get_reward))
+
+
+def has_schemas(kind: type) -> bool:
+    """Says whether a class describes tools in `schemas()`, and runs them in `operation(name, arguments)`.
+
+    Either method alone is an ordinary tool, such as `schemas` of a database.
+    """
+    if Legacy.schemas_is_tool or not all(callable(getattr(kind, name, None)) for name in ("schemas", "operation")):
+        return False
+    parameters = Signature.of(kind.operation).missing(self_names(kind, "operation"))  # type: ignore[attr-defined]
+    return len(parameters) == 2 and not needs_arguments(kind, "schemas")
 
 
 def run_with_clash(call: Call, method: Callable[..., object], /, *args: object, **named: object) -> Awaitable[object]:
@@ -92,5 +125,6 @@ def run_with_clash(call: Call, method: Callable[..., object], /, *args: object, 
 
 
 def tool_result(name: str, result: object) -> StepAnswer:
-    content = result if has_picture(result) else content_text(result)
-    return {"messages": for_wire([{"role": "tool", "name": name, "content": content}]), "done": False}
+    tool = f"the tool {name}"
+    message = {"role": "tool", "name": name, "content": result_content(tool, result)}
+    return {"messages": for_wire(tool, [message]), "done": False}

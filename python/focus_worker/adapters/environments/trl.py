@@ -36,13 +36,13 @@ class Trl(WithTools):
         }
         if "close" in methods and not as_written() and not needs_arguments(self.kind, "close"):
             del methods["close"]
-        self.offer(list(methods))
+        self.offer(list(methods), None)
         self.scored = callable(getattr(self.kind, "get_reward", None))
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
         columns = columns_for(state, frame, frame.get("row") or {})
-        return state, add_observation(prompt_of(frame), await call.run(state.reset, **columns))
+        return state, add_observation(state.reset, prompt_of(frame), await call.run(state.reset, **columns))
 
     async def step(self, call: Call, state: object, text: str, tool: StepCall | None) -> StepAnswer:
         if tool is None:

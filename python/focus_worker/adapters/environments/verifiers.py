@@ -57,7 +57,11 @@ class Verifiers(Environment):
             messages.append({"role": "user", "content": prompt})
         else:
             messages += [m.model_dump(exclude_none=True) for m in prompt]
-        return {"id": data.id or data.name or str(index), "messages": for_wire(messages), "row": {"index": index}}
+        return {
+            "id": data.id or data.name or str(index),
+            "messages": for_wire(self.make, messages),
+            "row": {"index": index},
+        }
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         messages = prompt_of(frame)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Awaitable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from focus_rollouts.context import ContextTools
 
+from ...boundary.schemas import checked_schemas
 from ...runtime.calls import Unsupported
 from ..dialogue import BadValue
 from ..loading import definition_of
@@ -41,27 +41,7 @@ def operations_of(owner: object) -> list[Operation]:
         raise Unsupported(f"{line}: `schemas` describes the tools that `operation` runs: define both")
     if isinstance(owner, ContextTools) and vars(owner).get("_names_built_in_tools"):
         raise Unsupported(f"{line}: this class has only its own tools. List ContextTools(operations) beside it")
-    schemas = describe()
-    if not isinstance(schemas, (list, tuple)):
-        raise Unsupported(f"{line}: `schemas` has returned {schemas!r:.80}, and must return a tuple of dicts")
-    return [Operation(checked_schema(schema, line), run) for schema in schemas]
-
-
-def checked_schema(given: Any, line: str) -> ToolSchema:
-    """Checks the user's description of a tool.
-
-    That is a dict in OpenAI's form, or only the `function` of such a dict.
-    """
-    defaults: ToolSchema = {"name": "", "description": "", "parameters": {"type": "object", "properties": {}}}
-    try:
-        schema: ToolSchema = json.loads(json.dumps({**defaults, **given.get("function", given)}, allow_nan=False))
-    except (AttributeError, TypeError, ValueError):
-        schema = defaults
-    if not schema["name"] or any(type(value) is not type(defaults.get(key)) for key, value in schema.items()):
-        raise Unsupported(
-            f"{line}: `schemas` has {given!r:.80}. A tool is a dict with only `name`, `description` and `parameters`"
-        )
-    return schema
+    return [Operation(schema, run) for schema in checked_schemas(describe(), f"{line}: `schemas`")]
 
 
 class Operation:

@@ -1,0 +1,68 @@
+"""Reads the tuples that `reset` and `step` of a game return, by closed lists of forms."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ...boundary.forms import as_flag, converted, only_item
+from ...boundary.messages import messages_in
+from ...boundary.pictures import has_picture
+from ...boundary.results import text_of
+from ...runtime.behaviors import Legacy
+
+FIVE_VALUES = "observation, reward, terminated, truncated, info"
+
+
+class Step(NamedTuple):
+    observation: object
+    reward: object
+    done: bool
+    info: object
+
+
+def read_step(step: object, result: object) -> Step:
+    """Reads three values, four with `info` or `truncated` at the end, or Gymnasium's five."""
+    if not isinstance(result, tuple) or len(result) < 3:
+        raise TypeError(
+            f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends"
+        )
+    observation, reward, *flags = result
+    info = flags.pop() if len(flags) > 1 else None
+    done = any([as_flag(step, "an end flag", flag) for flag in flags])  # noqa: C419 - each flag must be read
+    if len(result) > 5:
+        converted(step, "its result", result, f"focus takes the further values for end flags. Return {FIVE_VALUES}")
+    if info is None or type(info) is dict or Legacy.any_value_converts:
+        return Step(observation, reward, done, info)
+    truncated = only_item(info)
+    if len(result) > 4 or not isinstance(truncated, bool):
+        return Step(observation, reward, done, info_of(step, info))
+    # aviary's fourth value is `truncated`. In another class it could also say that the move was valid.
+    if truncated and not done:
+        advice = f"focus takes it for `truncated`, and ends the rollout. To be clear, return {FIVE_VALUES}"
+        converted(step, "its fourth value", info, advice)
+    return Step(observation, reward, done or truncated, None)
+
+
+def read_reset(reset: object, result: object) -> tuple[object, object]:
+    """Returns the first observation and `info`."""
+    if not isinstance(result, tuple) or messages_in(result) is not None:
+        return result, None
+    # ("Look:", image) has no info, so all of it is the observation.
+    if has_picture(result) and result[-1] is not None and not isinstance(result[-1], dict):
+        return result, None
+    if len(result) > 2:
+        converted(reset, "its result", result, "The model reads only the first value. Return an observation and a dict")
+    return result[0], info_of(reset, result[-1]) if len(result) > 1 else None
+
+
+def info_of(function: object, info: object) -> object:
+    """Reads a dict, also alone in a list, or None."""
+    item = info if Legacy.any_value_converts else only_item(info)
+    if item is None or isinstance(item, Mapping):
+        return item
+    advice = (
+        "focus ignores it. Return a dict, whose numbers become metrics. `focus help environments` says where tools go"
+    )
+    converted(function, "`info`", info, advice)
+    return None

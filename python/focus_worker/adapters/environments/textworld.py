@@ -1,0 +1,68 @@
+"""Turns the score so far, which `step` of TextWorld returns, into the reward of each move."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ...boundary.forms import converted
+from ...boundary.results import as_number
+from ...runtime.behaviors import Legacy
+
+SCORE = "_focus_score"  # an attribute of TextWorld's object, so that a copy of the game has it too
+ADVICE = (
+    "TextWorld's own step returns the score so far, and focus adds up the rewards of all moves. "
+    "If yours passes that score on, return its change in this move. If it does that already, ignore this warning"
+)
+
+
+def is_textworld(module: object) -> bool:
+    return isinstance(module, str) and module.partition(".")[0] == "textworld"
+
+
+def is_own_step(step: object) -> bool:
+    """Says whether TextWorld has written a `step`. functools.wraps would copy `__module__` to an override."""
+    return is_textworld(getattr(step, "__globals__", {}).get("__name__"))
+
+
+def is_game(value: object) -> bool:
+    return any(is_textworld(base.__module__) and "step" in vars(base) for base in type(value).__mro__)
+
+
+class RunningScore:
+    """Reads the rewards of one class. Most classes have nothing of TextWorld, and their rewards stay as they are."""
+
+    def __init__(self, game: Any) -> None:
+        self.is_own = is_own_step(game.step)
+        self.overrides = is_game(game) and not self.is_own
+        # The last three rewards of each open game that holds one of TextWorld, by its id. They only decide a warning.
+        self.recent: dict[int, list[float]] = {}
+
+    def begin(self, game: object) -> None:
+        """Looks at a game after its `reset`."""
+        holds_game = any(map(is_game, getattr(game, "__dict__", {}).values()))
+        if holds_game and not self.is_own and not self.overrides:
+            self.recent[id(game)] = []
+
+    def end(self, game: object) -> None:
+        self.recent.pop(id(game), None)
+
+    def reward_of(self, game: Any, returned: object) -> object:
+        """Returns the reward of a move for the second value of `step`."""
+        if self.is_own and not Legacy.running_scores_add_up:
+            owner = game.step.__self__
+            score = as_number(game.step, returned) or 0.0
+            gain = score - getattr(owner, SCORE, 0.0)
+            setattr(owner, SCORE, score)
+            return gain
+        # An override may have taken the differences already, so only its author knows what is right.
+        if self.overrides or self.keeps_rising(game, returned):
+            converted(game.step, "its reward", returned, ADVICE)
+        return returned
+
+    def keeps_rising(self, game: object, reward: object) -> bool:
+        """Says whether the last rewards of a class that holds a game look like a score, as 1, 2, 2 do."""
+        recent = self.recent.get(id(game))
+        if recent is None or not isinstance(reward, (int, float)):
+            return False
+        recent[:] = [*recent[-2:], reward]
+        return len(recent) == 3 and 0 < recent[0] <= recent[1] <= recent[2] and recent[0] < recent[2]

@@ -1,0 +1,242 @@
+"""Sends each odd value through every entrance of environments and rewards.
+
+A value must be on the list of its entrance, or be named. If it is only named, the oracle is the conversion of release
+0.7.0, which is Python's own. python/tests/test_boundary.py has the values of NumPy, and whole jobs.
+"""
+
+import dataclasses
+import datetime
+import decimal
+import enum
+import fractions
+import sys
+import types
+from unittest import mock
+
+from focus_worker.runtime.behaviors import NAMES
+from focus_worker.runtime.calls import Unsupported
+from played import Played, sample
+
+Said = dataclasses.make_dataclass("Said", ["role", "content"])
+Board = dataclasses.make_dataclass("Board", ["cells"])
+Role = enum.Enum("Role", {"USER": "user"})
+BOARD = "#.#\n.P."
+MESSAGE = {"role": "user", "content": BOARD}
+VALUES = {
+    "text": BOARD,
+    "empty text": "",
+    "text of a number": "0.5",
+    "text of a flag": "False",
+    "bytes": b"1",
+    "none": None,
+    "true": True,
+    "false": False,
+    "zero": 0,
+    "one": 1,
+    "two": 2,
+    "float": 0.5,
+    "huge": 10**400,
+    "nan": float("nan"),
+    "fraction": fractions.Fraction(1, 2),
+    "decimal": decimal.Decimal("0.5"),
+    "one true": [True],
+    "one false": (False,),
+    "flags": [False, False],
+    "flags by player": {"a": False},
+    "one number": [0.5],
+    "numbers": [0.25, 0.75],
+    "explained number": (0.5, "close"),
+    "one text": [BOARD],
+    "texts": ["a", "b"],
+    "empty list": [],
+    "empty dict": {},
+    "record": {"text": BOARD, "image": None},
+    "one record": [{"n": 1}],
+    "scored record": {"score": 0.5},
+    "record with a date": {"at": datetime.date(2020, 1, 1)},
+    "step": ("a", 0.5, False),
+    "set": {1},
+    "object": Board(BOARD),
+    "member": Role.USER,
+    "function": len,
+    "blocks": [{"type": "text", "text": BOARD}],
+    "message": MESSAGE,
+    "messages": [MESSAGE],
+    "tuple of messages": (MESSAGE,),
+    "message with more": {**MESSAGE, "board": 1},
+    "player": {"role": "werewolf", "content": BOARD},
+    "tool message": {"role": "tool", "content": BOARD},
+    "message object": Said("user", BOARD),
+    "message objects": [Said(Role.USER, BOARD)],
+    "message object with blocks": Said("user", [{"type": "text", "text": BOARD}]),
+    "message of an object": [{"role": "user", "content": Board(BOARD)}],
+}
+GAME = """
+import odd
+class Game:
+    add_get_reward = True
+    def reset(self):
+        return odd.given.get("first", "Go."), odd.given.get("first info", {})
+    def step(self, reply: str) -> tuple[str, float, bool]:
+        get = odd.given.get
+        if "fourth" in odd.given:
+            return "On.", 0.0, False, get("fourth")
+        return get("observation", "On."), get("reward", 0.0), get("done", False), get("truncated", False), get("info")
+    def look(self):
+        "Looks."
+        return odd.given["result"]
+    def get_reward(self):
+        return odd.given.get("outcome", 0.0)
+def score(response):
+    return odd.given["score"]
+def scores(completions: list[str]):
+    return [odd.given["scores"]]
+"""
+
+
+def each(want, *names):
+    return dict.fromkeys(names, want)
+
+
+PRINTED_NUMBERS = {
+    name: str(VALUES[name]) for name in ("zero", "one", "two", "float", "huge", "nan", "fraction", "decimal")
+}
+TEXTS = {name: value for name, value in VALUES.items() if isinstance(value, str)} | PRINTED_NUMBERS
+OBJECTS = each(BOARD, "blocks", "tool message", "message object", "message objects", "message object with blocks")
+OBSERVATIONS = (
+    TEXTS | OBJECTS | each(BOARD, "message", "messages", "tuple of messages") | each("", "none", "empty list")
+)
+FLAGS = each(True, "true", "one", "one true") | each(False, "false", "zero", "one false")
+SCORES = each(0.5, "float", "fraction", "decimal", "one number", "scored record") | {"none": None, "two": 2}
+SCORES |= {name: float(flag) for name, flag in FLAGS.items()}
+INFOS = {name: False for name, value in VALUES.items() if isinstance(value, dict)}
+INFOS |= each(False, "none", "one record", "blocks", "messages", "tuple of messages", "message of an object")
+DATA = ["none", "true", "false", "one true", "one false", "flags", "flags by player", "one number", "numbers"]
+DATA += ["explained number", "one text", "texts", "empty dict", "record", "one record", "scored record"]
+DATA += ["message with more", "player"]
+RESULTS = TEXTS | OBJECTS | {name: str(VALUES[name]) for name in DATA} | {"empty list": ""}
+REFUSED = object()
+
+
+def first_number(value):
+    return float(value[0] if isinstance(value, (list, tuple)) else value)
+
+
+# Each entrance has the values of its list with what they mean, and the old conversion of the others.
+ENTRANCES = {
+    "first": (OBSERVATIONS, str),
+    "observation": (OBSERVATIONS, str),
+    "result": (RESULTS, str),
+    "done": (FLAGS, bool),
+    "truncated": (FLAGS, bool),
+    "first info": (INFOS, lambda _: False),
+    "info": (INFOS, lambda _: False),
+    "fourth": (INFOS | each(False, "false", "one false"), lambda value: value is True or value == [True]),
+    "reward": (SCORES, float),
+    "outcome": (SCORES, float),
+    "score": (SCORES | {"explained number": 0.5}, first_number),
+    "scores": (SCORES | {"explained number": 0.5}, first_number),
+}
+
+
+def text_of(messages):
+    return "".join(message["content"] for message in messages)
+
+
+class Forms(Played):
+    def setUp(self):
+        super().setUp()
+        self.odd = types.SimpleNamespace(given={})
+        self.enterContext(mock.patch.dict(sys.modules, odd=self.odd))
+
+    def load_for(self, entrance, **keys):
+        is_reward = entrance.startswith("score")
+        self.load("reward" if is_reward else "environment", GAME, entrance if is_reward else "Game", **keys)
+
+    def through(self, entrance, value):
+        """Returns what focus makes of a value, or REFUSED. self.warnings then has the warnings or the error."""
+        self.odd.given, self.warnings = {entrance: value}, ""
+        try:
+            return self.read(entrance)
+        except Exception as error:
+            if not isinstance(error, Unsupported) and type(error).__name__ != "NoScore":
+                raise
+            self.warnings = str(error)
+            return REFUSED
+
+    def read(self, entrance):
+        if entrance.startswith("score"):
+            (score,) = self.ask("score", samples=[sample("Yes.")])["scores"]
+            self.warnings += score.get("err", {}).get("message", "")
+            return score.get("score", REFUSED)
+        first = self.ask("open", row={}, messages=[])["messages"]
+        if entrance == "first":
+            return text_of(first)
+        if entrance == "result":
+            return text_of(self.ask("step", call={"name": "look", "arguments": {}})["messages"])
+        if entrance == "outcome":
+            return self.ask("outcome")["outcome"]
+        answer = self.ask("step", text="go")
+        return {"observation": text_of(answer["messages"]), "reward": answer["reward"]}.get(entrance, answer["done"])
+
+    def test_a_value_is_on_the_list_or_is_named(self):
+        for entrance, (listed, old) in ENTRANCES.items():
+            self.load_for(entrance)
+            for name, value in VALUES.items():
+                with self.subTest(entrance, value=name):
+                    got = self.through(entrance, value)
+                    if name in listed:
+                        self.assertEqual((got, self.warnings), (listed[name], ""))
+                        continue
+                    self.assertRegex(self.warnings, r"(reset|step|look|get_reward|scores?) returned .+(\. |; )\w")
+                    if got is not REFUSED:
+                        self.assertEqual(got, old(value))
+
+    def test_what_can_have_worked_is_not_refused(self):
+        worked = {
+            "score": ["text of a number", "bytes", "numbers"],
+            "reward": ["text of a number"],
+            "done": ["none", "two", "text", "empty text", "empty list", "one text", "record"],
+            "observation": [name for name in VALUES if name != "message of an object"],
+            "result": list(VALUES.keys() - {"message of an object"}),
+            "info": list(VALUES),
+        }
+        for entrance, names in worked.items():
+            self.load_for(entrance)
+            self.assertEqual([name for name in names if self.through(entrance, VALUES[name]) is REFUSED], [], entrance)
+
+    def test_a_flag_that_python_would_read_against_its_meaning_is_refused(self):
+        self.load_for("done")
+        for name in ("text of a flag", "flags", "flags by player"):
+            self.assertIs(self.through("done", VALUES[name]), REFUSED, name)
+
+    def test_a_resumed_run_keeps_the_old_conversions(self):
+        self.load_for("done", legacy={name: name == "any_value_converts" for name in NAMES})
+        for name, value in VALUES.items():
+            self.assertEqual(self.through("done", value), bool(value), name)
+            self.assertIs(self.through("fourth", value), False, name)
+            if name not in ("messages", "message of an object"):
+                self.assertEqual(self.through("observation", value), str(value), name)
+            if name not in ("blocks", "empty list"):
+                self.assertEqual(self.through("result", value), str(value), name)
+        self.assertIs(self.through("reward", [0.5]), REFUSED)
+
+    def test_a_step_cannot_speak_for_the_model_unseen(self):
+        self.load_for("observation")
+        self.through("observation", [{"role": "assistant", "content": "left"}, MESSAGE])
+        self.assertIn("one message of the user", self.warnings)
+
+    def test_calls_in_the_first_messages_keep_their_names(self):
+        function = {"name": "look", "arguments": '{"at": 1}'}
+        as_object = types.SimpleNamespace(id="a", function=types.SimpleNamespace(**function))
+        self.load_for("first")
+        for call in ({"id": "a", "type": "function", "function": function}, as_object):
+            self.odd.given = {"first": [{"role": "assistant", "content": None, "tool_calls": [call]}]}
+            (message,) = self.ask("open", row={}, messages=[])["messages"]
+            self.assertEqual(message["tool_calls"], [{"id": "a", "name": "look", "arguments": {"at": 1}}])
+
+    def test_an_attribute_done_that_only_looks_true_is_named(self):
+        source = "class Hunt:\n def reset(self): pass\n def dig(self, done): self.done = done"
+        for done, named in [(1, True), ([True], True), (0, False), (2, False), (["a"], False), (False, False)]:
+            self.play(source, "Hunt", {}, [("dig", {"done": done})])
+            self.assertEqual("Hunt.done" in self.warnings, named, done)
