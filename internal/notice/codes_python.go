@@ -29,6 +29,9 @@ var (
 	_ = define("version-untested",
 		"A library of the trainer has a version that focus was not tested with.",
 		"If the training fails or looks wrong, install a version that the warning names.")
+	_ = define("key-replaced",
+		"A setting of the trainer replaces a key of the job that has another value.",
+		"Give the trainer the value that you want, or remove the key from the job.")
 	_ = define("reward-per-group",
 		"A reward function of TRL gets one group in each call instead of the whole batch.",
 		"Score each completion by itself, or compare it only with those of the same prompt. If you do, ignore this warning.")

@@ -89,10 +89,15 @@ class JobFile:
 
     def has(self, key: str) -> bool:
         """Says whether the job sets a key, such as agent.max_steps."""
-        value: object = self._keys
-        for name in key.split("."):
+        return self.value(key) is not None
+
+    def value(self, key: str) -> object:
+        """Returns what the job sets a key to, such as mix.0.agent.max_steps, or None."""
+        prefix = next((prefix for prefix in self._sources if key.startswith(prefix)), "")
+        value: object = self._sources.get(prefix, self._keys)
+        for name in key.removeprefix(prefix).split("."):
             value = _mapping(value).get(name)
-        return value is not None
+        return value
 
     def section(self, name: str) -> dict[str, Any]:
         """Returns the keys that the job sets in a section, without defaults."""

@@ -30,9 +30,10 @@ from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
 from ..row import Row
-from ._jobfile import JobFile, refuse
+from ._jobfile import JobFile, refuse, template_keys
 from ._metrics import Means, Refills, handing_over
 from ._player import Player
+from ._replaced import warn_of_replaced
 from ._samples import (
     Sample,
     blank,
@@ -43,7 +44,7 @@ from ._samples import (
     with_a_picture,
 )
 from ._skyrl import updates as _updates
-from ._skyrl.settings import follow, sampling, split_batch_problems, wants_masks
+from ._skyrl.settings import SPELLING, follow, sampling, split_batch_problems, wants_masks
 from ._updates import count_rollouts
 from ._workers import Workers
 
@@ -71,6 +72,9 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
         file = JobFile(job, set, program)
         refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
+        own = cfg.generator
+        given = file.training(sampling(own.n_samples_per_prompt, own.sampling_params))
+        warn_of_replaced(self._player.warn, file, given | template_keys(own.chat_template_kwargs), SPELLING)
         if file.split:
             _updates.warn_of_penalties(cfg, self._player)
         if file.tree:

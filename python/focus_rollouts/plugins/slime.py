@@ -30,10 +30,11 @@ with _releases.checked(_releases.SLIME):
 from .. import _pixels, _teacher
 from .._replay import for_slime
 from ..row import Row
-from ._jobfile import JobFile, Sampling, refuse
+from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._metrics import Refills, handing_over
 from ._player import Player
 from ._prompts import task_prompt
+from ._replaced import warn_of_replaced
 from ._samples import (
     Sample,
     agents_differ,
@@ -45,7 +46,7 @@ from ._samples import (
     with_a_picture,
 )
 from ._slime import updates as _updates
-from ._slime.settings import ONE_ADVANTAGE, follow, for_rewards
+from ._slime.settings import ONE_ADVANTAGE, SPELLING, follow, for_rewards, sampling
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -88,6 +89,8 @@ class _Rounds:
         refuse("slime", follow(args, self.file))
         out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
         self.player = Player(self.file, out, getattr(args, "focus_program", None), getattr(args, "focus_workers", None))
+        given = self.file.training(sampling(args)) | template_keys(args.apply_chat_template_kwargs)
+        warn_of_replaced(self.player.warn, self.file, given, SPELLING)
         self.trained = 0
         # The facts for rewards are read only once, because a change of them would restart the job.
         self.told = for_rewards(args)
@@ -98,13 +101,7 @@ class _Rounds:
         With DAPO's filter, it takes more prompts until enough groups have different rewards.
         """
         args = self.args
-        how = Sampling(
-            args.n_samples_per_prompt,
-            args.rollout_max_response_len,
-            args.rollout_temperature,
-            args.rollout_top_p,
-            args.rollout_top_k,
-        )
+        how = sampling(args)
         keys = self._policy(args.rollout_max_context_len, args.apply_chat_template_kwargs) | self.file.training(how)
         filtered, self.trained = args.dynamic_sampling_filter_path, number + 1
         self._tell(None)

@@ -27,9 +27,10 @@ with _releases.checked(_releases.TRL):
 from .._keys import Keys
 from ..job import Job, Path, Settings
 from ..row import Row
-from ._jobfile import JobFile, Sampling, refuse, template_keys
+from ._jobfile import JobFile, refuse, template_keys
 from ._metrics import HAND_OVER, handing_over
 from ._player import Player, received
+from ._replaced import warn_of_replaced
 from ._samples import Sample, scored
 from ._trl.all_ranks import AllRanks, advice, all_ranks_problems
 from ._trl.check import Check
@@ -45,10 +46,12 @@ from ._trl.sampler import Sampler, has_several_machines, sampler_problems, sampl
 from ._trl.script import Script
 from ._trl.served import model_keys, served_adapter
 from ._trl.settings import (
+    SPELLING,
     default_args,
     follow,
     is_script,
     parallelism_problems,
+    playing_keys,
     scores_several_tasks,
     script_problems,
 )
@@ -216,6 +219,8 @@ class FocusTrainer(RowsTrainer):
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
         self._check = Check(self, self._warn, stops=check_logprobs)
+        given = playing_keys(args, file, "train", self.num_generations) | template_keys(args.chat_template_kwargs)
+        warn_of_replaced(self._warn, file, given, SPELLING)
         if scores_several_tasks(args, reward_funcs):
             self._warn("reward-per-group", _PER_GROUP)
         if file.tree and args.top_entropy_quantile < 1:
@@ -360,10 +365,7 @@ class FocusTrainer(RowsTrainer):
         self, mode: str, size: int, tasks: list[dict[str, object]]
     ) -> tuple[Job, list[list[Row]], dict[str, float]]:
         args, file = self.args, self._player.file
-        how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
-        keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))
-        # In TRL, max_completion_length counts all turns and tool results together.
-        keys |= file.response_limit(args.max_completion_length)
+        keys = self._policy() | playing_keys(args, file, mode, size)
         # An evaluation needs the sampling masks too, because TRL computes a loss for it.
         if "sampling_mask" in file.arrays:
             keys["arrays"] = file.arrays

@@ -30,16 +30,17 @@ with _releases.checked(_releases.VERL):
 
 from .. import _pictures, _pixels, _teacher
 from ..credit import CreditWarning
-from ._jobfile import JobFile, Sampling, refuse
+from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._metrics import Means, handing_over
 from ._player import Player
 from ._prompts import task_prompt
+from ._replaced import warn_of_replaced
 from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat
 from ._verl import hooks as _hooks
 from ._verl import updates as _updates
 from ._verl.rehearsal import rehearse
-from ._verl.settings import follow, overlong_buffer, tree_warnings
+from ._verl.settings import SPELLING, follow, overlong_buffer, tree_warnings
 
 if TYPE_CHECKING:
     from omegaconf import DictConfig
@@ -101,6 +102,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             own.get("program"),
             own.get("workers"),
         )
+        variables = template_keys(_plain(config, "data.apply_chat_template_kwargs"))
+        warn_of_replaced(self._player.warn, file, self._playing_keys("train") | variables, SPELLING)
         if file.tree:
             for text in tree_warnings(settings):
                 self._player.warn("loss-unweighted", text, CreditWarning)
@@ -181,9 +184,14 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         keys = file.served(
             servers, model.tokenizer_path or model.path, variables, min(longest, rollout.max_model_len or longest)
         )
+        return keys | self._playing_keys(partition)
+
+    def _playing_keys(self, partition: str) -> dict[str, Any]:
+        """Returns the job keys for verl's sampling parameters, group size and length limit."""
+        file, rollout = self._player.file, self.rollout_config
         given = rollout.val_kwargs if partition == "val" else rollout
         how = Sampling(given.n, rollout.response_length, given.temperature, given.top_p, given.top_k)
-        return keys | (file.evaluation(how) if partition == "val" else file.training(how))
+        return file.evaluation(how) if partition == "val" else file.training(how)
 
     def _experts(self, sample: Sample) -> dict[str, Any]:
         return {"routed_experts": sample.experts} if self._routes and sample.experts is not None else {}

@@ -317,6 +317,14 @@ class SlimePluginTest(SlimeRoundTest):
         self.assertEqual([{sample.reward for sample in group} for group in groups], [{0.5}] * 3)
         self.assertTrue(all(any(sample.metadata["focus_advantage"] for sample in group) for group in groups))
 
+    def test_it_names_the_keys_that_it_replaces(self):
+        self.assert_names_replaced(
+            lambda keys: plugin._Rounds(self.flags(*keys, server="unused")),
+            "--n-samples-per-prompt",
+            "--rollout-temperature",
+            "--rollout-max-response-len",
+        )
+
     def test_every_flag_of_slime_is_in_a_list(self):
         self.assertEqual(flags_of(Flags(**parsed(), hidden_size=8)), parsed())
         self.assertEqual(KNOWN.unknown(list(parsed())), [])

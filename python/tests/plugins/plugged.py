@@ -45,6 +45,7 @@ JOB = {
     "reward": "reward.py",
     "search": {"kind": "group", "size": 7},
     "python": {"workers": 1},  # by default, each job would start one Python for each core
+    "warnings": {"key-replaced": "ignore"},  # each trainer replaces search.size
 }
 TREE = "search={kind: tree-grpo}"
 BY_TOKEN = f"credit={pathlib.Path(__file__).with_name('by_token.py')}"
@@ -137,6 +138,24 @@ class PluginTest(unittest.TestCase):
         self.assertEqual(
             len(re.findall(r"\d+ tokens, [\d.]+ times .*packing.*policy.history", printed)), times, printed
         )
+
+    def assert_names_replaced(self, start, size, temperature, length):
+        """The trainer of `start(keys)` must have groups of 4, the temperature 0.9 and replies of 12 tokens.
+
+        size, temperature, length: the names of those settings.
+        """
+        with warnings.catch_warnings(record=True, action="always") as caught:
+            start(["warnings.key-replaced=show", "sampling={temperature: 0.3, top_p: 1}", "agent.max_tokens=20"])
+        [told] = [str(one.message) for one in caught if "[key-replaced]" in str(one.message)]
+        self.assertCountEqual(
+            re.findall(r"(\S+) is (\S+) in the job, and the trainer uses (\S+) \(set (\S+)\)", told),
+            [
+                ("search.size", "7", "4", size),
+                ("sampling.temperature", "0.3", "0.9", temperature),
+                ("agent.max_tokens", "20", "12", length),
+            ],
+        )
+        start(["warnings.key-replaced=error", "search.size=4", "sampling.temperature=0.9", "agent.max_tokens=8"])
 
     def watch(self):
         """Gives the job a reward that logs trainer_state. Returns a list that gets the metrics of each batch.

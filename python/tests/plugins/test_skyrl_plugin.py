@@ -327,6 +327,14 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         self.assertEqual(json.loads((self.dir / "focus/train-1/run.json").read_text())["policy"]["window"], 612)
         self.assertEqual(max(row["span_kind"].count("generated") for row in self.rows()), 2)
 
+    def test_it_names_the_keys_that_it_replaces(self):
+        self.assert_names_replaced(
+            lambda keys: self.trainer("generator.n_samples_per_prompt=4", set=keys, server="unused"),
+            "generator.n_samples_per_prompt",
+            "generator.sampling_params.temperature",
+            "generator.sampling_params.max_generate_length",
+        )
+
     def test_every_setting_of_skyrl_is_in_a_list(self):
         found = list(names(plugin.SkyRLTrainConfig))
         self.assertIn("generator.eval_sampling_params.top_p", found)

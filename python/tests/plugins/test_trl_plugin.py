@@ -472,6 +472,12 @@ class TRLPluginTest(PluginTest):
             with self.subTest(text), self.assertRaisesRegex(ValueError, text), warnings.catch_warnings(action="ignore"):
                 self.trainer(set=["policy=tinylm"], peft=peft, tasks=TASKS)
 
+    def test_it_names_the_keys_that_it_replaces(self):
+        self.assert_names_replaced(
+            lambda keys: self.trainer(set=keys, tasks=TASKS, temperature=0.9),
+            *(f"GRPOConfig.{name}" for name in ("num_generations", "temperature", "max_completion_length")),
+        )
+
     def test_every_setting_of_trl_is_in_a_list(self):
         arguments = inspect.signature(GRPOTrainer.__init__).parameters.keys() - {
             "self",

@@ -397,6 +397,14 @@ class VerlPluginTest(VerlTrainerTest):
     def test_a_length_above_the_window_of_the_servers(self):
         self.step(self.trainer("actor_rollout_ref.rollout.prompt_length=100000"))
 
+    def test_it_names_the_keys_that_it_replaces(self):
+        self.assert_names_replaced(
+            lambda keys: self.trainer(set=keys, server="unused"),
+            "actor_rollout_ref.rollout.n",
+            "actor_rollout_ref.rollout.temperature",
+            "data.max_response_length",
+        )
+
     def test_every_setting_of_verl_is_in_a_list(self):
         files = sorted(CONFIG.glob("_generated_ppo*_trainer.yaml"))
         self.assertEqual(len(files), 4)

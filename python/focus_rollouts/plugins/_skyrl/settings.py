@@ -6,6 +6,7 @@ import dataclasses
 from typing import TYPE_CHECKING
 
 from .._jobfile import JobFile, Sampling
+from .._replaced import Spelling
 from .._settings import (
     DROPS_MISTAKES,
     OWN_TURNS,
@@ -33,6 +34,16 @@ _TOKEN_LOSSES = [
     "reinforce",
 ]
 _CORRECTION = "trainer.algorithm.off_policy_correction"
+
+SPELLING = Spelling(
+    size="generator.n_samples_per_prompt",
+    temperature="generator.sampling_params.temperature",
+    top_p="generator.sampling_params.top_p",
+    top_k="generator.sampling_params.top_k",
+    min_p="generator.sampling_params.min_p",
+    length="generator.sampling_params.max_generate_length",
+    template="generator.chat_template_kwargs",
+)
 
 KNOWN = Known(
     followed=f"""

@@ -10,6 +10,7 @@ from argparse import Namespace
 from typing import Any
 
 from .._jobfile import JobFile, Sampling
+from .._replaced import Spelling
 from .._settings import PART_OF_A_ROLLOUT, Known, Only
 from .masks import mask_problems
 
@@ -19,6 +20,16 @@ _FILTER = "slime.rollout.filter_hub.dynamic_sampling_filters.check_reward_nonzer
 _TO_REWARD, _NOT_SAMPLED = (
     "it would have no effect; move it to `reward` of the job",
     "focus does not sample with it; remove it",
+)
+
+SPELLING = Spelling(
+    size="--n-samples-per-prompt",
+    temperature="--rollout-temperature",
+    top_p="--rollout-top-p",
+    top_k="--rollout-top-k",
+    min_p=None,
+    length="--rollout-max-response-len",
+    template="--apply-chat-template-kwargs",
 )
 
 KNOWN = Known(
@@ -128,6 +139,17 @@ def for_rewards(args: Namespace) -> dict[str, Any]:
     return {"name": "slime", "max_steps": args.num_rollout, "args": numbers | {"hf_checkpoint": args.hf_checkpoint}}
 
 
+def sampling(args: Namespace) -> Sampling:
+    """Returns the group size and the sampling parameters of slime's training."""
+    return Sampling(
+        args.n_samples_per_prompt,
+        args.rollout_max_response_len,
+        args.rollout_temperature,
+        args.rollout_top_p,
+        args.rollout_top_k,
+    )
+
+
 def follow(args: Namespace, file: JobFile) -> dict[str, object]:
     """Gives the job slime's settings for advantages. Returns the problems, for `refuse`."""
     found = KNOWN.problems(flags_of(args), file, lambda name: f"--{name.replace('_', '-')}")
@@ -136,7 +158,7 @@ def follow(args: Namespace, file: JobFile) -> dict[str, object]:
     # slime itself switches grpo_std_normalization off for groups of one rollout.
     if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:
         found |= file.follow_unscaled("--disable-grpo-std-normalization")
-    how = Sampling(1, None, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)
+    how = sampling(args)
     return (
         found
         | mask_problems(args)

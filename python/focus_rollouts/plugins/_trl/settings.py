@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from transformers import PreTrainedModel, TrainingArguments
 from trl import GRPOConfig, GRPOTrainer
 
 from .._jobfile import JobFile, Sampling
+from .._replaced import Spelling
 from .._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
 from .advantages import needs_batch
 from .internals import METHODS_OF_GENERATION
@@ -17,6 +18,16 @@ from .internals import METHODS_OF_GENERATION
 if TYPE_CHECKING:
     from accelerate import ParallelismConfig
     from peft import PeftModel
+
+SPELLING = Spelling(
+    size="GRPOConfig.num_generations",
+    temperature="GRPOConfig.temperature",
+    top_p="GRPOConfig.top_p",
+    top_k="GRPOConfig.top_k",
+    min_p="GRPOConfig.min_p",
+    length="GRPOConfig.max_completion_length",
+    template="GRPOConfig.chat_template_kwargs",
+)
 
 _WITH_REWARDS_OF_A_JOB = [
     Only("reward_processing_classes", "it would not be used without reward_funcs"),
@@ -150,6 +161,14 @@ def settings_of(args: GRPOConfig) -> dict[str, object]:
     theirs = next(kind for kind in type(args).__mro__ if kind.__module__.startswith("trl."))
     general = {field.name for field in dataclasses.fields(TrainingArguments)}
     return {field.name: getattr(args, field.name) for field in dataclasses.fields(theirs) if field.name not in general}
+
+
+def playing_keys(args: GRPOConfig, file: JobFile, mode: str, size: int) -> dict[str, Any]:
+    """Returns the job keys for TRL's sampling parameters, group size and length limit. mode: train or eval."""
+    how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
+    keys = file.training(how) if mode == "train" else file.evaluation(how)
+    # In TRL, max_completion_length counts all turns and tool results together.
+    return keys | file.response_limit(args.max_completion_length)
 
 
 def follow(args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[str, object]:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from .._jobfile import JobFile, Sampling
+from .._replaced import Spelling
 from .._settings import (
     DROPS_MISTAKES,
     OWN_TURNS,
@@ -30,6 +31,16 @@ _ROLLOUT, _ACTOR, _BUFFER = (
 _TO_REWARD, _TO_ENV = (
     "it would have no effect; move it to `reward` of the job",
     "it would have no effect; move it to `env` and `agent` of the job",
+)
+
+SPELLING = Spelling(
+    size=f"{_ROLLOUT}.n",
+    temperature=f"{_ROLLOUT}.temperature",
+    top_p=f"{_ROLLOUT}.top_p",
+    top_k=f"{_ROLLOUT}.top_k",
+    min_p=None,
+    length="data.max_response_length",
+    template="data.apply_chat_template_kwargs",
 )
 
 KNOWN = Known(
