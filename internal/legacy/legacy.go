@@ -153,4 +153,6 @@ type Behaviors struct {
 	RunningScoresAddUp bool `json:"running_scores_add_up,omitempty"`
 	// SchemasIsTool treats the methods `schemas` and `operation` of an environment like any others.
 	SchemasIsTool bool `json:"schemas_is_tool,omitempty"`
+	// SourcesShareDraws numbers the rows that a trainer brings with one counter for all sources of a mixture.
+	SourcesShareDraws bool `json:"sources_share_draws,omitempty"`
 }

@@ -198,7 +198,7 @@ class Player:
         with _caller.waiting():
             calls = {
                 name: threads.submit(job.play, [t for t, s in zip(tasks, sources) if s == name], source=name)
-                for name in set(sources)
+                for name in dict.fromkeys(sources)
             }
             threads.shutdown(wait=False)
             _caller.wait_for(list(calls.values()))  # The job's Python objects run in this thread while it waits.

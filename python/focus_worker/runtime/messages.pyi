@@ -108,6 +108,7 @@ class Behaviors(TypedDict):
     any_value_converts: NotRequired[bool]
     running_scores_add_up: NotRequired[bool]
     schemas_is_tool: NotRequired[bool]
+    sources_share_draws: NotRequired[bool]
 
 # internal/content.Part, which Go writes.
 class ContentPart(TypedDict):

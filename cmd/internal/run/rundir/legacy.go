@@ -79,6 +79,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.AnyValueConverts = true
 		b.RunningScoresAddUp = true
 		b.SchemasIsTool = true
+		b.SourcesShareDraws = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true

@@ -15,6 +15,7 @@
 //  6. The sources of a mixture take turns in the places of the batches, by their weights. Groups begin for
 //     these places, so a dropped group is replaced by one of its source, and a slow source is waited for. If
 //     a source has no task left, a mixture with weights ends. In one without, the others take its places.
+//  7. The seeds of the trainer's own rows do not depend on the order in which the rows of different sources arrive.
 //
 // Example:
 //

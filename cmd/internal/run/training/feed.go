@@ -14,11 +14,21 @@ import (
 // maxTries is how often an outage may cost the group of one task until the trainer hears of it.
 const maxTries = 3
 
-// newDraw returns a draw that no task of the run has had, also before a rollback: a reply of other
+// newDraw returns a draw that no task of the group's source has had, also before a rollback: a reply of other
 // weights must not be taken for its own.
-func (s *Session) newDraw() int {
+func (s *Session) newDraw(g *group) int {
 	s.draws++
-	return s.life.Number<<36 + rundir.Epochs + s.draws
+	number := s.draws
+	source := g.task.Source
+	if g.call == nil {
+		source = s.run.Sources[g.Source].Plan.Source
+	} else if !s.run.Plan.Legacy().SourcesShareDraws {
+		// A trainer sends the rows of its sources at the same time. If they shared one counter, the order of their
+		// arrival would decide their seeds.
+		number = s.lastDraws[source] + 1
+	}
+	s.lastDraws[source] = number
+	return s.life.Number<<36 + rundir.Epochs + number
 }
 
 // Next implements [engine.Feed]. The trainer's own tasks come first, because it waits for all of them.
@@ -66,7 +76,7 @@ func (s *Session) admit() (g *group, draw int) {
 		s.trainerQueue[0] = nil // the array must not keep the rows of the group alive
 		s.trainerQueue = s.trainerQueue[1:]
 		if g.call.ctx.Err() == nil { // otherwise nobody waits for it
-			return g, s.newDraw()
+			return g, s.newDraw(g)
 		}
 	}
 	// A group that began during an update would not know which weights it is to be counted from. After an
@@ -87,7 +97,7 @@ func (s *Session) admit() (g *group, draw int) {
 	if first && s.life.Number == 0 {
 		return g, g.Epoch
 	}
-	return g, s.newDraw()
+	return g, s.newDraw(g)
 }
 
 // Took implements [job.Driver].

@@ -80,7 +80,10 @@ type Session struct {
 	playing map[rollout.TaskID]*group
 	// trainerQueue has the trainer's own tasks that the engine has not got yet.
 	trainerQueue []*group
-	draws        int
+	// draws counts the new draws of all sources, and lastDraws has the number of each source's last one, by its
+	// name. No such number is above draws.
+	draws     int
+	lastDraws map[string]int
 	// dropped counts the groups that were not delivered since the last batch.
 	dropped dropCounts
 	// spent has what the job did since then.
@@ -98,7 +101,10 @@ type Session struct {
 
 // New returns a session for a [job.Trainer].
 func New(c Config) *Session {
-	return &Session{cfg: c, weightsGate: ctxsync.NewGate(), changed: make(chan struct{}), playing: map[rollout.TaskID]*group{}}
+	return &Session{
+		cfg: c, weightsGate: ctxsync.NewGate(), changed: make(chan struct{}),
+		playing: map[rollout.TaskID]*group{}, lastDraws: map[string]int{},
+	}
 }
 
 // change calls f under the lock, and wakes all who wait.
