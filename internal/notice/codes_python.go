@@ -29,6 +29,9 @@ var (
 	_ = define("version-untested",
 		"A library of the trainer has a version that focus was not tested with.",
 		"If the training fails or looks wrong, install a version that the warning names.")
+	_ = define("setting-unknown",
+		"The trainer has a setting that the plug-in does not know. The training goes on, because the setting has its default.",
+		"Check that it concerns no rollouts, rewards or advantages, and list it in the environment variable `FOCUS_HARMLESS`.")
 	_ = define("key-replaced",
 		"A setting of the trainer replaces a key of the job that has another value.",
 		"Give the trainer the value that you want, or remove the key from the job.")

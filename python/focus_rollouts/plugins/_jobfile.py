@@ -84,6 +84,8 @@ class JobFile:
         self.compacts = self._any_source("compacts")
         self._credit: dict[str, Any] = {}
         self.has_workers = False
+        # The trainer's settings that the plug-in does not know, and lets pass because they have their defaults.
+        self.unknown_defaults: list[str] = []
         own = self._keys.get("arrays") or []
         self.arrays: list[str] = list(own) if isinstance(own, list) else [own]
 

@@ -53,7 +53,7 @@ def checked(libraries: Sequence[Library]) -> Iterator[None]:
         raise kind(refusal(libraries, str(error)), name=error.name) from error
     if untested := [one for one, minor in known.items() if not one.oldest <= minor <= one.newest]:
         warn(
-            "version-untested", f"focus is not tested with {_named(untested)}. If it fails, run: {_command(libraries)}"
+            "version-untested", f"focus is not tested with {named(untested)}. If it fails, run: {_command(libraries)}"
         )
 
 
@@ -61,10 +61,11 @@ def refusal(libraries: Sequence[Library], reason: str) -> str:
     """Returns the message for an installed release that the plug-in cannot use, with the command that installs a
     tested one.
     """
-    return f"the plug-in of focus cannot use {_named(libraries)}: {reason}. Run:\n    {_command(libraries)}"
+    return f"the plug-in of focus cannot use {named(libraries)}: {reason}. Run:\n    {_command(libraries)}"
 
 
-def _named(libraries: Sequence[Library]) -> str:
+def named(libraries: Sequence[Library]) -> str:
+    """Returns the installed releases, such as "verl 0.9.1"."""
     return " and ".join(f"{one.name} {_version(one)}".strip() for one in libraries)
 
 

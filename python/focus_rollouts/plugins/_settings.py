@@ -1,7 +1,8 @@
-"""Decides which settings of a trainer are allowed. Each is followed, harmless or limited, and any other is refused.
+"""Decides which settings of a trainer are allowed. Each is followed, harmless or limited.
 
 A plug-in replaces the code that reads some of the trainer's settings. Without a check, such a setting would have
-no effect, and nothing would say so.
+no effect, and nothing would say so. So an unknown setting is refused, unless it has the trainer's own default. Then
+it is only named, because each release of a trainer adds some.
 """
 
 from __future__ import annotations
@@ -12,10 +13,14 @@ import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Literal
 
+from . import _releases
 from ._jobfile import JobFile
 
 HARMLESS = "FOCUS_HARMLESS"
 """The environment variable in which the user lists, with commas, unknown settings that are safe."""
+
+Defaults = Callable[[Sequence[str]], Mapping[str, object]]
+"""Asks the trainer for the defaults of these settings. The result lacks a setting whose default cannot be known."""
 
 PART_OF_A_ROLLOUT = "a training sequence of a tree or fold is only a part of a rollout"
 REWRITTEN = (
@@ -66,10 +71,11 @@ class Known:
         return [name for name in names if not _among(name, listed)]
 
     def problems(
-        self, settings: Mapping[str, object], file: JobFile, spelled: Callable[[str], str] = str
+        self, settings: Mapping[str, object], file: JobFile, defaults: Defaults, spelled: Callable[[str], str] = str
     ) -> dict[str, object]:
         """Returns a message for each setting that is not allowed with this job.
 
+        It adds the unknown settings that have their defaults to `file.unknown_defaults`.
         spelled: turns the name of a setting into the form that the user writes, such as a flag.
         """
         given = {name: value for name, value in settings.items() if value not in (None, "", [], {}, ())}
@@ -83,12 +89,41 @@ class Known:
                     if _among(name, patterns) and value not in only.values
                 ]
         vouched = os.environ.get(HARMLESS, "").replace(",", " ").split()
-        if unknown := [name for name in self.unknown(list(given)) if not _among(name, vouched)]:
+        unknown = [name for name in self.unknown(list(settings)) if not _among(name, vouched)]
+        theirs = defaults(unknown) if unknown else {}
+        changed = []
+        for name in unknown:
+            if name in theirs and settings[name] == theirs[name]:
+                file.unknown_defaults.append(spelled(name))
+            elif name in theirs or name in given:  # An empty value is a change too, if the default is known to differ.
+                changed.append(name)
+        if changed:
             found.append(
-                f"the plug-in does not know {', '.join(map(spelled, unknown))}: remove what concerns rollouts, rewards or advantages, "
-                f"and list the others in the environment variable {HARMLESS}={','.join(unknown)}"
+                f"the plug-in does not know {', '.join(map(spelled, changed))}: remove what concerns rollouts, rewards or advantages, "
+                f"and list the others in the environment variable {HARMLESS}={','.join(changed)}"
             )
         return dict.fromkeys(found, True)
+
+
+def warn_of_unknown(warn: Callable[[str, str], None], file: JobFile, trainer: Sequence[_releases.Library]) -> None:
+    """Gives one warning that names the trainer's release, and its unknown settings that have their defaults."""
+    if names := ", ".join(dict.fromkeys(file.unknown_defaults)):
+        warn(
+            "setting-unknown",
+            f"the plug-in does not know these settings of {_releases.named(trainer[:1])}, and goes on because they have their defaults: {names}. "
+            "One that concerns rollouts, rewards or advantages may have no effect",
+        )
+
+
+def defaults_of_fields(kind: type[Any]) -> dict[str, object]:
+    """Returns the defaults that a dataclass declares."""
+    found: dict[str, object] = {}
+    for field in dataclasses.fields(kind):
+        if field.default is not dataclasses.MISSING:
+            found[field.name] = field.default
+        elif field.default_factory is not dataclasses.MISSING:
+            found[field.name] = field.default_factory()
+    return found
 
 
 def divisor_of_trees(averaging: str, size: str) -> str:

@@ -43,6 +43,7 @@ from ._samples import (
     scored,
     with_a_picture,
 )
+from ._settings import warn_of_unknown
 from ._skyrl import updates as _updates
 from ._skyrl.settings import SPELLING, follow, sampling, split_batch_problems, wants_masks
 from ._updates import count_rollouts
@@ -75,6 +76,7 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
         own = cfg.generator
         given = file.training(sampling(own.n_samples_per_prompt, own.sampling_params))
         warn_of_replaced(self._player.warn, file, given | template_keys(own.chat_template_kwargs), SPELLING)
+        warn_of_unknown(self._player.warn, file, _releases.SKYRL)
         if file.split:
             _updates.warn_of_penalties(cfg, self._player)
         if file.tree:

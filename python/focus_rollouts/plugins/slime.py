@@ -45,6 +45,7 @@ from ._samples import (
     scored,
     with_a_picture,
 )
+from ._settings import warn_of_unknown
 from ._slime import updates as _updates
 from ._slime.settings import ONE_ADVANTAGE, SPELLING, follow, for_rewards, sampling
 
@@ -91,6 +92,7 @@ class _Rounds:
         self.player = Player(self.file, out, getattr(args, "focus_program", None), getattr(args, "focus_workers", None))
         given = self.file.training(sampling(args)) | template_keys(args.apply_chat_template_kwargs)
         warn_of_replaced(self.player.warn, self.file, given, SPELLING)
+        warn_of_unknown(self.player.warn, self.file, _releases.SLIME)
         self.trained = 0
         # The facts for rewards are read only once, because a change of them would restart the job.
         self.told = for_rewards(args)

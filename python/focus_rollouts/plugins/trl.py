@@ -32,6 +32,7 @@ from ._metrics import HAND_OVER, handing_over
 from ._player import Player, received
 from ._replaced import warn_of_replaced
 from ._samples import Sample, scored
+from ._settings import warn_of_unknown
 from ._trl.all_ranks import AllRanks, advice, all_ranks_problems
 from ._trl.check import Check
 from ._trl.lora import MergedLora
@@ -221,6 +222,7 @@ class FocusTrainer(RowsTrainer):
         self._check = Check(self, self._warn, stops=check_logprobs)
         given = playing_keys(args, file, "train", self.num_generations) | template_keys(args.chat_template_kwargs)
         warn_of_replaced(self._warn, file, given, SPELLING)
+        warn_of_unknown(self._warn, file, _releases.TRL)
         if scores_several_tasks(args, reward_funcs):
             self._warn("reward-per-group", _PER_GROUP)
         if file.tree and args.top_entropy_quantile < 1:

@@ -36,9 +36,10 @@ from ._player import Player
 from ._prompts import task_prompt
 from ._replaced import warn_of_replaced
 from ._samples import Sample, completed, has_agent_scores, scored
-from ._settings import flat
+from ._settings import flat, warn_of_unknown
 from ._verl import hooks as _hooks
 from ._verl import updates as _updates
+from ._verl.defaults import defaults_of
 from ._verl.rehearsal import rehearse
 from ._verl.settings import SPELLING, follow, overlong_buffer, tree_warnings
 
@@ -89,7 +90,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             JobFile(own["job"], own.get("set", ()), own.get("program")),
             flat(OmegaConf.to_container(config, resolve=True)),
         )
-        refuse("verl", follow(settings, file))
+        refuse("verl", follow(settings, file, functools.partial(defaults_of, config)))
         self._buffer = overlong_buffer(settings)
         self._filtered_by = settings.get("algorithm.filter_groups.enable") and settings.get(
             "algorithm.filter_groups.metric"
@@ -104,6 +105,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         )
         variables = template_keys(_plain(config, "data.apply_chat_template_kwargs"))
         warn_of_replaced(self._player.warn, file, self._playing_keys("train") | variables, SPELLING)
+        warn_of_unknown(self._player.warn, file, _releases.VERL)
         if file.tree:
             for text in tree_warnings(settings):
                 self._player.warn("loss-unweighted", text, CreditWarning)

@@ -1,6 +1,7 @@
 """slime's data source and conversion with the plug-in. It needs a clone, so CI does not run this; see docs/development.md."""
 
 import argparse
+import dataclasses
 import functools
 import http.server
 import json
@@ -46,6 +47,7 @@ with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
     from slime.rollout.filter_hub.dynamic_sampling_filters import (
         check_reward_nonzero_std,
     )
+    from slime.utils import arguments
     from slime.utils.arguments import get_slime_extra_args_provider
     from slime.utils.eval_config import EvalDatasetConfig
     from slime.utils.types import Sample
@@ -324,6 +326,31 @@ class SlimePluginTest(SlimeRoundTest):
             "--rollout-temperature",
             "--rollout-max-response-len",
         )
+
+    def test_a_new_flag_passes_only_with_the_default_of_slime(self):
+        older = dataclasses.replace(KNOWN, harmless=KNOWN.harmless.replace(" rollout_seed ", " "))
+        self.enterContext(mock.patch("focus_rollouts.plugins._slime.settings.KNOWN", older))
+
+        def start(line):
+            plugin._Rounds(self.flags(line=line, server="unused"))
+
+        self.assert_only_its_default_passes(start, [], [["--rollout-seed=1"]], "slime.*", "--rollout-seed")
+        with (
+            mock.patch.dict("sys.modules", {"slime.utils.arguments": mock.Mock(spec=[], __spec__=arguments.__spec__)}),
+            self.assertRaisesRegex(ValueError, "does not know --rollout-seed"),
+        ):
+            start([])
+
+    def test_a_new_key_of_an_evaluation_passes_only_with_the_default_of_slime(self):
+        newer = dataclasses.make_dataclass("EvalDatasetConfig", [("novelty", int, 3)], bases=(EvalDatasetConfig,))
+        self.enterContext(mock.patch("focus_rollouts.plugins._slime.settings.EvalDatasetConfig", newer))
+
+        def start(value):
+            args = self.flags(server="unused")
+            args.eval_datasets = [newer(name, "tasks.jsonl", novelty=value) for name in "ab"]
+            plugin._Rounds(args)
+
+        self.assert_only_its_default_passes(start, 3, [4], "slime.*", "novelty of an evaluation")
 
     def test_every_flag_of_slime_is_in_a_list(self):
         self.assertEqual(flags_of(Flags(**parsed(), hidden_size=8)), parsed())

@@ -157,6 +157,16 @@ class PluginTest(unittest.TestCase):
         )
         start(["warnings.key-replaced=error", "search.size=4", "sampling.temperature=0.9", "agent.max_tokens=8"])
 
+    def assert_only_its_default_passes(self, start, default, changed, release, name):
+        """`start(value)` must make a trainer whose release has a setting `name` that the plug-in does not know."""
+        with warnings.catch_warnings(record=True, action="always") as caught:
+            start(default)
+        [told] = [str(one.message) for one in caught if "[setting-unknown]" in str(one.message)]
+        self.assertRegex(told, f"settings of {release}, .*defaults: {re.escape(name)}\\. ")
+        for value in changed:
+            with self.subTest(value), self.assertRaisesRegex(ValueError, f"does not know {re.escape(name)}:"):
+                start(value)
+
     def watch(self):
         """Gives the job a reward that logs trainer_state. Returns a list that gets the metrics of each batch.
 

@@ -42,6 +42,7 @@ with without(
     "skyrl.tinker",
 ):
     from focus_rollouts.plugins import skyrl as plugin
+    from focus_rollouts.plugins._skyrl import settings
     from focus_rollouts.plugins._skyrl.settings import KNOWN
     from skyrl.backends.skyrl_train.utils.ppo_utils import (
         compute_grpo_outcome_advantage,
@@ -333,6 +334,14 @@ class SkyRLPluginTest(SkyRLTrainerTest):
             "generator.n_samples_per_prompt",
             "generator.sampling_params.temperature",
             "generator.sampling_params.max_generate_length",
+        )
+
+    def test_a_new_setting_passes_only_with_the_default_of_skyrl(self):
+        name = "trainer.epochs"  # the plug-in forgets it
+        older = dataclasses.replace(KNOWN, harmless=KNOWN.harmless.replace(" epochs ", " "))
+        self.enterContext(mock.patch.object(settings, "KNOWN", older))
+        self.assert_only_its_default_passes(
+            lambda value: self.trainer(f"{name}={value}", server="unused"), 1, [2], r"skyrl 0\.\S+", name
         )
 
     def test_every_setting_of_skyrl_is_in_a_list(self):

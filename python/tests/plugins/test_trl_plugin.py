@@ -478,6 +478,30 @@ class TRLPluginTest(PluginTest):
             *(f"GRPOConfig.{name}" for name in ("num_generations", "temperature", "max_completion_length")),
         )
 
+    def test_a_new_setting_passes_only_with_the_default_of_trl(self):
+        newer = dataclasses.make_dataclass("GRPOConfig", [("novelty", int, 3)], bases=(GRPOConfig,))
+        newer.__module__ = GRPOConfig.__module__
+
+        def start(value):
+            users = dataclasses.make_dataclass("Mine", [("novelty", int, value)], bases=(newer,))
+            with mock.patch(f"{__name__}.GRPOConfig", users):
+                self.trainer(tasks=TASKS)
+
+        self.assert_only_its_default_passes(start, 3, [4, None], r"trl 1\.\S+", "novelty")
+
+    def test_a_new_argument_passes_only_with_the_default_of_trl(self):
+        usual = GRPOTrainer.__init__
+
+        def newer(trainer, *args, novelty=3, **more):
+            usual(trainer, *args, **more)
+
+        def start(value):
+            args = GRPOConfig(str(self.dir), use_cpu=True, bf16=False, report_to="none")
+            with mock.patch.object(GRPOTrainer, "__init__", newer):
+                FocusTrainer(load(), job=self.job, args=args, train_dataset=Dataset.from_list(TASKS), novelty=value)
+
+        self.assert_only_its_default_passes(start, 3, [4], r"trl 1\.\S+", "novelty")
+
     def test_every_setting_of_trl_is_in_a_list(self):
         arguments = inspect.signature(GRPOTrainer.__init__).parameters.keys() - {
             "self",

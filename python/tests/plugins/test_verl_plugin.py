@@ -405,6 +405,31 @@ class VerlPluginTest(VerlTrainerTest):
             "data.max_response_length",
         )
 
+    def forget(self, word):
+        """Makes a setting unknown, as one of a later release is."""
+        older = dataclasses.replace(KNOWN, harmless=KNOWN.harmless.replace(f" {word} ", " "))
+        self.enterContext(mock.patch("focus_rollouts.plugins._verl.settings.KNOWN", older))
+
+    def test_a_new_setting_passes_only_with_the_default_of_verl(self):
+        name = "actor_rollout_ref.rollout.max_num_seqs"
+        self.forget("max_num_seqs")
+
+        def start(value, *more):
+            self.trainer(f"{name}={value}", *more, server="unused")
+
+        self.assert_only_its_default_passes(start, 256, [255, "null"], r"verl 0\.\S+", name)
+        with self.assertRaisesRegex(ValueError, f"does not know {name}"):  # verl has no defaults for this engine
+            start(256, "actor_rollout_ref.actor._target_=mine.ActorConfig")
+        with mock.patch.dict("os.environ", FOCUS_HARMLESS=name):
+            start(256, "focus.set=[warnings.setting-unknown=error]")
+
+    def test_a_default_follows_the_setting_that_it_refers_to(self):
+        name = "actor_rollout_ref.actor.rollout_n"  # its default is rollout.n, which is 4 here and 1 in verl
+        self.forget("rollout_n")
+        self.assert_only_its_default_passes(
+            lambda value: self.trainer(f"{name}={value}", server="unused"), 4, [1], r"verl 0\.\S+", name
+        )
+
     def test_every_setting_of_verl_is_in_a_list(self):
         files = sorted(CONFIG.glob("_generated_ppo*_trainer.yaml"))
         self.assertEqual(len(files), 4)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+
+from skyrl.train.config import SamplingParams, SkyRLTrainConfig
 
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
@@ -17,9 +19,6 @@ from .._settings import (
     Only,
     flat,
 )
-
-if TYPE_CHECKING:
-    from skyrl.train.config import SamplingParams, SkyRLTrainConfig
 
 _TOKEN_LOSSES = [
     "regular",
@@ -157,6 +156,11 @@ def split_batch_problems(cfg: SkyRLTrainConfig) -> dict[str, object]:
     }
 
 
+def _defaults(_: Sequence[str]) -> dict[str, object]:
+    # These are not the defaults of the config's own class, which can be a subclass with settings of the user.
+    return flat(dataclasses.asdict(SkyRLTrainConfig()))
+
+
 def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
     """Gives the job SkyRL's settings for advantages. Returns the problems, for `refuse`."""
     own, algorithm, gym = cfg.generator, cfg.trainer.algorithm, cfg.environment.skyrl_gym
@@ -173,7 +177,7 @@ def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
         how, wants_masks(cfg), own.inference_engine.enable_return_routed_experts, f"{masks}, or remove it from `arrays`"
     )
     return (
-        KNOWN.problems(flat(dataclasses.asdict(cfg)), file)
+        KNOWN.problems(flat(dataclasses.asdict(cfg)), file, _defaults)
         | unscaled
         | arrays
         | {

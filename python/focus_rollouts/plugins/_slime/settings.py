@@ -6,12 +6,15 @@ import importlib.util
 import math
 import pathlib
 import re
-from argparse import Namespace
+from argparse import ArgumentParser, Namespace
+from collections.abc import Sequence
 from typing import Any
+
+from slime.utils.eval_config import EvalDatasetConfig
 
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
-from .._settings import PART_OF_A_ROLLOUT, Known, Only
+from .._settings import PART_OF_A_ROLLOUT, Known, Only, defaults_of_fields
 from .masks import mask_problems
 
 HOOK = "focus_rollouts.trainers.slime_advantages"
@@ -125,6 +128,21 @@ def flags_of(args: Namespace) -> dict[str, Any]:
     return {name: value for name, value in vars(args).items() if name in names}
 
 
+def _defaults_of_flags(names: Sequence[str]) -> dict[str, object]:
+    """Returns the defaults of slime's parser, or none if this process lacks a library that the parser imports."""
+    try:
+        from slime.utils.arguments import get_slime_extra_args_provider
+    except ImportError:
+        return {}
+    parser = get_slime_extra_args_provider()(ArgumentParser())
+    # `get_default` also returns None for a flag of another parser.
+    return {action.dest: parser.get_default(action.dest) for action in parser._actions if action.dest in names}
+
+
+def _defaults_of_evaluation(_: Sequence[str]) -> dict[str, object]:
+    return defaults_of_fields(EvalDatasetConfig)
+
+
 def for_rewards(args: Namespace) -> dict[str, Any]:
     """Returns the facts about the training that rewards get from slime.
 
@@ -152,9 +170,9 @@ def sampling(args: Namespace) -> Sampling:
 
 def follow(args: Namespace, file: JobFile) -> dict[str, object]:
     """Gives the job slime's settings for advantages. Returns the problems, for `refuse`."""
-    found = KNOWN.problems(flags_of(args), file, lambda name: f"--{name.replace('_', '-')}")
+    found = KNOWN.problems(flags_of(args), file, _defaults_of_flags, lambda name: f"--{name.replace('_', '-')}")
     for dataset in args.eval_datasets or ():
-        found |= KNOWN_OF_EVALUATION.problems(vars(dataset), file, "{} of an evaluation".format)
+        found |= KNOWN_OF_EVALUATION.problems(vars(dataset), file, _defaults_of_evaluation, "{} of an evaluation".format)
     # slime itself switches grpo_std_normalization off for groups of one rollout.
     if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:
         found |= file.follow_unscaled("--disable-grpo-std-normalization")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import inspect
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -11,13 +12,16 @@ from trl import GRPOConfig, GRPOTrainer
 
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
-from .._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
+from .._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only, defaults_of_fields
 from .advantages import needs_batch
 from .internals import METHODS_OF_GENERATION
 
 if TYPE_CHECKING:
     from accelerate import ParallelismConfig
     from peft import PeftModel
+
+# This text stands for the value of an argument of the trainer, which can be an object as large as a dataset.
+_GIVEN = "given"
 
 SPELLING = Spelling(
     size="GRPOConfig.num_generations",
@@ -158,9 +162,24 @@ def settings_of(args: GRPOConfig) -> dict[str, object]:
 
     It leaves out the fields of a user's subclass, which are for the user's own code.
     """
-    theirs = next(kind for kind in type(args).__mro__ if kind.__module__.startswith("trl."))
+    theirs = _class_of_trl(args)
     general = {field.name for field in dataclasses.fields(TrainingArguments)}
     return {field.name: getattr(args, field.name) for field in dataclasses.fields(theirs) if field.name not in general}
+
+
+def _class_of_trl(args: GRPOConfig) -> type[GRPOConfig]:
+    return next(kind for kind in type(args).__mro__ if kind.__module__.startswith("trl."))
+
+
+def _setting_problems(known: Known, args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[str, object]:
+    """Checks the fields of the config and the other arguments of the trainer."""
+    given = {name: value for name, value in more.items() if value is not None and value != []}
+    # A new config would set up devices, so the defaults come from its fields. A user's subclass may have others.
+    defaults = defaults_of_fields(_class_of_trl(args))
+    for name, parameter in inspect.signature(GRPOTrainer.__init__).parameters.items():
+        if name in given and isinstance(given[name], (int, float, str)) and given[name] == parameter.default:
+            defaults[name] = _GIVEN
+    return known.problems(settings_of(args) | dict.fromkeys(given, _GIVEN), file, lambda _: defaults)
 
 
 def playing_keys(args: GRPOConfig, file: JobFile, mode: str, size: int) -> dict[str, Any]:
@@ -182,10 +201,7 @@ def follow(args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[
     file.follow_arrays(how, corrected or by_default or "sampling_mask" in file.arrays, None, "")
     return (
         (file.follow_unscaled("scale_rewards='none'") if args.scale_rewards == "none" else {})
-        | known.problems(
-            settings_of(args) | {name: "given" for name, value in more.items() if value is not None and value != []},
-            file,
-        )
+        | _setting_problems(known, args, more, file)
         | {
             f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate": corrected
             and file.tree

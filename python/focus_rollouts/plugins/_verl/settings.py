@@ -14,6 +14,7 @@ from .._settings import (
     PART_OF_A_ROLLOUT,
     REWRITTEN,
     SHARED_TOKENS,
+    Defaults,
     Known,
     Only,
     divisor_of_trees,
@@ -198,9 +199,9 @@ def split_batch_problems(config: DictConfig) -> dict[str, object]:
     }
 
 
-def follow(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
+def follow(settings: Mapping[str, Any], file: JobFile, defaults: Defaults) -> dict[str, object]:
     """Gives the job verl's settings for advantages. Returns the problems, for `refuse`."""
-    found = KNOWN.problems(settings, file)
+    found = KNOWN.problems(settings, file, defaults)
     if not settings.get("algorithm.norm_adv_by_std_in_grpo", True):
         found |= file.follow_unscaled("algorithm.norm_adv_by_std_in_grpo=False")
     if buffer := overlong_buffer(settings):
