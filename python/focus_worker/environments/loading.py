@@ -87,7 +87,8 @@ async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
     package: str | None = frame["path"].replace("-", "_")
     given = frame["object"]
     if not given:
-        file = locate(package if package in ADAPTERS else frame["path"])
+        # aviary is a namespace package, which has no file.
+        file = locate({"aviary": "aviary.core"}.get(package, package) if package in ADAPTERS else frame["path"])
         module: Any = await import_module(call, file, read_tree(file))
     if given:
         name = given.name
@@ -100,7 +101,7 @@ async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
     elif package == "gem" and name and not hasattr(module, name) and hasattr(module, "make"):
         make, package = functools.partial(module.make, name), "gymnasium"
     elif package == "aviary" and name:
-        make = functools.partial(importlib.import_module("aviary.core").Environment.from_name, name)
+        make = functools.partial(module.Environment.from_name, name)
     elif package in ADAPTERS:
         if not name:
             raise Unsupported(f"set `name` to an environment of {package}")
