@@ -27,7 +27,6 @@ type probeAnswer struct {
 	Replay    string
 	Elsewhere bool
 	DrawsFrom string `json:"draws_from"`
-	Caches    bool
 }
 
 // try opens a session for one task, and decides how rollouts branch. It returns an error if the
@@ -70,9 +69,6 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 			"If it names a session or a folder with them, the rollouts share that: use uuid or tempfile. "+
 			"If it only makes up the task, set warnings.random-shared to ignore", a.DrawsFrom)
 	}
-	// The rollouts of a task must stay in one process if `reset` may keep the task's puzzle in a global variable, or may
-	// name a folder with random numbers that all these rollouts share.
-	w.resetsAlone.Store(err == nil && !a.Caches && a.DrawsFrom == "")
 	if unwatched {
 		a.Replay = notWatched
 	}

@@ -116,6 +116,9 @@ func (k *code) addBlocked(d time.Duration) {
 	if k.host.inCaller() {
 		more = "put it into a file and " + more
 	}
+	if k.part == "env" && k.host.NeedsSplit() {
+		more = "set env.split_groups: true, provided that the rollouts of a task share no global variable, file or port"
+	}
 	k.warn(notice.PythonBlocked, "blocked", "the Python workers wait in this code without using the CPU, and other calls wait for them. %s", k.adviceOnWaits(more))
 }
 

@@ -9,8 +9,8 @@
 //  3. A worker that ends costs only its own sessions, whose errors are temporary. They are
 //     also innocent, except for that of the call that ended the worker. Its other calls go to
 //     another worker.
-//  4. The sessions of a task are in the same worker if a reward reads them, if rollouts branch, or if the
-//     probe finds that their resets may share something. Otherwise they are dealt out to all workers.
+//  4. The sessions of a task are in the same worker. They are dealt out to all workers only if the job or the
+//     class allows it, no reward reads them, and no rollout branches.
 //  5. Random numbers belong to a session or to a sample. So results do not depend on which
 //     worker answers, or on how many calls run at the same time.
 //  6. No worker outlives focus, and neither does a program that a worker started, unless it

@@ -30,6 +30,11 @@ type EnvConfig struct {
 	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
 	// runs one call at a time unless the code is async.
 	Threads int `yaml:"threads" resume:"free"`
+	// SplitGroups lets the rollouts of a group run in different Python processes, so that a few tasks can use all
+	// `python.workers`. The rollouts of a task must then share no global variable, file or port. It has no effect on an
+	// object, with a search that branches or `tasks.start`, or if a reward reads the environments. Default: what the
+	// attribute `split_groups` of the class says, and else false.
+	SplitGroups *bool `yaml:"split_groups,omitempty" resume:"free"`
 	// Outages adds to the job's section `outages`, for this code alone. Default: nothing.
 	Outages Outages `yaml:"outages"`
 	// ResultBytes is a short form of `limits.result_bytes`.

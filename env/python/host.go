@@ -185,6 +185,9 @@ func (h *Host) name(what string) string {
 func (h *Host) do(ctx context.Context, c *call, out any) error {
 	r, err := h.confirmAnswer(ctx, c, h.exchange(ctx, c)).withRemarks(out)
 	c.blocked = r.blocked
+	if err == nil && c.together {
+		h.noteRan(c, r.ran)
+	}
 	if c.code != nil {
 		c.code.warnOfConverted(ctx, r.converted)
 	}

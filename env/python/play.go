@@ -31,7 +31,7 @@ func (w *World) Reset(ctx context.Context, task rollout.Task) (env.Start, error)
 func (w *World) open(ctx context.Context, task rollout.Task) (*session, []rollout.Message, error) {
 	s := &session{world: w, name: w.host.name("s"), task: task}
 	s.lateReaders = w.host.sessions.lateReaders()
-	s.home = w.homeOfNew(s)
+	s.home, s.splittable = w.homeOfNew(s)
 	a, err := s.play(ctx, s.frameOf(&event{op: "open"}))
 	if err == nil {
 		s.first, err = w.firstMessages(task, a)

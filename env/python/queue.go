@@ -14,6 +14,8 @@ const (
 	quick = 10 * time.Millisecond
 	// ahead is how many quick calls are sent ahead.
 	ahead = 16
+	// paceCalls is about how many of the last calls make up the pace of a worker.
+	paceCalls = 8
 	// longestPause is how long answers may wait to be read together.
 	longestPause = 20 * time.Millisecond
 )
@@ -30,6 +32,8 @@ type call struct {
 	what string
 	// home is the worker that must answer; nil for any.
 	home *slot
+	// splittable says that the call belongs to a session that env.split_groups could have put into another worker.
+	splittable bool
 	// life is the number of the process at home that has the call's session; 0 for any.
 	life int
 	// together says that the worker runs this call at the same time as others of its kind.
@@ -97,6 +101,8 @@ type slot struct {
 	reported time.Duration
 	// pace is the mean time of the last calls.
 	pace time.Duration
+	// ran is the mean time for which the last calls that ran together with others have kept the main thread.
+	ran time.Duration
 	// answered says that the process has answered a call.
 	answered bool
 	// failed counts the processes in a row that ended without an answer.
@@ -153,7 +159,7 @@ func (s *slot) take(id uint64) *call {
 	c.began = s.since
 	s.sent = slices.Delete(s.sent, i, i+1)
 	now := time.Now()
-	s.pace += (now.Sub(s.since) - s.pace) / 8
+	s.pace += (now.Sub(s.since) - s.pace) / paceCalls
 	s.since = now
 	return c
 }

@@ -124,6 +124,7 @@ func (a answer) read(out any) error {
 type answerLine struct {
 	OK      any
 	Err     *workerError
+	Ran     float64
 	Blocked float64
 	// Converted has the warnings about values outside of their lists of forms, by function and place.
 	Converted map[string]string
@@ -131,9 +132,9 @@ type answerLine struct {
 
 // remarks are what a worker reports about a call beside its result.
 type remarks struct {
-	// blocked is how long the call kept its worker without using the CPU.
-	blocked   time.Duration
-	converted map[string]string
+	// ran is how long the call kept the main thread of its worker, and blocked the part of that without use of the CPU.
+	ran, blocked time.Duration
+	converted    map[string]string
 }
 
 // withRemarks is read that also returns the worker's remarks.
@@ -148,7 +149,11 @@ func (a answer) withRemarks(out any) (remarks, error) {
 	if line.Err != nil {
 		return remarks{}, line.Err.read()
 	}
-	return remarks{time.Duration(line.Blocked * float64(time.Second)), line.Converted}, nil
+	return remarks{
+		ran:       time.Duration(line.Ran * float64(time.Second)),
+		blocked:   time.Duration(line.Blocked * float64(time.Second)),
+		converted: line.Converted,
+	}, nil
 }
 
 // ended handles the calls and sessions of a process that has ended. It returns whether

@@ -24,6 +24,8 @@ type session struct {
 	task  rollout.Task
 	// home is the worker that has it. The session is lost when the life of home changes.
 	home *slot
+	// splittable says that env.split_groups could have given it another home.
+	splittable bool
 	// life is 0 while no worker has an object for the session.
 	life atomic.Int64
 	// named says that a frame has had its name. A branch point that only holds a history needs no frame to close it.
@@ -83,6 +85,7 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 		return err
 	}
 	c.home, c.life = s.home, int(s.life.Load())
+	c.splittable = s.splittable
 	c.model = func() blame.Model { return s.model(f) }
 	c.repeat = func() []frame { return append(s.frames(), f) }
 	input := w.fn + " " + string(s.task.ID) + " " + f.Op + " " + text(f.Text) + " " + called(f.Call)

@@ -27,8 +27,8 @@ const CauseToolRaised = "tool_raised"
 
 // World is an environment that is written in Python. The zero value is not usable; [Host.Env] makes one.
 type World struct {
-	// Whole says that no rollout branches in the middle. Then nothing is copied or watched, and the sessions of a
-	// task can be in different workers. So load a reward that reads them before the first one is opened.
+	// Whole says that no rollout branches in the middle. Then nothing is copied or watched, and [EnvConfig].SplitGroups
+	// applies. With that key, load a reward that reads the sessions before the first one is opened.
 	Whole bool
 	// Starts says that rollouts share given turns. Their session is copied if the job or the class vouches for that.
 	Starts bool
@@ -64,8 +64,8 @@ type World struct {
 	copyRefused atomic.Bool
 	// openingChecked says that a row without a prompt was not refused.
 	openingChecked atomic.Bool
-	// resetsAlone says that the probe has found nothing in `reset` that the rollouts of a task could share.
-	resetsAlone atomic.Bool
+	// saidNoSplit tells the user once that split_groups has no effect.
+	saidNoSplit sync.Once
 
 	mu sync.Mutex
 	// tried says that a task was opened, and copies that a fork asks the worker for a copy.
@@ -96,6 +96,8 @@ type loadedEnvironment struct {
 	Async  bool
 	// Branching is what the class says of its branches, or empty.
 	Branching string
+	// SplitGroups is the attribute split_groups of the class, or nil.
+	SplitGroups *bool `json:"split_groups"`
 	// Unused are public methods that are no tools, and that the class does not call.
 	Unused []string
 	// IgnoresReward says why nothing calls the method get_reward of the class, or is empty.

@@ -99,8 +99,6 @@ type Behaviors struct {
 	FewerTasksAllowed bool `json:"fewer_tasks_allowed,omitempty"`
 	// JoinedOpening always joins the first observation to the prompt's last message.
 	JoinedOpening bool `json:"joined_opening,omitempty"`
-	// GroupInOneWorker plays all rollouts of a group in one Python worker.
-	GroupInOneWorker bool `json:"group_in_one_worker,omitempty"`
 	// EnvReadsAnswerOnly gives the environments of SkyRL and GEM a reply without its reasoning.
 	EnvReadsAnswerOnly bool `json:"env_reads_answer_only,omitempty"`
 	// RawArenaGames plays the games of TextArena without their wrappers and their columns.

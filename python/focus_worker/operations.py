@@ -29,6 +29,7 @@ from .runtime.objects import GIVEN, Object
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
+    from .boundary.declarations import Guesses
     from .runtime.frames import Frame
     from .runtime.messages import (
         FormAnswer,
@@ -102,6 +103,7 @@ async def load_code(frame: Frame) -> Mapping[str, object]:
             "scored": e.scored,
             "async": e.waits,
             "branching": declared,
+            "split_groups": declared_split(e.kind, e.guesses),
             "unused": e.unused,
             "ignores_reward": e.ignores_reward,
             "adds_reward": e.adds_reward,
@@ -124,6 +126,17 @@ def declared_branching(kind: type) -> str:
     # A __deepcopy__ of the user counts as "copy". One inherited from a library knows nothing of the user's class.
     code = getattr(getattr(kind, "__deepcopy__", None), "__code__", None)
     return "copy" if code and "-packages" not in code.co_filename else ""
+
+
+def declared_split(kind: type, guesses: Guesses) -> bool | None:
+    """Returns whether the class lets the rollouts of a group run in different processes, or None if it does not say."""
+    declared = getattr(kind, "split_groups", None)
+    if isinstance(declared, bool):
+        return declared
+    # A method of this name is the user's own, such as a tool.
+    if declared is not None and not callable(declared):
+        guesses.add(f"the attribute split_groups is {declared!r:.60}, which focus ignores. Write True or False")
+    return None
 
 
 async def machine(frame: Frame) -> MachineAnswer:
@@ -179,16 +192,12 @@ async def probe(frame: Frame) -> ProbeAnswer:
     other = Session(session.environment, Randomness(frame["seed"]))
     answer: ProbeAnswer = {}
     seed_watch = SeedWatch(session.environment)
-    variables = Globals(session.environment.kind) if frame.get("whole") and not GIVEN else None
-    held = variables.held() if variables else []
     try:
         await session.watched(lambda: session.open(frame))
         drawn = seed_watch.shared_generator(session.randomness)
         if not frame.get("whole"):
             copied = await session.copy_to(other, frame)
             answer = {"replay": copied["replay"]} if "replay" in copied else {}
-        elif variables and (not variables.still_holds(held) or variables.changed()):
-            answer = {"caches": True}
     except (Exception, Limit):
         if not frame.get("elsewhere"):
             raise

@@ -145,6 +145,8 @@ class Wire:
             line: AnswerLine = {"ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
             if "converted" in frame:
                 line["converted"] = frame["converted"]
+            if frame.get("timed"):
+                line["ran"] = round(frame.get("ran", 0.0), 3)
             answer = to_json({"id": frame["id"], **line})
         except BaseException as error:  # noqa: BLE001 - also SystemExit, and Limit
             answer = to_json({"id": frame["id"], "err": describe(error)})

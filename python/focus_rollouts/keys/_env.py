@@ -271,6 +271,11 @@ class EnvPython(TypedDict, total=False):
     effect if a reward reads the objects of the environment, because they are gone after a kill."""
     result_bytes: int
     """A short form of `limits.result_bytes`."""
+    split_groups: bool
+    """Lets the rollouts of a group run in different Python processes, so that a few tasks can use all
+    `python.workers`. The rollouts of a task must then share no global variable, file or port. It has no effect
+    on an object, with a search that branches or `tasks.start`, or if a reward reads the environments. Default:
+    what the attribute `split_groups` of the class says, and else false."""
     text: _forms.Text
     """Says what `step` gets of a reply: `answer` is the reply without its reasoning, `reply` is all of it without
     special tokens, and `prompt_and_reply` is the first prompt and the reply, with special tokens. Default:

@@ -167,23 +167,6 @@ class Globals:
             values += space.values()
         return values + gc.get_referents(*self.holders) if self.holders else values
 
-    def held(self) -> list[Any]:
-        """Returns the value of each variable and each item of each container."""
-        values = self.bound_values()
-        for container in self.containers:
-            values += container
-            if isinstance(container, Mapping):
-                values += container.values()
-        return values
-
-    def still_holds(self, held: list[object]) -> bool:
-        """Says whether all values are still the ones that `held` has returned.
-
-        Unlike `changed`, it also sees a new number or text.
-        """
-        now = self.held()
-        return len(now) == len(held) and all(map(operator.is_, now, held))
-
     def misses(self) -> int:
         return sum(cache.cache_info().misses for cache in self.caches) if self.caches else 0
 

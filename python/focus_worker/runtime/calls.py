@@ -166,6 +166,7 @@ class Call:
         took = clock.now() - self.entered
         self.used += took
         Call.busy += took
+        self.frame["ran"] = self.frame.get("ran", 0.0) + took
         if took > clock.GRAIN and not debugger.is_in_use():  # a pause at a breakpoint is no fault of the code
             self.frame["blocked"] += took - (clock.cpu - self.cpu)
         if not self.is_over:

@@ -21,7 +21,8 @@ class Frame(SentFrame, total=False):
 
     id: int
     loop: AbstractEventLoop  # for a frame with `timed` or `later`
-    blocked: float  # the seconds in which its code has kept the main thread without using the CPU
+    ran: float  # the seconds in which its code has kept the main thread
+    blocked: float  # the part of `ran` in which it has not used the CPU
     waits: list[list[float]]  # the start of each wait for a sandbox, and its end once it has ended
     starved: bool  # its code has run out of memory, file descriptors or threads
     short: OSError  # the host has run out of something for a sandbox

@@ -12,6 +12,7 @@ from typing_extensions import NotRequired
 class AnswerLine(TypedDict):
     ok: NotRequired[object]
     err: NotRequired[WorkerError | None]
+    ran: NotRequired[float]
     blocked: NotRequired[float]
     converted: NotRequired[Mapping[str, str] | None]
 
@@ -84,7 +85,6 @@ class Behaviors(TypedDict):
     prompt_required: NotRequired[bool]
     fewer_tasks_allowed: NotRequired[bool]
     joined_opening: NotRequired[bool]
-    group_in_one_worker: NotRequired[bool]
     env_reads_answer_only: NotRequired[bool]
     raw_arena_games: NotRequired[bool]
     arena_reward_as_given: NotRequired[bool]
@@ -170,6 +170,7 @@ LoadedEnvironment = TypedDict(
         "scored": NotRequired[bool],
         "async": NotRequired[bool],
         "branching": NotRequired[str],
+        "split_groups": NotRequired[bool | None],
         "unused": NotRequired[Sequence[str] | None],
         "ignores_reward": NotRequired[str],
         "adds_reward": NotRequired[bool],
@@ -300,7 +301,6 @@ class ProbeAnswer(TypedDict):
     replay: NotRequired[str]
     elsewhere: NotRequired[bool]
     draws_from: NotRequired[str]
-    caches: NotRequired[bool]
 
 # env/python.sample, which Go writes.
 class Sample(TypedDict):

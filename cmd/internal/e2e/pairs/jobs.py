@@ -259,6 +259,13 @@ def policy_keys(f: Features, url: str) -> Json:
     return keys
 
 
+def splits_groups(f: Features, seed: int) -> bool:
+    """Says whether the job has env.split_groups. The key must change no row, so it has no rule of its own."""
+    has_class = f["env"] in STEPS or f["env"] == "tools"
+    plays_whole = f["search"] in ("group", "pilot", "until_spread") and f["start"] == "no"
+    return has_class and plays_whole and seed % 2 == 1
+
+
 def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: str) -> Job:
     """Writes job.yaml and all files that it names."""
     first = "step" if f["env"] in STEPS else f["env"]
@@ -272,6 +279,10 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     chosen = managers.chosen(f, keys["policy"].get("max_window", WINDOW), seed)
     contexts = {"a": chosen, "b": managers.other() if f["mix"] == "own_context" else chosen}
     sources = {name: source_keys(f, name, env, contexts[name]) for name, env in envs.items()}
+    if splits_groups(f, seed):
+        keys["python"]["workers"] = 2
+        section = sources["a"]["env"]
+        sources["a"]["env"] = (section if isinstance(section, dict) else {"path": section}) | {"split_groups": True}
     keys["context"] = managers.section(contexts["b"])
     if f["mix"] == "own_context":
         sources["a"]["context"] = managers.section(chosen)

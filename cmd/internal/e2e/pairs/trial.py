@@ -165,7 +165,8 @@ class Trial(ExitStack):
         delayed = self.report("run", "job.yaml", "--out", "delayed")
         self.found.equal("digest with random delays", delayed["verified"]["digest"], want)
         self.policy.during_reply = lambda: None
-        alone = self.report("run", "job.yaml", "--out", "alone", ONE_AT_A_TIME, "--set=python.workers=2")
+        processes = 1 if jobs.splits_groups(self.features, self.seed) else 2  # the number that the job does not have
+        alone = self.report("run", "job.yaml", "--out", "alone", ONE_AT_A_TIME, f"--set=python.workers={processes}")
         self.found.equal("digest at another concurrency", alone["verified"]["digest"], want)
         self.found.equal("digest with two workers", self.run_on_two_workers()["verified"]["digest"], want)
 

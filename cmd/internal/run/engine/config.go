@@ -125,6 +125,8 @@ type Config struct {
 	FlushAfter func() time.Duration
 	// Starved reports whether the process needs more cores than it has. It can be nil.
 	Starved func() bool
+	// NeedsSplit returns the value of [tally.Moment].NeedsSplit. It can be nil.
+	NeedsSplit func() bool
 	// Sample is called again and again with what the run is doing at that moment, and with the time since the previous
 	// sample. It can be nil.
 	Sample func(tally.Moment, time.Duration)

@@ -38,6 +38,7 @@ func (e *engine) sample() (end func()) {
 			asking := int(e.gauges.asking.Load())
 			m := e.moment()
 			m.Busy = m.Busy || e.Starved != nil && e.Starved()
+			m.NeedsSplit = e.NeedsSplit != nil && e.NeedsSplit()
 			if e.governor != nil {
 				m.Short = e.governor.shortOf()
 			}

@@ -58,13 +58,15 @@ func TestTheSummarySaysWhatBoundedTheJob(t *testing.T) {
 		name                            string
 		slots, connections, concurrency int
 		step, score                     time.Duration
-		starved                         bool
+		starved, needsSplit             bool
 		by, key                         string
 	}{
 		{name: "a full server", slots: 2, by: "servers", key: "policy.urls"},
 		{name: "few connections", connections: 2, by: "servers", key: "policy.connections"},
 		{name: "all rollouts in flight", concurrency: 100, by: "servers", key: "policy.urls"},
 		{name: "slow steps", step: 3 * time.Second, by: "environment", key: "python.workers"},
+		{name: "slow steps beside an idle worker", step: 3 * time.Second, needsSplit: true, by: "environment", key: "env.split_groups"},
+		{name: "quick steps beside an idle worker", score: 5 * time.Second, needsSplit: true, by: "rewards", key: "reward.connections"},
 		{name: "slow rewards", score: 5 * time.Second, by: "rewards", key: "reward.connections"},
 		{name: "an idle server", concurrency: 2, step: time.Second / 10, score: time.Second / 10, by: "run.concurrency", key: "run.concurrency"},
 		{name: "no free core", starved: true, step: 3 * time.Second, by: "focus", key: "--listen"},
@@ -87,6 +89,7 @@ func TestTheSummarySaysWhatBoundedTheJob(t *testing.T) {
 				})
 				l := opened(t, r, job, "policy={kind: server}", "env={kind: python}", "reward={kind: http}", fmt.Sprint("run.concurrency=", cmp.Or(c.concurrency, 8)))
 				l.starved = func() bool { return c.starved }
+				l.needsSplit = func() bool { return c.needsSplit }
 				sum, err := l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
 				require.NoError(t, err)
 				assert.Equal(t, []string{c.by, c.key}, []string{sum.Bound.By, sum.Bound.Key})

@@ -47,6 +47,8 @@ type Live struct {
 	readsErrorTexts bool
 	// starved reports whether the process needs more cores than it has.
 	starved func() bool
+	// needsSplit reports whether env.split_groups would put an idle Python worker to use.
+	needsSplit func() bool
 	// newMeter returns a meter for the load of this machine.
 	newMeter func() engine.Meter
 }
@@ -61,6 +63,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.judge = mistakeJudge{closers: &l.closers}
 	l.gateway = gatewayOnDemand{closers: &l.closers}
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
+	l.needsSplit = l.python.NeedsSplit
 	l.python.Notice = p.notices()
 	l.python.SetNoText = true
 	l.python.Staged = true
@@ -218,6 +221,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		OutageWait:     &blame.OutageWait{Limit: run.OutageWait},
 		FlushAfter:     func() time.Duration { return 0 },
 		Starved:        l.starved,
+		NeedsSplit:     l.needsSplit,
 		Warnings:       l.Plan.Warnings,
 		OnlyDistill:    l.Algorithm.Estimate.distill.Only,
 		Verify:         l.methods.Verify,

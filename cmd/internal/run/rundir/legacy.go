@@ -56,7 +56,6 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.PromptRequired = true
 		b.FewerTasksAllowed = true
 		b.JoinedOpening = true
-		b.GroupInOneWorker = true
 		b.EnvReadsAnswerOnly = true
 		b.RawArenaGames = true
 		b.ArenaRewardAsGiven = true

@@ -24,6 +24,9 @@ type Moment struct {
 	Paused bool
 	// Busy says that work of this process waits for a core, and Unwritten that groups wait for the writer.
 	Busy, Unwritten bool
+	// NeedsSplit says that rollouts wait for the Python process of their group, and that env.split_groups would let
+	// them use an idle one.
+	NeedsSplit bool
 }
 
 // Resource is a part of the machine that each rollout takes some of.
@@ -48,7 +51,7 @@ const (
 
 // Spent adds up moments, in seconds.
 type Spent struct {
-	total, full, queued, held, busy, unwritten, cacheFull, paused float64
+	total, full, queued, held, busy, unwritten, cacheFull, paused, needsSplit float64
 	// short has the part of full in which a resource held the limit down.
 	short map[Resource]float64
 }
@@ -85,6 +88,9 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 	}
 	if m.CacheFull {
 		s.cacheFull += t
+	}
+	if m.NeedsSplit {
+		s.needsSplit += t
 	}
 }
 
@@ -158,6 +164,10 @@ func moreCores() Remedy {
 	return Change("give it more cores, or more machines with", "--listen", " and `focus work`")
 }
 
+func splitGroups() Remedy {
+	return Change("set", "env.split_groups", " to true if the rollouts of a task share no global variable, file or port")
+}
+
 // deciding returns the seconds that decide how long the job takes. If one rollout lasts most of that time, the job
 // waits for it, however fast the others are.
 func (s Spent) deciding(a Account) rollout.Seconds {
@@ -211,6 +221,9 @@ func (s Spent) Bound(p Parts, a Account) Bound {
 	case s.full > half && p.Remote && p.Fixed == FixedByService && longest == max(t.Server, t.Environment):
 		// focus cannot tell whether the service is full or only slow to answer.
 		return s.limited(p.Fixed, " if the service can take more sessions")
+	case longest == t.Environment && s.needsSplit > s.total/3:
+		// More processes would be idle too, so this remedy replaces the usual one.
+		return Bound{"environment", "rollouts waited for the Python process of their group beside an idle one", s.needsSplit / s.total, splitGroups()}
 	case longest == t.Environment:
 		return Bound{"environment", "rollouts waited for it", longest / waited, p.Environment}
 	case longest == t.Replay:

@@ -34,6 +34,16 @@ func TestTheAdviceAboutTheCache(t *testing.T) {
 	}
 }
 
+func TestASplitIsAdvisedOnlyIfItWasNeededForLong(t *testing.T) {
+	for needed, key := range map[time.Duration]string{30: "python.workers", 40: "env.split_groups"} {
+		var spent Spent
+		spent.Add(Moment{NeedsSplit: true}, needed*time.Second)
+		spent.Add(Moment{}, (100-needed)*time.Second)
+		got := spent.Bound(Parts{Environment: Change("raise", "python.workers", "")}, Account{Mean: rollout.Seconds{Environment: 8}})
+		assert.Equal(t, key, got.Key, "%d s of 100", needed)
+	}
+}
+
 func TestAPauseIsNoLackOfCache(t *testing.T) {
 	for name, c := range map[string]struct {
 		paused, cacheFull, free time.Duration
