@@ -1,6 +1,6 @@
 """Sends each odd value through every entrance. The oracle is plain Python, where a value stays what it is.
 
-python/tests/worker/test_boundary.py does that for type hints.
+python/tests/worker/test_boundary.py does that for type hints, and test_forms.py beside it for what the code returns.
 """
 
 import collections
@@ -189,6 +189,40 @@ class Boundary(ObjectTest):
         run = self.played(env=Env, tasks=[{"prompt": "Go", "number": i} for i in range(len(ends + others))])
         moves = {episode.row["number"]: episode.reward for episode in run.episodes()}
         self.assertEqual(moves, dict(enumerate([1] * len(ends) + [2] * len(others))))
+
+    def converted(self, out):
+        """Returns the warnings of a run about values outside of their lists."""
+        path = pathlib.Path(out, "warnings.json")
+        notices = json.loads(path.read_text()) if path.exists() else []
+        return [notice["text"] for notice in notices if notice["code"] == "value-converted"]
+
+    def game_of(self, make):
+        class Env(Walk):
+            add_get_reward = False
+
+            def step(self, reply: str) -> tuple[str, float, bool]:
+                self.moves += 1
+                return "On.", make(0.5), make(self.moves == 3)
+
+        return {"env": Env, "policy": {"kind": "scripted", "path": ["Left."]}, "agent": {"max_steps": 5}}
+
+    def test_an_array_of_one_value_is_that_value(self):
+        for i, make in enumerate(ARRAYS):
+            run = self.played(**self.game_of(lambda value, make=make: make([value])), out=f"run{i}")
+            self.assertEqual((run.summary()["mean_reward"], self.converted(f"run{i}")), (1.5, []))
+
+    def test_several_flags_give_no_reward_even_with_on_error_zero(self):
+        keys = self.game_of(lambda value: value if value == 0.5 else np.array([value, value]))
+        keys["env"] = {"path": keys["env"], "on_error": "zero"}
+        with self.assertRaisesRegex(JobError, r"Env.step returned array.* as an end flag. Return True or False"):
+            self.played(**keys)
+
+    def test_a_converted_value_is_named_once(self):
+        verdicts = iter(["0.5", "0.25", "0.75"])
+        run = self.played(reward=lambda response: next(verdicts), tasks=["Go on."] * 3, out="run")
+        self.assertEqual(run.summary()["mean_reward"], 0.5)
+        (warning,) = self.converted("run")
+        self.assertRegex(warning, r"returned '0\.\d+' as its score.* float\(text\)")
 
     def test_numbers_and_flags_of_arrays_count_as_those_of_python(self):
         def rows(make):

@@ -65,6 +65,8 @@ VALUES = {
     "branching": ["default", "replay"],
     # The key env.text.
     "step_text": ["answer", "reply"],
+    # With objects, `step` returns message objects and lists of one value, and a class with tools gives their schemas.
+    "forms": ["plain", "objects"],
     # With reset, the rows have no prompt: the environment writes it, after tasks.system.
     "opening": ["row", "reset"],
     # With template, the job describes the model's replies in policy.response_template.
@@ -112,6 +114,7 @@ IDLE = {
     *between("context=python", "segments=no"),
     *between("branching=replay", "env=single,program,agents"),
     *between("step_text=reply", "env=single,tools,program,agents"),
+    *between("forms=objects", "env=single,program,agents,step_raises,step_zero"),
     *between("opening=reset", "env=single,program,agents"),
     # These are parts of a row's prompt, or bring one.
     *between("opening=reset", "prefill=yes"),

@@ -229,11 +229,13 @@ def source_keys(f: Features, source: str, env: str, context: Managers) -> Json:
     keys: Json = {"tasks": tasks_keys(f, source), "agent": agent_keys(f, env, context)}
     if env == "step":
         keys["env"] = STEPS[f["env"]]
+    if env == "step" and f["forms"] == "objects":
+        keys["env"] = {"path": "forms.py", "name": "BatchOfOne"}
     if env == "step" and f["step_text"] == "reply":
         section = keys["env"] if isinstance(keys["env"], dict) else {"path": keys["env"]}
         keys["env"] = section | {"text": "reply"}
     if env == "tools":
-        keys["env"] = "tools.py"
+        keys["env"] = {"path": "forms.py", "name": "Described"} if f["forms"] == "objects" else "tools.py"
     if "env" in keys and f["branching"] == "replay":
         section = keys["env"] if isinstance(keys["env"], dict) else {"path": keys["env"]}
         keys["env"] = section | {"branching": "replay"}

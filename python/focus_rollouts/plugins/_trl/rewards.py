@@ -15,6 +15,7 @@ import torch
 from ... import scoring
 from ..._episodes import asked_by, from_sample
 from ..._shared_loop import outside_of_loop
+from ..._warnings import warn
 from .episode import Episode
 from .generation import Generation, Record, tools_of
 from .internals import (
@@ -29,6 +30,8 @@ from .prompts import images_of
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
     from trl import GRPOTrainer
+
+_RETURNED_TEXT: set[str] = set()  # the names of the reward functions that a warning has named for that
 
 RECORD = "focus_record"
 """The key beside a score that names its `Record`. Its value is a text, because a number would become a metric."""
@@ -145,6 +148,12 @@ def _numbers(name: str, returned: Iterable[Any], count: int) -> list[float]:
         raise ValueError(
             f"the reward function {name} got {count} completions and returned {numbers}: return a finite number or None for each"
         )
+    # The text can be a judge's verdict. It can also be the model's reply, which then chooses its own reward.
+    texts = [value for value in scores if isinstance(value, (str, bytes))]
+    if texts and name not in _RETURNED_TEXT:
+        _RETURNED_TEXT.add(name)
+        advice = "That is a text, and focus takes it for a number. If that is right, return float(text)"
+        warn("value-converted", f"the reward function {name} returned {texts[0]!r:.120} as its score. {advice}")
     return numbers
 
 
