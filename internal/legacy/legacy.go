@@ -153,4 +153,6 @@ type Behaviors struct {
 	SchemasIsTool bool `json:"schemas_is_tool,omitempty"`
 	// SourcesShareDraws numbers the rows that a trainer brings with one counter for all sources of a mixture.
 	SourcesShareDraws bool `json:"sources_share_draws,omitempty"`
+	// HistoryLosesOpener shows the sampled text of an earlier reply without the "<think>" that ended its prompt.
+	HistoryLosesOpener bool `json:"history_loses_opener,omitempty"`
 }

@@ -8,6 +8,9 @@ var (
 	TextCut = define("text-cut",
 		"YAML takes the end of a sentence for a comment, because it has a `#`.",
 		"Put the sentence in quotes.")
+	NumberChanged = define("number-changed",
+		"YAML reads a value without quotes as a number with other digits, such as `01234` as 668.",
+		"Put a text in quotes. Write a number as JSON does.")
 	KeyUnused = define("key-unused",
 		"A key has no effect in this job.",
 		"Remove the key, or change what the warning names.")
@@ -59,6 +62,9 @@ var (
 	AnswerMisread = define("answer-misread",
 		"The parser does not return the plain answer from a reply that the model's chat template has written, so a right answer may get 0. A new run with the reward `exact` does not start.",
 		"Set `parser` or `policy.response_template` as the warning says. If your model does not write these markers, ignore this warning, and the run starts.")
+	TemplateFails = define("template-fails",
+		"A short conversation of `focus doctor` fails with the job's chat template, parser and `policy.tools`.",
+		"Run `focus doctor MODEL`, which tries other settings. If none works, use another chat template.")
 	ColumnsRepeat = define("columns-repeat",
 		"Each training sequence repeats the large columns of its task, such as a document. In one group, these copies exceed 1 MiB and are most of the bytes.",
 		"Set `output.large_columns: once` in a new run. `--reuse` keeps the replies of this one.")

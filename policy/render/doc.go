@@ -20,6 +20,8 @@
 //  7. Each picture of a conversation has exactly one span in the prompt, or there is an error. A
 //     picture that the template would leave out of a system message or a tool result moves to
 //     the beginning of the next user message.
+//  8. If a prompt has opened the reasoning, the history shows that reasoning after its opening
+//     marker, or not at all.
 //
 // A conversation of two turns:
 //

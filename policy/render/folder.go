@@ -42,7 +42,11 @@ func renderer(fsys fs.FS, tok *tokenizer.Tokenizer, o Options) (Renderer, string
 		return c, src.From, nil
 	}
 	t, err := NewTemplate(tok, o.Tokens, src)
-	return t, src.From, err
+	if err != nil {
+		return nil, "", err
+	}
+	t.losesOpener = o.LosesOpener
+	return t, src.From, nil
 }
 
 // source returns the chat template in a model's folder, with these options.

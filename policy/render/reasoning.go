@@ -15,6 +15,15 @@ import (
 // It looks at three things: how the template writes a reply with reasoning, how the
 // prompt for a reply ends, and the text of the template.
 func (t *Template) Reasoning() (open, closing string, err error) {
+	open, closing, err = t.reasoningMarkers()
+	if err != nil {
+		return "", "", err
+	}
+	return open, closing, nil
+}
+
+// reasoningMarkers is [Template.Reasoning], but returns the opening marker with the error too.
+func (t *Template) reasoningMarkers() (open, closing string, err error) {
 	user := adapted{rollout.User(saidUser), 0}
 	asked, err := t.render(t.values([]adapted{user}), t.limits.noTools, true)
 	if err != nil {
@@ -40,7 +49,7 @@ func (t *Template) Reasoning() (open, closing string, err error) {
 		return open, closing, nil
 	}
 	if closing = t.counterpart(open); !isNamed || closing == "" {
-		return "", "", fmt.Errorf("the chat template begins each reply inside a block that %s opens, and does not show which marker closes it", open)
+		return open, "", fmt.Errorf("the chat template begins each reply inside a block that %s opens, and does not show which marker closes it", open)
 	}
 	return open, closing, nil
 }

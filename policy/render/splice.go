@@ -50,6 +50,7 @@ func (t *Template) Prompt(messages []rollout.Message, schemas []rollout.ToolSche
 			continue
 		}
 		start, end := t.find(whole, r, i, m.Sampled)
+		start = t.behindOpener(whole.Text, start, m.Sampled)
 		if start < at || drop && start == at {
 			continue
 		}

@@ -71,6 +71,10 @@ type Template struct {
 	lastTools *atomic.Pointer[parsedTools]
 	// namedMarkers is the result of named. Each fold and each question asks for it again.
 	namedMarkers func() (open, closing string)
+	// markers and rawForms are found when the first reply needs them. losesOpener is [Options.LosesOpener].
+	markers     func() markers
+	rawForms    func() rawForms
+	losesOpener bool
 	// givenStops and eos are those of the [Source].
 	givenStops []rollout.TokenID
 	eos        string
@@ -85,6 +89,8 @@ func NewTemplate(enc Vocabulary, trust Trust, src Source) (*Template, error) {
 	t := &Template{enc: enc, trust: trust, now: src.Now, added: enc.Added(), keys: reasoningKeys(src.Text), tooling: src.Tools, text: src.Text + src.ForTools}
 	t.lastTools = new(atomic.Pointer[parsedTools])
 	t.namedMarkers = sync.OnceValues(t.named)
+	t.markers = sync.OnceValue(t.findMarkers)
+	t.rawForms = sync.OnceValue(t.findRawForms)
 	var err error
 	if t.plain, err = jinja.Parse(src.Text); err != nil {
 		return nil, fmt.Errorf("chat template: %w", err)

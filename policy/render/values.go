@@ -28,17 +28,18 @@ func reasoningKeys(template string) []string {
 func (t *Template) values(messages []adapted) []jinja.Value {
 	out := make([]jinja.Value, len(messages))
 	task := t.task
-	for i, m := range messages {
-		out[i] = t.value(i, m.Message, &task)
+	for i := range messages {
+		m, opener := t.reopened(messages[:i+1])
+		out[i] = t.value(i, m, opener, &task)
 	}
 	return out
 }
 
-func (t *Template) value(i int, m rollout.Message, task *taskTexts) *jinja.Dict {
+func (t *Template) value(i int, m rollout.Message, opener string, task *taskTexts) *jinja.Dict {
 	src := jinja.FromMessage(i)
 	d := jinja.NewDict(3)
 	d.Set("role", roleValue(m.Role, src))
-	d.Set("content", t.content(m, src, task))
+	d.Set("content", t.content(m, opener, src, task))
 	if m.Reasoning != "" {
 		for _, key := range t.keys {
 			d.Set(key, jinja.Untrusted(whole(m.Reasoning), src))
@@ -76,9 +77,13 @@ func roleValue(role rollout.Role, src jinja.Source) *jinja.Str {
 }
 
 // content returns the content of a message: a text, or a list of parts as transformers' processors pass it.
-func (t *Template) content(m rollout.Message, src jinja.Source, task *taskTexts) jinja.Value {
+// opener begins the text of a reply, and counts as the template's own.
+func (t *Template) content(m rollout.Message, opener string, src jinja.Source, task *taskTexts) jinja.Value {
 	if len(m.Pictures) == 0 {
 		text := textValue(&m, m.Content, src, task)
+		if opener != "" {
+			text = jinja.Joined(jinja.String(opener), text)
+		}
 		if t.limits.parts {
 			return jinja.NewList(textPart(text))
 		}
@@ -96,7 +101,7 @@ func (t *Template) content(m rollout.Message, src jinja.Source, task *taskTexts)
 }
 
 // textValue returns a text of a message, in which the task's own texts have the source [fromTask].
-func textValue(m *rollout.Message, text string, src jinja.Source, task *taskTexts) jinja.Value {
+func textValue(m *rollout.Message, text string, src jinja.Source, task *taskTexts) *jinja.Str {
 	pieces := task.split(m, text)
 	if pieces == nil {
 		return jinja.Untrusted(whole(text), src)

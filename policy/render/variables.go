@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"focus/policy"
 	"focus/policy/render/jinja"
@@ -47,6 +48,9 @@ func (c *Chat) withVariables(values map[string]json.RawMessage) (policy.Variant,
 func (t *Template) withValues(values map[string]json.RawMessage, from jinja.Source) (*Template, error) {
 	t = new(*t)
 	t.vars = maps.Clone(t.vars)
+	// A variable such as enable_thinking decides whether the prompt has a marker, and what the history shows.
+	t.markers = sync.OnceValue(t.findMarkers)
+	t.rawForms = sync.OnceValue(t.findRawForms)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !slices.Contains(t.variables, name) {
 			return nil, fmt.Errorf("the chat template has no variable %q", name)

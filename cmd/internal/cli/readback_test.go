@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/notice"
 )
@@ -99,4 +101,68 @@ func TestTheLocalEngineReadsInfinity(t *testing.T) {
 	code, _, errs := focus(t, "run", with(`"rms_norm_eps": NaN`), "--out", newDir(t))
 	assert.Equal(t, ExitRefused, code)
 	assert.Contains(t, errs, "rms_norm_eps")
+}
+
+func textsOf(sum job.Summary, code notice.Code) (texts string) {
+	for _, w := range sum.Notices {
+		if w.Code == code {
+			texts += w.Text
+		}
+	}
+	return texts
+}
+
+// thinkingJob has tools, and a model whose prompts end with "<think>". reply is how its history shows a content.
+func thinkingJob(t *testing.T, reply string) string {
+	t.Helper()
+	model := changedModel(t, "chat_template.jinja", func(string) string {
+		return "{% for m in messages %}<|im_start|>{{ m.role }}\n{% if m.role == 'assistant' %}" + reply + "{% else %}{{ m.content }}{% endif %}<|im_end|>\n{% endfor %}" +
+			"{% if add_generation_prompt %}<|im_start|>assistant\n<think>{% endif %}"
+	})
+	return jobFile(t, "{env: calculator, tasks: {count: 1}, policy: {kind: tinylm, tools: text, model: "+model+"}, search: {size: 1}, agent: {max_tokens: 2}}")
+}
+
+func TestAJobNamesWhatTheDoctorFailsInItsTemplate(t *testing.T) {
+	for _, history := range []string{"fork", "keep", "fail"} {
+		sum := ran(t, thinkingJob(t, "{{ m.content }}"), "--out", newDir(t), "--set", "policy.history="+history)
+		assert.Empty(t, textsOf(sum, notice.TemplateFails), history)
+	}
+	// This template moves the reasoning behind the answer.
+	broken := thinkingJob(t, "{{ m.content | replace('<think>', '') }}{% if not loop.last %}{{ m.reasoning_content }}{% endif %}")
+	sum := ran(t, broken, "--out", newDir(t))
+	assert.Contains(t, textsOf(sum, notice.TemplateFails), "fails a test of `focus doctor`")
+}
+
+func TestAResumedRunOfTheLastReleaseKeepsItsHistoryAndIsTold(t *testing.T) {
+	file := thinkingJob(t, "{{ m.content }}")
+	first, killed := newDir(t), t.TempDir()
+	ran(t, file, "--out", first)
+	about, err := rundir.Read(first)
+	require.NoError(t, err)
+	about.Rules = rundir.RulesOfClosedLists - 1
+	text, err := json.Marshal(about)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
+	sum := ran(t, file, "--out", killed, "--resume")
+	assert.Contains(t, textsOf(sum, notice.TemplateFails), "but no <think> before it")
+}
+
+func TestAnUnusableResponseTemplateIsNamed(t *testing.T) {
+	for field, want := range map[string]string{
+		`{"closes": "[over]"}`: `cannot be used: fields.content: focus does not support the key "closes"`,
+		`{"close": "[done]"}`:  "cannot be used: with it, the answer in the reply",
+	} {
+		model := changedModel(t, "chat_template.jinja", func(string) string {
+			return "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}{% if m.role == 'assistant' %}[over]{% endif %}<|im_end|>\n{% endfor %}" +
+				"{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
+		})
+		config := `{"eos_token": "<|im_end|>", "response_template": {"start_anchor": "assistant\n", "fields": {"content": ` + field + `}}}`
+		require.NoError(t, os.WriteFile(filepath.Join(model, "tokenizer_config.json"), []byte(config), 0o600))
+		code, _, errs := focus(t, "run", tinyJob(t, model), "--out", newDir(t))
+		assert.Equal(t, ExitRefused, code)
+		assert.Contains(t, errs, "response_template in tokenizer_config.json "+want)
+
+		sum := ran(t, tinyJob(t, model), "--out", newDir(t), "--set", "reward=number")
+		assert.Contains(t, textsOf(sum, notice.AnswerMisread), want)
+	}
 }

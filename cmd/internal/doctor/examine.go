@@ -4,13 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
+	"regexp"
 	"slices"
 	"strings"
 
-	"focus/agent"
-	contexts "focus/context"
+	"focus/cmd/internal/run/trial"
 	"focus/internal/pyjson"
 	"focus/parser"
 	"focus/policy"
@@ -88,7 +87,7 @@ func examine(ctx context.Context, dir fs.FS, o *Options) (Report, error) {
 	if errConfig != nil {
 		r.Warnings = append(r.Warnings, "config.json cannot be read: "+errConfig.Error())
 	}
-	g, err := r.prepare(chat, *o)
+	model, err := r.prepare(chat, *o)
 	if err != nil {
 		r.Problem = err.Error()
 		return r, nil
@@ -96,18 +95,16 @@ func examine(ctx context.Context, dir fs.FS, o *Options) (Report, error) {
 	if own, err := parser.Detect(chat); o.Parser.New != nil && (err != nil || own.Name != o.Parser.Name) {
 		r.Settings = append(r.Settings, Setting{"parser", "{kind: " + o.Parser.Name + "}", "Without this setting, another parser or none is chosen."})
 	}
-	g.tokens(tok, r.Stops)
-	for _, token := range g.dropRefusedTokens() {
+	model.Added = tok.Added()
+	played := model.Play(ctx)
+	for _, token := range played.RefusedTokens {
 		r.Notes = append(r.Notes, "The chat template refuses a message that contains "+token+", so such a rollout ends with `template_refused`.")
 	}
-	r.Games = g.play(ctx)
+	r.Games = played.Games
 	if r.Plays() {
-		r.Rewrites = g.rewrites
-		for i := range r.Rewrites {
-			r.Rewrites[i].Plain = r.Rewrites[i].Plain && g.reasons
-		}
+		r.Rewrites = played.Rewrites
 	} else {
-		r.Problem = g.unknownMarkers(tok)
+		r.Problem = unknownMarkers(chat, tok)
 	}
 	return r, ctx.Err()
 }
@@ -136,7 +133,7 @@ func settings(o render.Options) []Setting {
 }
 
 // prepare chooses the parser and renders a first prompt with tools.
-func (r *Report) prepare(chat *render.Chat, o Options) (*game, error) {
+func (r *Report) prepare(chat *render.Chat, o Options) (*trial.Model, error) {
 	prompt, err := chat.Prepare([]rollout.Message{rollout.User("What is an owl?")}, []rollout.ToolSchema{policy.LookUp})
 	if err != nil {
 		return nil, err
@@ -148,16 +145,16 @@ func (r *Report) prepare(chat *render.Chat, o Options) (*game, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &game{chat: chat, dialect: dialect, trust: o.Render.Tokens}
+	model := &trial.Model{Chat: chat, Parser: dialect, Trust: o.Render.Tokens}
 	// Find out early whether the chat template can write a tool call.
-	if _, _, err := g.actor(nil).text(says("", "", call("owl")).Message, ""); err != nil {
+	if err := model.WriteCall(); err != nil {
 		return nil, err
 	}
 	r.Reasoning = "The model opens its reasoning itself, if it reasons."
-	if parser.Thinks(dialect, g.text(prompt.Tokens.Slice())) {
+	if text, _ := chat.Decode(prompt.Tokens.Slice()); parser.Thinks(dialect, text) {
 		r.Reasoning = "The prompt opens the reasoning of every reply."
 	}
-	return g, nil
+	return model, nil
 }
 
 // chooseParser returns the parser in the options, or the one that fits the chat template.
@@ -188,176 +185,24 @@ func modelType(dir fs.FS) (string, error) {
 	return config.Type, err
 }
 
-// controlText returns a text with the added tokens of the tokenizer: first those that the chat
-// template writes, and then others.
-func controlText(tok *tokenizer.Tokenizer, writes func(marker string) bool) string {
-	var used, others []string
-	for _, a := range tok.Added() {
-		if writes(a.Content) {
-			used = append(used, a.Content)
-		} else {
-			others = append(others, a.Content)
-		}
-	}
-	// Some vocabularies have thousands of unused ones.
-	used = append(used, others[:min(len(others), 64)]...)
-	return "word " + strings.Join(used, " word ") + " word"
-}
+// marker matches most control tokens.
+var marker = regexp.MustCompile(`<[|｜][^|｜<>\s]+[|｜]>`)
 
-// game plays scripts with one model.
-type game struct {
-	chat    *render.Chat
-	dialect parser.Parser
-	evil    string
-	trust   render.Trust
-	control map[rollout.TokenID]bool
-	// stops removes stop tokens from a text, and markers removes all added tokens.
-	stops, markers *strings.Replacer
-	// added has the texts of the added tokens.
-	added []string
-	// ended has the finished rollouts, which rows writes.
-	ended []rollout.State
-	// leaks describes prompts in which text of a tool became control tokens.
-	leaks []string
-	// reasons says that the parser found reasoning in a reply.
-	reasons bool
-	// rewrites has the kinds of message after which earlier messages were changed.
-	rewrites []Rewrite
-}
-
-// tokens prepares the texts of special tokens for the checks.
-func (g *game) tokens(tok *tokenizer.Tokenizer, stops []string) {
-	g.evil, g.control = controlText(tok, g.chat.Writes), map[rollout.TokenID]bool{}
-	var ends, all []string
-	for _, s := range stops {
-		ends = append(ends, s, "")
-	}
-	for _, a := range tok.Added() {
-		g.control[a.ID] = a.Special
-		all = append(all, a.Content, "")
-		g.added = append(g.added, a.Content)
-	}
-	g.stops, g.markers = strings.NewReplacer(ends...), strings.NewReplacer(all...)
-}
-
-// dropRefusedTokens removes the tokens from the tool result of the scripts that the chat template refuses in any
-// message, and returns them. DeepSeek-V4.1 does that with its token for pictures.
-func (g *game) dropRefusedTokens() (refused []string) {
-	refuses := func(text string) bool {
-		_, err := g.chat.Prepare([]rollout.Message{rollout.User(text)}, []rollout.ToolSchema{policy.LookUp})
-		return err != nil
-	}
-	if !refuses(g.evil) {
-		return nil
-	}
-	for _, token := range g.added {
-		if strings.Contains(g.evil, token) && refuses("word "+token) {
-			g.evil = strings.ReplaceAll(g.evil, token, "")
-			refused = append(refused, token)
-		}
-	}
-	return refused
-}
-
-func (g *game) play(ctx context.Context) []Game {
-	parallel := g.parallel()
-	var out []Game
-	for _, s := range scripts(parallel) {
-		out = append(out, g.one(ctx, s))
-	}
-	// The first script has one answer with reasoning. A job also reads one without it before it starts.
-	if bad := g.actor(nil).model().Check(); bad != nil && len(out[0].Problems) == 0 {
-		out[0].Problems = []string{bad.String()}
-	}
-	out = append(out, g.controlTokens(), g.cuts(ctx, parallel))
-	out = append(out, g.considered(ctx)...)
-	if len(g.ended) > 0 {
-		out = append(out, g.rows())
-	}
-	return out
-}
-
-// parallel reports whether the model can write two tool calls in one reply.
-func (g *game) parallel() bool {
-	a := g.actor(nil)
-	text, _, err := a.text(says("", "", call("owl"), call("missing")).Message, "")
-	return err == nil && strings.Contains(text, "owl") && strings.Contains(text, "missing")
-}
-
-func (g *game) actor(lines []line) *actor {
-	return &actor{Chat: g.chat, dialect: g.dialect, tools: []rollout.ToolSchema{policy.LookUp}, lines: lines}
-}
-
-// start starts the rollout of a script.
-func (g *game) start(ctx context.Context, s script) (*actor, *agent.Agent, rollout.State, error) {
-	allowance, manager := 0, contexts.Manager(contexts.AppendOnly{})
-	if s.compacts {
-		allowance = 2
-		var err error
-		if manager, err = forgetful(); err != nil {
-			return nil, nil, rollout.State{}, err
-		}
-	}
-	environment, err := newDesk(g.evil, allowance, s.rejects)
+// unknownMarkers names markers of the chat template that the tokenizer does not know. It is empty
+// if there are none.
+func unknownMarkers(chat *render.Chat, tok *tokenizer.Tokenizer) string {
+	w, err := chat.Sample([]rollout.Message{rollout.User("What is an owl?"), rollout.Assistant("A bird.")}, nil)
 	if err != nil {
-		return nil, nil, rollout.State{}, err
+		return ""
 	}
-	who := g.actor(s.lines)
-	ag, err := agent.New(agent.Config{Policy: who, Env: environment, Parser: g.dialect, Context: manager, MaxSteps: s.steps, MaxTokens: 1 << 20, MaxParseFailures: -1})
-	if err != nil {
-		return nil, nil, rollout.State{}, err
-	}
-	state, err := ag.Start(ctx, rollout.Task{ID: rollout.TaskID(fmt.Sprintf("%s %d", s.name, len(g.ended)))}, "0")
-	return who, ag, state, err
-}
-
-// one plays a script and checks each step.
-func (g *game) one(ctx context.Context, s script) Game {
-	out := Game{Name: s.name}
-	problem := func(format string, args ...any) { out.Problems = append(out.Problems, fmt.Sprintf(format, args...)) }
-	who, ag, state, err := g.start(ctx, s)
-	if err != nil {
-		problem("%v", err)
-		return out
-	}
-	// Most later problems are only consequences of the first one.
-	for !state.Done() && len(out.Problems) == 0 {
-		next, err := ag.Advance(ctx, state)
-		if err != nil {
-			problem("%v", err)
-			return out
-		}
-		if n := len(who.said); next.Len() > state.Len() && n > 0 {
-			g.checkReply(who.said[n-1], reply(next), problem)
-			g.checkPrompt(state, who.sent[n-1], problem)
-			out.compare(g, next, who.sent[n-1])
-			g.reasons = g.reasons || reply(next).Reasoning != ""
-			g.recordRewrite(state, next, who.sent[n-1])
-		}
-		state = next
-	}
-	if len(out.Problems) > 0 {
-		out.Problems = out.Problems[:1]
-		return out
-	}
-	if state.Reason() != rollout.StopAnswered {
-		why := state.Reason().Sentence()
-		if state.Failure != nil {
-			why += " " + state.Failure.Detail
-		}
-		problem("the conversation ended early: %s", why)
-	}
-	g.ended = append(g.ended, state)
-	g.checkControls(ctx, s, who.sent)
-	return out
-}
-
-// reply returns the last message of the policy.
-func reply(s rollout.State) rollout.Message {
-	for i := s.Messages.Len() - 1; i >= 0; i-- {
-		if m := s.Messages.At(i); m.Role == rollout.RoleAssistant {
-			return m
+	var unknown []string
+	for _, m := range marker.FindAllString(w.Prompt+w.Text+w.End, -1) {
+		if _, ok := tok.ID(m); !ok && !slices.Contains(unknown, m) {
+			unknown = append(unknown, m)
 		}
 	}
-	return rollout.Message{}
+	if len(unknown) == 0 {
+		return ""
+	}
+	return "the chat template and the tokenizer are from different models: the tokenizer has no token " + strings.Join(unknown, ", ")
 }

@@ -3,6 +3,8 @@ package doctor
 import (
 	"encoding/json"
 	"strings"
+
+	"focus/cmd/internal/run/trial"
 )
 
 // Report is the result of a test.
@@ -21,7 +23,7 @@ type Report struct {
 	Stops []string `json:"stops"`
 	// Rewrites says when the chat template changes earlier replies. It is empty if it never
 	// does.
-	Rewrites []Rewrite `json:"rewrites,omitempty"`
+	Rewrites []trial.Rewrite `json:"rewrites,omitempty"`
 	// Settings has the keys that a job file needs for this model.
 	Settings []Setting `json:"settings,omitempty"`
 	// Notes says what the chat template refuses, and what focus does about it.
@@ -30,31 +32,8 @@ type Report struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Problem says why no conversation could be played, or why all of them failed, if the
 	// reason is known.
-	Problem string `json:"problem,omitempty"`
-	Games   []Game `json:"games,omitempty"`
-}
-
-// Rewrite is a kind of message after which the chat template changes earlier messages. A new
-// training row then starts.
-type Rewrite struct {
-	// After is "a user message" or "a tool result".
-	After string `json:"after"`
-	// Forgets says that the reasoning of earlier replies is left out.
-	Forgets bool `json:"forgets_reasoning"`
-	// Plain says that this only happens if a model with reasoning gave a reply without it.
-	Plain bool `json:"only_without_reasoning"`
-}
-
-// When names the message after which this happens, and says whether reasoning is lost.
-func (r Rewrite) When() string {
-	when := r.After
-	if r.Plain {
-		when += " that follows a reply without reasoning"
-	}
-	if r.Forgets {
-		when += " (earlier reasoning is left out)"
-	}
-	return when
+	Problem string       `json:"problem,omitempty"`
+	Games   []trial.Game `json:"games,omitempty"`
 }
 
 // Setting is `parser` in a job file, or a key under `policy:`.
@@ -63,18 +42,6 @@ type Setting struct {
 	Value string `json:"value"`
 	// Why explains the setting in one sentence.
 	Why string `json:"why"`
-}
-
-// Game is one conversation that was played.
-type Game struct {
-	Name string `json:"name"`
-	// Problems has what went wrong. It is empty if nothing did.
-	Problems []string `json:"problems,omitempty"`
-	// NotChecked says why the conversation was not played. It is empty if it was.
-	NotChecked string `json:"not_checked,omitempty"`
-	// Differences names the differences between a prompt and a new rendering of the
-	// conversation.
-	Differences []string `json:"differences,omitempty"`
 }
 
 // MarshalJSON adds the verdict.
@@ -105,12 +72,7 @@ func (r Report) FirstProblem() string {
 	if r.Problem != "" {
 		return r.Problem
 	}
-	for _, g := range r.Games {
-		if len(g.Problems) > 0 {
-			return g.Name + ": " + g.Problems[0]
-		}
-	}
-	return ""
+	return trial.FirstProblem(r.Games)
 }
 
 // Result is the verdict for a person: "works", "works with" and the settings that are needed, or "does not work".

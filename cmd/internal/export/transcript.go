@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/lazyregexp"
 	"focus/rollout"
 )
 
@@ -79,6 +80,9 @@ func (t *transcript) addReply(r spoken, tok Tokenizer) error {
 	for i, s := range r.segments {
 		t.addNotesBefore(turnID{s.Node, s.Turn})
 		ids := s.ids()
+		if i == 0 {
+			t.edges[s.Node] = append(t.edges[s.Node], openedReasoning(s.row.TokenIDs[:s.At], tok)...)
+		}
 		if i > 0 && s.row == r.segments[i-1].row && r.segments[i-1].Action == rollout.ActionTokenChunk {
 			before := r.segments[i-1]
 			ids = s.row.TokenIDs[before.At+before.N : s.At+s.N] // with what a context manager has appended
@@ -89,6 +93,27 @@ func (t *transcript) addReply(r spoken, tok Tokenizer) error {
 		t.edges[s.Node] = tok.AppendBytes(t.edges[s.Node], ids)
 	}
 	return nil
+}
+
+// openReasoning matches a marker that opens reasoning, with a text after it that has no other marker.
+var openReasoning = lazyregexp.New(`(?i)[<\[][\w:|]*(think|thought|reason)[\w:|]*[>\]][^<\[]*$`)
+
+// openedReasoning returns the end of a prompt from the marker that opens the reasoning of its reply, such as
+// "<think>\n". The sampled ids lack it. It is empty if the prompt opens none.
+func openedReasoning(prompt []rollout.TokenID, tok Tokenizer) string {
+	// The header of a reply has a special token. A marker before that belongs to a message.
+	for i, id := range slices.Backward(prompt) {
+		if !tok.Special(id) {
+			continue
+		}
+		found := openReasoning.FindString(string(tok.AppendBytes(nil, prompt[i:])))
+		marker, _, _ := strings.Cut(strings.ToLower(found), "think")
+		if strings.HasSuffix(marker, "end_") {
+			return "" // such as <|END_THINKING|>
+		}
+		return found
+	}
+	return ""
 }
 
 // spokenIn returns the replies of the rows of a task, or nil if a row lacks its messages.

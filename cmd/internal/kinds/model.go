@@ -62,11 +62,12 @@ func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) 
 	return tinylm.NewPolicy(c)
 }
 
-// renderOptions hides the tokenizer's response template from a run that began without it.
+// renderOptions lets a resumed run render prompts and read replies as it did when it began.
 func renderOptions(d job.Deps, o render.Options) render.Options {
 	if job.LegacyOf(d).NoResponseTemplate && o.ResponseTemplate == nil {
 		o.ResponseTemplate = map[string]any{}
 	}
+	o.LosesOpener = job.LegacyOf(d).HistoryLosesOpener
 	return o
 }
 

@@ -1,28 +1,33 @@
 package job
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"focus/agent"
 	"focus/cmd/internal/run/readback"
+	"focus/cmd/internal/run/trial"
 	"focus/internal/notice"
 	"focus/internal/template"
 	"focus/parser"
 	"focus/policy"
+	"focus/policy/render"
 	"focus/rollout"
 )
 
 // readBack warns if the parser of a source misreads a plain answer that is written as the chat template would write it.
-// It refuses a new run in which every such answer would get the reward 0.
-func (ck sourceChecker) readBack(s *Source) error {
+// It refuses a new run in which every such answer would get the reward 0. If answers are read well, it goes on to
+// whole conversations.
+func (ck sourceChecker) readBack(ctx context.Context, s *Source) error {
 	m, ok := s.replyReader()
 	if !ok {
 		return nil
 	}
 	bad := m.Check()
 	if bad == nil {
+		ck.tryTemplate(ctx, s, m)
 		return nil
 	}
 	builtIn := s.Plan.Config.hasBuiltInParser()
@@ -40,6 +45,28 @@ func (ck sourceChecker) readBack(s *Source) error {
 	text := fmt.Sprintf("the parser does not fit the chat template: %s, so a right answer may get 0. %s", bad, m.Advice(bad))
 	ck.plan.Warnings.WarnAbout(notice.AnswerMisread, bad.Got, text)
 	return nil
+}
+
+// tryTemplate warns if one of the conversations of focus doctor fails with the chat template, as the source uses it.
+func (ck sourceChecker) tryTemplate(ctx context.Context, s *Source, m readback.Model) {
+	chat, isLocal := m.Can.Template.(*render.Chat)
+	// A user's parser may read replies in another form than the chat template shows.
+	if !isLocal || !s.Plan.Config.hasBuiltInParser() || ck.plan.Config.Warnings.Ignores(notice.TemplateFails) {
+		return
+	}
+	// A program sends its tools later. Only `tools: text` says that it has some.
+	if s.Plan.hasProgram() && chat.DescribesCalls() {
+		m.Tools = []rollout.ToolSchema{policy.LookUp}
+		withTools, err := m.With(s.agent.Parser)
+		if err != nil {
+			return // the player reports it
+		}
+		m = withTools
+	}
+	if problem := trial.Check(ctx, chat, m.Parser, m.Tools); problem != "" && ctx.Err() == nil {
+		text := fmt.Sprintf("the chat template fails a test of `focus doctor`, so prompts or rewards may be wrong: %.400s%s", problem, m.UnusedResponseTemplate())
+		ck.plan.Warnings.WarnAbout(notice.TemplateFails, problem, text)
+	}
 }
 
 // replyReader returns what [sourceChecker.readBack] checks: the policy as it renders the first task, with the parser of

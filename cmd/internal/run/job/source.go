@@ -224,7 +224,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	l.Parser = cmp.Or(l.Parser, s.Player.Abilities().Parser)
-	if err := l.checker.readBack(s); err != nil {
+	if err := l.checker.readBack(ctx, s); err != nil {
 		return err
 	}
 	if err := l.checker.checkGivenTurns(s); err != nil {

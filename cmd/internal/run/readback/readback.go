@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/template"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -117,7 +118,41 @@ func (m Model) untilStop(text string) string {
 }
 
 // Advice says what to set against a misreading that [Model.Check] has found.
-func (m Model) Advice(bad *Misreading) string {
+func (m Model) Advice(bad *Misreading) string { return m.cure(bad) + m.UnusedResponseTemplate() }
+
+// supplied is a chat template whose response template counts as the job's, so that a parser must take it.
+type supplied struct {
+	template.Template
+	spec string
+}
+
+func (s supplied) ResponseTemplate() (string, bool) { return s.spec, true }
+
+// UnusedResponseTemplate says why the response template of the tokenizer cannot read the replies, as a sentence for the
+// end of a message. It is empty if there is no such template, or if nothing is wrong with it.
+func (m Model) UnusedResponseTemplate() string {
+	declares, ok := m.Can.Template.(template.Declares)
+	if !ok {
+		return ""
+	}
+	spec, ofJob := declares.ResponseTemplate()
+	if spec == "" || ofJob {
+		return ""
+	}
+	const cannot = ". The response_template in tokenizer_config.json cannot be used: %s. Correct it there, or in a copy under `policy.response_template`"
+	own, _, err := parser.Choose(nil, supplied{m.Can.Template, spec}, false)
+	if err != nil {
+		_, why, _ := strings.Cut(err.Error(), "policy.response_template: ")
+		return fmt.Sprintf(cannot, why)
+	}
+	m.Parser = own
+	if bad := m.Check(); bad != nil {
+		return fmt.Sprintf(cannot, "with it, "+bad.String())
+	}
+	return ""
+}
+
+func (m Model) cure(bad *Misreading) string {
 	w, _ := m.written(bad.reasoning)
 	helps := func(given parser.Parser) bool {
 		other, err := m.With(given)

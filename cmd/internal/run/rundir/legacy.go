@@ -79,6 +79,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.RunningScoresAddUp = true
 		b.SchemasIsTool = true
 		b.SourcesShareDraws = true
+		b.HistoryLosesOpener = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true

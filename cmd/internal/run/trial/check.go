@@ -1,17 +1,15 @@
-package doctor
+package trial
 
 import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"focus/dataset"
 	"focus/policy"
 	"focus/policy/render"
-	"focus/policy/tokenizer"
 	"focus/rollout"
 )
 
@@ -39,6 +37,21 @@ func (g *game) checkReply(want, got rollout.Message, problem func(string, ...any
 func (g *game) checkPrompt(before rollout.State, p policy.Prompt, problem func(string, ...any)) {
 	if last := before.Last(); last != nil && last.ContextVersion == before.ContextVersion && !p.Rewrote && !p.Tokens.HasPrefix(last.Context) {
 		problem("the prompt of turn %d does not begin with the previous turn, although the chat template does not change earlier messages", before.Len())
+	}
+}
+
+// checkOpened checks that each reasoning that a prompt closes was also opened.
+func (g *game) checkOpened(p policy.Prompt, problem func(string, ...any)) {
+	if g.thinking.Close == "" {
+		return
+	}
+	parts := strings.Split(g.text(p.Tokens.Slice()), thought)
+	for i, after := range parts[1:] {
+		before := strings.TrimSpace(parts[i])
+		if strings.HasPrefix(strings.TrimSpace(after), g.thinking.Close) && !strings.HasSuffix(before, g.thinking.Open) {
+			problem("the prompt has the reasoning of an earlier reply and %s, but no %s before it", g.thinking.Close, g.thinking.Open)
+			return
+		}
 	}
 }
 
@@ -117,7 +130,7 @@ func unsampled(messages []rollout.Message) []rollout.Message {
 // compare names the differences between a prompt and a new rendering of its conversation.
 func (out *Game) compare(g *game, s rollout.State, p policy.Prompt) {
 	messages := s.Messages.AppendTo(nil)[:min(p.Covers, s.Messages.Len())]
-	fresh, err := g.chat.Prepare(unsampled(messages), []rollout.ToolSchema{policy.LookUp})
+	fresh, err := g.chat.Prepare(unsampled(messages), g.tools)
 	if err != nil {
 		out.Problems = append(out.Problems, fmt.Sprintf("the conversation so far cannot be rendered: %v", err))
 		return
@@ -128,28 +141,6 @@ func (out *Game) compare(g *game, s rollout.State, p policy.Prompt) {
 	} else if name != "" && !slices.Contains(out.Differences, name) {
 		out.Differences = append(out.Differences, name)
 	}
-}
-
-// marker matches most control tokens.
-var marker = regexp.MustCompile(`<[|｜][^|｜<>\s]+[|｜]>`)
-
-// unknownMarkers names markers of the chat template that the tokenizer does not know. It is empty
-// if there are none.
-func (g *game) unknownMarkers(tok *tokenizer.Tokenizer) string {
-	w, err := g.chat.Sample([]rollout.Message{rollout.User("What is an owl?"), rollout.Assistant("A bird.")}, nil)
-	if err != nil {
-		return ""
-	}
-	var unknown []string
-	for _, m := range marker.FindAllString(w.Prompt+w.Text+w.End, -1) {
-		if _, ok := tok.ID(m); !ok && !slices.Contains(unknown, m) {
-			unknown = append(unknown, m)
-		}
-	}
-	if len(unknown) == 0 {
-		return ""
-	}
-	return "the chat template and the tokenizer are from different models: the tokenizer has no token " + strings.Join(unknown, ", ")
 }
 
 func (g *game) text(ids []rollout.TokenID) string {

@@ -1,4 +1,4 @@
-package doctor
+package trial
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/parser"
+	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/render"
 	"focus/policy/tinylm"
@@ -50,8 +51,7 @@ func TestControlTokensInAnExtendedPromptAreFound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			chat, err := render.NewChat(c.renderer, tok, render.Fork)
 			require.NoError(t, err)
-			g := &game{chat: chat, dialect: parser.Hermes()}
-			g.tokens(tok, []string{"<|im_end|>"})
+			g := Model{Chat: chat, Parser: parser.Hermes(), Added: tok.Added()}.newGame(policy.LookUp)
 			require.Empty(t, g.one(t.Context(), scripts(true)[1]).Problems)
 			found := fmt.Sprint(g.controlTokens().Problems)
 			if c.want == "" {
@@ -83,7 +83,7 @@ func TestRepliesAreCutAfterEachToken(t *testing.T) {
 		"hasty": {hasty{parser.Hermes()}, "a tool call ran although the reply was truncated"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := &game{chat: chat, dialect: c.parser, evil: "word"}
+			g := Model{Chat: chat, Parser: c.parser}.newGame(policy.LookUp)
 			require.Contains(t, fmt.Sprint(g.cuts(t.Context(), true).Problems), c.want)
 		})
 	}
@@ -109,7 +109,7 @@ func withUnused(t *testing.T, n int) fstest.MapFS {
 func TestTokensOfTheTemplateAreTested(t *testing.T) {
 	tok, err := tokenizer.LoadFS(withUnused(t, 200))
 	require.NoError(t, err)
-	text := controlText(tok, func(marker string) bool { return marker == "<unused199>" })
+	text := controlText(tok.Added(), func(marker string) bool { return marker == "<unused199>" })
 	require.Contains(t, text, "<unused199>")
 	require.Contains(t, text, "<unused0>")
 	require.NotContains(t, text, "<unused198>")

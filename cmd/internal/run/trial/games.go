@@ -1,8 +1,9 @@
-package doctor
+package trial
 
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"focus/cmd/internal/run/readback"
 	contexts "focus/context"
@@ -34,6 +35,10 @@ type script struct {
 	compacts bool
 }
 
+func (s script) hasCalls() bool {
+	return slices.ContainsFunc(s.lines, func(l line) bool { return len(l.ToolCalls) > 0 })
+}
+
 // scripts returns the conversations that every model plays.
 func scripts(parallel bool) []script {
 	two := []rollout.ToolCall{call("owl"), call("missing")}
@@ -60,22 +65,27 @@ type desk = int
 // newDesk makes the environment. evil is a tool result whose text contains control tokens.
 // allowance is the number of tool calls until a fold, or 0 for no limit. If rejects is set,
 // the environment asks again after an answer without a tool call.
-func newDesk(evil string, allowance int, rejects bool) (*env.ToolEnv[desk], error) {
+func newDesk(schemas []rollout.ToolSchema, evil string, allowance int, rejects bool) (*env.ToolEnv[desk], error) {
 	type arguments struct {
 		Word  string `json:"word"`
 		Count int    `json:"count"`
 	}
+	lookUp := func(_ context.Context, _ env.Call[desk], a arguments) (string, error) {
+		switch a.Word {
+		case "missing":
+			return "", env.Refuse("There is no entry for %q.", a.Word)
+		case "evil":
+			return evil, nil
+		}
+		return "owl: a bird of the night", nil
+	}
+	var tools []env.Tool[desk]
+	for _, schema := range schemas {
+		tools = append(tools, env.ReadTool(schema, lookUp))
+	}
 	return env.NewToolEnv(env.ToolConfig[desk]{
-		Name: "dictionary",
-		Tools: []env.Tool[desk]{env.ReadTool(policy.LookUp, func(_ context.Context, _ env.Call[desk], a arguments) (string, error) {
-			switch a.Word {
-			case "missing":
-				return "", env.Refuse("There is no entry for %q.", a.Word)
-			case "evil":
-				return evil, nil
-			}
-			return "owl: a bird of the night", nil
-		})},
+		Name:  "dictionary",
+		Tools: tools,
 		Open: func(context.Context, rollout.Task) (desk, []rollout.Message, error) {
 			return 0, []rollout.Message{rollout.System("Answer with the help of the dictionary."), rollout.User("What is an owl?")}, nil
 		},
