@@ -217,7 +217,7 @@ func overrides(keys map[string]any, written []byte) (set []string, _ error) {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", key, err))
 		}
-		set = append(set, key+"="+string(job.AsYAML(value)))
+		set = append(set, key+"="+string(value))
 	}
 	return set, errors.Join(errs...)
 }

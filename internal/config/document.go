@@ -1,14 +1,14 @@
 package config
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"focus/internal/yamltext"
 )
 
 // Document is a parsed job file.
@@ -20,18 +20,16 @@ type Document struct {
 	root *yaml.Node
 }
 
-// Parse reads one YAML document. Errors begin with name.
+// Parse reads one YAML document, or a JSON text. Errors begin with name.
 func Parse(name string, text []byte) (*Document, error) {
-	dec := yaml.NewDecoder(bytes.NewReader(text))
-	var node, second yaml.Node
-	switch err := dec.Decode(&node); {
-	case errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("%s: the file is empty", name)
-	case err != nil:
-		return nil, fmt.Errorf("%s: %s", name, explainSyntax(text, err))
-	}
-	if err := dec.Decode(&second); !errors.Is(err, io.EOF) {
+	node, err := yamltext.Parse(text)
+	switch {
+	case errors.Is(err, yamltext.ErrSeveral):
 		return nil, fmt.Errorf("%s: the file has more than one YAML document: write each job in its own file", name)
+	case err != nil:
+		return nil, fmt.Errorf("%s: %s", name, ExplainSyntax(text, err))
+	case len(node.Content) == 0:
+		return nil, fmt.Errorf("%s: the file is empty", name)
 	}
 	root := node.Content[0]
 	if root.Kind != yaml.MappingNode {

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"focus/internal/yamltext"
 )
 
 // Set overrides one value: "agent.max_steps=4". The value is read as YAML. An item of a list is
@@ -40,8 +42,11 @@ func parseAssignment(assignment string) (keys []string, value *yaml.Node, err er
 	if !ok || path == "" {
 		return nil, nil, fmt.Errorf("--set %s: want key.path=value", assignment)
 	}
-	var node yaml.Node
-	if err := yaml.Unmarshal([]byte(text), &node); err != nil {
+	node, err := yamltext.Parse([]byte(text))
+	if errors.Is(err, yamltext.ErrSeveral) {
+		return nil, nil, fmt.Errorf("--set %s: the value has a line `---`, or text after its end: put all of it in quotes", assignment)
+	}
+	if err != nil {
 		return nil, nil, fmt.Errorf("--set %s: the value is not YAML: %s", assignment, strings.TrimPrefix(err.Error(), "yaml: "))
 	}
 	value = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}

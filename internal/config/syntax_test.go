@@ -13,6 +13,7 @@ func TestSyntaxErrorsSayWhatToDo(t *testing.T) {
 		{"a fence", "```yaml\nseed: 1\n```", "line 1 is a Markdown fence"},
 		{"a no-break space", "name:\u00a0a\nseed: 1", "line 1 has a no-break space"},
 		{"Latin-1", "seed: 1\nname: caf\xe9 au", "line 2 is not UTF-8"},
+		{"surrogates in YAML", `name: "\ud83d\ude42"`, "write the character itself"},
 		{"a colon in a text", "system: End with Answer: N", "single quotes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -32,12 +33,32 @@ func TestATextThatACommentCutsGetsAWarning(t *testing.T) {
 		{"in quotes", "'Answer after #### please'", 0},
 		{"a real comment", "Be brief # or not", 0},
 		{"one word", "brief #or not", 0},
+		{"a leading zero", "01234", 1},
+		{"a leading zero in quotes", "'01234'", 0},
+		{"numbers as YAML spells them", "[0, 0.50, 10_000, +1, 0x10, 18446744073709551615]", 0},
 		{"a block", "|\n    Answer after ####", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, err := Parse("job.yaml", []byte("tasks:\n  system: "+c.value+"\n"))
 			require.NoError(t, err)
-			require.Len(t, d.CutTexts(), c.warnings)
+			require.Len(t, d.Misread("policy.path"), c.warnings)
 		})
 	}
+}
+
+func TestTheRepliesInAJobAreCheckedAsQuotes(t *testing.T) {
+	d, err := Parse("job.yaml", []byte("other:\n- Yes # or no\npolicy:\n  path:\n  - Yes # or no\n"))
+	require.NoError(t, err)
+	found := d.Misread("policy.path")
+	require.Len(t, found, 1)
+	require.Contains(t, found[0].Text, "job.yaml: line 5:")
+
+	require.NoError(t, d.Set("policy.path=[{name: call, arguments: {to: +49}}]"))
+	found = d.Misread("policy.path")
+	require.Len(t, found, 1)
+	require.Contains(t, found[0].Text, `--set: the value "+49": YAML reads`)
+
+	d, err = Parse("job.yaml", []byte("policy:\n  path: replies.yaml # by hand\n"))
+	require.NoError(t, err)
+	require.Empty(t, d.Misread("policy.path"))
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"focus/internal/yamltext"
 	"github.com/BurntSushi/toml"
-	"go.yaml.in/yaml/v3"
 )
 
 // canary matches the comments at the top of an instruction that mark it for filters of training data. Harbor
@@ -132,7 +132,7 @@ func describeTerminalBench(files fs.FS) (metadata map[string]any, instruction st
 	if err != nil {
 		return nil, "", err
 	}
-	if err := yaml.Unmarshal([]byte(text), &metadata); err != nil {
+	if err := yamltext.Unmarshal([]byte(text), &metadata); err != nil {
 		return nil, "", fmt.Errorf("%s: %w", TerminalBenchFile, err)
 	}
 	instruction, _ = metadata["instruction"].(string)

@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"focus/internal/config"
+	"focus/internal/notice"
+	"focus/internal/yamltext"
 	"focus/policy"
 )
 
@@ -37,27 +40,40 @@ func (r scriptRequest) earlierReplies() int {
 const scriptForms = `write a list of replies such as [{name: search, arguments: {query: Ada}}, "some notes", ["4", "5"]], ` +
 	`or of entries such as [{prompt: "2 + 2", turns: [["4", "5"]]}]`
 
-// parseScript reads a YAML file with a list of replies or of entries.
-func parseScript(text []byte) (script, error) {
-	var file yaml.Node
-	if err := yaml.Unmarshal(text, &file); err != nil {
-		return nil, fmt.Errorf("%s: %w", scriptForms, err)
+// readScript reads a YAML file with a list of replies or of entries. It also warns of the values that YAML has changed.
+func readScript(name string, text []byte) (script, []notice.Warning, error) {
+	file, err := yamltext.Parse(text)
+	if errors.Is(err, yamltext.ErrSeveral) {
+		return nil, nil, errors.New("the file has more than one YAML document: write one list, and put a reply with a line `---` in quotes")
 	}
-	items, err := config.DecodeList(&file)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", scriptForms, err)
+		return nil, nil, fmt.Errorf("%s; %s", config.ExplainSyntax(text, err), scriptForms)
+	}
+	items, err := config.DecodeList(file)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", scriptForms, err)
 	}
 	if !areEntries(items) {
-		return parseReplies(items)
+		replies, err := parseReplies(items)
+		return replies, config.MisreadQuotes(name, file), err
 	}
 	// The file still has the spelling of a reply without quotes, such as 1.50, and its items do not.
-	var entries entryList
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&entries); err != nil {
-		return nil, fmt.Errorf("%s: %w", scriptForms, err)
+	scalarsAsText(file)
+	items, err = config.DecodeList(file)
+	if err != nil {
+		return nil, nil, err
 	}
-	return entries, entries.validate()
+	entries, err := scriptOf(items)
+	return entries, config.MisreadQuotes(name, file), err
+}
+
+func scalarsAsText(n *yaml.Node) {
+	if n.Tag == "!!int" || n.Tag == "!!float" || n.Tag == "!!bool" {
+		n.Tag = "!!str"
+	}
+	for _, inner := range n.Content {
+		scalarsAsText(inner)
+	}
 }
 
 // scriptOf reads the list of a job. There every reply must be a text, because a number has lost its spelling.
@@ -65,11 +81,27 @@ func scriptOf(items []any) (script, error) {
 	if !areEntries(items) {
 		return parseReplies(items)
 	}
-	var entries entryList
-	if err := convert(items, &entries); err != nil {
-		return nil, fmt.Errorf("an entry has only `prompt`, `contains` and `turns`, and its texts need quotes; %s", scriptForms)
+	entries := make(entryList, len(items))
+	for i, item := range items {
+		if err := convert(item, &entries[i]); err != nil {
+			return nil, fmt.Errorf("entry %d: %w. An entry has only `prompt`, `contains` and `turns`, and its texts need quotes; %s", i+1, entryFault(err), scriptForms)
+		}
 	}
 	return entries, entries.validate()
+}
+
+// entryFault says in the words of YAML why an entry cannot be converted.
+func entryFault(err error) error {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return fmt.Errorf("%s has a value of the wrong kind", cmp.Or(wrong.Field, "the list"))
+	}
+	return errors.New(strings.Replace(err.Error(), "json: unknown field", "unknown key", 1))
+}
+
+// isSentence reports whether a mapping is a text that YAML has split at its colon, such as `Answer: 4`.
+func isSentence(keys map[string]any) bool {
+	has := func(key string) bool { return keys[key] != nil }
+	return len(keys) == 1 && !slices.ContainsFunc([]string{"name", "arguments", "prompt", "contains", "turns"}, has)
 }
 
 func areEntries(items []any) bool {
@@ -77,7 +109,7 @@ func areEntries(items []any) bool {
 		return false
 	}
 	first, isMapping := items[0].(map[string]any)
-	return isMapping && first["name"] == nil
+	return isMapping && first["name"] == nil && !isSentence(first)
 }
 
 // convert copies plain values into a struct, or a list of structs. It refuses unknown keys.
@@ -119,12 +151,19 @@ func parseReplies(items []any) (replyList, error) {
 	return list, nil
 }
 
+var errColon = errors.New(`YAML reads a text with ": " as a mapping: put it in quotes`)
+
 func replyText(reply any) (string, error) {
 	switch reply := reply.(type) {
 	case string:
 		return reply, nil
 	case map[string]any:
+		if isSentence(reply) {
+			return "", errColon
+		}
 		return callText(reply)
+	case map[any]any: // its key is no text, as in `1: open the door`
+		return "", errColon
 	case []any:
 		return "", errors.New("the reply of one branch is a text or a tool call, and this is a list")
 	case nil:
@@ -166,9 +205,9 @@ func (l replyList) reply(r scriptRequest) (string, bool) {
 
 // scriptEntry has the replies to one task.
 type scriptEntry struct {
-	Prompt   string     `yaml:"prompt" json:"prompt"`
-	Contains string     `yaml:"contains" json:"contains"`
-	Turns    [][]string `yaml:"turns" json:"turns"`
+	Prompt   string     `json:"prompt"`
+	Contains string     `json:"contains"`
+	Turns    [][]string `json:"turns"`
 }
 
 // entryList picks an entry by the text of the prompt, and a reply by the seed.

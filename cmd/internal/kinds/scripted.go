@@ -31,7 +31,7 @@ type scriptedConfig struct {
 // Validate reports a missing path, and a bad list in the job.
 func (c scriptedConfig) Validate() error {
 	if c.Path.List != nil {
-		_, _, err := c.read()
+		_, err := c.read()
 		return err
 	}
 	if c.Path.Path == "" {
@@ -40,25 +40,31 @@ func (c scriptedConfig) Validate() error {
 	return nil
 }
 
-// read returns the script and its text.
-func (c scriptedConfig) read() (s script, text []byte, err error) {
+// writtenScript is a script with its text, and with the warnings about its file.
+type writtenScript struct {
+	script
+	text    []byte
+	misread []notice.Warning
+}
+
+func (c scriptedConfig) read() (s writtenScript, err error) {
 	if c.Path.List != nil {
-		s, err = scriptOf(c.Path.List)
+		s.script, err = scriptOf(c.Path.List)
 		if err != nil {
-			return nil, nil, fmt.Errorf("path: %w", err)
+			return s, fmt.Errorf("path: %w", err)
 		}
-		text, err = json.Marshal(s)
-		return s, text, err
+		s.text, err = json.Marshal(s.script)
+		return s, err
 	}
-	text, err = os.ReadFile(c.Path.Path)
+	s.text, err = os.ReadFile(c.Path.Path)
 	if err != nil {
-		return nil, nil, fmt.Errorf("path: %w", err)
+		return s, fmt.Errorf("path: %w", err)
 	}
-	s, err = parseScript(text)
+	s.script, s.misread, err = readScript(c.Path.Path, s.text)
 	if err != nil {
-		return nil, nil, fmt.Errorf("path: %s: %w", c.Path.Path, err)
+		return s, fmt.Errorf("path: %s: %w", c.Path.Path, err)
 	}
-	return s, text, nil
+	return s, nil
 }
 
 // scriptedPolicy marks every reply as inexact and without logprobs, so that no trainer can take a scripted
@@ -67,10 +73,12 @@ type scriptedPolicy struct {
 	policy.Policy
 	// source names the script in messages.
 	source string
+	// misread are the warnings about its file.
+	misread []notice.Warning
 }
 
 func openScripted(c scriptedConfig) (policy.Policy, error) {
-	replies, text, err := c.read()
+	replies, err := c.read()
 	if err != nil {
 		return nil, err
 	}
@@ -83,9 +91,9 @@ func openScripted(c scriptedConfig) (policy.Policy, error) {
 		return append(scripted.Encode(reply), scripted.IMEnd), nil
 	})
 	// The version names the script's content, so that the rows of two scripts can be told apart.
-	sum := sha256.Sum256(text)
+	sum := sha256.Sum256(replies.text)
 	inner.SetVersion(rollout.PolicyVersion(fmt.Sprintf("scripted-%x", sum[:4])))
-	return scriptedPolicy{inner, source}, nil
+	return scriptedPolicy{inner, source, replies.misread}, nil
 }
 
 // Generate implements [policy.Policy].
@@ -106,5 +114,6 @@ func (p scriptedPolicy) Abilities() policy.Abilities {
 	text := "the replies come from " + p.source + ", not from a model, so the rollouts are not trainable. For a model, change `policy` (focus help models)"
 	a.Warnings = append(a.Warnings, text)
 	a.Notices = append(a.Notices, notice.Warning{Code: notice.NotTrainable, Text: text})
+	a.Notices = append(a.Notices, p.misread...)
 	return a
 }

@@ -99,7 +99,7 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
-	p, err := job.Parse(r, name, job.AsYAML(text), nil)
+	p, err := job.Parse(r, name, text, nil)
 	if err != nil {
 		return nil, err
 	}

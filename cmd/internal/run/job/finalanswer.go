@@ -41,7 +41,7 @@ func (p *Plan) wantsFinalTurn() bool {
 // addsFinalTurns reports whether a source of the job asks for a final answer, although the same source of a reused run
 // did not.
 func (ss Sources) addsFinalTurns(r *Registry, run rundir.File) bool {
-	old, err := Parse(r, rundir.RunName, AsYAML(run.Config), nil)
+	old, err := Parse(r, rundir.RunName, run.Config, nil)
 	if err != nil {
 		return false // a stored job that cannot be parsed differs in other keys too
 	}

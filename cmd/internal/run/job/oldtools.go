@@ -14,7 +14,7 @@ import (
 // ToolsOfRun opens the environment of a run that was written before focus had mixtures, and returns its tools in the
 // JSON form that chat templates read.
 func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMessage, err error) {
-	p, err := Parse(r, rundir.RunName, AsYAML(run.Config), nil)
+	p, err := Parse(r, rundir.RunName, run.Config, nil)
 	if err != nil {
 		return nil, err
 	}

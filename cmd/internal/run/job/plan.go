@@ -1,7 +1,6 @@
 package job
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"focus/cmd/internal/run/engine"
@@ -153,13 +151,13 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	}
 	p := &Plan{Rules: rundir.Rules, Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
 	ambiguous := r.findBeside(doc, dir)
-	cut := doc.CutTexts()
+	misread := doc.Misread("policy.path") // the replies of the policy scripted
 	if err := doc.Decode(&p.Config); err != nil {
 		return nil, err
 	}
 	p.Warnings = notice.New(p.Config.Warnings)
 	p.Warnings.WarnEach(notice.AmbiguousPath, ambiguous...)
-	p.Warnings.WarnEach(notice.TextCut, cut...)
+	p.Warnings.Add(misread...)
 	p.setsConcurrency = p.Config.Run.Concurrency != 0
 	p.setsGiveUp = p.Config.Run.GiveUpAfter != 0
 	p.fill()
@@ -177,7 +175,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 		return nil, err
 	}
 	p.JSON, p.secrets = secret.Redact(p.JSON)
-	p.written = AsYAML(p.JSON)
+	p.written = p.JSON
 	return p, nil
 }
 
@@ -254,13 +252,6 @@ func (p *Plan) seed() engine.Seed { return runseed.Of(p.Config.Seed) }
 // Out returns the folder of the run: the value of the flag --out, or else output.dir of the job.
 func (p *Plan) Out(flag string) string {
 	return cmp.Or(flag, strings.TrimRight(p.Config.Output.Dir, "/"))
-}
-
-var notInYAML = regexp.MustCompile(`[\x7f-\x9f\x{fffe}\x{ffff}]`)
-
-// AsYAML escapes the characters of a JSON text that YAML refuses, or reads as the end of a line.
-func AsYAML(text []byte) []byte {
-	return notInYAML.ReplaceAllFunc(text, func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, bytes.Runes(c)[0]) })
 }
 
 // Legacy returns the behaviours of earlier releases that the run keeps.

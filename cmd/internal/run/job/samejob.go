@@ -52,11 +52,11 @@ func asWritten(d rundir.Difference, written []rundir.Difference) rundir.Differen
 // differencesInUse compares the values that the job of a run uses with those that the plan uses.
 func (p *Plan) differencesInUse(run []byte, sources []*Plan) ([]rundir.Difference, error) {
 	// Both jobs are parsed from their stored form, in which secrets are masked.
-	was, err := Parse(p.registry, rundir.RunName, AsYAML(run), nil)
+	was, err := Parse(p.registry, rundir.RunName, run, nil)
 	if err != nil {
 		return nil, err
 	}
-	now, err := Parse(p.registry, rundir.RunName, AsYAML(p.JSON), nil)
+	now, err := Parse(p.registry, rundir.RunName, p.JSON, nil)
 	if err != nil {
 		return nil, err
 	}

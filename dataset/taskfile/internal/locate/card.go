@@ -7,9 +7,8 @@ import (
 	"os"
 	"path"
 
-	"go.yaml.in/yaml/v3"
-
 	"focus/internal/lazyregexp"
+	"focus/internal/yamltext"
 )
 
 const cardFile = "README.md"
@@ -36,7 +35,7 @@ func readCard(file string) (c card, err error) {
 		return c, err
 	}
 	if m := frontMatter.FindSubmatch(text); m != nil {
-		if err := yaml.Unmarshal(m[1], &c); err != nil {
+		if err := yamltext.Unmarshal(m[1], &c); err != nil {
 			return c, fmt.Errorf("read the subsets in %s: %w; tasks.path can name the files instead", cardFile, err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"focus/internal/lazyregexp"
 	"focus/internal/taskfolder"
+	"focus/internal/yamltext"
 )
 
 // service is the only service of a task's Docker Compose file.
@@ -139,7 +140,7 @@ func readYAML(files fs.FS, name string, into any) error {
 	if err != nil {
 		return err
 	}
-	if err := yaml.Unmarshal([]byte(text), into); err != nil {
+	if err := yamltext.Unmarshal([]byte(text), into); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
