@@ -127,8 +127,8 @@ func TestAJobNamesWhatTheDoctorFailsInItsTemplate(t *testing.T) {
 		sum := ran(t, thinkingJob(t, "{{ m.content }}"), "--out", newDir(t), "--set", "policy.history="+history)
 		assert.Empty(t, textsOf(sum, notice.TemplateFails), history)
 	}
-	// This template moves the reasoning behind the answer.
-	broken := thinkingJob(t, "{{ m.content | replace('<think>', '') }}{% if not loop.last %}{{ m.reasoning_content }}{% endif %}")
+	// This template shows reasoning without its opener, in whatever form it gets it.
+	broken := thinkingJob(t, "{% if m.reasoning_content %}{{ m.reasoning_content }}</think>{% endif %}{{ m.content | replace('<think>', '') }}")
 	sum := ran(t, broken, "--out", newDir(t))
 	assert.Contains(t, textsOf(sum, notice.TemplateFails), "fails a test of `focus doctor`")
 }
