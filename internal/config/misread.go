@@ -70,7 +70,10 @@ func (f *misreadFinder) walkQuotes(n *yaml.Node) {
 		f.number(n)
 	}
 	for _, inner := range n.Content {
-		f.walkQuotes(inner)
+		// The name of a tool has no "#", so a comment after it is meant.
+		if n.Kind != yaml.MappingNode || inner != child(n, "name") || child(n, "arguments") == nil {
+			f.walkQuotes(inner)
+		}
 	}
 }
 

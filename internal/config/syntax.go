@@ -1,10 +1,15 @@
 package config
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"focus/internal/lazyregexp"
 )
 
 var (
@@ -15,6 +20,10 @@ var (
 // ExplainSyntax says why text is not YAML, and what to do.
 func ExplainSyntax(text []byte, err error) string {
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
+	// Escapes that only JSON has, and tabs, are not the mistake in a text that is nearly JSON.
+	if why := jsonMistake(text); why != "" && (strings.Contains(message, "escape") || strings.Contains(string(text), "\n\t")) {
+		return why
+	}
 	if strings.Contains(message, "invalid Unicode character escape") {
 		return message + `. Outside a JSON file, write the character itself, or one escape such as \U0001F642 in the place of two`
 	}
@@ -35,4 +44,18 @@ func ExplainSyntax(text []byte, err error) string {
 		return fmt.Sprintf("line %d %s", i+1, why)
 	}
 	return message + `. Check the indentation and the brackets from there on. A text needs single quotes if it has ": " or a backslash, or begins with a sign such as { or *`
+}
+
+// beginsAsJSON matches an object whose first key has quotes, and a list that begins with a text or a bracket.
+var beginsAsJSON = lazyregexp.New(`^\s*(\{\s*"|\[\s*["\[{])`)
+
+// jsonMistake says where a text that begins as JSON stops being JSON. It is empty for any other text.
+func jsonMistake(text []byte) string {
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	mistake, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(any)))
+	if !ok || !beginsAsJSON.Match(text) {
+		return ""
+	}
+	line := 1 + bytes.Count(text[:max(0, mistake.Offset-1)], []byte("\n"))
+	return fmt.Sprintf("line %d is not JSON: %v. JSON has no comments, no NaN and no comma before a closing bracket", line, mistake)
 }

@@ -14,6 +14,8 @@ func TestSyntaxErrorsSayWhatToDo(t *testing.T) {
 		{"a no-break space", "name:\u00a0a\nseed: 1", "line 1 has a no-break space"},
 		{"Latin-1", "seed: 1\nname: caf\xe9 au", "line 2 is not UTF-8"},
 		{"surrogates in YAML", `name: "\ud83d\ude42"`, "write the character itself"},
+		{"a last comma in JSON", "{\"name\": \"\\ud83d\\ude42\",\n}", "line 2 is not JSON: invalid character '}'"},
+		{"a missing comma in JSON with tabs", "{\n\t\"seed\": 1\n\t\"name\": \"a\"}", "line 3 is not JSON"},
 		{"a colon in a text", "system: End with Answer: N", "single quotes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -49,6 +49,9 @@ func readScript(name string, text []byte) (script, []notice.Warning, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s; %s", config.ExplainSyntax(text, err), scriptForms)
 	}
+	if len(file.Content) > 0 && file.Content[0].Kind != yaml.SequenceNode {
+		return nil, nil, errors.New("the file is not a list; " + scriptForms)
+	}
 	items, err := config.DecodeList(file)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", scriptForms, err)

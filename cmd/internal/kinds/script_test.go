@@ -111,8 +111,10 @@ func TestWhatYAMLChangesInAReplyIsNamed(t *testing.T) {
 		"- The total is 42\n#### 42\n":                                      `the line "#### 42"`,
 		"# two replies\n- 'So #### 42' # right\n- |\n  So\n  #### 41":       "",
 		`- {name: find, arguments: {zip: "01234", n: 0, x: 0.50, y: -1e3}}`: "",
-		"- a\n---\n":         "",
-		`- {turns: [[007]]}`: "",
+		"- a\n---\n":                                    "",
+		"- name: find # first\n  arguments: {}":         "",
+		"- name: find\n  arguments:\n    name: Room #4": "the text ends before the #",
+		`- {turns: [[007]]}`:                            "",
 	} {
 		file := filepath.Join(t.TempDir(), "replies.yaml")
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
