@@ -150,11 +150,14 @@ func (d *Document) Keeping(assignment, section, short string, drop ...string) st
 		return assignment
 	}
 	kept[short] = plain
-	text, err := yaml.Marshal(kept)
+	// In the style of a block, the YAML library cannot read all texts that it writes, such as a tab before a line break.
+	text, err := yaml.Marshal(struct {
+		Section map[string]any `yaml:"section,flow"`
+	}{kept})
 	if err != nil {
 		return assignment
 	}
-	return strings.Join(keys, ".") + "=" + string(text)
+	return strings.Join(keys, ".") + "=" + strings.TrimPrefix(string(text), "section: ")
 }
 
 // removeLines removes the line numbers of a value that is not from the file.
