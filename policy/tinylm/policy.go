@@ -148,6 +148,12 @@ func (p *Policy) Abilities() policy.Abilities {
 
 // Generate samples one reply.
 func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	return p.Stream(ctx, prompt, sp, nil)
+}
+
+// Stream is like Generate, and also calls onToken with each id when it is sampled. onToken may be nil, and must not
+// block. If ctx ends, it can still be called after Stream has returned.
+func (p *Policy) Stream(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams, onToken func(id rollout.TokenID, logprob float32)) (rollout.Completion, error) {
 	began := time.Now()
 	mode, named, masks := Processed, rollout.LogprobsProcessed, slices.Contains(sp.Arrays, rollout.ArraySamplingMask)
 	if p.mode == rollout.LogprobsRaw && !masks {
@@ -161,7 +167,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	res, err := w.engine.Do(ctx, Request{
 		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks, ends: p.endsAt(sp.StopStrings), maxRepeated: sp.MaxRepeated,
 		Sampling: Sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
-		sampled:  &p.sampled,
+		sampled:  &p.sampled, onToken: onToken,
 	})
 	if err != nil {
 		return rollout.Completion{}, p.policyError(err)

@@ -24,6 +24,8 @@ type Request struct {
 	maxRepeated int
 	// sampled counts each id when it is drawn. It may be nil.
 	sampled *atomic.Int64
+	// onToken gets each id when it is drawn. It may be nil.
+	onToken func(id int32, logprob float32)
 }
 
 // Finish says why a reply ended.

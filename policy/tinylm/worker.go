@@ -179,6 +179,9 @@ func (q *sequence) take(logits []float32) {
 	if q.req.sampled != nil {
 		q.req.sampled.Add(1)
 	}
+	if q.req.onToken != nil {
+		q.req.onToken(id, lp)
+	}
 	if q.req.Masks {
 		q.result.Masks = append(q.result.Masks, q.sampler.kept(id))
 	}

@@ -31,12 +31,13 @@ func serveCommand() *cobra.Command {
 	var addr, model, name, mode string
 	var seqs, queue int
 	var allowWeights bool
+	var perToken time.Duration
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Serve the embedded model as a vLLM server does",
 		Long: `Serve offers the embedded model over HTTP, as a vLLM server does: /v1/completions with token
 ids, /v1/models, /health, /version, /tokenize, /detokenize and /metrics. On the loopback interface
-it also takes new weights from focus weights.
+it also takes new weights from focus weights, and has vLLM's /pause, /resume and /abort_requests.
 
 It has no authentication. Other machines can only reach it if --addr names another host.`,
 		Example: "  focus serve --addr 127.0.0.1:8000",
@@ -66,6 +67,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 				return refused(errors.Join(err, p.Close()))
 			}
 			config := serveConfig(p, tok, name, seqs, queue)
+			config.PerToken = perToken
 			if at, ok := ln.Addr().(*net.TCPAddr); !allowWeights && (!ok || !at.IP.IsLoopback()) {
 				config.LoadWeights = nil
 			}
@@ -93,6 +95,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 	c.Flags().StringVar(&mode, "logprobs-mode", "raw", "logprobs before (raw) or after (processed) temperature and truncation, as in vLLM")
 	c.Flags().IntVar(&seqs, "max-seqs", 0, "sequences that run at the same time (default 64)")
 	c.Flags().IntVar(&queue, "max-queue", 0, "sequences that can wait; more are refused (default 1024)")
+	c.Flags().DurationVar(&perToken, "per-token", 0, "time that each sampled id takes at least, such as 20ms, so that a reply can span an update of the weights")
 	c.Flags().BoolVar(&allowWeights, "allow-weights", false, "take new weights from anyone who reaches it, also under another address than a loopback one")
 	return c
 }
@@ -118,7 +121,8 @@ type tinyBackend struct{ *tinylm.Policy }
 // Generate samples one sequence. The stop ids of the request already include those of
 // the model.
 func (b tinyBackend) Generate(ctx context.Context, r serve.Request) (serve.Reply, error) {
-	c, err := b.Policy.Generate(ctx, policy.Prompt{Tokens: rollout.NewTokens(r.Prompt...)}, r.Sampling)
+	onToken := func(id rollout.TokenID, logprob float32) { r.OnToken(serve.Token{ID: id, Logprob: logprob}) }
+	c, err := b.Stream(ctx, policy.Prompt{Tokens: rollout.NewTokens(r.Prompt...)}, r.Sampling, onToken)
 	if err != nil {
 		return serve.Reply{}, err
 	}

@@ -24,7 +24,7 @@ type Request struct {
 	// most [Config.MaxAlternatives].
 	Alternatives int
 	// OnToken streams the reply. A backend may call it with each token as it is sampled, in
-	// order and from one goroutine at a time. It never blocks.
+	// order and from one goroutine at a time. It never blocks. An aborted request returns these tokens.
 	OnToken func(Token)
 }
 

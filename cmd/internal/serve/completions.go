@@ -106,7 +106,15 @@ func (s *Server) sequence(ctx context.Context, o *order, i int, sink func(int, T
 			sink(i, t)
 		}
 	}
-	err := s.gate.run(ctx, func() error {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	q := &openSequence{name: fmt.Sprintf("%s-%d", o.id, i/o.n)}
+	if !o.scores() {
+		q.abort = abort
+	}
+	s.open.add(q)
+	defer s.open.remove(q)
+	run := func() error {
 		s.metrics.queued.Observe(s.config.Now().Sub(start).Seconds())
 		var err error
 		if i%o.n == 0 && o.scores() {
@@ -115,9 +123,20 @@ func (s *Server) sequence(ctx context.Context, o *order, i int, sink func(int, T
 				return fmt.Errorf("score prompt: %w", err)
 			}
 		}
-		res.reply, err = s.backend.Generate(ctx, req)
+		if s.config.PerToken > 0 && !o.isCheck() {
+			res.reply, err = s.sampleSlowly(ctx, req)
+		} else {
+			res.reply, err = s.sample(ctx, req)
+		}
 		return err
-	})
+	}
+	err := q.awaitResume(ctx)
+	if err == nil {
+		err = s.gate.run(ctx, run)
+	}
+	if err != nil && isAborted(ctx) {
+		return result{reply: abortedReply(nil)}, nil // it was still waiting
+	}
 	if err == nil {
 		err = s.check(req, res.reply)
 	}
@@ -132,6 +151,10 @@ func (s *Server) sequence(ctx context.Context, o *order, i int, sink func(int, T
 func (o *order) scores() bool {
 	return !o.stream.on && (o.promptLogprobs || o.echo && o.logprobs >= 0)
 }
+
+// isCheck reports whether the request scores or echoes a prompt, or has several prompts. Clients check a server's weights
+// with such requests. If they were slow, they would hide an update that comes too late.
+func (o *order) isCheck() bool { return o.scores() || o.echo || len(o.prompts) > 1 }
 
 // check refuses a reply of the backend that breaks the rules of [Backend].
 func (s *Server) check(req Request, rep Reply) error {

@@ -36,6 +36,9 @@ type Config struct {
 	MaxAlternatives int
 	// MinTokens says that the backend supports Request.MinTokens.
 	MinTokens bool
+	// PerToken is the time that each sampled id takes at least, so that a test can change the weights during a reply.
+	// 0 adds no time. Requests that score or echo a prompt, or have several prompts, are never slowed down.
+	PerToken time.Duration
 	// MaxBody is the largest request in bytes; 0 means 32 MiB.
 	MaxBody int64
 	// Score returns the logprobs of a prompt; see policy.Abilities. If it is nil, requests for
@@ -44,7 +47,7 @@ type Config struct {
 	// ScoreTop also returns the most likely ids, for a request with echo and max_tokens 0. It may be nil.
 	ScoreTop func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (policy.Scores, error)
 	// LoadWeights gives the backend the checkpoint in a folder. If it is nil, the routes for new
-	// weights return 404.
+	// weights, pauses and aborts return 404.
 	LoadWeights func(ctx context.Context, folder string) error
 	// Hosts are the only names, besides loopback addresses, under which those routes change the server.
 	// nil allows all. A web page can make its own name lead to this machine.
@@ -74,6 +77,7 @@ func (c Config) Validate() error {
 	require(c.MaxSeqs >= 0, "max seqs is %d; it must not be negative", c.MaxSeqs)
 	require(c.MaxQueue >= 0, "max queue is %d; it must not be negative", c.MaxQueue)
 	require(c.MaxAlternatives >= 0, "max alternatives is %d; it must not be negative", c.MaxAlternatives)
+	require(c.PerToken >= 0, "the time per token is %s; it must not be negative", c.PerToken)
 	require(c.MaxBody >= 0, "max body is %d; it must not be negative", c.MaxBody)
 	return errors.Join(errs...)
 }

@@ -17,6 +17,9 @@
 //     request that started it.
 //  6. Prompt and reply never exceed the window together. max_tokens is lowered if necessary, as
 //     in vLLM 0.32. A prompt that leaves no room for a reply is refused.
+//  7. An aborted sequence returns its ids so far, with the finish reason abort. A request that scores its prompt
+//     is never aborted.
+//  8. When /pause has returned, no sequence runs until /resume.
 //
 // A server over a backend:
 //
@@ -33,5 +36,5 @@
 //	return serve.Serve(ctx, ln, h, 10*time.Second)
 //
 // It does not offer chat, stop strings in a stream, penalties, grammars or LoRA. Of vLLM's development mode it has
-// the routes for new weights. It has no authentication, so use it only on the loopback interface.
+// the routes for new weights, pauses and aborts. It has no authentication, so use it only on the loopback interface.
 package serve

@@ -20,6 +20,7 @@ type Server struct {
 	mux     *http.ServeMux
 	started int64
 	weights weights
+	open    openSequences
 }
 
 // New checks the configuration and returns a server.

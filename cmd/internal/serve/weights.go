@@ -2,22 +2,19 @@ package serve
 
 import (
 	"encoding/json"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 )
 
 // weights is the state behind the routes with which vLLM takes new weights.
 type weights struct {
 	version atomic.Value // a string
-	// While the server is paused, the pause holds every slot of the gate.
-	pausing sync.Mutex
-	paused  atomic.Bool
+	// loads counts the checkpoints that were loaded.
+	loads atomic.Int64
 }
 
 func (s *Server) routeWeights() {
@@ -26,9 +23,12 @@ func (s *Server) routeWeights() {
 		s.write(w, http.StatusOK, map[string]any{"weight_version": s.weights.version.Load()})
 	})
 	s.route(http.MethodGet, "/is_paused", func(w http.ResponseWriter, _ *http.Request) {
-		s.write(w, http.StatusOK, map[string]bool{"is_paused": s.weights.paused.Load()})
+		s.write(w, http.StatusOK, map[string]bool{"is_paused": s.open.isPaused()})
 	})
-	commands := map[string]http.HandlerFunc{"/pause": s.pause, "/resume": s.resume, "/collective_rpc": s.reload, "/update_weight_version": s.rename}
+	commands := map[string]http.HandlerFunc{
+		"/abort_requests": s.abortRequests, "/pause": s.pause, "/resume": s.resume,
+		"/collective_rpc": s.reload, "/update_weight_version": s.rename,
+	}
 	for path, h := range commands {
 		s.route(http.MethodPost, path, http.NewCrossOriginProtection().Handler(s.checkHost(h)).ServeHTTP)
 	}
@@ -47,30 +47,6 @@ func (s *Server) checkHost(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// pause returns when the requests before it have ended, whatever the mode. Later ones wait for resume.
-func (s *Server) pause(w http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, s.config.MaxBody)) // only then does net/http notice a client that leaves
-	s.weights.pausing.Lock()
-	defer s.weights.pausing.Unlock()
-	if !s.weights.paused.Load() {
-		if err := s.gate.slots.Acquire(r.Context(), int64(s.config.MaxSeqs)); err != nil {
-			s.refuse(w, r, overloaded("the request was cancelled"))
-			return
-		}
-	}
-	s.weights.paused.Store(true)
-	s.write(w, http.StatusOK, map[string]string{"status": "paused"})
-}
-
-func (s *Server) resume(w http.ResponseWriter, _ *http.Request) {
-	s.weights.pausing.Lock()
-	defer s.weights.pausing.Unlock()
-	if s.weights.paused.Swap(false) {
-		s.gate.slots.Release(int64(s.config.MaxSeqs))
-	}
-	s.write(w, http.StatusOK, map[string]string{"status": "resumed"})
-}
-
 func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
 	var call struct {
 		Method string
@@ -87,6 +63,7 @@ func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, badRequest("weights_path", "%s", err))
 		return
 	}
+	s.weights.loads.Add(1)
 	s.write(w, http.StatusOK, map[string][]any{"results": {nil}})
 }
 
