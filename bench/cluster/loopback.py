@@ -27,8 +27,15 @@ def require_loopback() -> None:
 
 
 def ray_settings(home: Path) -> dict[str, str]:
-    """Prepares a home folder for Ray, and returns its variables. Raises if there is more network than loopback."""
+    """Prepares a home folder for Ray, and returns its variables. Raises if there is more network than loopback.
+
+    It also removes the inherited variables of Ray from `os.environ`, so that no child of this process gets them.
+    """
     require_loopback()
+    # Variables such as RAY_ADDRESS and TPU_DEVICE_PLUGIN_ADDR would give Ray outside addresses.
+    for name in list(os.environ):
+        if name.startswith(("RAY_", "TPU_")):
+            del os.environ[name]
     # Without this file, usage_lib.get_cluster_config_to_report asks the metadata addresses of Azure, Google and AWS.
     # UsageStatsHead.run calls it before it looks whether statistics are off, also without a dashboard.
     (home / "ray_bootstrap_config.yaml").write_text("provider: {type: local}\n")

@@ -47,6 +47,12 @@ class LoopbackTest(unittest.TestCase):
                 done = self.call(*CABLED, *user, *LOOPBACK, *STARTER)
                 self.assertIn(GUARDED, done.stdout, done.stderr)
 
+    def test_inherited_variables_of_ray_are_removed(self) -> None:
+        names = ["RAY_ADDRESS", "RAY_USAGE_STATS_REPORT_URL", "TPU_DEVICE_PLUGIN_ADDR", "OTHER"]
+        listing = "print([name for name, value in os.environ.items() if value == 'inherited'])"
+        done = self.call(*LOOPBACK, *STARTER[:-1], STARTER[-1] + listing, **dict.fromkeys(names, "inherited"))
+        self.assertEqual(done.stdout, f"{GUARDED}\n['OTHER']\n", done.stderr)
+
     def test_a_command_keeps_its_status(self) -> None:
         self.assertEqual(self.call(*LOOPBACK, "sh", "-c", "exit 7").returncode, 7)
 

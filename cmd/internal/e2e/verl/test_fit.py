@@ -71,9 +71,8 @@ class FitTest(PluginTest):
         }
         home = self.dir / "home"
         home.mkdir()
-        # Variables such as RAY_ADDRESS and TPU_DEVICE_PLUGIN_ADDR would give Ray outside addresses.
-        inherited = {name: value for name, value in os.environ.items() if not name.startswith(("RAY_", "TPU_"))}
-        environment = inherited | ray_settings(home) | RAY_TUNING | recipe
+        guarded = ray_settings(home)
+        environment = os.environ | guarded | RAY_TUNING | recipe
         done = subprocess.run(
             command,
             cwd=self.dir,
